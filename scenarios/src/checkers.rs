@@ -17,7 +17,10 @@ pub fn property_named(name: &str) -> Option<Property> {
 impl Services {
     /// Lists the properties of Kafka, and then those of these services.
     pub(crate) fn properties(&self) -> Vec<&'static PropertyInfo> {
-        trial_checkers::PROPERTIES.iter().chain(self.manifests().flat_map(|service| service.properties)).collect()
+        trial_checkers::PROPERTIES
+            .iter()
+            .chain(self.manifests().flat_map(|service| service.properties))
+            .collect()
     }
 }
 
@@ -27,9 +30,10 @@ impl Scenario {
         let all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
         match &self.expect.checkers {
             CheckerSelection::All => all,
-            CheckerSelection::Named(names) => {
-                names.iter().filter_map(|name| all.iter().copied().find(|property| property.name() == name)).collect()
-            }
+            CheckerSelection::Named(names) => names
+                .iter()
+                .filter_map(|name| all.iter().copied().find(|property| property.name() == name))
+                .collect(),
         }
     }
 }

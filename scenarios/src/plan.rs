@@ -61,7 +61,9 @@ pub fn workload_host_names(scenario: &Scenario) -> Vec<String> {
         let count = counts.entry(workload.name()).or_insert(0);
         let numbers = *count..*count + workload.clients();
         *count = numbers.end;
-        names.extend(numbers.map(|number| scenario.cluster.own_name(&format!("{}-{number}", workload.name()))));
+        names.extend(
+            numbers.map(|number| scenario.cluster.own_name(&format!("{}-{number}", workload.name()))),
+        );
     }
     names
 }

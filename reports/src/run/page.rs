@@ -285,8 +285,3 @@ fn footer(record: &RunRecord) -> String {
         command(record)
     )
 }
-
-// SHIM: for query/
-pub(crate) fn left_out(rows: usize, max: usize, file: &str) -> String {
-    blocks_to_html(&Block::left_out(rows, max, file))
-}

@@ -80,7 +80,9 @@ impl Serialize for ServiceRecords {
 impl<'de> Deserialize<'de> for ServiceRecords {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ServiceRecords, D::Error> {
         let fields = Fields::deserialize(deserializer)?.0.into_iter();
-        Ok(ServiceRecords(fields.map(|(key, json)| ServiceRecord { key, json, presentation: None }).collect()))
+        Ok(ServiceRecords(
+            fields.map(|(key, json)| ServiceRecord { key, json, presentation: None }).collect(),
+        ))
     }
 }
 

@@ -87,7 +87,8 @@ impl Setting {
     pub(super) fn apply(&self, scenario: &Scenario, file: &mut Table) -> Result<(), ChangeError> {
         let key = self.key.as_str();
         // `replication.factor` is also a field of topics, which internal topics follow by default.
-        let is_own = |names: ConfigNames| (names.is_own)(key) && (names.standard)(key) != "replication.factor";
+        let is_own =
+            |names: ConfigNames| (names.is_own)(key) && (names.standard)(key) != "replication.factor";
         if self.set_on_services(scenario, file, is_own) {
             return Ok(());
         }
@@ -149,7 +150,12 @@ impl Setting {
     }
 
     /// Sets a config in all entries of each service that `takes` it.
-    fn set_on_services(&self, scenario: &Scenario, file: &mut Table, takes: impl Fn(ConfigNames) -> bool) -> bool {
+    fn set_on_services(
+        &self,
+        scenario: &Scenario,
+        file: &mut Table,
+        takes: impl Fn(ConfigNames) -> bool,
+    ) -> bool {
         let mut is_set = false;
         for service in scenario.read_with.services.manifests() {
             let Some(names) = service.configs.filter(|names| takes(*names)) else { continue };
@@ -194,7 +200,9 @@ impl Setting {
         let service = scenario.read_with.services.manifests().find(|service| service.table == list);
         let names = service.and_then(|service| service.configs);
         let is_for_all = is_topic_config(path)
-            || names.is_some_and(|names| (names.is_own)(path) || CLIENTS.iter().any(|client| is_client_config(client, path)))
+            || names.is_some_and(|names| {
+                (names.is_own)(path) || CLIENTS.iter().any(|client| is_client_config(client, path))
+            })
             || path.split_once('.').is_none_or(|(first, _)| PROPERTY_TABLES.contains(&first));
         let mut is_set = false;
         for (entry, number) in entries(file, list).zip(1..) {

@@ -6,8 +6,7 @@ use toml::Spanned;
 use trial_service::Problem;
 
 use crate::Scenario;
-use crate::tables::cluster::{NODES_MAX, wrong_configs};
-use crate::tables::topic::is_topic_name;
+use crate::tables::cluster::NODES_MAX;
 use crate::tables::workload::CLIENTS_MAX;
 
 pub use names::{KnownNames, log_dirs};

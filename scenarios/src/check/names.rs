@@ -27,7 +27,11 @@ impl Scenario {
             hosts,
             brokers: self.cluster.nodes,
             controllers: self.cluster.controllers,
-            instances: self.service_hosts().filter(|host| host.has_disk).map(|host| host.name.clone()).collect(),
+            instances: self
+                .service_hosts()
+                .filter(|host| host.has_disk)
+                .map(|host| host.name.clone())
+                .collect(),
             racks: self.cluster.all_racks(),
             topics: self
                 .partition_counts()

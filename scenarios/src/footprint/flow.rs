@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use crate::{Scenario, Topic, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::{BrokerConfig, StaticConfig, TopicConfig, topic_value};
 use trial_node::{NodeId, Span};
-use crate::{Scenario, Topic, properties};
 use trial_wire::Compression;
 use trial_wire::batch::{BatchBuilder, HEADER_LEN};
 use trial_workloads::{Corpus, Keys, topic_name};

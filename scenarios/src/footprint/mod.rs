@@ -9,11 +9,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use crate::{Scenario, corpus, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
 use trial_memory::TooLarge;
 use trial_node::Span;
-use crate::{Scenario, corpus, properties};
 use trial_workloads::{Keys, ProduceEntry, Workload};
 
 pub use flow::{Flow, SampleRecord, Written, sample_of};

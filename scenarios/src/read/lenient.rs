@@ -138,7 +138,8 @@ impl<'de> Deserializer<'de> for Reader<'_> {
 
         // Services read their own keys afterwards.
         let (skipped, after) = self.findings.keys_of_services(name);
-        let (before, rest) = known.split_at(known.iter().position(|field| *field == after).map_or(0, |at| at + 1));
+        let (before, rest) =
+            known.split_at(known.iter().position(|field| *field == after).map_or(0, |at| at + 1));
         fields::standardize(name, &[before, &skipped, rest].concat(), entries, self.findings);
         visitor.visit_map(Children { skipped, ..Children::new(entries, self.findings) })
     }

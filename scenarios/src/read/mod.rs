@@ -120,7 +120,12 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(file, text, if legacy { Purpose::LegacyReplay } else { Purpose::Replay }, &ReadOptions::default())
+        read(
+            file,
+            text,
+            if legacy { Purpose::LegacyReplay } else { Purpose::Replay },
+            &ReadOptions::default(),
+        )
     }
 }
 
@@ -213,10 +218,16 @@ fn name_after_file(root: &mut Node, file: &str) {
 }
 
 /// Reads the tree again and again, each time without the nodes that were rejected so far.
-fn deserialize(root: &mut Node, services: &Services, findings: &mut Findings) -> Option<(Scenario, Vec<Undeployed>)> {
+fn deserialize(
+    root: &mut Node,
+    services: &Services,
+    findings: &mut Findings,
+) -> Option<(Scenario, Vec<Undeployed>)> {
     while !root.rejected && findings.problems.len() < PROBLEMS_MAX {
         let scenario = Scenario::deserialize(Reader { node: root, findings });
-        match scenario.and_then(|scenario| Ok((scenario, services.read(&mut ServiceTables { root, findings })?))) {
+        match scenario
+            .and_then(|scenario| Ok((scenario, services.read(&mut ServiceTables { root, findings })?)))
+        {
             Ok(read) => return Some(read),
             Err(error) => findings.blame(root, error),
         };

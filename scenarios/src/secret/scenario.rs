@@ -3,8 +3,8 @@
 use toml::{Table, Value};
 
 use super::Mask;
+use crate::Scenario;
 use crate::change::ChangeError;
-use crate::model::Scenario;
 
 impl Scenario {
     /// Returns the scenario as a simulated run uses and saves it. No secret but the password of one of its users

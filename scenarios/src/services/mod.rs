@@ -81,8 +81,10 @@ impl<S: Service> AnyService for S {
 
     fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError> {
         let manifest = S::MANIFEST;
-        let entries: Vec<Spanned<S::Entry>> = file.read(&manifest, &[manifest.table], |at| Vec::deserialize(at))?;
-        let expected: Vec<S::Expected> = file.read(&manifest, &["expect", manifest.plural], |at| Vec::deserialize(at))?;
+        let entries: Vec<Spanned<S::Entry>> =
+            file.read(&manifest, &[manifest.table], |at| Vec::deserialize(at))?;
+        let expected: Vec<S::Expected> =
+            file.read(&manifest, &["expect", manifest.plural], |at| Vec::deserialize(at))?;
         if entries.is_empty() && expected.is_empty() {
             return Ok(None);
         }
@@ -99,7 +101,8 @@ impl Scenario {
     pub(crate) fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
         let service = service(self)?;
         for topic in &service.inventory.topics {
-            let trial_service::NewTopic { name, partitions, replication_factor, config } = topic.get_ref().clone();
+            let trial_service::NewTopic { name, partitions, replication_factor, config } =
+                topic.get_ref().clone();
             let own = Topic { name, partitions, replication_factor, assignments: Vec::new(), config };
             self.topics.push(Spanned::new(topic.span(), own));
         }

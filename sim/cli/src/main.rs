@@ -42,14 +42,6 @@ mod why;
 
 use out::stale; // SHIM
 // SHIM
-mod explain {
-    pub use crate::out::chains::print_chains;
-}
-// SHIM
-mod monitoring {
-    pub use crate::out::alerts::print_alerts;
-}
-// SHIM
 mod repeat {
     pub use trial_campaign::command::path_word;
 }

@@ -11,7 +11,7 @@ use crate::out::say;
 pub fn print_summary(record: &RunRecord, html: Option<PathBuf>) {
     // A stored record has no field for these steps. Their events carry a mark that the workload defines.
     let failed_steps = record.timeline.events.iter().filter_map(|event| {
-        let (_, what) = event.what.split_once(trial_client::OperateWorkload::FAILED)?;
+        let (_, what) = event.what.split_once(trial_workloads::OperateWorkload::FAILED)?;
         Some(FailedAdminStep { at: Time(event.at_ns), what: what.trim_end() })
     });
     say!("{}", run_summary(record, &Vec::from_iter(failed_steps), html.as_deref()));

@@ -184,9 +184,10 @@ impl Run {
     /// Returns a JSON snapshot of the run: hosts, controller, partitions, active and scheduled faults,
     /// violations and external traffic.
     pub fn state(&self) -> Value {
-        let hosts: Vec<Value> =
-            self.watch.hosts.all().map(|(host, _)| self.host(host)).collect();
-        let controller = self.first_cluster().quorum_leader()
+        let hosts: Vec<Value> = self.watch.hosts.all().map(|(host, _)| self.host(host)).collect();
+        let controller = self
+            .first_cluster()
+            .quorum_leader()
             .map(|(host, broker)| json!({ "host": self.world.name(host), "epoch": broker.quorum().epoch.0 }));
 
         let faults: Vec<Value> = self

@@ -2,9 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_scenarios::{Scenario, plan};
-use trial_world::{
-    Engine, HostControl, Ignore, World, WorldConfig, WorldError,
-};
+use trial_world::{Engine, HostControl, Ignore, World, WorldConfig, WorldError};
 
 use crate::hosts;
 use crate::member::Member;
@@ -20,7 +18,7 @@ const STEP: Span = Span::from_millis(100);
 /// # Errors
 /// [`WorldError`] if a node has a bug.
 pub fn formed(scenario: &Scenario, config: WorldConfig) -> Result<Option<World<Member>>, WorldError> {
-    let mut world = World::new(config);
+    let mut world = World::<Member>::new(config);
     let mut idle = scenario.clone();
     idle.workloads.clear();
     idle.services.clear();

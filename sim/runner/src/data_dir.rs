@@ -16,9 +16,9 @@ use trial_scenarios::{Scenario, plan};
 use trial_storage::log_dir::META_PROPERTIES;
 use trial_world::Engine;
 
-use trial_scenarios::footprint::Footprint;
 use crate::run::{Run, RunError};
 use replicas::Replicas;
+use trial_scenarios::footprint::Footprint;
 
 /// The manifest that identifies the cluster stored in a folder.
 const ABOUT: &str = "trial.json";
@@ -108,7 +108,7 @@ impl DataDir {
     /// # Errors
     /// See [`DataDirError`].
     pub fn open(root: &Path, scenario: &Scenario) -> Result<DataDir, DataDirError> {
-        if !scenario.workloads.is_empty() || !scenario.queries.is_empty() {
+        if !scenario.workloads.is_empty() || !scenario.services.is_empty() {
             return Err(DataDirError::Loaded(scenario.name.clone()));
         }
         let at = |path: &Path| {

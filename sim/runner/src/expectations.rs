@@ -20,7 +20,11 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         list.extend(self.of_pipelines(record, needs_work));
         if needs_work && self.watch.scenario.workloads.iter().any(|workload| workload.get_ref().transacts()) {
             let committed = record.transactions.committed;
-            list.push(other("commits at least 1 transaction".to_owned(), committed > 0, format!("{committed} transactions")));
+            list.push(other(
+                "commits at least 1 transaction".to_owned(),
+                committed > 0,
+                format!("{committed} transactions"),
+            ));
         }
         list.extend(of_services);
         list.extend(self.of_sends(record, needs_work));
@@ -55,7 +59,8 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         let mut list = Vec::new();
         for found in &record.pipelines {
             let group = &found.group;
-            let expected = self.watch.scenario.expect.pipelines.iter().find(|expected| expected.group == *group);
+            let expected =
+                self.watch.scenario.expect.pipelines.iter().find(|expected| expected.group == *group);
             let min = |field: fn(&ExpectedPipeline) -> Option<u64>| expected.and_then(field);
 
             // A pipeline that writes nothing would pass trivially. Expired input is reported instead.
@@ -65,7 +70,9 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
                 (min(|p| p.lost_min), "loses at least", found.lost),
                 (min(|p| p.duplicated_min), "duplicates at least", found.duplicated),
             ] {
-                list.extend(min.map(|min| other(format!("{group} {what} {min}"), count >= min, format!("{count} records"))));
+                list.extend(min.map(|min| {
+                    other(format!("{group} {what} {min}"), count >= min, format!("{count} records"))
+                }));
             }
         }
         list
@@ -78,10 +85,14 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         // A run in which nothing was acknowledged proves nothing.
         let produces = scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
-        let acked_min = expect.acked_min.unwrap_or(u64::from(produces && needs_work && expect.failed_min.is_empty()));
+        let acked_min =
+            expect.acked_min.unwrap_or(u64::from(produces && needs_work && expect.failed_min.is_empty()));
         if acked_min > 0 {
             list.push(Expectation {
-                what: format!("acknowledges at least {acked_min} {}", if acked_min == 1 { "record" } else { "records" }),
+                what: format!(
+                    "acknowledges at least {acked_min} {}",
+                    if acked_min == 1 { "record" } else { "records" }
+                ),
                 met: record.acked_records >= acked_min,
                 found: format!("{} records", record.acked_records),
                 subject: Subject::Acked,
@@ -90,7 +101,11 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         for (error, min) in &expect.failed_min {
             let failed = self.watch.load.failed.get(error.as_str()).copied().unwrap_or(0);
-            list.push(other(format!("at least {min} records fail with {error}"), failed >= *min, format!("{failed} records")));
+            list.push(other(
+                format!("at least {min} records fail with {error}"),
+                failed >= *min,
+                format!("{failed} records"),
+            ));
         }
         list
     }

@@ -10,16 +10,16 @@ use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
 use trial_scenarios::admin::{calls, new_topic};
 use trial_scenarios::plan::{
-    ClientNumbers, cluster_id, bootstrap, broker_properties, client_workload, endpoints, workload_host_names,
-    topic_name,
+    ClientNumbers, bootstrap, broker_properties, client_workload, cluster_id, endpoints, topic_name,
+    workload_host_names,
 };
 use trial_service::Process;
-use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, Server};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
     ValueSize, WorkloadConfig,
 };
+use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, Server};
 
 use crate::member::MemberConfig;
 
@@ -55,14 +55,16 @@ impl HostPlan {
 ///
 /// Their order decides their ids, and so is part of every trace hash.
 pub(crate) fn of(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus) -> Vec<HostPlan> {
-    [servers(scenario), vec![operator(scenario)], of_services(scenario), of_workloads(scenario, corpus)].concat()
+    [servers(scenario), vec![operator(scenario)], of_services(scenario), of_workloads(scenario, corpus)]
+        .concat()
 }
 
 /// Plans the brokers, followed by the dedicated controllers.
 pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
     let cluster = &scenario.cluster;
     let host = |server| StrBytes::from_string(cluster.host_name(server));
-    let voters: BTreeMap<_, _> = cluster.voters().map(|server| (cluster.node_id(server), host(server))).collect();
+    let voters: BTreeMap<_, _> =
+        cluster.voters().map(|server| (cluster.node_id(server), host(server))).collect();
     let properties = broker_properties(scenario);
 
     let plan = |index| {
@@ -126,7 +128,12 @@ fn of_services(scenario: &Scenario) -> Vec<HostPlan> {
     let mut hosts = Vec::new();
     for (index, service) in scenario.services.iter().enumerate() {
         for Process { host, ports, config } in service.deployment.processes(scenario) {
-            hosts.push(HostPlan { name: host, role: Role::Service(index), ports, config: MemberConfig::Service(config) });
+            hosts.push(HostPlan {
+                name: host,
+                role: Role::Service(index),
+                ports,
+                config: MemberConfig::Service(config),
+            });
         }
     }
     hosts
@@ -143,7 +150,8 @@ fn of_workloads(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus
             None => Corpus::new(vec![bytes::Bytes::new()]),
         };
         for client in 0..workload.clients() {
-            let told = client_workload(scenario, index, client, numbers[index], &values).expect("workloads were validated");
+            let told = client_workload(scenario, index, client, numbers[index], &values)
+                .expect("workloads were validated");
             let name = names.next().expect("every client has a name");
             let config = client_config(scenario, &name, bootstrap(scenario), vec![told]);
             hosts.push(HostPlan::client(name, Role::Workload(index), config));
@@ -152,7 +160,12 @@ fn of_workloads(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpus
     hosts
 }
 
-fn client_config(scenario: &Scenario, name: &str, bootstrap: Vec<Endpoint>, workloads: Vec<Arc<dyn WorkloadConfig>>) -> ClientConfig {
+fn client_config(
+    scenario: &Scenario,
+    name: &str,
+    bootstrap: Vec<Endpoint>,
+    workloads: Vec<Arc<dyn WorkloadConfig>>,
+) -> ClientConfig {
     ClientConfig {
         behavior: scenario.behavior(),
         client_id: StrBytes::from_string(name.to_owned()),
@@ -220,7 +233,10 @@ pub fn load(scenario: &Scenario) -> Load {
     let (numbers, _) = ClientNumbers::of(scenario);
     let observers =
         (0..scenario.cluster.nodes).filter(|broker| scenario.cluster.voters().all(|voter| voter != *broker));
-    let mut load = Load { quorum_observers: observers.map(|server| scenario.cluster.node_id(server)).collect(), ..Load::default() };
+    let mut load = Load {
+        quorum_observers: observers.map(|server| scenario.cluster.node_id(server)).collect(),
+        ..Load::default()
+    };
 
     for (workload, numbers) in scenario.workloads.iter().map(|w| w.get_ref()).zip(numbers) {
         if let Some(pipeline) = workload.pipeline()

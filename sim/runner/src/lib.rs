@@ -27,17 +27,20 @@ mod remarks;
 mod roles;
 mod run;
 mod services;
-mod view;
 pub mod spec;
+mod view;
 
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun};
 pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
 pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
-pub use trial_explain::{Detail};
-pub use spec::{RunSpec};
+pub use spec::RunSpec;
+pub use trial_explain::Detail;
 pub use trial_world::Wire;
 
 // SHIM
-pub use {trial_impact::coverage, trial_monitoring::alerts, trial_monitoring::prometheus, trial_scenarios::footprint};
+pub use {
+    trial_impact::coverage, trial_monitoring::alerts, trial_monitoring::prometheus,
+    trial_scenarios::footprint,
+};

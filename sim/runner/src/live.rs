@@ -28,7 +28,11 @@ impl Run {
         Live {
             nodes: nodes.collect(),
             partitions: cluster.partitions(),
-            groups: watch.monitor.as_ref().map(|monitor| cluster.groups(monitor, self.now())).unwrap_or_default(),
+            groups: watch
+                .monitor
+                .as_ref()
+                .map(|monitor| cluster.groups(monitor, self.now()))
+                .unwrap_or_default(),
             faults: self.active.iter().map(live_fault).collect(),
             story: watch.story.as_ref().map(|story| story.tell(self.now(), &self.spans)).unwrap_or_default(),
             violations: watch.checkers.counts().keys().map(ToString::to_string).collect(),

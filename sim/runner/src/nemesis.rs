@@ -48,7 +48,8 @@ impl<E: Engine<Member>> Run<E> {
             self.pass(moment, progress)?;
         }
         self.advance(at, progress)?;
-        let stragglers = self.watch.first().starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
+        let stragglers =
+            self.watch.first().starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
         let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
         self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(lasts))).collect());
         Ok(())

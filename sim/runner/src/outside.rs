@@ -7,7 +7,8 @@ use trial_metadata::config::StaticConfig;
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Time};
 use trial_scenarios::plan;
 use trial_scenarios::properties;
-use trial_world::{Engine, HostId, Unsendable, World};
+use trial_wire::message::MessageError;
+use trial_world::{Engine, HostId, World};
 
 use crate::member::Member;
 use crate::observe::tell_checkers;
@@ -57,7 +58,8 @@ impl Run {
     pub fn is_load_over(&self) -> bool {
         let mut clients = self.watch.hosts.all().filter_map(|(host, _)| self.world.node(host)?.client());
         let end = self.planned();
-        end <= self.now() && (clients.all(|client| client.is_done()) || end + self.scenario.settle() <= self.now())
+        end <= self.now()
+            && (clients.all(|client| client.is_done()) || end + self.scenario.settle() <= self.now())
     }
 
     /// Starts to collect the failures for [`Run::take_failures`].
@@ -110,12 +112,12 @@ impl Run {
     /// Sends an external client's request, or drops it if the connection is closed.
     ///
     /// # Errors
-    /// [`Unsendable`] if the request cannot be encoded in its API version.
-    pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), Unsendable> {
+    /// [`MessageError`] if the request cannot be encoded in its API version.
+    pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let requested = RequestStats::new(self.world.now(), &request);
         tell_checkers(&request.body, &mut self.watch.first_mut().checkers);
         let now = self.now();
-let (_, host) = self.outside();
+        let (_, host) = self.outside();
         if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.request(now, host, conn, &request);
         }

@@ -25,7 +25,9 @@ pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile>
     let mut clients = 0;
     let profile = |host: &HostPlan| match (&scenario.machine.fleet, &host.config, host.role) {
         (None, MemberConfig::Broker(_), _) => scenario.machine.profile(),
-        (Some(fleet), MemberConfig::Broker(broker), _) => fleet.broker(&broker.properties, zone(broker.rack.as_deref(), 0)),
+        (Some(fleet), MemberConfig::Broker(broker), _) => {
+            fleet.broker(&broker.properties, zone(broker.rack.as_deref(), 0))
+        }
         (Some(fleet), _, Role::Workload(index)) => {
             let config = client_config(scenario.workloads[index].get_ref());
             let zone = zone(config.get("client.rack").map(String::as_str), clients);

@@ -27,7 +27,8 @@ impl<E: Engine<Member>> Run<E> {
     /// Judges one cluster. That uses up its judges, so it can be done only once.
     pub(crate) fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
         let mut record = self.figures_of(cluster);
-        record.compression = self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
+        record.compression =
+            self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
 
         let mut expectations = Vec::new();
         let mut remarks = Vec::new();
@@ -80,7 +81,11 @@ impl<E: Engine<Member>> Run<E> {
             variant: scenario.variant().to_string(),
             commit: "unknown".to_owned(),
             verdict: Verdict::Fail,
-            trace_hash: if self.guest.is_some() { String::new() } else { format!("{:032x}", self.world.hash()) },
+            trace_hash: if self.guest.is_some() {
+                String::new()
+            } else {
+                format!("{:032x}", self.world.hash())
+            },
             simulated_ns: now.0,
             events: counters.events,
             rpcs: counters.rpcs,

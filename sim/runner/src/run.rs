@@ -9,12 +9,12 @@ use std::collections::{BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use trial_explain::{Detail, Recorder};
+use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
 use trial_impact::Traffic;
 use trial_impact::coverage::Reached;
+use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
-use trial_faults::{FaultPlan, Hosts, Moment, ResolvedFault};
-use trial_memory::{OutOfMemory, TooLarge};
 use trial_node::{ClientEvent, Span, Time};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
 use trial_scenarios::corpus::CorpusError;
@@ -201,11 +201,19 @@ impl Run {
     ///
     /// # Errors
     /// As for [`Run::new`], and [`RunError::Refused`] if two hosts have one name or a later cluster has a nemesis.
-    pub fn with_clusters(first: Scenario, others: Vec<Scenario>, options: RunOptions) -> Result<Run, RunError> {
+    pub fn with_clusters(
+        first: Scenario,
+        others: Vec<Scenario>,
+        options: RunOptions,
+    ) -> Result<Run, RunError> {
         let has_outside = options.outside.is_some();
         let mut run = Run::with_others_on(first, others, options, World::new)?;
         if has_outside {
-            run.watch.add_host(HostRow { name: OUTSIDE.to_owned(), cluster: ClusterId::FIRST, role: Role::Outside });
+            run.watch.add_host(HostRow {
+                name: OUTSIDE.to_owned(),
+                cluster: ClusterId::FIRST,
+                role: Role::Outside,
+            });
             run.outside = Some(run.world.add_outside(OUTSIDE));
         }
         Ok(run)
@@ -282,7 +290,8 @@ impl<E: Engine<Member>> Run<E> {
     fn finished(mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
         self.watch.keep_traces();
         let events = self.world.recorded().iter();
-        let recorded = events.map(|e| format!("{} {} {} {:032x} {}", e.event, e.at, e.host, e.hash, e.what)).collect();
+        let recorded =
+            events.map(|e| format!("{} {} {} {:032x} {}", e.event, e.at, e.host, e.hash, e.what)).collect();
 
         // Part of a history would look like lost writes to whoever checks it.
         let is_whole = self.stopped.is_none();
@@ -301,7 +310,16 @@ impl<E: Engine<Member>> Run<E> {
 
         let samples = monitor.map(|monitor| monitor.samples);
         let recording = recorder.and_then(|recorder| recorder.finish(&mut record));
-        Ok(Finished { record, other_clusters, samples, reached, recorded, recording, history, read_uncommitted })
+        Ok(Finished {
+            record,
+            other_clusters,
+            samples,
+            reached,
+            recorded,
+            recording,
+            history,
+            read_uncommitted,
+        })
     }
 
     /// Starts every host. Later calls do nothing.

@@ -19,10 +19,14 @@ pub(crate) struct ServiceView<'a, E> {
 
 impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     /// Lists the watcher of each service, with its view.
-    pub(crate) fn services(&self) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a, E>)> + use<'a, E> {
+    pub(crate) fn services(
+        &self,
+    ) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a, E>)> + use<'a, E> {
         let ClusterView { run, watch } = *self;
         let watchers = watch.services.iter().enumerate();
-        watchers.map(move |(index, watcher)| (&**watcher, ServiceView { cluster: ClusterView { run, watch }, index }))
+        watchers.map(move |(index, watcher)| {
+            (&**watcher, ServiceView { cluster: ClusterView { run, watch }, index })
+        })
     }
 }
 
@@ -33,7 +37,11 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Calls the watcher of each of a cluster's services, and returns the results.
-    pub(crate) fn ask_services<T>(&mut self, cluster: ClusterId, ask: impl Fn(&mut dyn Watcher, &dyn RunView) -> T) -> Vec<T> {
+    pub(crate) fn ask_services<T>(
+        &mut self,
+        cluster: ClusterId,
+        ask: impl Fn(&mut dyn Watcher, &dyn RunView) -> T,
+    ) -> Vec<T> {
         // A watcher cannot change while it is part of the run that it looks at.
         let mut watchers = std::mem::take(&mut self.watch.of_mut(cluster).services);
         let answers = watchers.iter_mut().enumerate().map(|(index, watcher)| {

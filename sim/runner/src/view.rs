@@ -69,7 +69,13 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
             broker.hosted(&mut |p, replica| {
                 if replica.leader && replica.leader_epoch == p.leader_epoch {
                     let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
-                    ends.insert(tp, LogEnds { high_watermark: replica.high_watermark, log_end_offset: replica.log_end_offset });
+                    ends.insert(
+                        tp,
+                        LogEnds {
+                            high_watermark: replica.high_watermark,
+                            log_end_offset: replica.log_end_offset,
+                        },
+                    );
                 }
             });
         }

@@ -2,7 +2,7 @@
 
 use trial_node::{Endpoint, Offset, TopicPartition};
 use trial_remote::{BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo};
-use trial_workloads::{topic_name};
+use trial_workloads::topic_name;
 
 use super::*;
 use crate::load::Properties;

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
-use trial_node::{NodeId, KafkaFault, KnownBug};
+use trial_node::{KafkaFault, KnownBug, NodeId};
 
 use crate::Scenario;
 

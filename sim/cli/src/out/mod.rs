@@ -1,7 +1,6 @@
 //! The output that several commands share. This file writes to stdout and stderr without panicking on a closed
 //! pipe (`trial list | head -1`).
 
-pub mod alerts;
 pub mod repeat;
 pub mod report;
 pub mod shrunk;

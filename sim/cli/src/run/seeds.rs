@@ -12,13 +12,13 @@ use trial_reports::{CauseRecord, Verdict};
 use trial_runner::spec::{Changes, EngineKind, ScenarioSource};
 use trial_runner::{PreparedRun, RunSpec};
 
-use crate::out::{complain, say, self, repeat};
-use crate::summary::{print_failures};
-use super::{RunArgs};
-use super::junit::{Suites};
-use crate::flags::{Range};
+use super::RunArgs;
+use super::junit::Suites;
+use crate::flags::Range;
 use crate::input::{duration, recipe};
-use crate::{rerun};
+use crate::out::{self, complain, repeat, say};
+use crate::rerun;
+use crate::summary::print_failures;
 
 /// Runs the seeds. Returns true if all passed.
 pub fn run(

@@ -1,9 +1,10 @@
 //! Runs `[[query]]` end to end.
 
 use expect_test::expect;
+use trial_query::Queries;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Run, RunOptions};
-use trial_scenarios::{Scenario, catalog};
+use trial_scenarios::{ReadOptions, Scenario, Services, catalog};
 use trial_streams::{Consumed, JoinKind, Produced, StreamsBuilder, serdes};
 
 /// Counts 100 clicks by user.
@@ -177,7 +178,9 @@ fn a_plan_from_the_builder_joins_a_global_table() {
     let rest = "[[query]]\nname = 'names'\ninstances = 2\nstart = '7s'\n\
         [[expect.queries]]\nname = 'names'\noutputs_min = 50\noutputs_max = 50";
     let file = COUNT.replace("-- more", sql) + rest;
-    green(run(&Scenario::with_plans("names.toml", &file, &[builder.build().unwrap()]).unwrap(), &[]));
+    let services = Services::built_in().with(Queries { plans: vec![builder.build().unwrap()] });
+    let options = ReadOptions { services, ..ReadOptions::default() };
+    green(run(&Scenario::from_toml_with("names.toml", &file, &options).unwrap(), &[]));
 }
 
 #[test]

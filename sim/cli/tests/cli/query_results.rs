@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use trial_query::QueryRecord;
 use trial_reports::RunRecord;
 
 use crate::harness::{folder, text, trial_in};
@@ -48,7 +49,9 @@ fn the_report_and_the_prompt_show_a_restored_table() {
     let folder = scenario("query-report", "[[fault]]\nat = '7s'\nkill = 'query-0'\nfor = '500ms'");
     let record: RunRecord =
         serde_json::from_str(&trial(&folder, "run race.toml --json --report out")).unwrap();
-    let (totals, task) = (&record.queries[0], &record.queries[0].tasks[0]);
+    let queries: Vec<QueryRecord> = record.services.get("queries").unwrap().figures().unwrap();
+    let totals = &queries[0];
+    let task = &totals.tasks[0];
     assert_eq!((task.processed, task.stores[0].entries), (40, 1));
     assert_eq!(Vec::from_iter(task.restorations.iter().map(|it| it.records > 0)), [false, true]);
     assert_eq!(totals.result.rows[0].value.as_deref(), Some(r#"{"N":40}"#));

@@ -49,6 +49,7 @@ impl Node for Probe {
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         let what = match input {
+            Input::HttpRequest { .. } | Input::HttpResponse { .. } => panic!("nobody here speaks HTTP"),
             Input::Timeout if self.stops_at.is_some_and(|at| at <= now.mono) => {
                 return io.halt(HaltReason::Shutdown);
             }

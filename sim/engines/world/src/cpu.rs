@@ -15,7 +15,9 @@ impl CpuProfile {
             Input::Request { request, .. } => {
                 self.per_message_in + self.body(bytes) + self.batches(&request.body)
             }
-            Input::Response { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } => self.per_message_in + self.body(bytes),
+            Input::Response { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } => {
+                self.per_message_in + self.body(bytes)
+            }
             _ => Span::ZERO,
         }
     }

@@ -83,7 +83,9 @@ impl Unsendable {
     pub fn sent_by(self, at: Time, host: &str) -> WorldError {
         let host = host.to_owned();
         match self {
-            Unsendable::Kafka(MessageError { api, version, what }) => WorldError::BadMessage { at, host, api, version, what },
+            Unsendable::Kafka(MessageError { api, version, what }) => {
+                WorldError::BadMessage { at, host, api, version, what }
+            }
             Unsendable::Http(error) => WorldError::BadHttp { at, host, error },
         }
     }

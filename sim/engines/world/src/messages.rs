@@ -22,8 +22,12 @@ impl Messages {
         self.places[place as usize] = match std::mem::replace(send, Effect::Close { conn: ConnId(0) }) {
             Effect::Send { conn, message: Message::Request(request) } => Input::Request { conn, request },
             Effect::Send { conn, message: Message::Response(response) } => Input::Response { conn, response },
-            Effect::Send { conn, message: Message::HttpRequest(request) } => Input::HttpRequest { conn, request },
-            Effect::Send { conn, message: Message::HttpResponse(response) } => Input::HttpResponse { conn, response },
+            Effect::Send { conn, message: Message::HttpRequest(request) } => {
+                Input::HttpRequest { conn, request }
+            }
+            Effect::Send { conn, message: Message::HttpResponse(response) } => {
+                Input::HttpResponse { conn, response }
+            }
             _ => unreachable!("the effect is not a send"),
         };
         place

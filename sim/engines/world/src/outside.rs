@@ -6,9 +6,10 @@
 //! the same times produce the same run.
 
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Message, Node, Request, Time};
+use trial_wire::message::MessageError;
 
-use crate::error::Unsendable;
 use crate::config::MachineProfile;
+use crate::error::Unsendable;
 use crate::machine::Machine;
 use crate::net::EndState;
 use crate::step::{hash_message, hash_notice};
@@ -58,17 +59,24 @@ impl<N: Node> World<N> {
     /// request is dropped.
     ///
     /// # Errors
-    /// [`Unsendable`] if the request cannot be encoded in its version. The world is unchanged.
+    /// [`MessageError`] if the request cannot be encoded in its version. The world is unchanged.
     pub fn outside_request(
         &mut self,
         host: HostId,
         conn: ConnId,
         request: Request,
-    ) -> Result<(), Unsendable> {
+    ) -> Result<(), MessageError> {
         let Some(pipe) = self.outside_mut(host).conns.get(conn) else { return Ok(()) };
         let mut message = Message::Request(request);
         let (now, wire) = (self.sim.now, self.config.wire);
-        let size = hash_message(&mut self.sim.trace, now, host.0, conn.0, &mut message, wire)?;
+        let size =
+            hash_message(&mut self.sim.trace, now, host.0, conn.0, &mut message, wire).map_err(|error| {
+                match error {
+                    Unsendable::Kafka(error) => error,
+                    Unsendable::Http(_) => unreachable!("the message is Kafka's"),
+                }
+            })?;
+
         let mut send = Effect::Send { conn, message };
         self.record(host, &send);
         let place = self.sim.net.messages.insert(&mut send);

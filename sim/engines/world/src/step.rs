@@ -9,8 +9,8 @@ use trial_wire::ApiKey;
 use trial_wire::api::lookup;
 use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::message::{
-    decode_request, decode_response, encode_request, encode_response, encode_response_vectored,
-    request_api, request_overhead, response_api, response_overhead,
+    decode_request, decode_response, encode_request, encode_response, encode_response_vectored, request_api,
+    request_overhead, response_api, response_overhead,
 };
 
 use crate::config::Wire;

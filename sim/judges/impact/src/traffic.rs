@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Input, Request, Time};
-use trial_reports::Series;
 use trial_reports::OutsideTraffic;
+use trial_reports::Series;
 use trial_wire::messages::{FetchResponse, ProduceResponse};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
-use crate::seconds::Seconds;
 use crate::load::{Latency, distribution};
+use crate::seconds::Seconds;
 
 /// Totals for a whole run.
 pub struct Traffic {

@@ -54,7 +54,8 @@ impl<'a> ClusterNow<'a> {
     /// Describes the partitions of all topics but the internal ones.
     pub fn partitions(&self) -> Vec<LivePartition> {
         let Some(survey) = &self.survey else { return Vec::new() };
-        let replicas = self.probes.iter().filter_map(|probe| probe.node).flat_map(|node| node.replica_gauges());
+        let replicas =
+            self.probes.iter().filter_map(|probe| probe.node).flat_map(|node| node.replica_gauges());
         let min_isr: BTreeMap<_, _> = replicas
             .filter_map(|replica| Some(((replica.id.topic_id, replica.id.partition), replica.isr?.1)))
             .collect();
@@ -81,16 +82,22 @@ impl<'a> ClusterNow<'a> {
         let mut groups = Vec::new();
         for (name, group) in survey.groups() {
             let Some(coordinator) = self.place(group.coordinator) else { continue };
-            let topics = group.topics.iter().filter_map(|(topic, offsets)| Some((survey.topic(topic)?, offsets)));
-            let offsets = topics.flat_map(|(topic, offsets)| offsets.iter().map(move |offset| (topic, *offset)));
-            let lags = Vec::from_iter(offsets.filter_map(|(topic, offset)| monitor.history().lag(now, survey, topic, offset)));
+            let topics =
+                group.topics.iter().filter_map(|(topic, offsets)| Some((survey.topic(topic)?, offsets)));
+            let offsets =
+                topics.flat_map(|(topic, offsets)| offsets.iter().map(move |offset| (topic, *offset)));
+            let lags = Vec::from_iter(
+                offsets.filter_map(|(topic, offset)| monitor.history().lag(now, survey, topic, offset)),
+            );
 
             groups.push(LiveGroup {
                 name,
                 coordinator,
                 members: group.members,
                 rebalancing: group.rebalancing,
-                lag_records: lags.iter().fold(0, |sum, (records, _)| sum.saturating_add((*records).max(0) as u64)),
+                lag_records: lags
+                    .iter()
+                    .fold(0, |sum, (records, _)| sum.saturating_add((*records).max(0) as u64)),
                 lag_ns: lags.iter().map(|(_, age)| age.0).max().unwrap_or(0),
             });
         }

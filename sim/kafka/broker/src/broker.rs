@@ -191,7 +191,9 @@ impl Node for Broker {
                 self.channels.response(now, io, conn, response);
             }
             // Kafka reads the first bytes as an absurd length, and hangs up.
-            Input::HttpRequest { conn, .. } | Input::HttpResponse { conn, .. } => self.connections.close(io, conn),
+            Input::HttpRequest { conn, .. } | Input::HttpResponse { conn, .. } => {
+                self.connections.close(io, conn)
+            }
             Input::Signal(Signal::Terminate) => self.terminate(now, io),
             Input::Signal(Signal::ResignQuorumLeadership) => self.resign(now, io),
         }

@@ -8,7 +8,9 @@ use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, Story, TimelineBuilder};
 use trial_monitoring::prometheus::Monitor;
-use trial_node::{ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent};
+use trial_node::{
+    ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent,
+};
 use trial_scenarios::Scenario;
 use trial_service::{WatchOptions, Watcher};
 use trial_wire::RequestKind;
@@ -59,7 +61,13 @@ pub struct ClusterWatch {
 
 impl ClusterWatch {
     /// Creates the judges that every run has. `wall_start_ms` is the run's wall clock at its start.
-    pub(crate) fn new(id: ClusterId, scenario: Scenario, table: &HostTable, wall_start_ms: i64, options: WatchOptions) -> ClusterWatch {
+    pub(crate) fn new(
+        id: ClusterId,
+        scenario: Scenario,
+        table: &HostTable,
+        wall_start_ms: i64,
+        options: WatchOptions,
+    ) -> ClusterWatch {
         let mut checkers = Checkers::new(&scenario.checked_properties());
         checkers.describe(Load { wall_start_ms, ..hosts::load(&scenario) });
         let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
@@ -100,7 +108,9 @@ impl ClusterWatch {
         while let Some(violation) = self.checkers.violations().get(self.traces.len()) {
             // Some violations are only found long after they happened.
             let before = self.recent.iter().filter(|(at, ..)| *at <= violation.at);
-            self.traces.push(before.map(|(at, host, event)| format!("{at} {} {event}", table[*host].name)).collect());
+            self.traces.push(
+                before.map(|(at, host, event)| format!("{at} {} {event}", table[*host].name)).collect(),
+            );
             if let Some(recorder) = &mut self.recorder {
                 recorder.violated(violation);
             }
@@ -127,7 +137,13 @@ impl ClusterWatch {
     /// # Errors
     /// If a judge cannot read a broker's log.
     #[inline]
-    pub(super) fn step(&mut self, table: &HostTable, step: &StepFacts<'_>, node: &Member, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    pub(super) fn step(
+        &mut self,
+        table: &HostTable,
+        step: &StepFacts<'_>,
+        node: &Member,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
         match node {
             Member::Broker(broker) => self.impact.broker_stepped(step, &**broker, &mut self.timeline),
             Member::Client(client) => self.impact.client_stepped(step, client, &mut self.load),
@@ -203,13 +219,20 @@ impl ClusterWatch {
                     self.checkers.isr_proposed(step.at, proposal);
                 }
             }
-            (Effect::Send { message: Message::Request(request), .. }, _) => tell_checkers(&request.body, &mut self.checkers),
+            (Effect::Send { message: Message::Request(request), .. }, _) => {
+                tell_checkers(&request.body, &mut self.checkers)
+            }
             _ => {}
         }
     }
 
     #[inline]
-    fn broker_stepped(&mut self, step: &StepFacts<'_>, broker: &Broker, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    fn broker_stepped(
+        &mut self,
+        step: &StepFacts<'_>,
+        broker: &Broker,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
         if let Some(monitor) = &mut self.monitor {
             monitor.step(step, broker);
         }

@@ -23,7 +23,12 @@ struct Progress {
 
 impl<E: Engine<Member>> Run<E> {
     /// Audits a cluster, and has its checkers make their last checks. `pending` is what the drain left.
-    pub(super) fn audit_and_finish(&mut self, cluster: ClusterId, mut pending: Vec<Pending>, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+    pub(super) fn audit_and_finish(
+        &mut self,
+        cluster: ClusterId,
+        mut pending: Vec<Pending>,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<(), RunError> {
         // Leader balancing may be moving a coordinator when the audit ends.
         let mut committed = self.cluster(cluster).committed_offsets();
         pending.extend(self.audit(cluster, progress)?);
@@ -46,7 +51,11 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Rereads every topic from the start with a fresh consumer, to catch records that were lost after being
     /// read. Returns the reads that did not finish.
-    fn audit(&mut self, cluster: ClusterId, progress: &mut dyn FnMut(Time)) -> Result<Vec<Pending>, RunError> {
+    fn audit(
+        &mut self,
+        cluster: ClusterId,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<Vec<Pending>, RunError> {
         let view = self.cluster(cluster);
         let topics = view.topics_at_the_end();
         if topics.is_empty() {
@@ -115,7 +124,10 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
             for p in consumer.partitions {
                 // Records above a stuck high watermark are unreadable but not lost.
-                if p.position.zip(ends.get(&p.tp)).is_some_and(|(position, ends)| position >= ends.log_end_offset) {
+                if p.position
+                    .zip(ends.get(&p.tp))
+                    .is_some_and(|(position, ends)| position >= ends.log_end_offset)
+                {
                     progress.done.push(p.tp);
                 } else {
                     let summary = format!("the audit cannot read {} to its end", p.tp);

@@ -42,7 +42,8 @@ impl<E: Engine<Member>> Run<E> {
             match self.world.apply(&fault, &mut self.watch) {
                 Ok(()) => {}
                 Err(FaultError::NothingToStrike(what)) => {
-                    let what = format!("{what} (no effect: the file does not exist or has no data on the device)");
+                    let what =
+                        format!("{what} (no effect: the file does not exist or has no data on the device)");
                     self.spans.push(without_effect(moment, what));
                     return Ok(());
                 }
@@ -58,7 +59,12 @@ impl<E: Engine<Member>> Run<E> {
             None => Time::MAX,
         };
         let span = self.spans.len();
-        self.spans.push(FaultSpan { from_ns: moment.at.0, to_ns: to.0, hosts: fault.hosts().names().to_vec(), what: fault.to_string() });
+        self.spans.push(FaultSpan {
+            from_ns: moment.at.0,
+            to_ns: to.0,
+            hosts: fault.hosts().names().to_vec(),
+            what: fault.to_string(),
+        });
         let injected = self.injected.entries.len();
         self.injected.entries.push(FaultEntry::once(Span(moment.at.0), fault.clone(), written));
 
@@ -93,7 +99,9 @@ impl<E: Engine<Member>> Run<E> {
         if let Fault::ClockSkew { on, offset, ppm } = fault {
             for error in [*offset, i64::from(*ppm)].into_iter().filter(|error| *error != 0) {
                 let way = if error > 0 { KafkaFault::ClockAhead } else { KafkaFault::ClockBehind };
-                watch.wrong_clocks.extend(on.names().iter().filter_map(|name| Some((self.world.find(name)?, way))));
+                watch
+                    .wrong_clocks
+                    .extend(on.names().iter().filter_map(|name| Some((self.world.find(name)?, way))));
             }
             watch.checkers.clock_skewed();
         }

@@ -52,7 +52,8 @@ impl<E: Engine<Member>> Run<E> {
         loop {
             let clusters = self.watch.cluster_ids().zip(&mut samples);
             let pending = Vec::from_iter(clusters.map(|(id, samples)| self.cluster(id).pending(samples)));
-            let is_drained = pending.iter().all(Vec::is_empty) && self.watch.clusters.iter().all(|cluster| cluster.checkers.all_acked_are_read());
+            let is_drained = pending.iter().all(Vec::is_empty)
+                && self.watch.clusters.iter().all(|cluster| cluster.checkers.all_acked_are_read());
             if is_drained || self.world.now() >= deadline {
                 return Ok(pending);
             }
@@ -86,7 +87,8 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
     /// Lists everything that has not recovered yet.
     pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Pending> {
-        let mut state = ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
+        let mut state =
+            ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
         // External clients may reassign partitions too.
         if !self.has_outside_clients() {
             state.assignments = trial_scenarios::admin::assignments(&self.watch.scenario);
@@ -94,7 +96,8 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         let run = self.run;
         let ends = self.log_ends();
-        let mut unfinished = Vec::from_iter(self.services().flat_map(|(watcher, view)| watcher.pending(&view)));
+        let mut unfinished =
+            Vec::from_iter(self.services().flat_map(|(watcher, view)| watcher.pending(&view)));
         for (host, row) in self.hosts() {
             if let Some(server) = row.server().filter(|server| !server.is_broker) {
                 state.controllers.extend([(server.node, row.name.as_str())]);
@@ -102,7 +105,9 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
             match (run.world.node(host), row.role) {
                 (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
-                (Some(Member::Client(client)), _) => unfinished.extend(self.note_client(&client.view(), &ends, &mut state)),
+                (Some(Member::Client(client)), _) => {
+                    unfinished.extend(self.note_client(&client.view(), &ends, &mut state))
+                }
                 (Some(Member::Service(_)), _) | (None, Role::Outside) => {}
                 (None, Role::Server(server)) if run.is_struck(host) => state.struck.push(server.node),
                 (None, Role::Server(server)) => state.down.push((server.node, run.why_down(host))),
@@ -117,14 +122,20 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     }
 
     /// Adds a client's unanswered records and unread partitions to `state`. Returns the rest that it waits for.
-    fn note_client(&self, client: &ClientView, ends: &BTreeMap<TopicPartition, LogEnds>, state: &mut ClusterState<'_>) -> Vec<Pending> {
+    fn note_client(
+        &self,
+        client: &ClientView,
+        ends: &BTreeMap<TopicPartition, LogEnds>,
+        state: &mut ClusterState<'_>,
+    ) -> Vec<Pending> {
         let checkers = &self.watch.checkers;
         state.outstanding += client.producers.iter().map(|producer| producer.outstanding).sum::<u64>();
 
         let mut unfinished = unfinished_at(client);
         for consumer in &client.consumers {
             // A member that gave up its partitions to rejoin is behind in none of them.
-            let is_rejoining = consumer.epoch.is_some() && matches!(consumer.holdup.request, Some((ApiKey::JoinGroup, _)));
+            let is_rejoining =
+                consumer.epoch.is_some() && matches!(consumer.holdup.request, Some((ApiKey::JoinGroup, _)));
             if is_rejoining && !checkers.all_acked_are_read() {
                 let summary = format!("consumer {} is still rejoining its group", consumer.number);
                 unfinished.push(Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup));
@@ -134,8 +145,14 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
                 // The consumer's own end offset is stale if it has stopped fetching.
                 let end = ends.get(&p.tp).map(|ends| ends.high_watermark).max(p.end_offset);
                 if p.position.is_none() || p.position < end {
-                    let text = |offset: Option<Offset>| offset.map_or("nothing".to_owned(), |it| it.to_string());
-                    let what = format!("read up to {}, the end is {}{}", text(p.position), text(end), consumer.holdup);
+                    let text =
+                        |offset: Option<Offset>| offset.map_or("nothing".to_owned(), |it| it.to_string());
+                    let what = format!(
+                        "read up to {}, the end is {}{}",
+                        text(p.position),
+                        text(end),
+                        consumer.holdup
+                    );
                     state.behind.push((consumer.number, p.tp.clone(), what));
                 }
             }
@@ -155,7 +172,7 @@ pub fn unfinished_at(view: &ClientView) -> Vec<Pending> {
             });
         };
         let id = transaction.id.number;
-let since = transaction.since;
+        let since = transaction.since;
         let summary = format!("transaction {id} of producer {number} has been open since {since}");
         Some(Pending::new(Symptom::TransactionOpenAtProducer, summary).remarking(holdup))
     });

@@ -23,19 +23,32 @@ impl<E: Engine<Member>> Run<E> {
     ///
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::Refused`], [`RunError::TooLarge`], [`RunError::NeedsOutside`].
-    pub(crate) fn on(scenario: Scenario, options: RunOptions, make: impl FnOnce(WorldConfig) -> E) -> Result<Run<E>, RunError> {
+    pub(crate) fn on(
+        scenario: Scenario,
+        options: RunOptions,
+        make: impl FnOnce(WorldConfig) -> E,
+    ) -> Result<Run<E>, RunError> {
         Run::with_others_on(scenario, Vec::new(), options, make)
     }
 
-    pub(super) fn with_others_on(first: Scenario, others: Vec<Scenario>, options: RunOptions, make: impl FnOnce(WorldConfig) -> E) -> Result<Run<E>, RunError> {
+    pub(super) fn with_others_on(
+        first: Scenario,
+        others: Vec<Scenario>,
+        options: RunOptions,
+        make: impl FnOnce(WorldConfig) -> E,
+    ) -> Result<Run<E>, RunError> {
         if first.nemesis.is_some() && options.outside.is_some() {
             return Err(RunError::ServedNemesis);
         }
         if others.iter().any(|other| other.nemesis.is_some()) {
-            return Err(RunError::Refused { engine: E::NAME, what: "only the first cluster can have a [nemesis]".to_owned() });
+            return Err(RunError::Refused {
+                engine: E::NAME,
+                what: "only the first cluster can have a [nemesis]".to_owned(),
+            });
         }
         let scenarios = [first].into_iter().chain(others);
-        let scenarios = Vec::from_iter(scenarios.map(|scenario| scenario.varied(options.seed, E::MODELS_COSTS)));
+        let scenarios =
+            Vec::from_iter(scenarios.map(|scenario| scenario.varied(options.seed, E::MODELS_COSTS)));
 
         let mut config = WorldConfig::new(options.seed);
         config.wire = options.wire;
@@ -60,7 +73,9 @@ impl<E: Engine<Member>> Run<E> {
         }
 
         let wanted = WatchOptions { all_rows: options.all_rows };
-        let clusters = ids.zip(scenarios).map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
+        let clusters = ids
+            .zip(scenarios)
+            .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
         let mut clusters = Vec::from_iter(clusters);
         let seed = options.seed;
         add_optional_judges(&mut clusters[0], &table, options, wall_start_ms);
@@ -68,14 +83,26 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
-    pub fn of_clients(scenario: Scenario, config: &WorldConfig, plan: FaultPlan, mut world: E, clients: Vec<HostPlan>) -> Run<E> {
+    pub fn of_clients(
+        scenario: Scenario,
+        config: &WorldConfig,
+        plan: FaultPlan,
+        mut world: E,
+        clients: Vec<HostPlan>,
+    ) -> Run<E> {
         let mut table = HostTable::default();
         for client in clients {
             table.add(client.row(ClusterId::FIRST));
             world.add_host(client.on(MachineProfile::default()));
         }
 
-        let cluster = ClusterWatch::new(ClusterId::FIRST, scenario, &table, config.wall_start_ms, WatchOptions::default());
+        let cluster = ClusterWatch::new(
+            ClusterId::FIRST,
+            scenario,
+            &table,
+            config.wall_start_ms,
+            WatchOptions::default(),
+        );
         Run::of(config.seed, plan, world, RunObserver::new(table, vec![cluster]))
     }
 
@@ -103,7 +130,12 @@ impl<E: Engine<Member>> Run<E> {
 }
 
 /// Refuses a scenario that does not fit the memory budget, the engine or the options.
-fn admit<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan, options: &RunOptions) -> Result<(), RunError> {
+fn admit<E: Engine<Member>>(
+    engine: &E,
+    scenario: &Scenario,
+    plan: &FaultPlan,
+    options: &RunOptions,
+) -> Result<(), RunError> {
     // External clients may leave long before the scenario's load is over.
     match options.outside {
         None => Footprint::of(scenario, options.corpus.as_ref()).admit()?,
@@ -119,13 +151,22 @@ fn admit<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan, o
     Ok(())
 }
 
-fn add_hosts<E: Engine<Member>>(engine: &mut E, table: &mut HostTable, cluster: ClusterId, scenario: &Scenario, options: &RunOptions) -> Result<(), RunError> {
+fn add_hosts<E: Engine<Member>>(
+    engine: &mut E,
+    table: &mut HostTable,
+    cluster: ClusterId,
+    scenario: &Scenario,
+    options: &RunOptions,
+) -> Result<(), RunError> {
     let plans = with_values(options.corpus.as_ref(), |values| hosts::of(scenario, values))?;
     let profiles = crate::profiles::of(scenario, &plans);
     for (plan, profile) in plans.into_iter().zip(profiles) {
         trial_memory::spent().map_or(Ok(()), Err)?;
         if engine.find(&plan.name).is_some() {
-            let what = format!("two hosts are called {}; give each cluster and service a name of its own", plan.name);
+            let what = format!(
+                "two hosts are called {}; give each cluster and service a name of its own",
+                plan.name
+            );
             return Err(RunError::Refused { engine: E::NAME, what });
         }
 
@@ -141,7 +182,9 @@ fn add_optional_judges(watch: &mut ClusterWatch, table: &HostTable, options: Run
     watch.history = options.history.then(Vec::new);
 
     if let Some(settings) = options.monitoring {
-        let servers = Vec::from_iter(table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())));
+        let servers = Vec::from_iter(
+            table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())),
+        );
         watch.monitor = Some(Box::new(Monitor::new(settings, &watch.scenario, &servers, wall_start_ms)));
         watch.story = options.outside.map(|_| Story::default());
     }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{
-    ConnId, Endpoint, Input, Io, Node, Now, OpenError, Pending, Property, PropertyInfo, ServiceProperty, Span,
-    Symptom, Time,
+    ConnId, Endpoint, Input, Io, Node, Now, OpenError, Pending, Property, PropertyInfo, ServiceProperty,
+    Span, Symptom, Time,
 };
 use trial_reports::layout::{Block, Section, Summary};
 use trial_reports::{Expectation, Presentation, RunRecord, ServiceRecord, Subject, draw::TimeAxis};
@@ -88,19 +88,20 @@ impl Deployment for CounterDeployment {
     }
 
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
-        let processes = self.entries.iter().map(Spanned::get_ref).flat_map(|CounterEntry { name, durable }| {
-            let client = Client {
-                server: Endpoint::new(name.clone(), PORT),
-                next_at: Time::ZERO + scenario.warmup(),
-                stop_at: Time::ZERO + scenario.duration(),
-                conn: None,
-                answer: None,
-            };
-            [
-                Process::new::<Server>(name.clone(), vec![PORT], *durable),
-                Process::new::<Client>(format!("{name}-client"), Vec::new(), client),
-            ]
-        });
+        let processes =
+            self.entries.iter().map(Spanned::get_ref).flat_map(|CounterEntry { name, durable }| {
+                let client = Client {
+                    server: Endpoint::new(name.clone(), PORT),
+                    next_at: Time::ZERO + scenario.warmup(),
+                    stop_at: Time::ZERO + scenario.duration(),
+                    conn: None,
+                    answer: None,
+                };
+                [
+                    Process::new::<Server>(name.clone(), vec![PORT], *durable),
+                    Process::new::<Client>(format!("{name}-client"), Vec::new(), client),
+                ]
+            });
         processes.collect()
     }
 
@@ -132,7 +133,9 @@ impl Node for Server {
             return io.http_respond(conn, HttpResponse::new(StatusCode::NOT_FOUND, ""));
         }
 
-        if self.durable && io.disk.open(FILE, true).and_then(|file| io.disk.append(file, &["x".into()])).is_err() {
+        if self.durable
+            && io.disk.open(FILE, true).and_then(|file| io.disk.append(file, &["x".into()])).is_err()
+        {
             return io.http_respond(conn, HttpResponse::new(StatusCode::INTERNAL_SERVER_ERROR, ""));
         }
         io.http_respond(conn, HttpResponse::new(StatusCode::OK, self.next.to_string()));
@@ -213,12 +216,13 @@ impl Watcher for CounterWatcher {
 
     fn findings(&mut self, _: &dyn RunView) -> Findings {
         let answered = (self.seen.len() + self.repeated.len()) as u64;
-        let expectations = self.deployment.expected.iter().map(|ExpectedCounter { answered_min }| Expectation {
-            what: format!("counters answer at least {answered_min} times"),
-            met: answered >= *answered_min,
-            found: format!("{answered} times"),
-            subject: Subject::Other,
-        });
+        let expectations =
+            self.deployment.expected.iter().map(|ExpectedCounter { answered_min }| Expectation {
+                what: format!("counters answer at least {answered_min} times"),
+                met: answered >= *answered_min,
+                found: format!("{answered} times"),
+                subject: Subject::Other,
+            });
 
         let record = ServiceRecord::new(Counters::MANIFEST.plural, CounterRecord { answered });
         Findings { expectations: expectations.collect(), record: Some(record), ..Findings::default() }

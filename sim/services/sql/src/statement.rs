@@ -9,7 +9,7 @@ use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;
 use crate::planner::{StateLayout, TableView};
-use crate::{PullQuery, Ranking, FinalResults};
+use crate::{FinalResults, PullQuery, Ranking};
 
 /// The result of a statement. The catalog already reflects it.
 #[derive(Clone, Debug)]

@@ -85,7 +85,8 @@ impl Node for ClientNode {
             }
             Input::Accepted { .. }
             | Input::Request { .. }
-| Input::HttpRequest { .. } | Input::HttpResponse { .. }
+            | Input::HttpRequest { .. }
+            | Input::HttpResponse { .. }
             | Input::Signal(Signal::ResignQuorumLeadership) => {}
         }
         self.stop_passed |= self.stop_at.is_some_and(|at| at <= now.mono);
@@ -165,7 +166,12 @@ fn open_workload(
 pub fn conn_of(input: &Input) -> Option<ConnId> {
     match input {
         Input::Connected { conn } | Input::Closed { conn, .. } | Input::Response { conn, .. } => Some(*conn),
-        Input::Timeout | Input::Accepted { .. } | Input::Request { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } | Input::Signal(_) => None,
+        Input::Timeout
+        | Input::Accepted { .. }
+        | Input::Request { .. }
+        | Input::HttpRequest { .. }
+        | Input::HttpResponse { .. }
+        | Input::Signal(_) => None,
     }
 }
 

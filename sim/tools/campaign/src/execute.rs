@@ -15,6 +15,7 @@ use trial_server::session::{
 };
 use trial_server::{Cluster, ServedRun};
 
+use crate::Abort;
 use crate::job::{Breakdown, Job, JobOutput, TopicShape};
 
 /// Runs a job. `progress` is called whenever simulated time advances. `unexplained` gets a red run before it is
@@ -74,8 +75,8 @@ impl From<JobError> for Breakdown {
         let chain = std::iter::successors(Some(&error as &dyn Error), |error| (*error).source());
         let message = chain.map(ToString::to_string).collect::<Vec<_>>().join(": ");
         match error {
-            JobError::Run(RunError::World { .. } | RunError::Fault { .. } | RunError::Disk { .. }) => {
-                Breakdown::Aborted(message)
+            JobError::Run(error) if let Some(abort) = Abort::of(&error, message.clone()) => {
+                Breakdown::Aborted(abort)
             }
             JobError::Run(RunError::TooLarge(_) | RunError::OutOfMemory(_)) => {
                 Breakdown::OutOfMemory(message)

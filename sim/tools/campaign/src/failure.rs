@@ -67,6 +67,7 @@ impl Abort {
         let kind = match error {
             RunError::World { error, .. } => match error {
                 WorldError::BadMessage { api, .. } => AbortKind::InvalidMessage { api: format!("{api:?}") },
+                WorldError::BadHttp { .. } => AbortKind::InvalidMessage { api: "HTTP".to_owned() },
                 WorldError::WrongEnd { what, .. } => AbortKind::WrongEnd { sent: (*what).to_owned() },
                 WorldError::Sockets { .. } => AbortKind::Sockets,
                 WorldError::Livelock { .. } => AbortKind::Livelock,

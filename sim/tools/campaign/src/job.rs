@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use trial_reports::{RunRecord, TypedFacts};
-use trial_runner::{RunSpec};
+use trial_runner::RunSpec;
 use trial_runner::coverage::Reached;
 use trial_server::session::InputRef;
 

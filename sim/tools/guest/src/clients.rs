@@ -12,8 +12,8 @@ use trial_workloads::{
     topic_name,
 };
 
-use trial_world::Role;
 use trial_runner::hosts::HostPlan;
+use trial_world::Role;
 
 /// Settings shared by all clients in the run.
 #[derive(Clone)]
@@ -27,7 +27,13 @@ pub(crate) struct ClientSettings {
 }
 
 impl ClientSettings {
-    fn process(&self, name: String, index: usize, workload: Arc<dyn WorkloadConfig>, stop_at: Option<Time>) -> HostPlan {
+    fn process(
+        &self,
+        name: String,
+        index: usize,
+        workload: Arc<dyn WorkloadConfig>,
+        stop_at: Option<Time>,
+    ) -> HostPlan {
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
             behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
@@ -51,7 +57,9 @@ impl ClientSettings {
     ) -> Result<Vec<HostPlan>, InvalidField> {
         let mut names = host_names(scenario).into_iter();
         let mut hosts = Vec::new();
-        for (index, (workload, numbers)) in scenario.workloads.iter().zip(ClientNumbers::of(scenario).0).enumerate() {
+        for (index, (workload, numbers)) in
+            scenario.workloads.iter().zip(ClientNumbers::of(scenario).0).enumerate()
+        {
             let workload = workload.get_ref();
             let values = match workload.value_bytes() {
                 Some(bytes) => corpus(bytes),

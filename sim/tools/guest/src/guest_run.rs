@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
-use trial_node::{Offset, Span, Time, TopicPartition, Pending, Symptom};
+use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_remote::{ClusterAdmin, ClusterError, Pushback, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
-use trial_world::{ClusterId, Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
+use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
 
 use trial_runner::Member;
 use trial_runner::hosts::{self, HostPlan};
@@ -428,7 +428,8 @@ impl GuestRun<'_> {
 
     fn finished(self) -> Result<Finished, GuestError> {
         let (mut run, broken_off, failed) = (self.run, self.broken_off, self.failed_commands);
-        let history = run.watch.first_mut().history.take().filter(|_| run.stopped.is_none()).unwrap_or_default();
+        let history =
+            run.watch.first_mut().history.take().filter(|_| run.stopped.is_none()).unwrap_or_default();
         let read_uncommitted = hosts::load(&run.scenario).read_uncommitted;
         run.watch.keep_traces();
         let has_commands = run.plan.entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_)));
@@ -454,7 +455,7 @@ impl GuestRun<'_> {
             expect(&mut record, "the run completes", false, found);
         }
         Ok(Finished {
-other_clusters: Vec::new(),
+            other_clusters: Vec::new(),
             record,
             samples: None,
             reached: Vec::new(),

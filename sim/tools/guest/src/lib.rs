@@ -30,18 +30,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use bytes::Bytes;
-use trial_checkers::{Checkers, Load};
 use trial_net::engine::Driver;
 use trial_node::{Endpoint, RunMark, Time};
 use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
 use trial_reports::GuestRecord;
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
-use trial_workloads::{Namespace};
-use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
+use trial_workloads::Namespace;
+use trial_world::WorldConfig;
 
 use trial_runner::Member;
-use trial_runner::RunObserver;
 use trial_runner::hosts;
 use trial_runner::{Finished, Run, RunError, with_values};
 

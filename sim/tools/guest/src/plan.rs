@@ -7,7 +7,9 @@ use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
 use trial_remote::{ClusterInfo, NewTopic, TopicInfo};
-use trial_scenarios::{CheckerSelection, Expect, Network, Scenario, Topic, plan, all_properties, property_named};
+use trial_scenarios::{
+    CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
+};
 use trial_text::nearest;
 use trial_text::quantity::format_span;
 use trial_workloads::{Kind, Namespace};

@@ -7,7 +7,7 @@ use trial_node::{CloseReason, ConnId, Endpoint, Node, Signal, Time};
 use trial_wire::ApiKey;
 use trial_world::{HostCore, HostSpec, WorldConfig};
 
-use super::kernel::{Frame, Call, Socket, SocketId};
+use super::kernel::{Call, Frame, Socket, SocketId};
 
 /// An input queued for a node.
 #[derive(Debug)]

@@ -299,8 +299,7 @@ impl<S: Stack> Running<S> {
     ) -> Result<CloseReason, String> {
         let mut received = BytesMut::with_capacity(READ);
         loop {
-            while let Some(frame) = Frame::split(&mut received, S::CARRIES_HTTP)?
-            {
+            while let Some(frame) = Frame::split(&mut received, S::CARRIES_HTTP)? {
                 let permits =
                     window.acquire_many(cost(frame.size())).await.map_err(|error| error.to_string())?;
                 permits.forget();

@@ -9,7 +9,8 @@ use trial_wire::frame::decode_response_frame;
 use trial_wire::http::{HttpError, HttpRequest, HttpResponse};
 use trial_wire::message::{request_api, response_api};
 use trial_world::{
-    Delivery, HostControl, HostId, HostState, Kind, Observer, Step, StepInput, Unsendable, WorldError, hash_notice,
+    Delivery, HostControl, HostId, HostState, Kind, Observer, Step, StepInput, Unsendable, WorldError,
+    hash_notice,
 };
 
 use super::driver::Driver;
@@ -169,13 +170,15 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         for effect in &self.effects {
             if let Effect::Send { conn, message } = effect {
                 let bytes = match message {
-                    Message::Request(request) if !F::HASHES => self.frames.put_around(request).map_err(Unsendable::from),
+                    Message::Request(request) if !F::HASHES => {
+                        self.frames.put_around(request).map_err(Unsendable::from)
+                    }
                     message => self.frames.put_whole(message).map(|frame| {
                         if F::HASHES {
                             let kind = match message {
                                 Message::Request(_) => Kind::SendRequest,
                                 Message::Response(_) => Kind::SendResponse,
-Message::HttpRequest(_) | Message::HttpResponse(_) => Kind::SendHttp,
+                                Message::HttpRequest(_) | Message::HttpResponse(_) => Kind::SendHttp,
                             };
                             self.trace.begin(self.now, host, kind, conn.0, 0).extend_from_slice(frame);
                             self.trace.finish(self.now);
@@ -183,7 +186,7 @@ Message::HttpRequest(_) | Message::HttpResponse(_) => Kind::SendHttp,
                         frame.len()
                     }),
                 };
-let bytes = bytes.map_err(|error| error.sent_by(self.now, name))?;
+                let bytes = bytes.map_err(|error| error.sent_by(self.now, name))?;
                 self.counters.bytes += bytes as u64;
             } else if F::HASHES {
                 hash_notice(&mut self.trace, self.now, host, effect);
@@ -211,7 +214,8 @@ let bytes = bytes.map_err(|error| error.sent_by(self.now, name))?;
                         (Some(in_flight), Message::Request(request)) => {
                             in_flight.extend(expected_response(request))
                         }
-                        (Some(_), Message::HttpRequest(_)) | (None, Message::Response(_) | Message::HttpResponse(_)) => {}
+                        (Some(_), Message::HttpRequest(_))
+                        | (None, Message::Response(_) | Message::HttpResponse(_)) => {}
                         (in_flight, _) => {
                             let what = if in_flight.is_some() { "response" } else { "request" };
                             let (at, host) = (self.now, h.core.name.clone());

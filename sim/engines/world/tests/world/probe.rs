@@ -107,6 +107,7 @@ impl Node for Probe {
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.wall_ms = now.wall_ms;
         let what = match input {
+            Input::HttpRequest { .. } | Input::HttpResponse { .. } => panic!("nobody here speaks HTTP"),
             Input::Timeout => {
                 while let Some((at, what)) = self.config.script.get(self.next).copied() {
                     if at * 1_000 > now.mono.0 {

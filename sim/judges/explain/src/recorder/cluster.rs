@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{
-    Append, Assignment, BatchId, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex, Setting,
-};
+use crate::{Append, Assignment, BatchId, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex, Setting};
 use trial_node::view::{BrokerView, MetadataView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 use trial_wire::TopicName;

@@ -8,12 +8,13 @@ mod roster;
 
 use std::collections::BTreeMap;
 
-use trial_checkers::Violation;
 use crate::{Event, Fact, HostIndex, Note, Partition, PartitionIndex, Process, Recording};
+use trial_checkers::Violation;
 use trial_node::view::BrokerView;
-use trial_node::{Disk, DiskError, Effect, HaltReason, Message, NodeId, Span, Time, TopicPartition, TraceEvent};
+use trial_node::{
+    Disk, DiskError, Effect, HaltReason, Message, NodeId, Span, Time, TopicPartition, TraceEvent,
+};
 use trial_world::{HostId, Lifecycle, StepFacts};
-
 
 /// The shortest step that is recorded as busy.
 const BUSY_MIN: Span = Span::from_micros(500);
@@ -74,7 +75,12 @@ impl Recorder {
     ///
     /// # Errors
     /// If its logs cannot be read.
-    pub fn server_stepped(&mut self, step: &StepFacts<'_>, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+    pub fn server_stepped(
+        &mut self,
+        step: &StepFacts<'_>,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
         let host = HostIndex(step.host.0);
         let took = step.done.since(step.at);
         if step.done != Time::MAX && took >= BUSY_MIN {

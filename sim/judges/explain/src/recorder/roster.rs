@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::producer::ProducerConfig;
 use crate::{Fact, Harm, Host, HostIndex, Injection, list};
+use trial_client::producer::ProducerConfig;
 use trial_faults::{Fault, Hosts, Links, ResolvedFault};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
@@ -14,9 +14,15 @@ use super::{Detail, Recorder};
 
 impl Recorder {
     /// Creates a recorder for the cluster of `scenario`, unless `detail` is off.
-    pub fn new(detail: Detail, scenario: &Scenario, hosts: &HostTable, cluster: ClusterId) -> Option<Box<Recorder>> {
+    pub fn new(
+        detail: Detail,
+        scenario: &Scenario,
+        hosts: &HostTable,
+        cluster: ClusterId,
+    ) -> Option<Box<Recorder>> {
         let mut recorder = (detail != Detail::Off).then(Box::<Recorder>::default)?;
-        recorder.nodes = hosts.servers(cluster).map(|(host, server)| (server.node, HostIndex(host.0))).collect();
+        recorder.nodes =
+            hosts.servers(cluster).map(|(host, server)| (server.node, HostIndex(host.0))).collect();
 
         let roster = &mut recorder.recording.roster;
         roster.sampled = detail == Detail::Samples;

@@ -12,7 +12,7 @@ use super::blame::{Faults, Harm};
 use super::connections::{Awaited, Wait};
 use super::explanation::{Explanation, during};
 use super::period::Period;
-use super::{Impact, Host};
+use super::{Host, Impact};
 use crate::load::LoadFigures;
 
 /// Partitions share an entry only if their outages start and end this close to each other.

@@ -6,8 +6,8 @@ use trial_checkers::{Checkers, LostRecords};
 use trial_node::{RecordId, Span, Time, TopicPartition};
 use trial_reports::{Anomaly, AnomalyKind, RunRecord};
 
-use super::blame::Harm;
 use super::analysis::Analysis;
+use super::blame::Harm;
 use super::period::{Period, Periods};
 
 /// Records written at most this far apart belong to one incident.
@@ -36,11 +36,8 @@ impl Analysis<'_> {
     }
 
     fn incidents(&self, kind: AnomalyKind, tp: &TopicPartition, ids: &[RecordId]) -> Vec<Anomaly> {
-        let mut writes: Vec<Period> = ids
-            .iter()
-            .map(|id| self.load.under_way(*id))
-            .map(|(from, to)| Period::new(from, to))
-            .collect();
+        let mut writes: Vec<Period> =
+            ids.iter().map(|id| self.load.under_way(*id)).map(|(from, to)| Period::new(from, to)).collect();
         writes.sort_unstable();
         let mut rest = writes.as_slice();
         let incident = |period: Period| {

@@ -7,11 +7,11 @@ use trial_node::{Span, Time, TopicPartition};
 use trial_reports::{Outage, OutageKind, ReasonKind};
 use trial_world::HostId;
 
+use super::analysis::Analysis;
 use super::blame::{Harm, Suspect};
 use super::connections::Awaited;
 use super::explanation::Explanation;
 use super::group::{Group, STALL_MIN, Stall};
-use super::analysis::Analysis;
 use super::period::{Period, Periods};
 
 /// A group that has waited this long when the run ends is stuck, even if no reason is known.

@@ -33,10 +33,10 @@ use trial_world::{ClusterId, HostId, HostTable, Lifecycle, StepFacts, StepInput}
 
 use crate::load::LoadFigures;
 use crate::timeline::{ReplicaCounts, TimelineBuilder};
+use analysis::Analysis;
 use blame::Faults;
 use connections::{Awaited, Connections};
 use groups::Groups;
-use analysis::Analysis;
 use partitions::Partitions;
 use period::Periods;
 
@@ -87,7 +87,12 @@ impl Impact {
     }
 
     /// Takes notes on a step of a broker or controller.
-    pub fn broker_stepped(&mut self, step: &StepFacts<'_>, broker: &dyn BrokerView, timeline: &mut TimelineBuilder) {
+    pub fn broker_stepped(
+        &mut self,
+        step: &StepFacts<'_>,
+        broker: &dyn BrokerView,
+        timeline: &mut TimelineBuilder,
+    ) {
         for effect in step.effects {
             self.broker_effect(step.at, step.host, effect);
         }
@@ -213,7 +218,13 @@ impl Impact {
         timeline.roles(at, &counts);
     }
 
-    fn client_effect(&mut self, step: &StepFacts<'_>, client: &ClientNode, effect: &Effect, load: &mut LoadFigures) {
+    fn client_effect(
+        &mut self,
+        step: &StepFacts<'_>,
+        client: &ClientNode,
+        effect: &Effect,
+        load: &mut LoadFigures,
+    ) {
         let host = &mut self.hosts[step.host.0 as usize];
         match effect {
             Effect::History(event) => {

@@ -5,10 +5,10 @@ use trial_reports::ReasonKind;
 use trial_text::format::counted;
 use trial_world::HostId;
 
+use super::analysis::Analysis;
 use super::blame::{Harm, Suspect};
 use super::connections::Awaited;
 use super::explanation::{Explanation, RELAPSE, during};
-use super::analysis::Analysis;
 use super::partitions::{Partition, State};
 use super::period::{Period, Periods};
 use crate::load::GAP_MIN;

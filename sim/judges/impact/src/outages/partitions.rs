@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_client::errors;
 use trial_node::view::{BrokerView, MetadataView, PartitionView};
-use trial_node::{NodeId, Span, Time, TopicPartition};
+use trial_node::{Span, Time, TopicPartition};
 use trial_wire::messages::ProduceResponse;
 use trial_wire::{ErrorCode, TopicName, Uuid};
 
@@ -70,7 +70,13 @@ impl Partition {
     }
 
     /// Starts a new state if anything changed. Returns true if the partition went offline or came back.
-    fn update(&mut self, at: Time, servers: &ServerHosts, view: &PartitionView<'_>, unmet_min_isr: Option<usize>) -> bool {
+    fn update(
+        &mut self,
+        at: Time,
+        servers: &ServerHosts,
+        view: &PartitionView<'_>,
+        unmet_min_isr: Option<usize>,
+    ) -> bool {
         let leader = servers.host(view.leader);
         let mut was_offline = false;
         if let Some(state) = self.current() {
@@ -106,7 +112,8 @@ impl Partitions {
         &mut self,
         at: Time,
         broker: &dyn BrokerView,
-servers: &ServerHosts,         each: &mut dyn FnMut(&PartitionView<'_>, bool),
+        servers: &ServerHosts,
+        each: &mut dyn FnMut(&PartitionView<'_>, bool),
     ) {
         let mut current = (Uuid::nil(), 0);
         broker.partitions(&mut |view| {
@@ -123,7 +130,12 @@ servers: &ServerHosts,         each: &mut dyn FnMut(&PartitionView<'_>, bool),
                 .filter(|min| view.isr.len() < *min);
             each(
                 &view,
-                grown(&mut topic.partitions, view.id.partition as usize).update(at, servers, &view, unmet_min_isr),
+                grown(&mut topic.partitions, view.id.partition as usize).update(
+                    at,
+                    servers,
+                    &view,
+                    unmet_min_isr,
+                ),
             );
         });
         self.topics.iter_mut().filter(|topic| topic.seen != self.newest).for_each(|topic| topic.delete(at));

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use trial_reports::ReasonKind;
 use trial_world::HostId;
 
-use super::explanation::{Explanation, during};
 use super::analysis::Analysis;
+use super::explanation::{Explanation, during};
 use super::partitions::State;
 use super::period::Period;
 

@@ -5,9 +5,9 @@ use trial_reports::{ReasonKind, Timeline};
 use trial_text::format::seconds;
 use trial_world::HostId;
 
+use super::analysis::Analysis;
 use super::blame::Harm;
 use super::explanation::Explanation;
-use super::analysis::Analysis;
 use super::period::{Period, Periods};
 use crate::load::GAP_MIN;
 

@@ -84,7 +84,11 @@ impl Counters {
                 }
                 self.forget_refused_proposals(&response.body);
             }
-            Input::Timeout | Input::Connected { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } | Input::Signal(_) => {}
+            Input::Timeout
+            | Input::Connected { .. }
+            | Input::HttpRequest { .. }
+            | Input::HttpResponse { .. }
+            | Input::Signal(_) => {}
         }
     }
 

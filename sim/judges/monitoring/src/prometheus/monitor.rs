@@ -44,7 +44,12 @@ struct NodeExporter {
 impl Monitor {
     /// Watches `nodes`, each with its host's name. The first scrape is at the end of the warm-up, so that
     /// counters have a value from before any load.
-    pub fn new(settings: Monitoring, scenario: &Scenario, nodes: &[(NodeId, &str)], wall_start_ms: i64) -> Monitor {
+    pub fn new(
+        settings: Monitoring,
+        scenario: &Scenario,
+        nodes: &[(NodeId, &str)],
+        wall_start_ms: i64,
+    ) -> Monitor {
         let naming = Naming::new(settings.exporter.clone(), settings.rules.as_deref());
         let read = settings.rules.as_ref().map(|rules| naming.read_by(rules)).unwrap_or_default();
         let wants = |metric| settings.export || read.contains(&metric);
@@ -57,7 +62,8 @@ impl Monitor {
         // Without `log.dirs`, the whole disk is one volume.
         let mut directories = log_dirs(&scenario.cluster.config);
         directories.resize(directories.len().max(1), String::new());
-        let volumes = directories.into_iter().map(|directory| Volume { directory, used_bytes: 0, is_full: false });
+        let volumes =
+            directories.into_iter().map(|directory| Volume { directory, used_bytes: 0, is_full: false });
         let node = NodeExporter { metrics: NodeMetrics::default(), volumes: volumes.collect() };
 
         let exporters = Exporters {
@@ -156,7 +162,14 @@ impl Exporters {
         self.nodes.get_mut(&broker.node_id()).expect("every server of the cluster is watched")
     }
 
-    fn scrape(&self, settings: &Monitoring, target: usize, now: Time, probes: &[Probe<'_>], out: &mut Samples) -> Result<(), Unanswered> {
+    fn scrape(
+        &self,
+        settings: &Monitoring,
+        target: usize,
+        now: Time,
+        probes: &[Probe<'_>],
+        out: &mut Samples,
+    ) -> Result<(), Unanswered> {
         out.begin_target(target);
         match out.targets[target].source {
             Source::Exporter => match Probe::survey(probes) {
@@ -165,14 +178,22 @@ impl Exporters {
             },
 
             Source::Node(node) => {
-                let probe = probes.iter().find(|probe| probe.server.node == node).ok_or(Unanswered::Refused)?;
-                self.nodes[&node].metrics.scrape(now, probe.busy, probe.answer()?, probe.server.is_broker, out);
+                let probe =
+                    probes.iter().find(|probe| probe.server.node == node).ok_or(Unanswered::Refused)?;
+                self.nodes[&node].metrics.scrape(
+                    now,
+                    probe.busy,
+                    probe.answer()?,
+                    probe.server.is_broker,
+                    out,
+                );
             }
 
             Source::Kubelet => {
                 let kubernetes = settings.kubernetes.as_ref().expect("only Kubernetes has a kubelet");
                 for (probe, NodeExporter { metrics, volumes }) in probes.iter().zip(self.nodes.values()) {
-                    let serves = |node: &Broker| !probe.server.is_broker || node.gauges().broker_state == RUNNING;
+                    let serves =
+                        |node: &Broker| !probe.server.is_broker || node.gauges().broker_state == RUNNING;
                     let pod = Pod {
                         name: kubernetes.pod(probe.server.node),
                         state: probe.state,

@@ -39,9 +39,17 @@ impl<'a> Probe<'a> {
         state: HostState,
         faults: impl Iterator<Item = &'a ResolvedFault>,
     ) -> Probe<'a> {
-        let names_host = |fault: &&ResolvedFault| fault.hosts().names().iter().any(|name| name == engine.name(host));
-        let busy = engine.work(host).map(|(work, profile)| Busy::new(work, profile.model.zip(engine.usage(host))));
-        Probe { server, node, state, faults: faults.filter(names_host).collect(), busy: busy.unwrap_or_default() }
+        let names_host =
+            |fault: &&ResolvedFault| fault.hosts().names().iter().any(|name| name == engine.name(host));
+        let busy =
+            engine.work(host).map(|(work, profile)| Busy::new(work, profile.model.zip(engine.usage(host))));
+        Probe {
+            server,
+            node,
+            state,
+            faults: faults.filter(names_host).collect(),
+            busy: busy.unwrap_or_default(),
+        }
     }
 
     /// Returns the node if a monitoring host, which no fault names, gets answers from it.
@@ -60,7 +68,8 @@ impl<'a> Probe<'a> {
 
     /// Asks the brokers among `probes` about the cluster.
     pub(super) fn survey(probes: &[Probe<'a>]) -> Option<Survey<'a>> {
-        Survey::new(probes.iter().filter(|probe| probe.server.is_broker).filter_map(|probe| probe.answer().ok()))
+        Survey::new(
+            probes.iter().filter(|probe| probe.server.is_broker).filter_map(|probe| probe.answer().ok()),
+        )
     }
 }
-

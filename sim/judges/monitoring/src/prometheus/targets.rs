@@ -107,8 +107,7 @@ pub(super) fn targets(settings: &Monitoring, nodes: &[(NodeId, &str)]) -> Vec<Sc
     };
 
     let mut targets = vec![target(Source::Exporter, "kafka-exporter", "kafka-exporter", 9308)];
-    targets
-        .extend(nodes.iter().map(|(node, name)| target(Source::Node(*node), "kafka", name, 9404)));
+    targets.extend(nodes.iter().map(|(node, name)| target(Source::Node(*node), "kafka", name, 9404)));
     targets.extend(settings.kubernetes.iter().map(|_| target(Source::Kubelet, "kubelet", "kubelet", 10250)));
     targets
 }

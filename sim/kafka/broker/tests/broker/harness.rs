@@ -357,6 +357,7 @@ impl Cluster {
                     let input = match message {
                         Message::Request(request) => Input::Request { conn, request },
                         Message::Response(response) => Input::Response { conn, response },
+                        Message::HttpRequest(_) | Message::HttpResponse(_) => panic!("a broker sent HTTP"),
                     };
                     self.schedule(to, input);
                 }

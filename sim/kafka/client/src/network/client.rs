@@ -276,7 +276,12 @@ impl<C> NetworkClient<C> {
                 }
             }
             Input::Response { conn, response } => self.response(now, conn, response, io, done),
-            Input::Timeout | Input::Accepted { .. } | Input::Request { .. } | Input::HttpRequest { .. } | Input::HttpResponse { .. } | Input::Signal(_) => {}
+            Input::Timeout
+            | Input::Accepted { .. }
+            | Input::Request { .. }
+            | Input::HttpRequest { .. }
+            | Input::HttpResponse { .. }
+            | Input::Signal(_) => {}
         }
     }
 

@@ -153,6 +153,9 @@ impl World {
                 }
                 _ => self.inputs.push_back(Input::Closed { conn, reason: CloseReason::Refused }),
             },
+            Effect::Send { message: Message::HttpRequest(_) | Message::HttpResponse(_), .. } => {
+                panic!("a client sent HTTP")
+            }
             Effect::Send { conn, message: Message::Request(request) } => {
                 let node = *self.conns.get(&conn).expect("the connection is open");
                 assert_survives_the_wire(&request);

@@ -105,7 +105,10 @@ pub struct StoreRecord {
 impl Presentation for QueryRecords {
     fn summarize(&self, summary: &mut Summary) {
         for query in &self.0 {
-            summary.line("query", format!("{} ({}): {}", query.title(), query.guarantee, query.records_in_words()));
+            summary.line(
+                "query",
+                format!("{} ({}): {}", query.title(), query.guarantee, query.records_in_words()),
+            );
             summary.more(query.tasks_in_words());
         }
     }

@@ -53,7 +53,16 @@ fn lag(tasks: &[TaskRecord], run: &RunRecord, time: TimeAxis) -> Block {
 }
 
 fn task_table(tasks: &[TaskRecord]) -> Table {
-    let figures = ["processed", "late", "highest lag", "last lag", "restored records", "time restoring", "stored keys", "store size"];
+    let figures = [
+        "processed",
+        "late",
+        "highest lag",
+        "last lag",
+        "restored records",
+        "time restoring",
+        "stored keys",
+        "store size",
+    ];
     let columns = [Column::names("task")].into_iter().chain(figures.map(Column::figures));
 
     let mut table = Table::numbers(columns.chain([Column::words("ran on")]));
@@ -64,7 +73,8 @@ fn task_table(tasks: &[TaskRecord]) -> Table {
 }
 
 fn task_row(task: &TaskRecord) -> Vec<Cell> {
-    let pair = |applies: bool, cells: [String; 2]| cells.map(|cell| if applies { cell } else { "–".to_owned() });
+    let pair =
+        |applies: bool, cells: [String; 2]| cells.map(|cell| if applies { cell } else { "–".to_owned() });
     let (entries, size) = task.stored();
     let (records, took_ns) = task.restored();
     let last_lag = task.lag.last().map_or(0, |(_, lag)| *lag);
@@ -74,13 +84,15 @@ fn task_row(task: &TaskRecord) -> Vec<Cell> {
     cells.extend(pair(records > 0, [count(records), span(took_ns)]).map(Cell::from));
     cells.extend(pair(!task.stores.is_empty(), [count(entries), bytes(size)]).map(Cell::from));
 
-    let hosts = task.restorations.iter().map(|start| format!("{} from {} s", start.instance, seconds(start.at_ns)));
+    let hosts =
+        task.restorations.iter().map(|start| format!("{} from {} s", start.instance, seconds(start.at_ns)));
     cells.push(Cell::of_class("text hosts", shortened(&Vec::from_iter(hosts).join(", "), CELL_CHARS_MAX)));
     cells
 }
 
 fn result(result: &ResultSet) -> Block {
-    let cell = |text: &Option<String>| Text::code(&shortened(text.as_deref().unwrap_or("null"), CELL_CHARS_MAX));
+    let cell =
+        |text: &Option<String>| Text::code(&shortened(text.as_deref().unwrap_or("null"), CELL_CHARS_MAX));
     let mut table = Table::new(["key", "value"].map(Column::words));
     for row in &result.rows {
         table.push([cell(&row.key), cell(&row.value)]);

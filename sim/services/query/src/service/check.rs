@@ -38,7 +38,9 @@ pub(super) fn problems(queries: &QueryDeployment, scenario: &dyn ScenarioView) -
 fn check_expected(queries: &QueryDeployment, add: &mut dyn FnMut(&str, String)) {
     let names = || queries.entries().map(|query| query.name.as_str());
     for expected in &queries.expected {
-        for name in expected.same_as.iter().chain([&expected.name]).filter(|name| names().all(|it| it != *name)) {
+        for name in
+            expected.same_as.iter().chain([&expected.name]).filter(|name| names().all(|it| it != *name))
+        {
             let meant = nearest(name, names()).map(|near| format!("; did you mean {near:?}?"));
             add("queries", format!("there is no query {name:?}{}", meant.unwrap_or_default()));
         }
@@ -57,7 +59,9 @@ fn wrong_name(query: &QueryEntry, is_last_of_name: bool, scenario: &dyn Scenario
     let is_legal = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_');
     let is_reserved = name == "." || name == ".." || name.starts_with("__");
     if !(1..=NAME_BYTES_MAX).contains(&name.len()) || !name.bytes().all(is_legal) || is_reserved {
-        return Some(format!("use up to {NAME_BYTES_MAX} lower-case letters, digits, dots, dashes or underscores"));
+        return Some(format!(
+            "use up to {NAME_BYTES_MAX} lower-case letters, digits, dots, dashes or underscores"
+        ));
     }
 
     let hosts = scenario.host_names().filter(|_| is_last_of_name)?;
@@ -95,7 +99,12 @@ fn check_settings(settings: &Settings, scenario: &dyn ScenarioView, add: &mut dy
     let replicas = settings.replication_factor.try_into().ok();
     within("replication.factor", replicas, 1, scenario.broker_count().max(1).into());
     let session = settings.consumer.group.as_ref().map(|group| group.session_timeout.as_millis());
-    within("session.timeout.ms", session, limit("group.min.session.timeout.ms"), limit("group.max.session.timeout.ms"));
+    within(
+        "session.timeout.ms",
+        session,
+        limit("group.min.session.timeout.ms"),
+        limit("group.max.session.timeout.ms"),
+    );
     let transaction = settings.exactly_once.then_some(settings.producer.transaction_timeout.as_millis());
     within("transaction.timeout.ms", transaction, 1, limit("transaction.max.timeout.ms"));
 

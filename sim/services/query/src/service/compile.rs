@@ -144,7 +144,8 @@ impl Compiler<'_> {
 
     /// The default for new topics: the brokers' if the file sets one, or else the highest among its topics.
     fn replication_factor(&self) -> u32 {
-        let given = self.scenario.broker_config("default.replication.factor").and_then(|factor| factor.parse().ok());
+        let given =
+            self.scenario.broker_config("default.replication.factor").and_then(|factor| factor.parse().ok());
         given
             .or(self.topics.iter().map(|topic| topic.replication_factor).max())
             .unwrap_or(3)
@@ -189,7 +190,7 @@ impl Compiler<'_> {
     /// Places an error on a line of the script, by finding its lines in the file one after the other.
     fn at_line(&self, line: usize, what: &str) -> Problem {
         let mut from = self.from;
-let mut end = self.from;
+        let mut end = self.from;
         for text in self.entry.sql.lines().take(line).map(str::trim) {
             if let Some(found) = self.scenario.source().get(end..).and_then(|rest| rest.find(text)) {
                 from = end + found;

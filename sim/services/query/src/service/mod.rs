@@ -11,8 +11,8 @@ use std::sync::Arc;
 use toml::Table;
 use trial_reports::{ResultSet, ServiceRecord};
 use trial_service::{
-    ConfigNames, Deployment, Inventory, Manifest, NewTopic, Problem, Process, ScenarioView, Service, ServiceHost,
-    Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, Manifest, NewTopic, Problem, Process, ScenarioView, Service,
+    ServiceHost, Spanned, WatchOptions, Watcher,
 };
 use trial_sql::Catalog;
 use trial_streams::{Plan, TopicKind};
@@ -102,7 +102,11 @@ impl QueryDeployment {
         let mut internal = Vec::new();
         for Application { plan, .. } in self.applications() {
             let Ok(counts) = plan.partition_counts(declared) else { continue };
-            let own = plan.topics().iter().zip(counts.topics).filter(|(topic, _)| topic.kind != TopicKind::External);
+            let own = plan
+                .topics()
+                .iter()
+                .zip(counts.topics)
+                .filter(|(topic, _)| topic.kind != TopicKind::External);
             internal.extend(own.map(|(topic, count)| (topic.name.clone(), count)));
         }
         internal

@@ -17,10 +17,13 @@ pub(super) fn keep_expectations(queries: &QueryDeployment, written: &Table, runs
     let mut compared = Vec::new();
     for (entry, expected) in entries.zip(&queries.expected) {
         let pair = expected.same_as.as_ref().map(|other| [&expected.name, other]);
-        let pair = pair.filter(|pair| queries.entries().filter(|query| pair.contains(&&query.name)).all(reads_in_one_order));
+        let pair = pair.filter(|pair| {
+            queries.entries().filter(|query| pair.contains(&&query.name)).all(reads_in_one_order)
+        });
         compared.extend(pair.into_iter().flatten());
 
-        let stays = |key: &str| key == "name" || LIMITS.contains(&key) || (key == "same_as" && pair.is_some());
+        let stays =
+            |key: &str| key == "name" || LIMITS.contains(&key) || (key == "same_as" && pair.is_some());
         dropped.extend(entry.keys().filter(|key| !stays(key)).map(|key| format!("`expect.queries.{key}`")));
         let mut entry = entry.clone();
         entry.retain(|key, _| stays(key));

@@ -149,7 +149,8 @@ impl QueryEntry {
         });
 
         let clients = self.pull_clients().filter_map(|(name, pull)| {
-            let application = self.program.applications.iter().find(|application| application.id == pull.query)?;
+            let application =
+                self.program.applications.iter().find(|application| application.id == pull.query)?;
             let config = PullConfig {
                 servers: self.servers().collect(),
                 application: application.plan.application_id().to_owned(),

@@ -36,8 +36,8 @@ struct TaskSamples {
 impl QueryWatcher {
     pub(super) fn records(&self) -> Vec<QueryRecord> {
         let QueryWatcher { queries, options, audit, figures } = self;
-        let applications = queries.entries()
-            .flat_map(|entry| entry.program.applications.iter().map(move |it| (entry, it)));
+        let applications =
+            queries.entries().flat_map(|entry| entry.program.applications.iter().map(move |it| (entry, it)));
 
         let records = applications.zip(audit.outcomes()).map(|((entry, application), outcome)| QueryRecord {
             name: entry.name.clone(),

@@ -11,7 +11,9 @@ use std::sync::Arc;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
 use trial_reports::ServiceRecord;
-use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions, Watcher};
+use trial_service::{
+    Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions, Watcher,
+};
 
 use crate::audit::{Audit, Ending};
 use crate::report::QueryRecords;
@@ -54,7 +56,9 @@ impl Watcher for QueryWatcher {
     }
 
     fn hosts_reading(&self, run: &dyn RunView, partition: &TopicPartition) -> Vec<String> {
-        let reads = |task: &TaskView| task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *partition);
+        let reads = |task: &TaskView| {
+            task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *partition)
+        };
         let views = run.processes().into_iter().flat_map(instances).map(Instance::view);
         views.filter(|view| view.tasks.iter().any(reads)).map(|view| view.name).collect()
     }

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_client::AssignedPartition;
 use trial_node::{Pending, Symptom, TopicPartition};
 use trial_service::LogEnds;
+use trial_workloads::AssignedPartition;
 
 use crate::service::Application;
 use crate::{Instance, InstanceView, Role, State};
@@ -12,7 +12,11 @@ use crate::{Instance, InstanceView, Role, State};
 type Ends = BTreeMap<TopicPartition, LogEnds>;
 
 /// Names one thing. A failure comes first, because it explains why other instances wait.
-pub(super) fn of_application(application: &Application, instances: &[&Instance], ends: &Ends) -> Option<Pending> {
+pub(super) fn of_application(
+    application: &Application,
+    instances: &[&Instance],
+    ends: &Ends,
+) -> Option<Pending> {
     let id = application.plan.application_id();
     let views = instances.iter().map(|instance| instance.view());
     let views = Vec::from_iter(views.filter(|view| view.application == id && view.state != State::Stopped));
@@ -25,15 +29,20 @@ pub(super) fn of_application(application: &Application, instances: &[&Instance],
 
 fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
     let host = &view.name;
-    let is_behind = |input: &&AssignedPartition| input.position < ends.get(&input.tp).map(|end| end.high_watermark);
+    let is_behind =
+        |input: &&AssignedPartition| input.position < ends.get(&input.tp).map(|end| end.high_watermark);
 
     Some(match &view.state {
         State::Failed(why) => Pending::new(Symptom::ServiceFailed, format!("failed on {host}")).because(why),
-        State::Starting => Pending::new(Symptom::ServiceStarting, format!("is still looking up its topics on {host}")),
+        State::Starting => {
+            Pending::new(Symptom::ServiceStarting, format!("is still looking up its topics on {host}"))
+        }
         State::Rebalancing => {
             Pending::new(Symptom::ServiceRebalancing, format!("is still rebalancing or restoring on {host}"))
         }
-        _ if view.uncommitted => Pending::new(Symptom::ServiceUncommitted, format!("has uncommitted work on {host}")),
+        _ if view.uncommitted => {
+            Pending::new(Symptom::ServiceUncommitted, format!("has uncommitted work on {host}"))
+        }
         _ => {
             let tp = &view.tasks.iter().flat_map(|task| &task.inputs).find(is_behind)?.tp;
             Pending::new(Symptom::ServiceBehind, format!("is behind in {tp} on {host}"))
@@ -41,12 +50,17 @@ fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
     })
 }
 
-fn unread_partition(Application { plan, .. }: &Application, views: &[InstanceView], ends: &Ends) -> Option<Pending> {
+fn unread_partition(
+    Application { plan, .. }: &Application,
+    views: &[InstanceView],
+    ends: &Ends,
+) -> Option<Pending> {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == Role::Active);
     let read = BTreeSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
     let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
     let sources = BTreeSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
 
     let unread = ends.keys().find(|tp| sources.contains(tp.topic.as_str()) && !read.contains(tp))?;
-    (!views.is_empty()).then(|| Pending::new(Symptom::ServiceUnassigned, format!("has no active task for {unread}")))
+    (!views.is_empty())
+        .then(|| Pending::new(Symptom::ServiceUnassigned, format!("has no active task for {unread}")))
 }

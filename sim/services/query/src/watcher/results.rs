@@ -54,8 +54,11 @@ impl QueryWatcher {
                     list.push(suspects.annotate(Miss::Unanswered, bound));
                 }
 
-                let other = self.queries.entries().find(|other| Some(&other.name) == expected.same_as.as_ref());
-                list.extend(other.map(|other| suspects.annotate(Miss::OtherRows, self.same_rows(query, other))));
+                let other =
+                    self.queries.entries().find(|other| Some(&other.name) == expected.same_as.as_ref());
+                list.extend(
+                    other.map(|other| suspects.annotate(Miss::OtherRows, self.same_rows(query, other))),
+                );
             }
         }
         list
@@ -63,7 +66,7 @@ impl QueryWatcher {
 
     fn same_rows(&self, query: &QueryEntry, other: &QueryEntry) -> Expectation {
         let ours = self.final_rows(query);
-let theirs = self.final_rows(other);
+        let theirs = self.final_rows(other);
 
         let mut surplus: BTreeMap<Row<'_>, i64> = BTreeMap::new();
         for (rows, sign) in [(&ours, 1), (&theirs, -1)] {
@@ -74,7 +77,7 @@ let theirs = self.final_rows(other);
             what: format!("{} ends with the same rows as {}", query.name, other.name),
             met: surplus.values().all(|count| *count == 0),
             found: format!("{} and {} rows, {common} in common", ours.len(), theirs.len()),
-subject: Subject::Other,
+            subject: Subject::Other,
         }
     }
 
@@ -90,7 +93,8 @@ subject: Subject::Other,
 fn some_work(run: &dyn RunView, suspects: &Suspects<'_>) -> Option<Expectation> {
     // Faults can keep such a query from running while its input is there.
     let query = suspects.query;
-    let skips_old_input = |it: &crate::service::Application| it.settings.consumer.reset_policy != ResetPolicy::Earliest;
+    let skips_old_input =
+        |it: &crate::service::Application| it.settings.consumer.reset_policy != ResetPolicy::Earliest;
     let may_miss_input = query.stop.is_some() || query.program.applications.iter().any(skips_old_input);
     if run.has_violations() || run.has_outside_clients() || (may_miss_input && run.has_faults()) {
         return None;
@@ -111,7 +115,11 @@ fn pull_bounds(run: &dyn RunView, query: &QueryEntry, expected: &ExpectedQuery) 
     let bounds = query.pull_clients().map(|(host, pull)| {
         let gap = pull_stats(run, &host).filter(|stats| stats.answered > 0).map(|stats| stats.longest_gap);
         Expectation {
-            what: format!("the pull query on {} is unanswered for at most {}", pull.table, format_span(limit)),
+            what: format!(
+                "the pull query on {} is unanswered for at most {}",
+                pull.table,
+                format_span(limit)
+            ),
             met: gap.is_some_and(|gap| gap <= limit),
             found: gap.map_or("never answered".to_owned(), |gap| gap.to_string()),
             subject: Subject::Other,
@@ -126,15 +134,19 @@ fn count_bounds(suspects: &Suspects<'_>, expected: &ExpectedQuery) -> Vec<Expect
     let total = |count: fn(&Outcome) -> u64| outcomes.iter().copied().map(count).sum::<u64>();
     let bound = |verb: &str, limit: Option<u64>, noun, found: u64, holds: fn(&u64, &u64) -> bool| {
         let what = format!("{} {verb} {}", query.name, counted(limit?, noun));
-        Some(Expectation { what, met: holds(&found, &limit?), found: counted(found, noun), subject: Subject::Other })
+        Some(Expectation {
+            what,
+            met: holds(&found, &limit?),
+            found: counted(found, noun),
+            subject: Subject::Other,
+        })
     };
     let suspect = |miss| move |expectation| suspects.annotate(miss, expectation);
 
     let bounds = [
         bound("writes at least", expected.outputs_min, "record", outputs, u64::ge)
             .map(suspect(Miss::FewRows)),
-        bound("writes at most", expected.outputs_max, "record", outputs, u64::le)
-            .map(suspect(Miss::Repeats)),
+        bound("writes at most", expected.outputs_max, "record", outputs, u64::le).map(suspect(Miss::Repeats)),
         bound(
             "has at most",
             expected.differences_max,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_reports::{ResultSet, ResultRow};
+use trial_reports::{ResultRow, ResultSet};
 use trial_sql::{SourceKind, key_text, value_text};
 use trial_streams::Plan;
 use xxhash_rust::xxh3::xxh3_64_with_seed;

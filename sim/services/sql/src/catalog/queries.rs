@@ -9,9 +9,9 @@ use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
 use crate::planner::{Planned, QueryAnalysis, Sink};
+use crate::statement::ranking_of;
 use crate::syntax::{Create, Name, Select, WithProperty};
-use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement, Caveat, FinalResults};
-use crate::statement::{ranking_of};
+use crate::{Caveat, FinalResults, PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {

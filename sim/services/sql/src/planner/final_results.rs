@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_streams::{Record, Value, Window, Windows};
 
-use super::Analysis;
+use super::QueryAnalysis;
 use crate::Query;
 use crate::expr::Slot;
 
@@ -29,7 +29,7 @@ pub struct FinalResults {
 
 impl FinalResults {
     /// Returns `None` unless `aggregate` reads the topic of `feeder` and groups it by `WINDOWSTART` or `WINDOWEND`.
-    pub(crate) fn new(aggregate: &Analysis, feeder: &Query) -> Option<FinalResults> {
+    pub(crate) fn new(aggregate: &QueryAnalysis, feeder: &Query) -> Option<FinalResults> {
         let has_own_window = aggregate.grouping()?.windows.is_some();
         if has_own_window
             || !aggregate.joins.is_empty()

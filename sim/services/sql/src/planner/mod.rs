@@ -20,7 +20,7 @@ use crate::error::{Mistake, Result};
 use crate::expr::Expr;
 use analysis::{Filter, Grouping, QueryShape};
 pub use analysis::{QueryAnalysis, check_key_type};
-pub use final_results::{FinalResults};
+pub use final_results::FinalResults;
 use join_rules::JoinStep;
 use layout::{RowLayout, row, serde};
 pub use pull::PullQuery;

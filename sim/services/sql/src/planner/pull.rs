@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_streams::{Codec, Column, Context, Record, Type, Value, WindowKind};
 
-use super::{QueryAnalysis, Ranking, RowLayout, TableView, FinalResults};
+use super::{FinalResults, QueryAnalysis, Ranking, RowLayout, TableView};
 use crate::error::{Result, bail};
 use crate::expr::{Comparison, Expr, Op, Slot, can_cast, cast};
 use crate::{Caveat, Query};

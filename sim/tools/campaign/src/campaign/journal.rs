@@ -11,8 +11,8 @@ use trial_runner::coverage::Reached;
 use trial_runner::spec::Build;
 
 use super::alerts::RunAlerts;
-use super::results::{RunResults};
-use super::plans::{SeedPlan};
+use super::plans::SeedPlan;
+use super::results::RunResults;
 use crate::error::{Error, at};
 use crate::{Answer, Failure};
 

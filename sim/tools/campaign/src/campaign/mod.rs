@@ -26,11 +26,11 @@ use std::time::{Duration, Instant};
 pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
 use plans::{Planner, SeedPlan};
-pub use results::{ResultTotals};
-pub use setup::{Setup, Shard, with_random_faults, alerts_digest};
-pub use summary::{Allowed, Area, Group, Summary, BuildRuns};
-use trial_runner::{RunSpec};
-use trial_runner::spec::{Build};
+pub use results::ResultTotals;
+pub use setup::{Setup, Shard, alerts_digest, with_random_faults};
+pub use summary::{Allowed, Area, BuildRuns, Group, Summary};
+use trial_runner::RunSpec;
+use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 
 use crate::command::run_command;

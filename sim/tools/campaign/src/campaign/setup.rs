@@ -12,7 +12,7 @@ use trial_runner::prometheus::Monitoring;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 
-use super::{stored};
+use super::stored;
 use crate::scenario_file::{pin_variant, render, section, tables};
 
 /// The expectations that are meant to hold under any faults.
@@ -69,7 +69,7 @@ pub fn alerts_digest(monitoring: Option<&Monitoring>) -> u64 {
 
 fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
     let mut written = scenario.file();
-let mut file = scenario.clone().under_nemesis().file();
+    let mut file = scenario.clone().under_nemesis().file();
     let mut of_services = BTreeMap::new();
     for service in &scenario.services {
         let left_out = service.deployment.keep_under_random_faults(&written, &mut file);
@@ -85,7 +85,8 @@ let mut file = scenario.clone().under_nemesis().file();
     let pipelines: Vec<Table> = tables(expected, "pipelines").filter_map(pipeline_limits).collect();
     kept.extend((!pipelines.is_empty()).then(|| ("pipelines".to_owned(), pipelines.into())));
 
-    let lacking = expected.keys().filter(|key| !of_services.contains_key(key.as_str()) && !kept.contains_key(*key));
+    let lacking =
+        expected.keys().filter(|key| !of_services.contains_key(key.as_str()) && !kept.contains_key(*key));
     dropped.extend(lacking.map(|key| format!("`expect.{key}`")));
     dropped.extend(of_services.into_values().flatten());
     (file, dropped)

@@ -8,8 +8,8 @@ use trial_runner::spec::Build;
 
 use super::alerts::AlertTotals;
 use super::journal::Entry;
-use super::results::{ResultTotals};
-use super::plans::{SeedPlan};
+use super::plans::SeedPlan;
+use super::results::ResultTotals;
 use crate::Failure;
 use crate::shrink::Saved;
 

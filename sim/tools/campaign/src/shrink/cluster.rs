@@ -64,7 +64,8 @@ pub(super) fn lower_rates(case: &Case) -> Vec<Edit> {
 /// Drops workloads, services, admin steps, ACLs and topics.
 pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
-    let services = Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
+    let services =
+        Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
     for list in [&["workload"], &services[..], &["admin", "acl", "topic"]].concat() {
         edits.extend(chunks(tables(&case.file, list).count()).map(|range| {
             edit(move |case| {

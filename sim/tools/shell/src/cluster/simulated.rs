@@ -127,7 +127,8 @@ impl Cluster for Simulated {
 
     fn instances(&self, application: &str) -> Vec<&Instance> {
         let nodes = self.run.service_nodes().filter_map(|node| node.downcast());
-        let of_scenario = nodes.flat_map(QueryNode::instances).filter(|it| it.plan().application_id() == application);
+        let of_scenario =
+            nodes.flat_map(QueryNode::instances).filter(|it| it.plan().application_id() == application);
         of_scenario.chain(self.console.instances.get(application)).collect()
     }
 }

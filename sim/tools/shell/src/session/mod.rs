@@ -82,7 +82,9 @@ impl SqlSession {
     /// If the scenario cannot run.
     pub fn simulated(scenario: Scenario, at: Option<Span>, options: Options) -> Result<SqlSession, Error> {
         let mut catalog = Catalog::default();
-        for known in scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev() {
+        for known in
+            scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
+        {
             catalog.adopt(known);
         }
         catalog.set_service_id("prompt_");

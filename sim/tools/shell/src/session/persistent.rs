@@ -2,7 +2,7 @@
 
 use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, transactional_id};
-use trial_remote::{Needs};
+use trial_remote::Needs;
 use trial_sql::{NewTopic, Query, Source};
 use trial_streams::{Plan, TopicKind};
 use trial_workloads::App;

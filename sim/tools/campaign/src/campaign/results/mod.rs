@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::{ResultSet, RunRecord};
 use trial_node::Property;
+use trial_reports::{ResultSet, RunRecord};
 use trial_scenarios::Services;
 use trial_service::Manifest;
 use trial_text::format::counted;
@@ -49,7 +49,13 @@ pub(super) fn of_run(record: &RunRecord) -> RunResults {
 
     for service in Services::built_in().manifests() {
         for (name, result) in results_of(&service, record) {
-            let ResultSet { input_digest: input, placement_digest: placement, digest: result, is_partial, .. } = result;
+            let ResultSet {
+                input_digest: input,
+                placement_digest: placement,
+                digest: result,
+                is_partial,
+                ..
+            } = result;
             let kept = RunResult { name, input, placement, result, is_partial };
             all.entry(service.plural.to_owned()).or_default().push(kept);
         }
@@ -58,7 +64,10 @@ pub(super) fn of_run(record: &RunRecord) -> RunResults {
 }
 
 fn results_of(service: &Manifest, record: &RunRecord) -> Vec<(String, ResultSet)> {
-    service.results.zip(record.services.get(service.plural)).map_or(Vec::new(), |(read, figures)| read(figures))
+    service
+        .results
+        .zip(record.services.get(service.plural))
+        .map_or(Vec::new(), |(read, figures)| read(figures))
 }
 
 /// The results of one program in all runs.
@@ -190,7 +199,9 @@ impl Campaign {
                 let Some([left, right]) = totals.two_most_common() else { continue };
                 let left = self.run_again(&left, &service, index, pool)?;
                 let right = self.run_again(&right, &service, index, pool)?;
-                totals.parting = left.zip(right).map(|((left, its_rows), (right, other_rows))| Parting::new([left, right], [&its_rows, &other_rows]));
+                totals.parting = left.zip(right).map(|((left, its_rows), (right, other_rows))| {
+                    Parting::new([left, right], [&its_rows, &other_rows])
+                });
             }
             self.summary.results.insert(service.plural, all);
         }
@@ -207,11 +218,11 @@ impl Campaign {
     ) -> Result<Option<(parting::Side, ResultSet)>, Error> {
         let SameResult { runs, seed, ref plan } = *example;
         pool.submit(Job { all_rows: true, ..Job::new(self.planner.spec(plan)) });
-        let result = pool.answer()?.ok().and_then(|run| results_of(service, &run.record).into_iter().nth(index));
+        let result =
+            pool.answer()?.ok().and_then(|run| results_of(service, &run.record).into_iter().nth(index));
         self.save_plan(seed, plan)?;
         let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &Default::default());
-        Ok(result
-            .map(|(_, result)| (parting::Side { seed, runs, rows: result.row_count, repeat }, result)))
+        Ok(result.map(|(_, result)| (parting::Side { seed, runs, rows: result.row_count, repeat }, result)))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
-use trial_reports::{ResultSet, ResultRow};
+use trial_reports::{ResultRow, ResultSet};
 use trial_text::format::counted;
 
 /// The characters per line in each of the two columns.

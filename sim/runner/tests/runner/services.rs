@@ -1,0 +1,106 @@
+//! A service that the runner has never heard of, under faults and on two engines.
+
+use trial_reports::{RunRecord, Verdict};
+use trial_runner::{EngineChoice, RunOptions, Wire, run_scenario};
+use trial_scenarios::{ReadOptions, Scenario, ScenarioError, Services};
+
+use crate::counter::{CounterRecord, Counters};
+
+/// The client asks 30 times.
+const FILE: &str = r#"
+warmup = "3s"
+duration = "6s"
+cluster = { nodes = 1 }
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+
+[[counter]]
+name = "tickets"
+"#;
+
+fn read(rest: &str) -> Result<Scenario, ScenarioError> {
+    let options = ReadOptions { services: Services::built_in().with(Counters), ..ReadOptions::default() };
+    Scenario::from_toml_with("tickets.toml", &format!("{FILE}{rest}"), &options)
+}
+
+fn run_on(engine: EngineChoice, wire: Wire, rest: &str) -> RunRecord {
+    let options = RunOptions { wire, ..RunOptions::default() };
+    run_scenario(engine, read(rest).unwrap(), options, &mut |_, _| {}).unwrap().record
+}
+
+fn run(rest: &str) -> RunRecord {
+    run_on(EngineChoice::World, Wire::Typed, rest)
+}
+
+fn answered(record: &RunRecord) -> u64 {
+    record.services.get("counters").unwrap().figures::<CounterRecord>().unwrap().answered
+}
+
+#[test]
+fn http_gets_through_on_both_wires_and_on_sockets() {
+    let typed = run("");
+    assert_eq!((typed.verdict, answered(&typed)), (Verdict::Pass, 30));
+    assert_eq!(run_on(EngineChoice::World, Wire::Bytes, "").trace_hash, typed.trace_hash);
+    assert_eq!(answered(&run_on(EngineChoice::Turmoil, Wire::Typed, "")), 30);
+
+    assert!(trial_reports::run_summary(&typed, &[], None).to_string().contains("counters      30 answers"));
+    assert!(trial_reports::to_html(&typed).contains("<p>The counters gave 30 answers.</p>"));
+}
+
+#[test]
+fn a_partition_keeps_requests_from_the_service() {
+    let record = run(r#"
+[[fault]]
+at = "3950ms"
+partition = { between = [["tickets"], ["tickets-client"]] }
+for = "1s"
+
+[[expect.counters]]
+answered_min = 25
+"#);
+
+    assert_eq!((record.verdict, answered(&record)), (Verdict::Fail, 20));
+    let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met).map(|it| it.what.as_str()));
+    assert_eq!(unmet, ["counters answer at least 25 times"]);
+}
+
+#[test]
+fn a_kill_violates_the_services_own_property_unless_it_keeps_its_state() {
+    const KILL: &str = "[[fault]]\nat = '4050ms'\nkill = 'tickets'\nfor = '500ms'";
+
+    let record = run(KILL);
+    assert_eq!(record.verdict, Verdict::Fail);
+    assert_eq!(Vec::from_iter(record.violations.iter().map(|it| it.property.as_str())), ["unique-number"]);
+    assert!(record.violations[0].evidence[0].starts_with("tickets gave 0 again at 4.6"));
+
+    assert_eq!(run(&format!("durable = true\n{KILL}")).verdict, Verdict::Pass);
+    assert_eq!(run(&format!("{KILL}\n[expect]\nviolations = ['unique-number']")).verdict, Verdict::Pass);
+}
+
+#[test]
+fn a_service_that_never_recovers_violates_liveness() {
+    let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1s'\nkill = 'tickets'");
+    let options = ReadOptions { services: Services::built_in().with(Counters), ..ReadOptions::default() };
+    let scenario = Scenario::from_toml_with("tickets.toml", &file, &options).unwrap();
+
+    let record =
+        run_scenario(EngineChoice::World, scenario, RunOptions::default(), &mut |_, _| {}).unwrap().record;
+    assert_eq!(record.violations[0].property, "liveness");
+    assert!(record.violations[0].evidence.iter().any(|line| line == "no counter has answered yet"));
+}
+
+#[test]
+fn its_table_is_read_and_checked_like_any_other() {
+    assert!(read("Durable = 'yes'").is_ok());
+
+    let error =
+        read("durabel = true\n[[counter]]\nname = ''\n[[fault]]\nat = '4s'\nkill = 'ticket'").unwrap_err();
+    assert_eq!(
+        error.to_string(),
+        "tickets.toml:9: unknown field `durabel`, expected `name` or `durable`; did you mean \"durable\"?
+       tickets.toml:11: name: must not be empty
+       tickets.toml:14: fault: there is no host \"ticket\"; did you mean \"tickets\"?"
+    );
+
+    let without = Scenario::from_toml("tickets.toml", FILE).unwrap_err();
+    assert!(without.what.starts_with("unknown field `counter`"), "{without}");
+}
