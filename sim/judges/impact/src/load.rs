@@ -383,7 +383,7 @@ mod tests {
 
     #[test]
     fn latency_counts_from_the_intended_time() {
-        let mut metrics = LoadFigures::default();
+        let mut load = LoadFigures::default();
         send(&mut load, 0, 1_000, 4_000);
         send(&mut load, 1, 1_500_000_000, 1_500_000_500);
         let series = load.series(Time(1_600_000_000));
@@ -396,7 +396,7 @@ mod tests {
 
     #[test]
     fn a_stretch_without_acknowledgements_is_a_gap() {
-        let mut metrics = LoadFigures::default();
+        let mut load = LoadFigures::default();
         for (sequence, intended, at) in [
             (0, 1_000_000_000, 1_000_000_000),
             (1, 1_100_000_000, 1_100_000_000),
@@ -439,7 +439,7 @@ mod tests {
             let failed = ClientEvent::SendFailed { producer: 0, sequences, tp, error, ambiguous: true };
             load.event(Time(at), HostId(0), &failed);
         };
-        let mut metrics = LoadFigures::default();
+        let mut load = LoadFigures::default();
         send(&mut load, 0, 1_000_000_000, 1_000_000_000);
         invoke(&mut load, 1, 2_000_000_000);
         fail(&mut load, 1, 6_000_000_000);
@@ -453,7 +453,7 @@ mod tests {
 
     #[test]
     fn a_record_does_not_wait_for_the_cluster_while_its_producer_is_paused() {
-        let mut metrics = LoadFigures::default();
+        let mut load = LoadFigures::default();
         send(&mut load, 0, 1_000_000_000, 1_000_000_000);
         load.resumed(Time(8_000_000_000), HostId(1));
         send(&mut load, 1, 2_000_000_000, 9_000_000_000);

@@ -98,7 +98,7 @@ impl<E: Engine<Member>> Run<E> {
 impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
     /// clients could create and delete topics.
-    fn topics_at_the_end(&self) -> Vec<TopicName> {
+    pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {
         let Some(newest) = self.newest().filter(|_| self.has_outside_clients()) else {
             let declared = self.watch.scenario.topics.iter().map(|t| plan::topic_name(&t.get_ref().name));
             return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();

@@ -1,7 +1,8 @@
 //! A service that the runner has never heard of, under faults and on two engines.
 
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{EngineChoice, RunOptions, Wire, run_scenario};
+use trial_runner::spec::EngineKind;
+use trial_runner::{PreparedRun, Run, RunOptions, Wire};
 use trial_scenarios::{ReadOptions, Scenario, ScenarioError, Services};
 
 use crate::counter::{CounterRecord, Counters};
@@ -22,13 +23,13 @@ fn read(rest: &str) -> Result<Scenario, ScenarioError> {
     Scenario::from_toml_with("tickets.toml", &format!("{FILE}{rest}"), &options)
 }
 
-fn run_on(engine: EngineChoice, wire: Wire, rest: &str) -> RunRecord {
+fn run_on(engine: EngineKind, wire: Wire, rest: &str) -> RunRecord {
     let options = RunOptions { wire, ..RunOptions::default() };
-    run_scenario(engine, read(rest).unwrap(), options, &mut |_, _| {}).unwrap().record
+    PreparedRun { scenario: read(rest).unwrap(), engine, options }.run(&mut |_, _| {}).unwrap().record
 }
 
 fn run(rest: &str) -> RunRecord {
-    run_on(EngineChoice::World, Wire::Typed, rest)
+    run_on(EngineKind::World, Wire::Typed, rest)
 }
 
 fn answered(record: &RunRecord) -> u64 {
@@ -39,8 +40,8 @@ fn answered(record: &RunRecord) -> u64 {
 fn http_gets_through_on_both_wires_and_on_sockets() {
     let typed = run("");
     assert_eq!((typed.verdict, answered(&typed)), (Verdict::Pass, 30));
-    assert_eq!(run_on(EngineChoice::World, Wire::Bytes, "").trace_hash, typed.trace_hash);
-    assert_eq!(answered(&run_on(EngineChoice::Turmoil, Wire::Typed, "")), 30);
+    assert_eq!(run_on(EngineKind::World, Wire::Bytes, "").trace_hash, typed.trace_hash);
+    assert_eq!(answered(&run_on(EngineKind::Turmoil, Wire::Typed, "")), 30);
 
     assert!(trial_reports::run_summary(&typed, &[], None).to_string().contains("counters      30 answers"));
     assert!(trial_reports::to_html(&typed).contains("<p>The counters gave 30 answers.</p>"));
@@ -83,7 +84,7 @@ fn a_service_that_never_recovers_violates_liveness() {
     let scenario = Scenario::from_toml_with("tickets.toml", &file, &options).unwrap();
 
     let record =
-        run_scenario(EngineChoice::World, scenario, RunOptions::default(), &mut |_, _| {}).unwrap().record;
+        Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert_eq!(record.violations[0].property, "liveness");
     assert!(record.violations[0].evidence.iter().any(|line| line == "no counter has answered yet"));
 }

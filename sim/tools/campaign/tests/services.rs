@@ -1,7 +1,7 @@
 //! The expectations about services that a campaign keeps under random faults.
 
 use toml::{Table, Value};
-use trial_campaign::with_random_faults;
+use trial_campaign::campaign::with_random_faults;
 use trial_scenarios::{Scenario, Variant, catalog};
 
 fn in_a_campaign(story: &str) -> (Table, String) {
