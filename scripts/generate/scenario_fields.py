@@ -11,6 +11,8 @@ FIELD = re.compile(r"((?: *///.*\n)+)((?: *#\[(?:.|\n)*?\]\n)*) *(?:pub\S* )?(\w
 STRUCT = re.compile(r"(?m)((?:^///.*\n)+)((?:^#.*\n)+)pub\S* struct (\w+) \{\n((?: .*\n|\n)*)\}")
 SERVICE = re.compile(r"(?ms)^impl Service for .*?^\}")
 MANIFEST = re.compile(r'Manifest(?:::new\(| \{)\s*(?:table: )?"(\w+)",\s*(?:plural: )?"(\w+)"')
+# Structs whose keys stand among those of the table that holds them.
+INLINED = ["ClientSet"]
 HEAD = "| key | required | meaning |\n|---|---|---|\n"
 
 
@@ -18,6 +20,7 @@ class Struct(NamedTuple):
     """A deserialized struct, as its source has it."""
 
     doc: str
+    attributes: str
     body: str
 
 
@@ -45,7 +48,8 @@ def prose(doc: str) -> str:
 
 
 def structs(source: str) -> dict[str, Struct]:
-    return {name: Struct(doc, body) for doc, attributes, name, body in STRUCT.findall(source) if "Deserialize" in attributes}
+    found = STRUCT.findall(source)
+    return {name: Struct(doc, attributes, body) for doc, attributes, name, body in found if "Deserialize" in attributes}
 
 
 def fields(known: dict[str, Struct], name: str) -> list[Field]:
@@ -57,8 +61,11 @@ def fields(known: dict[str, Struct], name: str) -> list[Field]:
     for about, attributes, field, rust_type in found:
         if "serde(skip)" in attributes:
             continue
+        if rust_type in INLINED:
+            keys += fields(known, rust_type)
+            continue
         key = renamed[1] if (renamed := re.search(r'rename = "(\w+)"', attributes)) else field
-        required = "default" not in attributes and not rust_type.startswith("Option")
+        required = "default" not in known[name].attributes + attributes and not rust_type.startswith("Option")
         keys.append(Field(key, rust_type, required, prose(about)))
     return keys
 
