@@ -3,49 +3,53 @@
 //! - [`Scenario`]: a parsed and validated scenario file ([`Scenario::from_toml`]).
 //! - [`catalog`]: the built-in scenarios.
 //! - [`corpus`]: record payloads.
+//! - [`footprint`]: the memory that a run would take.
+//! - [`Services`]: the list of what can run beside a cluster.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
 
 mod causes;
 mod change;
 mod check;
-mod consistency;
-pub mod machines;
-mod model;
-mod nemesis;
+mod checkers;
 mod notes;
-mod query;
 mod read;
-mod security;
+mod scenario;
+mod services;
+mod tables;
 mod text;
-mod topology;
-mod variant;
-mod vary;
 
 pub mod catalog;
 pub mod corpus;
-pub mod operate;
+pub mod footprint;
+pub mod machines;
 pub mod plan;
 pub mod secret;
 pub mod server_properties;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};
-pub use check::{KnownNames, NO_SLOW_DISK, is_topic_name, log_dirs, too_often};
+pub use check::{KnownNames, log_dirs};
+pub use checkers::{all_properties, property_named};
 pub use corpus::CorpusError;
 pub use machines::Machine;
-pub use model::{CheckerSelection, Cluster, Expect, ExpectedPipeline, Network, Scenario, Topic};
-pub use nemesis::{Aspect, Branch, NemesisEntry};
-pub use operate::AdminEntry;
 pub use plan::OUTSIDE;
-pub use query::{Application, ExpectedQuery, Program, QueryEntry};
-pub use read::ScenarioError;
+pub use read::{ReadOptions, ScenarioError};
+pub use scenario::Scenario;
+pub use services::{DeployedService, Services};
+pub use tables::admin as operate; // SHIM
+pub use tables::admin::{self, AdminEntry};
+pub use tables::cluster::Cluster;
+pub use tables::expect::{CheckerSelection, Expect, ExpectedPipeline};
+pub use tables::fault::{NO_SLOW_DISK, too_often};
+pub use tables::nemesis::{Aspect, Branch, NemesisEntry};
+pub use tables::network::Network;
+pub use tables::topic::{Topic, is_topic_name};
+pub use tables::variants::{GroupProtocol, NoSuchVariant, Variant, Variants};
 pub use text::{culprit, explain, of_key};
-pub use trial_checkers::PROPERTIES;
-pub use trial_client::Workload;
 pub use trial_metadata::config::{TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};
-pub use variant::{GroupProtocol, NoSuchVariant, Variant, Variants};
+pub use trial_workloads::Workload;
 
 /// A scenario with three brokers and no topics, load or faults. Parse it with [`Scenario::to_serve`].
 pub const BARE: &str = include_str!("../serve.toml");

@@ -8,7 +8,7 @@ use clap_complete::Shell;
 use trial_faults::FaultKind;
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_runner::prometheus::Metric;
-use trial_scenarios::{PROPERTIES, catalog};
+use trial_scenarios::{all_properties, catalog};
 
 use crate::args::Arguments;
 use crate::input;
@@ -38,6 +38,7 @@ pub enum Manual {
 
 pub fn manual(part: &Manual) -> Result<bool> {
     let mut command = Arguments::command().disable_help_subcommand(true);
+
     match part {
         Manual::Pages { folder } => std::fs::create_dir_all(folder)
             .and_then(|()| clap_mangen::generate_to(command, folder))
@@ -49,7 +50,9 @@ pub fn manual(part: &Manual) -> Result<bool> {
         }
         Manual::Metrics => {
             say!("| metric | meaning |\n|---|---|");
-            Metric::ALL.iter().for_each(|metric| say!("| `{}` | {} |", metric.name(), metric.help()));
+            for metric in Metric::ALL {
+                say!("| `{}` | {} |", metric.name(), metric.help());
+            }
         }
         Manual::Flags => {
             command.build();
@@ -63,8 +66,8 @@ pub fn manual(part: &Manual) -> Result<bool> {
         }
         Manual::Checkers => {
             header(&["checker", "property", "source"]);
-            for property in PROPERTIES {
-                row(&[&format!("`{}`", property.name), property.about, property.source]);
+            for property in all_properties() {
+                row(&[&format!("`{}`", property.name()), property.about, property.source]);
             }
         }
         Manual::Catalog => {

@@ -10,35 +10,39 @@ use crate::messages::{self, METADATA_TOPIC};
 use crate::output::RaftContext;
 use crate::peers::RequestType;
 use crate::raft::{Raft, ResponseOutcome};
-use crate::role::{Follower, Role};
+use crate::role::{Follower, QuorumRole};
 
 impl<L: ReplicatedLog> Raft<L> {
     /// Sends the next fetch unless one is in flight. If the leader is unresponsive, tries a random voter,
     /// which may know of a new leader.
     pub(crate) fn poll_follower(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let now = ctx.now.mono;
-        let Role::Follower(follower) = &mut self.role else {
+        let QuorumRole::Follower(follower) = &mut self.role else {
             return Ok(());
         };
         if self.peers.any_in_flight() {
             return Ok(());
         }
+
         let leader = self.election.leader.expect("a follower knows its leader");
         let given_up = follower.fetch_deadline <= now;
         if given_up && let Some(partial) = follower.snapshot.take() {
             self.snapshots.abandon(ctx.disk, partial)?;
         }
-        let Role::Follower(Follower { snapshot, .. }) = &self.role else {
+
+        let QuorumRole::Follower(Follower { snapshot, .. }) = &self.role else {
             return Ok(());
         };
         if let Some(partial) = snapshot {
-            let (id, position) = (partial.id, partial.position(ctx.disk));
+            let id = partial.id;
+            let position = partial.position(ctx.disk);
             if self.peers.is_ready(leader, now) {
                 let body = messages::fetch_snapshot_request(&self.config, self.election.epoch, id, position);
                 self.send(ctx, leader, RequestType::FetchSnapshot, ApiKey::FetchSnapshot, body.into());
             }
             return Ok(());
         }
+
         let to = if !given_up && self.peers.is_ready(leader, now) {
             Some(leader)
         } else {
@@ -52,7 +56,8 @@ impl<L: ReplicatedLog> Raft<L> {
 
     pub(crate) fn send_fetch(&mut self, ctx: &RaftContext<'_>, to: NodeId) {
         let version = api::latest(ApiKey::Fetch);
-        let (epoch, end) = (self.election.epoch, self.log_end());
+        let epoch = self.election.epoch;
+        let end = self.log_end();
         let body = messages::fetch_request(&self.config, version, epoch, end, self.high_watermark);
         self.send(ctx, to, RequestType::Fetch, ApiKey::Fetch, body.into());
     }
@@ -67,15 +72,17 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
+
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        let Role::Follower(_) = &self.role else {
+        let QuorumRole::Follower(_) = &self.role else {
             return Ok(ResponseOutcome::Backoff);
         };
         if self.election.leader != Some(from) {
             return Ok(ResponseOutcome::Backoff);
         }
+
         let diverging = &partition.diverging_epoch;
         let snapshot = &partition.snapshot_id;
         if diverging.epoch >= 0 {
@@ -88,7 +95,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 return Ok(ResponseOutcome::Backoff);
             }
             let partial = self.snapshots.begin(ctx.disk, id)?;
-            if let Role::Follower(follower) = &mut self.role {
+            if let QuorumRole::Follower(follower) = &mut self.role {
                 follower.snapshot = Some(partial);
             }
         } else {
@@ -97,16 +104,18 @@ impl<L: ReplicatedLog> Raft<L> {
                 return Ok(ResponseOutcome::Backoff);
             }
             if partition.high_watermark >= 0 {
+                // The leader's high watermark may lie beyond what this follower has fetched so far.
                 self.advance_high_watermark(Offset(partition.high_watermark).min(self.log.end_offset()));
             }
         }
+
         self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }
 
     fn fetched_from_leader(&mut self, ctx: &RaftContext<'_>) {
         let deadline = ctx.now.mono + self.config.fetch_timeout;
-        if let Role::Follower(follower) = &mut self.role {
+        if let QuorumRole::Follower(follower) = &mut self.role {
             follower.fetch_deadline = deadline;
             follower.has_fetched = true;
         }
@@ -116,7 +125,8 @@ impl<L: ReplicatedLog> Raft<L> {
     /// were any. Voters flush, because the leader treats the next fetch offset as durable.
     fn append_as_follower(&mut self, ctx: &mut RaftContext<'_>, records: Bytes) -> Result<bool, RaftError> {
         let end = self.log_end();
-        let (mut next, mut epoch) = (end.offset.0, end.epoch.0);
+        let mut next = end.offset.0;
+        let mut epoch = end.epoch.0;
         let mut valid_bytes = 0;
         for batch in Batches::new(records.clone()) {
             let Ok(batch) = batch else {
@@ -128,7 +138,8 @@ impl<L: ReplicatedLog> Raft<L> {
             if !continues {
                 break;
             }
-            (next, epoch) = (header.next_offset(), header.partition_leader_epoch);
+            next = header.next_offset();
+            epoch = header.partition_leader_epoch;
             valid_bytes += header.size;
         }
         if valid_bytes == 0 {
@@ -155,6 +166,7 @@ impl<L: ReplicatedLog> Raft<L> {
         } else {
             local.offset
         };
+
         let from = self.log.end_offset();
         let low = self.high_watermark.unwrap_or(Offset::ZERO).max(self.log.start_offset());
         if offset < low {
@@ -168,6 +180,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if offset >= from {
             return Ok(());
         }
+
         self.log.truncate_to(ctx.disk, offset)?;
         self.truncations += 1;
         self.changed = true;
@@ -186,12 +199,13 @@ impl<L: ReplicatedLog> Raft<L> {
         else {
             return Ok(ResponseOutcome::Backoff);
         };
+
         let gone = matches!(status.error, Some(ErrorCode::SnapshotNotFound | ErrorCode::PositionOutOfRange));
         let epoch = self.election.epoch;
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             if gone
                 && status.epoch == epoch
-                && let Role::Follower(follower) = &mut self.role
+                && let QuorumRole::Follower(follower) = &mut self.role
                 && let Some(partial) = follower.snapshot.take()
             {
                 // The leader has a newer snapshot by now. The next fetch returns its id.
@@ -200,7 +214,8 @@ impl<L: ReplicatedLog> Raft<L> {
             }
             return Ok(handled);
         }
-        let Role::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
+
+        let QuorumRole::Follower(Follower { snapshot: Some(partial), .. }) = &mut self.role else {
             return Ok(ResponseOutcome::Backoff);
         };
         let id = OffsetAndEpoch::new(
@@ -211,16 +226,18 @@ impl<L: ReplicatedLog> Raft<L> {
         if !fits || partition.unaligned_records.is_empty() {
             return Ok(ResponseOutcome::Backoff);
         }
+
         partial.append(ctx.disk, partition.unaligned_records.clone())?;
         if partial.position(ctx.disk) >= partition.size {
             self.complete_snapshot(ctx)?;
         }
+
         self.fetched_from_leader(ctx);
         Ok(ResponseOutcome::Accepted)
     }
 
     fn complete_snapshot(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Follower(Follower { snapshot, .. }) = &mut self.role else {
+        let QuorumRole::Follower(Follower { snapshot, .. }) = &mut self.role else {
             return Ok(());
         };
         let Some(partial) = snapshot.take() else {

@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::cause::Scope;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "lost-write",
+    property: Property::LostWrite,
     about: "A record acknowledged with acks=all is still in the log at the end of the run, unless the \
             topic's configuration allows its removal.",
     source: "Kafka documentation, Replication; Jepsen, Redpanda 21.10.1",
@@ -30,11 +30,13 @@ impl ClientProperty for LostWrite {
             if partition.removable.has(offset) {
                 continue;
             }
+
             // Without an audit, a record is only known to be lost if consumers passed its offset without
             // reading it.
             if !history.is_audited(name) && (sent.read().is_some() || partition.read_to <= offset) {
                 continue;
             }
+
             let seen = match (sent.read(), partition.value(offset)) {
                 (Some(_), _) => "it was read before it was lost".to_owned(),
                 (None, Some(other)) => {

@@ -7,10 +7,10 @@ use trial_node::Time;
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "write-read-cycle",
+    property: Property::WriteReadCycle,
     about: "Transactions never read each other's writes in a cycle, directly or indirectly. Write order is \
             not checked, because Kafka does not isolate writes.",
     source: "Adya, G1c; Jepsen's Kafka workload",
@@ -50,8 +50,8 @@ impl ClientProperty for WriteReadCycle {
         if let Some(cycle) = find_cycle(&self.readers) {
             let mut evidence = vec![format!("a cycle of {} transactions", cycle.len())];
             for (nth, &writer) in cycle.iter().enumerate() {
-                let (writer, reader) =
-                    (transactions.get(writer).id, transactions.get(cycle[(nth + 1) % cycle.len()]).id);
+                let writer = transactions.get(writer).id;
+                let reader = transactions.get(cycle[(nth + 1) % cycle.len()]).id;
                 evidence.push(format!(
                     "transaction {} of producer {} read what transaction {} of producer {} wrote",
                     reader.number, reader.producer, writer.number, writer.producer

@@ -13,7 +13,8 @@ use std::collections::BTreeMap;
 use trial_coordinator::TRANSACTION_STATE;
 use trial_node::view::BrokerView;
 use trial_node::{
-    Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition,
+    Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
+    TopicPartition,
 };
 
 use crate::model::{Change, Slot};
@@ -36,11 +37,11 @@ pub(crate) struct TransactionChecks {
 }
 
 impl TransactionChecks {
-    pub(crate) fn new(wanted: &dyn Fn(&str) -> bool) -> TransactionChecks {
+    pub(crate) fn new(wanted: &dyn Fn(Property) -> bool) -> TransactionChecks {
         TransactionChecks {
-            stable_offset: wanted(stable_offset::INFO.name),
-            registered: wanted(registered::INFO.name),
-            one_marker: wanted(one_marker::INFO.name),
+            stable_offset: wanted(stable_offset::INFO.property),
+            registered: wanted(registered::INFO.property),
+            one_marker: wanted(one_marker::INFO.property),
             replicas: BTreeMap::new(),
             committed: BTreeMap::new(),
             decisions: Decisions::default(),
@@ -80,6 +81,7 @@ impl TransactionChecks {
             let inherited = (change.inherited_before, change.inherited.end);
             self.decisions.read(broker, disk, tp, inherited, &mut Vec::new())?;
         }
+
         if !self.stable_offset {
             return Ok(());
         }
@@ -89,6 +91,7 @@ impl TransactionChecks {
         if !transactional && is_new {
             return Ok(());
         }
+
         let fold = self.replicas.entry(key).or_default();
         let emptied = change.now.head.log_start_offset > change.before.log_end_offset;
         // A restarted broker falls back to its checkpointed high watermark, so transactions that ended above
@@ -97,6 +100,7 @@ impl TransactionChecks {
         if again {
             *fold = stable_offset::at_log_start(broker, tp, change);
         }
+
         let all =
             again.then(|| change.now.batches.from(change.now.head.log_start_offset)).into_iter().flatten();
         let new = if again { &[] } else { change.appended };
@@ -109,7 +113,8 @@ impl TransactionChecks {
         if again && change.compacted {
             stable_offset::resume_compacted(broker, tp, change, fold);
         }
-        out.of(stable_offset::INFO.name);
+
+        out.of(stable_offset::INFO.property);
         stable_offset::check(at, broker, disk, tp, change, fold, out)
     }
 
@@ -126,10 +131,12 @@ impl TransactionChecks {
         if !self.registered && !self.one_marker {
             return Ok(());
         }
+
         let from = change.committed.end;
         if change.name.topic.as_str() == TRANSACTION_STATE {
-            out.of(one_marker::INFO.name);
-            let (committed, one_marker) = (&self.committed, self.one_marker);
+            out.of(one_marker::INFO.property);
+            let committed = &self.committed;
+            let one_marker = self.one_marker;
             let mut completed = Vec::new();
             // Records that predate the run are already applied. Replaying them would roll the state back.
             let new = change.now.batches.range(from, to).find(|batch| !change.inherited.has(batch));
@@ -140,26 +147,29 @@ impl TransactionChecks {
             }
             return Ok(());
         }
+
         for batch in change.now.batches.range(from, to).filter(|batch| batch.transactional) {
             let fold = self.committed.entry(change.slot).or_default();
             if !batch.control {
                 let opens = fold.open(batch.producer_id).is_none();
                 fold.data(batch);
                 if opens && self.registered && !change.inherited.has(batch) {
-                    out.of(registered::INFO.name);
+                    out.of(registered::INFO.property);
                     registered::check(at, change.name, batch, &self.decisions, out);
                 }
                 continue;
             }
+
             let marker = Marker::read(broker, disk, tp, batch)?;
             let closes = fold.open(marker.producer_id);
             fold.name(change.name, tp);
             fold.marker(&marker);
             if let Some(open) = closes.filter(|_| self.one_marker && !change.inherited.has(batch)) {
-                out.of(one_marker::INFO.name);
+                out.of(one_marker::INFO.property);
                 one_marker::check_marker(at, change.name, &marker, &open, &self.decisions, out);
             }
         }
+
         if let Some(fold) = self.committed.get_mut(&change.slot) {
             fold.name(change.name, tp);
         }

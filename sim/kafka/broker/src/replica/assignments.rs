@@ -13,7 +13,7 @@ use trial_wire::{RequestKind, ResponseKind, Uuid, api};
 
 use super::metadata::PartitionState;
 use super::timers::Timer;
-use super::{Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestPurpose};
 
 /// The maximum number of replicas per request (`MAX_ASSIGNMENTS_PER_REQUEST` in Kafka).
 const MAX_ASSIGNMENTS: usize = 2_250;
@@ -64,6 +64,7 @@ impl ReplicaManager {
         if queue.waiting.is_empty() || !queue.in_flight.is_empty() || queue.failed {
             return;
         }
+
         let mut directories: BTreeMap<Uuid, Vec<TopicData>> = BTreeMap::new();
         while let Some((tp, id)) = self.assignments.waiting.pop_first() {
             let state = ctx.metadata.partition(tp);
@@ -73,6 +74,7 @@ impl ReplicaManager {
             if !state.is_some_and(news) {
                 continue;
             }
+
             self.assignments.in_flight.insert(tp, id);
             let partition = PartitionData::default().with_partition_index(tp.partition);
             let topics = directories.entry(id).or_default();
@@ -85,9 +87,11 @@ impl ReplicaManager {
                 break;
             }
         }
+
         if self.assignments.in_flight.is_empty() {
             return;
         }
+
         let directories = directories
             .into_iter()
             .map(|(id, topics)| DirectoryData::default().with_id(id).with_topics(topics));
@@ -96,7 +100,7 @@ impl ReplicaManager {
             .with_broker_epoch(self.broker_epoch)
             .with_directories(directories.collect());
         let id = self.send(RequestPurpose::AssignReplicasToDirs);
-        self.after.outputs.push_back(Output::ToController {
+        self.after.outputs.push_back(ReplicaOutput::ToController {
             id,
             version: api::latest(ApiKey::AssignReplicasToDirs),
             body: Box::new(RequestKind::AssignReplicasToDirs(request)),
@@ -127,9 +131,11 @@ impl ReplicaManager {
                 }
             }
         }
+
         if left.is_empty() || std::mem::replace(&mut queue.backing_off, true) {
             return;
         }
+
         queue.failures += 1;
         let wait = FIRST_BACKOFF.times(1 << queue.failures.min(20)).0.min(MAX_BACKOFF.0);
         let wait = ctx.rng.between(wait - wait / 50, wait + wait / 50).min(MAX_BACKOFF.0);

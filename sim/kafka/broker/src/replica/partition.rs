@@ -4,13 +4,13 @@ use trial_node::view::ReplicaView;
 use trial_node::{
     Disk, DiskError, KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition,
 };
-use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, ReadError, UnifiedLog};
+use trial_storage::{AppendError, AppendInfo, AppendOrigin, FetchData, LogReadError, UnifiedLog};
 use trial_wire::{Batch, ErrorCode, TopicName};
 
 use super::PendingWork;
 use super::fetch_session::{FetchKey, FetchSessions};
 use super::isr::{IsrChange, Leadership, Proposal};
-use super::metadata::{ClusterMetadata, PartitionState};
+use super::metadata::{MetadataCache, PartitionState};
 use super::slots::Slot;
 
 /// This broker's role for a partition.
@@ -46,7 +46,7 @@ pub(super) struct PartitionContext<'a> {
     pub me: NodeId,
     pub now: Time,
     pub replica_lag_time_max: Span,
-    pub metadata: &'a dyn ClusterMetadata,
+    pub metadata: &'a dyn MetadataCache,
 }
 
 /// The effect of a metadata update on a replica.
@@ -154,6 +154,7 @@ impl Partition {
         if state.partition_epoch <= self.partition_epoch {
             return Ok(None);
         }
+
         let mut change =
             RoleChange { new_epoch: state.leader_epoch > self.leader_epoch, ..RoleChange::default() };
         let (mut leadership, new_leader) = match std::mem::replace(&mut self.role, Role::Follower) {
@@ -166,12 +167,14 @@ impl Partition {
         leadership.assign(ctx.me, state.replicas);
         let isr = leadership.isr.commit(state.isr);
         change.isr = isr.filter(|_| !new_leader);
+
         if change.new_epoch {
             let end = self.log.log_end_offset();
             self.log.assign_epoch_start(disk, state.leader_epoch)?;
             leadership.begin_epoch(end, state.isr, new_leader, ctx.now);
             self.leader_epoch = state.leader_epoch;
         }
+
         self.partition_epoch = state.partition_epoch;
         self.leader = ctx.me;
         self.role = Role::Leader(leadership);
@@ -341,7 +344,7 @@ impl Partition {
     /// diverges from its own (KIP-595).
     ///
     /// # Errors
-    /// [`ReadError`].
+    /// [`LogReadError`].
     pub fn read(
         &self,
         disk: &mut dyn Disk,
@@ -350,12 +353,13 @@ impl Partition {
         (enough, max_bytes): (usize, usize),
         bound: Offset,
         min_one: bool,
-    ) -> Result<LogRead, ReadError> {
-        let out_of_range = || ReadError::OffsetOutOfRange {
+    ) -> Result<LogRead, LogReadError> {
+        let out_of_range = || LogReadError::OffsetOutOfRange {
             offset,
             log_start_offset: self.log.log_start_offset(),
             log_end_offset: self.log.log_end_offset(),
         };
+
         if last_fetched_epoch >= 0 {
             let (epoch, end_offset) =
                 self.log.end_offset_for_epoch(LeaderEpoch(last_fetched_epoch)).ok_or_else(out_of_range)?;
@@ -367,6 +371,7 @@ impl Partition {
                 return Ok(LogRead::Diverging(epoch, end_offset));
             }
         }
+
         if offset == self.log.log_end_offset() {
             return Ok(LogRead::Data(FetchData { next_offset: offset, ..FetchData::default() }));
         }
@@ -417,7 +422,8 @@ impl Partition {
     /// Proposes a smaller ISR if some member has been behind for too long.
     pub fn maybe_shrink_isr(&mut self, ctx: PartitionContext<'_>) -> Option<Proposal> {
         let end = self.log.log_end_offset();
-        let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
+        let leader_epoch = self.leader_epoch;
+        let partition_epoch = self.partition_epoch;
         self.leadership()?.maybe_shrink(
             ctx.me,
             end,
@@ -435,7 +441,8 @@ impl Partition {
         answer: Result<AlteredPartition<'_>, ErrorCode>,
         ctx: PartitionContext<'_>,
     ) -> AlterOutcome {
-        let (leader_epoch, partition_epoch) = (self.leader_epoch, self.partition_epoch);
+        let leader_epoch = self.leader_epoch;
+        let partition_epoch = self.partition_epoch;
         if answer.is_ok() && self.applies_min_isr_first() {
             // The metadata log will bring the new ISR, in order with config changes.
             return AlterOutcome::Ignored;
@@ -443,6 +450,7 @@ impl Partition {
         let Some(leadership) = self.leadership().filter(|l| l.isr.is_pending(proposal)) else {
             return AlterOutcome::Ignored;
         };
+
         match answer {
             Ok(altered)
                 if altered.leader_epoch == leader_epoch && altered.partition_epoch >= partition_epoch =>

@@ -16,7 +16,7 @@ use crate::errors::is_invalid_metadata;
 use crate::network::Outgoing;
 
 use super::config::ResetPolicy;
-use super::partition::{FetchState, Position};
+use super::partition::{FetchPosition, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
 
 /// Special ListOffsets timestamps.
@@ -30,7 +30,7 @@ pub(super) struct OffsetLookup {
     /// The partition's state at send time. The response is ignored if this or the following fields have
     /// changed.
     state: FetchState,
-    position: Option<Position>,
+    position: Option<FetchPosition>,
     leader: Option<(NodeId, LeaderEpoch)>,
 }
 
@@ -40,6 +40,7 @@ impl Consumer {
         if self.pending_lookups.is_empty() {
             return;
         }
+
         let mut by_leader: BTreeMap<(NodeId, bool), Vec<OffsetLookup>> = BTreeMap::new();
         let mut leader_unknown = false;
         for index in self.pending_lookups.clone() {
@@ -52,6 +53,7 @@ impl Consumer {
             if !assigned.needs_lookup() || !assigned.may_try(now.mono) {
                 continue;
             }
+
             let asked = OffsetLookup {
                 index,
                 state: assigned.state,
@@ -64,20 +66,24 @@ impl Consumer {
                 None => leader_unknown = true,
             }
         }
+
         if leader_unknown {
             self.network.metadata_mut().request_update();
         }
+
         for ((leader, validate), asked) in by_leader {
             let api = if validate { ApiKey::OffsetForLeaderEpoch } else { ApiKey::ListOffsets };
             if !self.network.ready(now, io, leader) {
                 continue;
             }
             let Some(api_version) = self.network.version(leader, api) else { continue };
+
             let body = if validate { self.epochs_request(&asked) } else { self.offsets_request(now, &asked) };
             for asked in &asked {
                 self.partitions[asked.index].asking = true;
                 self.pending_lookups.remove(&asked.index);
             }
+
             let timeout = self.config.network.request_timeout;
             let body = Box::new(body);
             let request =
@@ -103,6 +109,7 @@ impl Consumer {
                 FetchState::AwaitReset(ResetPolicy::Latest | ResetPolicy::ByDuration(_)) => LATEST,
                 _ => EARLIEST,
             };
+
             let epoch = assigned.leader.map_or(LeaderEpoch::NONE, |(_, epoch)| epoch);
             let partition = ListOffsetsPartition::default()
                 .with_partition_index(assigned.partition)
@@ -110,6 +117,7 @@ impl Consumer {
                 .with_timestamp(timestamp);
             topics.entry(self.topic_name(asked.index)).or_default().push(partition);
         }
+
         let topics = topics.into_iter().map(|(name, partitions)| {
             ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
         });
@@ -198,7 +206,7 @@ impl Consumer {
             assigned.end_before_reset = Some(offset);
             self.reconsider(index);
         } else {
-            self.jump(index, Position { offset, offset_epoch: LeaderEpoch::NONE });
+            self.jump(index, FetchPosition { offset, offset_epoch: LeaderEpoch::NONE });
         }
     }
 
@@ -235,7 +243,7 @@ impl Consumer {
         } else if self.config.reset_policy == ResetPolicy::None {
             self.reset(index);
         } else {
-            self.jump(index, Position { offset: end_offset, offset_epoch: epoch });
+            self.jump(index, FetchPosition { offset: end_offset, offset_epoch: epoch });
         }
     }
 

@@ -8,7 +8,7 @@ use trial_wire::batch::Header;
 use trial_wire::messages::fetch_response::AbortedTransaction;
 use trial_wire::{Batch, BatchError, Batches, ControlType, RecordRef, Records};
 
-use super::partition::Position;
+use super::partition::FetchPosition;
 
 /// A summary of a consumed batch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,9 +27,9 @@ pub(super) struct Fetched {
     /// The partition's index in the assignment.
     pub index: usize,
     /// The position of the next record to return.
-    pub next: Position,
+    pub next: FetchPosition,
     batches: Batches,
-    current: Option<(Records, Position)>,
+    current: Option<(Records, FetchPosition)>,
     check_crcs: bool,
     aborted: Option<AbortedTransactions>,
 }
@@ -44,7 +44,7 @@ struct AbortedTransactions {
 }
 
 impl Fetched {
-    pub fn new(index: usize, from: Position, records: bytes::Bytes, check_crcs: bool) -> Fetched {
+    pub fn new(index: usize, from: FetchPosition, records: bytes::Bytes, check_crcs: bool) -> Fetched {
         let batches = Batches::new(records);
         Fetched { index, next: from, batches, current: None, check_crcs, aborted: None }
     }
@@ -73,6 +73,7 @@ impl Fetched {
                 let Some(batch) = self.next_batch()? else { break };
                 self.open(&batch)?;
             }
+
             let Some((records, after)) = &self.current else { continue };
             let mut complete = true;
             for record in records.iter() {
@@ -84,10 +85,13 @@ impl Fetched {
                     complete = false;
                     break;
                 }
+
                 each(self.index, &record);
                 taken += 1;
-                self.next = Position { offset: Offset(record.offset + 1), offset_epoch: after.offset_epoch };
+                self.next =
+                    FetchPosition { offset: Offset(record.offset + 1), offset_epoch: after.offset_epoch };
             }
+
             if complete {
                 self.next = *after;
                 self.current = None;
@@ -113,6 +117,7 @@ impl Fetched {
             if header.next_offset() <= self.next.offset.0 {
                 continue;
             }
+
             if !self.skips(&batch)? {
                 let base_offset = self.next.offset.0.max(header.base_offset);
                 let mut records = if base_offset == header.base_offset {
@@ -132,6 +137,7 @@ impl Fetched {
                     taken += records as usize;
                 }
             }
+
             self.next = after(&header);
         }
         Ok(taken)
@@ -186,8 +192,8 @@ impl Fetched {
 }
 
 /// Returns the position just past a batch.
-fn after(header: &Header) -> Position {
-    Position {
+fn after(header: &Header) -> FetchPosition {
+    FetchPosition {
         offset: Offset(header.next_offset()),
         offset_epoch: LeaderEpoch(header.partition_leader_epoch),
     }

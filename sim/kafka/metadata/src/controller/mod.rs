@@ -171,6 +171,7 @@ impl QuorumController {
         let behavior = broker_config.behavior;
         let unclean_interval = broker_config.unclean_leader_election_interval;
         let sessions = Sessions::new(now, broker_config.broker_session_timeout, behavior, &image);
+
         let mut bootstrap = Vec::new();
         if image.features().is_empty() {
             bootstrap.extend(config.features.levels().map(|(name, level)| MetadataRecord::FeatureLevel {
@@ -181,6 +182,7 @@ impl QuorumController {
                 bootstrap.extend(eligible::activation_records(&config, &image));
             }
         }
+
         let mut controller = QuorumController {
             config,
             broker_config,
@@ -193,6 +195,7 @@ impl QuorumController {
             signatures: FaultSignatures::default(),
             faults_met: Vec::new(),
         };
+
         controller.schedule_no_op(now);
         if controller.broker_config.auto_leader_rebalance_enable {
             controller.balance_due = Some(now + controller.balance_interval());
@@ -286,7 +289,9 @@ impl QuorumController {
             if self.behavior().has_bug(KnownBug::FencedTogether) {
                 let others = self.image.brokers().values().filter(|it| !it.fenced && it.broker_id != broker);
                 let expired = others.filter(|it| !self.sessions.is_valid(it.broker_id, now));
-                expired.for_each(|it| self.fence(it.broker_id, &mut records));
+                for other in expired {
+                    self.fence(other.broker_id, &mut records);
+                }
             }
         } else if self.unclean_check_due.is_some_and(|due| due <= now) {
             let unclean_interval = self.broker_config.unclean_leader_election_interval;
@@ -316,7 +321,8 @@ impl QuorumController {
         &self,
         request: &AllocateProducerIdsRequest,
     ) -> ControllerResult<AllocateProducerIdsResponse> {
-        let (broker_id, broker_epoch) = (NodeId(*request.broker_id), request.broker_epoch);
+        let broker_id = NodeId(*request.broker_id);
+        let broker_epoch = request.broker_epoch;
         let start = self.image.next_producer_id();
         let next = start.0.checked_add(PRODUCER_ID_BLOCK_SIZE.into()).ok_or(ErrorCode::UnknownServerError);
         match self.check_broker_epoch(broker_id, broker_epoch).and(next) {

@@ -26,7 +26,7 @@ use crate::record::{
 pub type Overrides = BTreeMap<StrBytes, StrBytes>;
 
 /// The quotas of one entity, by quota key.
-pub type Quotas = BTreeMap<StrBytes, QuotaValue>;
+pub type EntityQuotas = BTreeMap<StrBytes, QuotaValue>;
 
 /// One user's SCRAM credentials, by mechanism.
 pub type ScramCredentials = BTreeMap<ScramMechanism, ScramCredential>;
@@ -41,7 +41,7 @@ pub struct MetadataImage {
     topic_ids: Arc<BTreeMap<TopicName, Uuid>>,
     configs: Arc<BTreeMap<ConfigResource, Overrides>>,
     features: Arc<BTreeMap<StrBytes, i16>>,
-    quotas: Arc<BTreeMap<QuotaEntity, Quotas>>,
+    quotas: Arc<BTreeMap<QuotaEntity, EntityQuotas>>,
     scram_credentials: Arc<BTreeMap<StrBytes, ScramCredentials>>,
     acls: Arc<BTreeMap<Uuid, Acl>>,
     next_producer_id: ProducerId,
@@ -61,7 +61,7 @@ pub struct TopicImage {
 
 /// A record is inconsistent with the image. This indicates a corrupt log or a bug.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ReplayError {
+pub enum ImageReplayError {
     /// The record refers to an unregistered broker or broker epoch.
     #[error(
         "a metadata record refers to broker {broker_id} with epoch {broker_epoch}, which is not registered"
@@ -123,6 +123,7 @@ impl MetadataImage {
         for broker in self.brokers.values() {
             push(Entity::Broker(broker));
         }
+
         for topic in self.topics.values() {
             push(Entity::Topic(topic));
             for (partition, registration) in &topic.partitions {
@@ -132,6 +133,7 @@ impl MetadataImage {
                 ));
             }
         }
+
         for (resource, overrides) in self.configs.iter() {
             for (name, value) in overrides {
                 push(Entity::Config(resource, name, value));
@@ -142,6 +144,7 @@ impl MetadataImage {
                 push(Entity::Quota(entity, key, *value));
             }
         }
+
         for (name, credentials) in self.scram_credentials.iter() {
             for (mechanism, credential) in credentials {
                 push(Entity::ScramCredential(name, *mechanism, credential));
@@ -150,9 +153,11 @@ impl MetadataImage {
         for (id, acl) in self.acls.iter() {
             push(Entity::Acl(*id, acl));
         }
+
         if self.next_producer_id != ProducerId::default() {
             push(Entity::NextProducerId(self.next_producer_id));
         }
+
         records
     }
 
@@ -213,7 +218,7 @@ impl MetadataImage {
     }
 
     /// All quotas, by entity.
-    pub fn quotas(&self) -> &BTreeMap<QuotaEntity, Quotas> {
+    pub fn quotas(&self) -> &BTreeMap<QuotaEntity, EntityQuotas> {
         &self.quotas
     }
 

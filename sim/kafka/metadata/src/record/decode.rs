@@ -13,7 +13,7 @@ use super::{
 
 /// An error decoding a metadata record.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
+pub enum MetadataDecodeError {
     /// The frame header is truncated.
     #[error("metadata record header: {source}")]
     Header {
@@ -72,24 +72,26 @@ impl MetadataRecord {
     /// Decodes a record value. Trailing bytes are an error.
     ///
     /// # Errors
-    /// [`RecordError`].
-    pub fn decode(bytes: &[u8]) -> Result<MetadataRecord, RecordError> {
+    /// [`MetadataDecodeError`].
+    pub fn decode(bytes: &[u8]) -> Result<MetadataRecord, MetadataDecodeError> {
         let mut reader = Reader::new(bytes);
-        let mut header = || reader.uvarint().map_err(|source| RecordError::Header { source });
-        let (frame, key, version) = (header()?, header()?, header()?);
+        let mut header = || reader.uvarint().map_err(|source| MetadataDecodeError::Header { source });
+        let frame = header()?;
+        let key = header()?;
+        let version = header()?;
         if frame != FRAME_VERSION {
-            return Err(RecordError::Frame { version: frame });
+            return Err(MetadataDecodeError::Frame { version: frame });
         }
         if newest_version(key).is_none_or(|newest| version > newest) {
-            return Err(RecordError::Unsupported { key, version });
+            return Err(MetadataDecodeError::Unsupported { key, version });
         }
         let fields = read_fields(&mut reader, key, version).and_then(|record| {
             reader.finish()?;
             Ok(record)
         });
         fields.map_err(|error| match error {
-            FieldsError::Read(source) => RecordError::Corrupt { key, version, source },
-            FieldsError::Value(field) => RecordError::Field { key, version, field },
+            FieldsError::Read(source) => MetadataDecodeError::Corrupt { key, version, source },
+            FieldsError::Value(field) => MetadataDecodeError::Field { key, version, field },
         })
     }
 }
@@ -142,6 +144,7 @@ fn read_fields(reader: &mut Reader<'_>, key: u32, version: u32) -> Result<Metada
         }
         _ => unreachable!("the key was looked up before"),
     };
+
     reader.skip_tagged_fields()?;
     Ok(record)
 }
@@ -187,6 +190,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
     }
     let incarnation_id = reader.uuid()?;
     let broker_epoch = reader.i64()?;
+
     let end_points = read_array(reader, |reader| {
         let end_point = BrokerEndpoint {
             name: read_string(reader)?,
@@ -197,6 +201,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         reader.skip_tagged_fields()?;
         Ok(end_point)
     })?;
+
     let features = read_array(reader, |reader| {
         let feature = BrokerFeature {
             name: read_string(reader)?,
@@ -206,9 +211,11 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         reader.skip_tagged_fields()?;
         Ok(feature)
     })?;
+
     let rack = read_nullable_string(reader)?;
     let fenced = reader.bool()?;
     let in_controlled_shutdown = version >= 1 && reader.bool()?;
+
     let mut log_dirs = Vec::new();
     reader.tagged_fields(|tag, value| {
         if tag == 0 {
@@ -216,6 +223,7 @@ fn read_register_broker(reader: &mut Reader<'_>, version: u32) -> Result<Metadat
         }
         Ok(())
     })?;
+
     Ok(MetadataRecord::RegisterBroker(BrokerRegistration {
         broker_id,
         broker_epoch,
@@ -257,6 +265,7 @@ fn read_partition(reader: &mut Reader<'_>, version: u32) -> Result<MetadataRecor
     } else {
         registration.directories = vec![Uuid::nil(); registration.replicas.len()];
     }
+
     let mut state = None;
     reader.tagged_fields(|tag, value| {
         match tag {
@@ -268,6 +277,7 @@ fn read_partition(reader: &mut Reader<'_>, version: u32) -> Result<MetadataRecor
         Ok(())
     })?;
     registration.leader_recovery_state = read_recovery_state(state)?.unwrap_or_default();
+
     let id = TopicIdPartition { topic_id, partition };
     Ok(MetadataRecord::Partition { id, registration })
 }
@@ -316,7 +326,9 @@ fn read_client_quota(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsEr
 fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, FieldsError> {
     let broker_id = NodeId(reader.i32()?);
     let broker_epoch = reader.i64()?;
-    let (mut fenced, mut shutdown) = (0, 0);
+
+    let mut fenced = 0;
+    let mut shutdown = 0;
     let mut log_dirs = None;
     reader.tagged_fields(|tag, value| {
         match tag {
@@ -328,6 +340,7 @@ fn read_registration_change(reader: &mut Reader<'_>) -> Result<MetadataRecord, F
         }
         Ok(())
     })?;
+
     Ok(MetadataRecord::BrokerRegistrationChange(BrokerRegistrationChange {
         broker_id,
         broker_epoch,

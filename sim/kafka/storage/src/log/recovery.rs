@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, OpenError};
 
-use super::{ReadError, UnifiedLog, cleaner};
+use super::{LogReadError, UnifiedLog, cleaner};
 use crate::config::LogConfig;
 use crate::leader_epoch::{self, EpochEntry, LeaderEpochCache};
 use crate::log_dir;
@@ -164,12 +164,14 @@ impl UnifiedLog {
         let trimmed_to = first.map(|entry| entry.start_offset).filter(|start| {
             *start > self.log_start_offset && self.config.delete && !self.config.behavior.is_legacy()
         });
+
         let replay_from = match &loaded {
             Ok(_) if options.clean_shutdown => self.log_end_offset + 1,
             Ok(_) if trimmed_to.is_some() => Offset::ZERO,
             Ok(_) => self.segments[first_unflushed(&self.segments, options.recovery_point)].base_offset(),
             Err(_) => Offset::ZERO,
         };
+
         let was = loaded.as_ref().ok().cloned();
         let saved_entries: Vec<EpochEntry> = was.iter().flat_map(|was| was.entries()).copied().collect();
         self.epochs = match loaded {
@@ -182,6 +184,7 @@ impl UnifiedLog {
                 LeaderEpochCache::default()
             }
         };
+
         self.epochs.truncate_from_end(replay_from);
         let mut epochs = std::mem::take(&mut self.epochs);
         let mut next_offset = replay_from;
@@ -201,6 +204,7 @@ impl UnifiedLog {
             Ok(())
         })
         .map_err(|error| self.damaged(error))?;
+
         epochs.truncate_from_start(self.log_start_offset);
         report.forgotten_start = trimmed_to.filter(|start| epochs.epoch_for_offset(*start + -1).is_some());
         self.epochs = epochs;
@@ -224,10 +228,12 @@ impl UnifiedLog {
         let unusable = self.reload_producers(disk).map_err(|error| self.damaged(error))?;
         self.restore_txn_indexes(disk)?;
         self.producers.remove_expired(now_ms, None, &self.config);
+
         let any_unusable = !unusable.is_empty();
         for (path, what) in unusable {
             report.note(path, format!("{what}: producer state rebuilt from the log"));
         }
+
         let end = self.log_end_offset;
         if clean_shutdown && !any_unusable && end > self.log_start_offset && !self.producers.has_snapshot(end)
         {
@@ -236,6 +242,7 @@ impl UnifiedLog {
                 format!("no producer snapshot at the log's end {end}: producer state rebuilt from the log"),
             );
         }
+
         let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
         let folder = &self.folder;
         self.producers.retain_snapshots(disk, folder, |offset| offset == end || bases.contains(&offset))?;
@@ -247,12 +254,15 @@ impl UnifiedLog {
     pub(super) fn reload_producers(
         &mut self,
         disk: &mut dyn Disk,
-    ) -> Result<Vec<(String, String)>, ReadError> {
-        let (start, end) = (self.log_start_offset, self.log_end_offset);
+    ) -> Result<Vec<(String, String)>, LogReadError> {
+        let start = self.log_start_offset;
+        let end = self.log_end_offset;
         let replay_from = self.first_lost_txn_index().unwrap_or(end);
         let mut unusable = self.producers.truncate_and_reload(disk, &self.folder, start, end, replay_from)?;
+
         // A snapshot omits ended transactions, even if their markers are not committed yet.
-        let (high_watermark, loaded) = (self.high_watermark, self.producers.map_end_offset());
+        let high_watermark = self.high_watermark;
+        let loaded = self.producers.map_end_offset();
         if high_watermark < loaded
             && match self.producers.producers().is_empty() {
                 true => self.has_markers_of_expired(disk, high_watermark, loaded),
@@ -268,6 +278,7 @@ impl UnifiedLog {
                 replay_from,
             )?);
         }
+
         let mut producers = std::mem::take(&mut self.producers);
         let mut aborted = Vec::new();
         let replayed = self.for_each_header(disk, producers.map_end_offset(), |header, batch| {
@@ -283,6 +294,7 @@ impl UnifiedLog {
         producers.on_high_watermark_updated(self.high_watermark);
         self.producers = producers;
         replayed?;
+
         for txn in aborted {
             let at = self.segment_of(txn.last_offset);
             if self.segments[at].txn_index_lost() {
@@ -298,7 +310,7 @@ impl UnifiedLog {
     }
 
     /// Returns true if `from..to` contains a transaction marker.
-    fn has_markers(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> Result<bool, ReadError> {
+    fn has_markers(&self, disk: &mut dyn Disk, from: Offset, to: Offset) -> Result<bool, LogReadError> {
         let mut found = false;
         self.for_each_header(disk, from, |header, _| {
             found |= header.is_control() && header.producer_id >= 0 && header.base_offset < to.0;
@@ -324,9 +336,9 @@ impl UnifiedLog {
         Ok(())
     }
 
-    fn damaged(&self, error: ReadError) -> OpenError {
+    fn damaged(&self, error: LogReadError) -> OpenError {
         match error {
-            ReadError::Disk(error) => OpenError::Disk(error),
+            LogReadError::Disk(error) => OpenError::Disk(error),
             error => OpenError::Corrupt { path: self.folder.clone(), what: error.to_string() },
         }
     }
@@ -363,6 +375,7 @@ impl Loader<'_> {
     fn load(&mut self, names: &[String]) -> Result<Vec<LogSegment>, DiskError> {
         let bases: BTreeSet<Offset> = names.iter().filter_map(|name| offset_of(name, "log")).collect();
         self.remove_strays(names, &bases)?;
+
         let mut segments = Vec::new();
         for base_offset in bases {
             segments.push(LogSegment::open_file(self.disk, self.folder, base_offset, self.now_ms)?);
@@ -370,6 +383,7 @@ impl Loader<'_> {
         if segments.is_empty() {
             return Ok(segments);
         }
+
         let unflushed = if self.options.clean_shutdown {
             segments.len()
         } else {
@@ -383,6 +397,7 @@ impl Loader<'_> {
             } else {
                 self.recover(&mut segments[i], next_base)?
             };
+
             // A segment can lose its tail at a batch boundary. Then only the gap before the next segment
             // reveals the loss.
             let end = segments[i].next_offset();
@@ -392,6 +407,7 @@ impl Loader<'_> {
                 break;
             }
         }
+
         Ok(segments)
     }
 
@@ -486,7 +502,9 @@ impl Loader<'_> {
         if self.options.config.compact || (bad.is_none() && !overlaps) {
             return Ok(None);
         }
-        let (mut position, mut expected, mut gap) = (0, segment.base_offset().0, None);
+        let mut position = 0;
+        let mut expected = segment.base_offset().0;
+        let mut gap = None;
         while position < segment.size() {
             let header = match segment.header_at(self.disk, position) {
                 Ok(header) => header,

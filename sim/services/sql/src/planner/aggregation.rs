@@ -14,19 +14,22 @@ use crate::syntax::JoinType;
 const STORE: &str = "Aggregate-Aggregate-Materialize";
 
 /// An aggregate function and its argument.
-type Call = (Aggregate, Expr);
+type AggregateCall = (Aggregate, Expr);
 
 impl<'a> Planner<'a> {
     pub(super) fn aggregate(&mut self, flow: Flow<'a>, grouping: &Grouping, row: &Expr) -> Flow<'a> {
-        let (mut keys, mut calls) = (self.query.key_exprs(), Vec::new());
+        let mut keys = self.query.key_exprs();
+        let mut calls = Vec::new();
         let row = self::row(row.args.iter().map(|value| over_state(value, &keys, &mut calls)).collect());
         let having = grouping
             .having
             .clone()
             .map(|having| Filter { expr: over_state(&having.expr, &keys, &mut calls), ..having });
+
         if keys.is_empty() {
             keys.push(Expr::literal(1.into(), grouping.at));
         }
+
         self.state.keys = keys.clone();
         self.state.windows = grouping.windows.map(|windows| WindowedState {
             windows,
@@ -37,10 +40,12 @@ impl<'a> Planner<'a> {
             .iter()
             .map(|(function, input)| input.clone().wrap(Op::Aggregate(function.clone()), input.ty.clone()))
             .collect();
+
         let calls =
             calls.into_iter().map(|(function, input)| (function, self.layout.place(&input))).collect();
         let table = self.fold(flow, grouping, keys, calls).materialized(STORE);
         self.expose(STORE, having.clone(), Some(row.clone()));
+
         // A final result that fails HAVING needs no tombstone, since nothing came before it.
         let results = if grouping.is_final {
             Flow::Stream(table.suppress(Suppressed::UntilWindowCloses).to_stream())
@@ -55,7 +60,7 @@ impl<'a> Planner<'a> {
         flow: Flow<'a>,
         grouping: &Grouping,
         keys: Vec<Expr>,
-        mut calls: Vec<Call>,
+        mut calls: Vec<AggregateCall>,
     ) -> KTable<'a> {
         let stream = match flow {
             Flow::Stream(stream) if self.is_keyed_by(&keys) => match grouping.windows {
@@ -91,15 +96,20 @@ impl<'a> Planner<'a> {
 
     /// Returns a function that gives a record's group and the calls' arguments, which is all that needs to be
     /// repartitioned. It points the calls at those arguments. A record with `NULL` in its group gets no key.
-    fn regroup(&mut self, keys: Vec<Expr>, calls: &mut [Call]) -> impl Fn(&Record) -> (Value, Value) + use<> {
+    fn regroup(
+        &mut self,
+        keys: Vec<Expr>,
+        calls: &mut [AggregateCall],
+    ) -> impl Fn(&Record) -> (Value, Value) + use<> {
         let columns: Vec<_> = keys
             .iter()
             .enumerate()
             .map(|(index, key)| Column::new(format!("K{index}"), key.ty.clone()))
             .collect();
         self.key_codec = internal_key_codec(self.key_codec.format(), &columns);
-        let (is_compound, key) = (keys.len() > 1, self.layout.place(&key(keys)));
-        let inputs = row(calls.iter().map(|call| call.1.clone()).collect());
+        let is_compound = keys.len() > 1;
+        let key = self.layout.place(&key(keys));
+        let inputs = row(calls.iter().map(|(_, input)| input.clone()).collect());
         for (index, (_, input)) in calls.iter_mut().enumerate() {
             *input = input.read_from(Slot::Value(index));
         }
@@ -112,7 +122,7 @@ impl<'a> Planner<'a> {
 }
 
 /// Rewrites an expression to read from an entry of the store, and collects its distinct calls.
-fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<Call>) -> Expr {
+fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<AggregateCall>) -> Expr {
     expr.rewrite(&mut |part| {
         let Op::Aggregate(function) = &part.op else {
             return keys
@@ -129,7 +139,7 @@ fn over_state(expr: &Expr, keys: &[Expr], calls: &mut Vec<Call>) -> Expr {
     })
 }
 
-fn aggregation(calls: Arc<[Call]>) -> Aggregation {
+fn aggregation(calls: Arc<[AggregateCall]>) -> Aggregation {
     let update = |apply: fn(&Aggregate, &mut Value, &Value)| {
         let calls = calls.clone();
         move |record: &Record, states: &mut Value| {

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 
 use trial_streams::{Column, Schema, Type};
 
-use super::Analysis;
-use crate::bind::{Binder, Input, system_slot};
+use super::QueryAnalysis;
+use crate::bind::{Binder, FromSource, system_slot};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Expr, Op, Slot};
-use crate::syntax::{Form, Node, Select, SelectItem};
+use crate::syntax::{ExprNode, Form, Select, SelectItem};
 
 const GENERATED: &str = "KSQL_COL";
 pub const COLUMNS_MAX: usize = 5000;
@@ -35,7 +35,7 @@ impl Item {
 pub struct Aliases(BTreeSet<(String, u32)>);
 
 impl Aliases {
-    pub fn new(inputs: &[Input]) -> Aliases {
+    pub fn new(inputs: &[FromSource]) -> Aliases {
         Aliases(
             inputs
                 .iter()
@@ -59,7 +59,8 @@ fn split_number(name: &str) -> (String, u32) {
 }
 
 pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Result<Vec<Item>> {
-    let (mut items, mut aliases) = (Vec::new(), Aliases::new(binder.inputs));
+    let mut items = Vec::new();
+    let mut aliases = Aliases::new(binder.inputs);
     for item in &select.items {
         match item {
             SelectItem::All { source, at } => {
@@ -72,7 +73,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
                     columns
                 });
             }
-            SelectItem::One { node: Node { form: Form::AllFields, args, at, .. }, alias: None } => {
+            SelectItem::One { node: ExprNode { form: Form::AllFields, args, at, .. }, alias: None } => {
                 let value = binder.bind(&args[0])?;
                 let Type::Struct(fields) = &value.ty else {
                     bail!(*at, "`->*` needs a STRUCT, not {}", value.ty)
@@ -99,6 +100,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
                 items.push(Item { name, expr, from_star: false });
             }
         }
+
         ensure!(
             items.len() <= COLUMNS_MAX,
             select.at,
@@ -109,7 +111,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
 }
 
 /// Names an item without an alias. A column that several sources have gets its source's alias as a prefix.
-fn name_of(node: &Node, expr: &Expr, inputs: &[Input], aliases: &mut Aliases) -> String {
+fn name_of(node: &ExprNode, expr: &Expr, inputs: &[FromSource], aliases: &mut Aliases) -> String {
     let name = match &node.form {
         Form::Column { name, .. } => name,
         Form::Field(field) => return aliases.fresh(&field.text),
@@ -142,7 +144,8 @@ fn all_columns(source: Option<&str>, at: usize, binder: &Binder) -> Result<Vec<I
 
 /// Orders `*` after `PARTITION BY`: the new key, then each source's values and old key.
 fn new_keys_first(mut rest: Vec<Item>, select: &Select, keys: &[Expr], binder: &Binder) -> Vec<Item> {
-    let (mut items, mut aliases) = (Vec::new(), Aliases::new(binder.inputs));
+    let mut items = Vec::new();
+    let mut aliases = Aliases::new(binder.inputs);
     for (key, node) in keys.iter().zip(&select.partition_by) {
         let column = rest.extract_if(.., |item| item.expr == *key).next();
         items.push(column.unwrap_or_else(|| Item {
@@ -156,12 +159,13 @@ fn new_keys_first(mut rest: Vec<Item>, select: &Select, keys: &[Expr], binder: &
     items
 }
 
-impl Analysis {
+impl QueryAnalysis {
     /// Returns the schema of the topic that a persistent query writes, and the expressions of its value.
     pub fn sink_columns(&self) -> Result<(Schema, Vec<Expr>)> {
         let mut values = self.items.clone();
-        let is_key = |item: &Item| self.keys.iter().any(|key| key.0 == item.expr);
+        let is_key = |item: &Item| self.keys.iter().any(|(key, _)| *key == item.expr);
         values.retain(|item| !item.from_star || system_slot(&item.name).is_none() || is_key(item));
+
         let mut names = BTreeSet::new();
         for Item { name, expr, from_star } in &values {
             ensure!(
@@ -175,6 +179,7 @@ impl Analysis {
                 "the result has two columns named `{name}`; rename one with AS"
             );
         }
+
         let mut key = Vec::new();
         for (expr, name) in &self.keys {
             match &values.extract_if(.., |item| item.expr == *expr).collect::<Vec<_>>()[..] {
@@ -186,6 +191,7 @@ impl Analysis {
                 ),
             }
         }
+
         ensure!(
             !values.is_empty(),
             self.at,

@@ -64,19 +64,22 @@ impl Step<'_> {
         old: &Value,
     ) {
         let key_of = |row: &Record| if row.value.is_null() { Value::Null } else { foreign_key(row) };
-        let (new_key, old_key) = (key_of(row), key_of(&row.with_value(old.clone())));
+        let new_key = key_of(row);
+        let old_key = key_of(&row.with_value(old.clone()));
         let is_inner = kind == JoinKind::Inner;
         if (row.value.is_null() && old.is_null())
             || self.skips(is_inner && new_key.is_null() && old_key.is_null())
         {
             return;
         }
+
         let hash = self.hash(&row.value);
         let mut send = |key, request: Request| {
             let fields =
                 [hash.clone(), self.state.partition.into(), row.key.clone(), (request as i32).into()];
             self.forward(node, &row.rekeyed(key, Value::row(fields)));
         };
+
         if is_inner && new_key.is_null() {
             send(old_key, Request::UnsubscribeAndAnswer);
         } else if !old_key.is_null() && old_key != new_key {

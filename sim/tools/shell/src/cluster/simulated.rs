@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_node::{CloseReason, ConnId, Effect, Input, Io, Message, Node, Now, Time};
-use trial_query::Instance;
+use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
 use trial_world::{HostCore, WorldConfig};
@@ -126,7 +126,9 @@ impl Cluster for Simulated {
     }
 
     fn instances(&self, application: &str) -> Vec<&Instance> {
-        let of_scenario = self.run.query_instances().filter(|it| it.plan().application_id() == application);
+        let nodes = self.run.service_nodes().filter_map(|node| node.downcast());
+        let of_scenario =
+            nodes.flat_map(QueryNode::instances).filter(|it| it.plan().application_id() == application);
         of_scenario.chain(self.console.instances.get(application)).collect()
     }
 }

@@ -5,11 +5,11 @@ mod writer;
 
 use std::collections::BTreeMap;
 
-use trial_client::App;
 use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Time};
 use trial_query::Instance;
 use trial_wire::{ResponseKind, StrBytes};
+use trial_workloads::App;
 
 pub(crate) use reader::{Fetched, Reader};
 use writer::Writer;
@@ -113,11 +113,18 @@ impl Console {
 
     fn wake(&mut self, now: Now, io: &mut Io<'_>) {
         self.has_work = false;
-        self.retired.take().into_iter().for_each(|reader| reader.close(io));
+        if let Some(reader) = self.retired.take() {
+            reader.close(io);
+        }
+
         self.admin.poll(now, io);
         self.writer.step(now, None, io);
-        self.reader.iter_mut().for_each(|reader| reader.step(now, None, io));
-        self.instances.values_mut().for_each(|instance| instance.step(now, None, io));
+        if let Some(reader) = &mut self.reader {
+            reader.step(now, None, io);
+        }
+        for instance in self.instances.values_mut() {
+            instance.step(now, None, io);
+        }
     }
 }
 

@@ -3,10 +3,10 @@
 use trial_wire::messages::{JoinGroupRequest, JoinGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::group::{ClassicGroup, State};
-use super::member::{JoinParams, Member, PendingJoin, StaticReplacement};
+use super::group::{ClassicGroup, ClassicGroupState};
+use super::member::{ClassicGroupMember, JoinParams, PendingJoin, StaticReplacement};
 use super::{Caller, DeferredJoin, Timer};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext, owned};
 use crate::group::coordinator::{Group, Groups};
 use crate::group::record::text::STRING_LENGTH_MAX;
@@ -89,10 +89,12 @@ fn join_or_create(
     if !fits_record(caller, &body) {
         return Err((StrBytes::new(), ErrorCode::InvalidRequest));
     }
+
     let session = super::member::span_ms(body.session_timeout_ms);
     if session < ctx.config.min_session_timeout || session > ctx.config.max_session_timeout {
         return fail(ErrorCode::InvalidSessionTimeout);
     }
+
     let mut records = Vec::new();
     match groups.get_mut(&body.group_id.0) {
         Some(Group::Classic(group)) => {
@@ -107,12 +109,14 @@ fn join_or_create(
         Some(Group::Consumer(group)) => group.tombstones(&mut records),
         None => {}
     }
+
     let mut group = ClassicGroup::new(body.group_id.0.clone());
     let joining = DeferredJoin::new(caller, body);
     if joining.body.protocol_type.is_empty() || joining.body.protocols.is_empty() {
         return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol));
     }
-    group.enter(ctx, State::Empty);
+
+    group.enter(ctx, ClassicGroupState::Empty);
     records.push(group.record(|_, member| member.assignment.clone()));
     ctx.out.append(records, AfterAppend::Classic(group.id, super::AfterAppend::Join(Box::new(joining))));
     Ok(())
@@ -147,7 +151,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
-    ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
+    ) -> Result<Option<CoordinatorRecord>, (StrBytes, ErrorCode)> {
         if !self.has_room_for(ctx, &join.member_id) {
             self.remove(ctx, &join.member_id);
             return Err((StrBytes::new(), ErrorCode::GroupMaxSizeReached));
@@ -155,6 +159,7 @@ impl ClassicGroup {
         if !self.supports(&join.protocol_type, &join.params) {
             return Err((join.member_id, ErrorCode::InconsistentGroupProtocol));
         }
+
         if join.member_id.is_empty() {
             return self.join_unknown(ctx, join);
         }
@@ -167,6 +172,7 @@ impl ClassicGroup {
         {
             return Ok(self.join_static(ctx, instance_id, join.member_id.clone(), join));
         }
+
         self.successions.heard(ctx, join.instance_id.as_ref(), &join.member_id);
         if let Err(error) = self.validate_member(&join.member_id, join.instance_id.as_deref()) {
             return Err((join.member_id, error));
@@ -179,11 +185,13 @@ impl ClassicGroup {
         let member = self.members.get(member_id);
         let max = ctx.config.max_size;
         match self.state {
-            State::Empty => true,
-            State::PreparingRebalance { .. } => {
+            ClassicGroupState::Empty => true,
+            ClassicGroupState::PreparingRebalance { .. } => {
                 member.is_some_and(|member| member.join.is_some()) || self.awaiting_join() < max
             }
-            State::CompletingRebalance | State::Stable => member.is_some() || self.members.len() < max,
+            ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable => {
+                member.is_some() || self.members.len() < max
+            }
         }
     }
 
@@ -192,7 +200,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         join: Join<'_>,
-    ) -> Result<Option<Record>, (StrBytes, ErrorCode)> {
+    ) -> Result<Option<CoordinatorRecord>, (StrBytes, ErrorCode)> {
         let name = join.instance_id.as_deref().unwrap_or(join.client_id);
         let new_id = StrBytes::from_string(format!("{name}-{}", ctx.random_uuid()));
         if let Some(instance_id) = join.instance_id.clone() {
@@ -224,15 +232,20 @@ impl ClassicGroup {
         instance_id: StrBytes,
         new_id: StrBytes,
         join: Join<'_>,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         match self.static_members.get(&instance_id).cloned() {
             Some(old_id) => self.replace(ctx, instance_id, old_id, new_id, join),
             None => self.add(ctx, new_id, join),
         }
     }
 
-    fn add(&mut self, ctx: &mut GroupContext<'_, '_>, id: StrBytes, join: Join<'_>) -> Option<Record> {
-        if let State::PreparingRebalance { initial: Some(delay) } = &mut self.state {
+    fn add(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+        id: StrBytes,
+        join: Join<'_>,
+    ) -> Option<CoordinatorRecord> {
+        if let ClassicGroupState::PreparingRebalance { initial: Some(delay) } = &mut self.state {
             delay.new_member_added = true;
         }
         if self.members.is_empty() {
@@ -243,7 +256,8 @@ impl ClassicGroup {
         }
         self.leader.get_or_insert_with(|| id.clone());
         self.pending_join.remove(&id);
-        let member = Member {
+
+        let member = ClassicGroupMember {
             instance_id: join.instance_id,
             client_id: owned(join.client_id),
             client_host: owned(join.client_host),
@@ -253,35 +267,38 @@ impl ClassicGroup {
             sync: None,
             is_new: true,
         };
+
         ctx.schedule(self.timer(Timer::Heartbeat(id.clone())), NEW_MEMBER_JOIN_TIMEOUT);
         self.members.insert(id, member);
         self.rebalance_or_complete_join(ctx)
     }
 
     /// Handles a join from an existing member.
-    fn rejoin(&mut self, ctx: &mut GroupContext<'_, '_>, join: Join<'_>) -> Option<Record> {
+    fn rejoin(&mut self, ctx: &mut GroupContext<'_, '_>, join: Join<'_>) -> Option<CoordinatorRecord> {
         let member = self.members.get(&join.member_id).expect("member was validated");
         let same = member.params.protocols == join.params.protocols;
         let leads = self.is_leader(&join.member_id);
         match self.state {
             // The member missed the response, so send it again.
-            State::CompletingRebalance if same => {
+            ClassicGroupState::CompletingRebalance if same => {
                 let members = if leads { self.subscriptions() } else { Vec::new() };
                 let response = self.joined(&join.member_id).with_members(members);
                 ctx.out.respond(join.waiting.call, response);
                 None
             }
             // The leader is excluded: it rejoins to trigger a new assignment, as topics may have changed.
-            State::Stable if same && !leads => {
+            ClassicGroupState::Stable if same && !leads => {
                 let response = self.joined(&join.member_id);
                 ctx.out.respond(join.waiting.call, response);
                 None
             }
-            State::PreparingRebalance { .. } | State::CompletingRebalance | State::Stable => {
+            ClassicGroupState::PreparingRebalance { .. }
+            | ClassicGroupState::CompletingRebalance
+            | ClassicGroupState::Stable => {
                 self.update(ctx, &join.member_id, join.params, join.waiting);
                 self.rebalance_or_complete_join(ctx)
             }
-            State::Empty => unreachable!("an empty group has no members"),
+            ClassicGroupState::Empty => unreachable!("an empty group has no members"),
         }
     }
 
@@ -307,14 +324,14 @@ impl ClassicGroup {
         old_id: StrBytes,
         new_id: StrBytes,
         join: Join<'_>,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         let old_leader = self.leader.clone();
         self.rename(ctx, &instance_id, &old_id, &new_id);
         let old_params = self.members[&new_id].params.clone();
         self.update(ctx, &new_id, join.params, join.waiting);
         self.reset_session_timer(ctx, &new_id);
         match self.state {
-            State::Stable if self.select_protocol() == self.protocol => {
+            ClassicGroupState::Stable if self.select_protocol() == self.protocol => {
                 let record = self.record(|_, member| member.assignment.clone());
                 let replaced = StaticReplacement { instance_id, old_id, new_id, old_params, old_leader };
                 let then = super::AfterAppend::StaticReplacement(Box::new(replaced));
@@ -322,9 +339,9 @@ impl ClassicGroup {
                 None
             }
             // The leader may be assigning to the old id, leaving the new id nothing in this generation.
-            State::Stable | State::CompletingRebalance => self.prepare_rebalance(ctx),
-            State::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
-            State::Empty => unreachable!("an empty group has no members"),
+            ClassicGroupState::Stable | ClassicGroupState::CompletingRebalance => self.prepare_rebalance(ctx),
+            ClassicGroupState::PreparingRebalance { .. } => self.maybe_complete_join(ctx),
+            ClassicGroupState::Empty => unreachable!("an empty group has no members"),
         }
     }
 
@@ -366,6 +383,7 @@ impl ClassicGroup {
         let Some(waiting) = self.members.get_mut(&new_id).and_then(|member| member.join.take()) else {
             return;
         };
+
         if let Some(error) = error {
             let refusal = refusal("", error);
             let error = append_error(&refusal.clone().into(), error);
@@ -375,6 +393,7 @@ impl ClassicGroup {
             self.reset_session_timer(ctx, &old_id);
             return;
         }
+
         self.reset_session_timer(ctx, &new_id);
         let leads = self.is_leader(&new_id);
         let response = if waiting.version >= SKIP_ASSIGNMENT {

@@ -1,0 +1,287 @@
+//! Renders a run as a self-contained HTML page.
+
+use trial_text::format::{bytes, count, counted, seconds, seconds_fine, span};
+
+use super::overview::{self, command};
+use super::{alerts, guest, impact_lanes, impact_sections, latency, why};
+use crate::draw::{TimeAxis, timeline};
+use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, blocks_to_html, page_start, shortened};
+use crate::{PipelineRecord, RunRecord, Transactions, Verdict};
+
+/// Row limits for tables and lists. The JSON and CSV files hold the full data.
+const FAULTS_MAX: usize = 40;
+const PLAN_CHARS_MAX: usize = 20_000;
+const EVENTS_MAX: usize = 1_000;
+const CHECKPOINTS_MAX: usize = 500;
+
+/// Renders a run's HTML report.
+pub fn to_html(record: &RunRecord) -> String {
+    let time = TimeAxis::new(record.simulated_ns);
+    let verdict = match record.verdict {
+        Verdict::Pass => "pass",
+        Verdict::Fail if record.inconclusive().is_some() => "stopped",
+        Verdict::Fail => "fail",
+    };
+
+    let mut out = page_start(&format!("{}, seed {}: {verdict}", record.scenario, record.seed), "");
+    out += &overview::header(record);
+
+    let findings = [
+        why::other_chains(record),
+        why::faults(record),
+        overview::causes(record),
+        overview::remarks(record),
+        overview::allowed(record),
+        overview::violations(record),
+        overview::expectations(record),
+        impact_sections::records(record),
+        guest::section(record),
+        outside(record),
+        pipelines(record),
+        over_time(record, time),
+        why::slider(record),
+    ];
+    out.extend(findings.iter().map(Section::to_html));
+    for service in record.services.presentations() {
+        out.extend(service.sections(record, time).iter().map(Section::to_html));
+    }
+
+    let particulars = [
+        alerts::page::section(record),
+        impact_sections::outages(record, time),
+        impact_sections::groups(record),
+        faults(record),
+        latency::distributions(record),
+        compression(record),
+        details(record),
+    ];
+    out.extend(particulars.iter().map(Section::to_html));
+    out + &footer(record) + PAGE_END
+}
+
+fn over_time(record: &RunRecord, time: TimeAxis) -> Section {
+    let hints = "<span class=\"on-desktop\">Hover over a shape for details.</span>\
+                 <span class=\"on-phone\">Swipe sideways to see the whole run.</span>";
+    let introduction = Text::from(format!(
+        "Everything here shares one axis: {} time since the start of the run. Faults are orange. ",
+        record.kind_of_time()
+    ))
+    .and(Text::drawn(hints.to_owned(), ""));
+
+    let mut charts = vec![Block::heading("Hosts")];
+    if record.timeline.lanes.is_empty() {
+        charts.push(Block::nothing("No host was recorded."));
+    } else {
+        charts.push(Block::html(timeline::legend(&record.timeline, &record.violations)));
+        charts.push(Block::html(timeline::draw(&record.timeline, &record.violations, time)));
+    }
+    charts.extend(alerts::page::lanes(record, time));
+    charts.extend(impact_lanes::draw(record, time));
+    charts.extend(latency::throughput(record, time));
+    charts.extend(impact_lanes::lag(record, time));
+    charts.extend(latency::along(record, time));
+
+    // The charts scroll together, so that their axes stay lined up.
+    let blocks = vec![Block::paragraph(introduction), Block::scrolling(&blocks_to_html(&charts))];
+    Section::new("time", "What happened", blocks)
+}
+
+/// Renders the traffic of external clients.
+fn outside(record: &RunRecord) -> Section {
+    let Some(outside) = &record.outside else { return Section::default() };
+    let mut out = format!(
+        "They opened {} ({} closed by the cluster), sent {} and received {}.",
+        counted(outside.connections, "connection"),
+        count(outside.ended_connections),
+        counted(outside.requests, "request"),
+        counted(outside.responses, "response"),
+    );
+
+    if outside.sent_records > 0 {
+        let latency = &outside.produce_latency_ns;
+        out += &format!(
+            " Of {} that they produced ({}), {} were acknowledged; produce latency was {} at p50 and {} at p99.",
+            counted(outside.sent_records, "record"),
+            bytes(outside.sent_bytes),
+            count(outside.acked_records),
+            span(latency.p50),
+            span(latency.p99),
+        );
+    }
+    for (error, records) in &outside.failures {
+        out += &format!(" {} were refused with {error}.", count(*records));
+    }
+
+    if outside.fetched_records > 0 {
+        out += &format!(
+            " They fetched {} ({}).",
+            counted(outside.fetched_records, "record"),
+            bytes(outside.fetched_bytes)
+        );
+    }
+
+    Section::new("outside", "External clients", vec![Block::paragraph(out)])
+}
+
+/// Renders each pipeline's delivery guarantee next to its results.
+fn pipelines(record: &RunRecord) -> Section {
+    let mut blocks = Vec::new();
+    if record.transactions != Transactions::default() {
+        let Transactions { committed, aborted, unknown } = record.transactions;
+        blocks.push(Block::paragraph(format!(
+            "Transactions as seen by clients: {} committed, {} aborted, {} with unknown outcome.",
+            count(committed),
+            count(aborted),
+            count(unknown)
+        )));
+    }
+
+    if !record.pipelines.is_empty() {
+        let explanation = Text::literal(
+            "A pipeline reads a topic as a consumer group and writes one output record per input. An input is lost if \
+             it is below the group's committed offset and has no output, and duplicated if it has more than one. The \
+             counts are what a ",
+        );
+        blocks.push(Block::paragraph(
+            explanation.and(Text::code("read_committed")).and(" consumer sees at the end."),
+        ));
+        blocks.push(pipeline_table(&record.pipelines));
+    }
+    Section::new("pipelines", "Pipelines and transactions", blocks)
+}
+
+fn pipeline_table(pipelines: &[PipelineRecord]) -> Block {
+    let words = [
+        Column { names_rows: true, ..Column::words("group") },
+        Column::words("guarantee"),
+        Column::words("from → to"),
+    ];
+    let figures = ["inputs", "committed", "outputs", "lost", "duplicated"].map(Column::figures);
+    let mut table = Table::numbers(words.into_iter().chain(figures));
+    for p in pipelines {
+        let words = [p.group.clone(), p.semantics.clone(), format!("{} → {}", p.from, p.to)];
+        table.push(
+            words.into_iter().chain([p.inputs, p.committed, p.outputs, p.lost, p.duplicated].map(count)),
+        );
+    }
+    Block::Table(table)
+}
+
+fn faults(record: &RunRecord) -> Section {
+    let faults = &record.timeline.faults;
+    if faults.is_empty() {
+        return Section::new("faults", "Faults", vec![Block::nothing("No faults were injected.")]);
+    }
+
+    let mut table = Table::numbers([
+        Column { names_rows: true, ..Column::figures("") },
+        Column::words("what"),
+        Column::figures("from (s)"),
+        Column::figures("to (s)"),
+        Column::figures("length"),
+    ]);
+    for (i, fault) in faults.iter().take(FAULTS_MAX).enumerate() {
+        let (to, length) = if fault.to_ns <= fault.from_ns {
+            ("–".to_owned(), "instant".to_owned())
+        } else {
+            (seconds(fault.to_ns), span(fault.to_ns - fault.from_ns))
+        };
+        table.push([format!("F{}", i + 1), fault.what.clone(), seconds(fault.from_ns), to, length]);
+    }
+
+    let mut blocks = vec![Block::Table(table)];
+    blocks.extend(Block::left_out(faults.len(), FAULTS_MAX, "record.json"));
+    Section::new("faults", "Faults", blocks)
+}
+
+fn compression(record: &RunRecord) -> Section {
+    if record.guest.is_some() {
+        // An external cluster's logs are not inspected.
+        return Section::default();
+    }
+
+    let sizes = record.compression;
+    let block = if sizes.partial {
+        Block::nothing(
+            "Not measured: some batches were deleted, compacted or offline at the end, or written by a service.",
+        )
+    } else if sizes.batch_bytes == 0 {
+        Block::nothing("No batch was committed.")
+    } else {
+        let ratio = format!("{:.2}", sizes.ratio());
+        let exact = |size: u64| format!("{} ({} bytes)", bytes(size), count(size));
+        let text = Text::drawn(format!("<b class=\"figure\">{ratio}</b>"), &ratio)
+            .and(format!(
+                " bytes of records per byte of log: {} of acknowledged keys and values take up {} of committed batches",
+                exact(sizes.record_bytes),
+                exact(sizes.batch_bytes)
+            ))
+            .and(Text::literal(
+                " in one replica's log, including headers. A ratio below 1 means that headers outweigh what the codec saved.",
+            ));
+        Block::paragraph(text)
+    };
+    Section::new("compression", "Compression", vec![block])
+}
+
+fn details(record: &RunRecord) -> Section {
+    let plan = if record.fault_plan.trim().is_empty() { "# no fault\n" } else { &record.fault_plan };
+    let plan = Block::folded(
+        Text::from("Fault plan").aside("as executed, in scenario file syntax; also in fault-plan.toml"),
+        vec![Block::Code(shortened(plan, PLAN_CHARS_MAX))],
+    );
+
+    let checkers = Block::folded(
+        Text::from("Enabled checkers").aside(count(record.checkers.len() as u64)),
+        vec![Block::list_of_class("names", &record.checkers)],
+    );
+
+    let files = Block::note(format!(
+        "The nodes executed {} and sent {}. This folder also contains record.json (everything), series.csv, \
+         latency.csv, timeline.csv and fault-plan.toml.",
+        counted(record.events, "step"),
+        counted(record.rpcs, "RPC")
+    ));
+    Section::new("details", "Details", vec![plan, trace_events(record), checkers, checkpoints(record), files])
+}
+
+fn trace_events(record: &RunRecord) -> Block {
+    let events = &record.timeline.events;
+    let columns = [Column::figures("at (s)"), Column::words("host"), Column::words("event")];
+    let mut table = Table { class: "numbers events", ..Table::new(columns) };
+    for event in events.iter().take(EVENTS_MAX) {
+        table.push([&seconds_fine(event.at_ns), &event.host, &event.what]);
+    }
+
+    let mut blocks = vec![if events.is_empty() { Block::nothing("None.") } else { Block::Table(table) }];
+    blocks.extend(Block::left_out(events.len(), EVENTS_MAX, "timeline.csv"));
+    Block::folded(Text::from("Trace events").aside(counted(events.len() as u64, "event")), blocks)
+}
+
+fn checkpoints(record: &RunRecord) -> Block {
+    let time = format!("{} time (s)", record.kind_of_time());
+    let mut table =
+        Table::numbers([Column::figures("events"), Column::figures(time), Column::words("trace hash")]);
+    for (events, at, hash) in record.checkpoints.iter().take(CHECKPOINTS_MAX) {
+        table.push([count(*events).into(), seconds_fine(*at).into(), Text::code(hash)]);
+    }
+
+    let mut blocks = vec![Block::Table(table)];
+    blocks.extend(Block::left_out(record.checkpoints.len(), CHECKPOINTS_MAX, "record.json"));
+    Block::folded(Text::from("Hash checkpoints").aside("to find where two runs diverge"), blocks)
+}
+
+fn footer(record: &RunRecord) -> String {
+    let wall = if record.wall_ns == 0 { "not measured".to_owned() } else { span(record.wall_ns) };
+    if record.in_real_time() {
+        return format!(
+            "<footer>\n<h2>Run it again</h2>\n{}<p>Real-time runs cannot be reproduced exactly.</p>\n</footer>\n",
+            command(record)
+        );
+    }
+    format!(
+        "<footer>\n<h2>Repeat it</h2>\n{}<p>The same binary, scenario and seed give the same trace hash, on every machine.</p>\n\
+         <aside><b>Wall clock</b> The run took {wall} of real time. This depends on the machine that ran the simulation and affects none of the numbers above.</aside>\n</footer>\n",
+        command(record)
+    )
+}

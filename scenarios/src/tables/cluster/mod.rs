@@ -1,0 +1,126 @@
+//! The `[cluster]` table. Its servers are the brokers, then the dedicated controllers. Server `i` has node
+//! id `i + 1`.
+
+mod check;
+mod users;
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use trial_metadata::config::{ConfigDef, broker_configs};
+use trial_node::config::Value;
+use trial_node::{KafkaFault, KnownBug, NodeId};
+
+use crate::Scenario;
+
+pub(crate) use check::{NODES_MAX, wrong_configs};
+
+/// The brokers of a scenario.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cluster {
+    /// See [`ReadOptions::cluster_name`](crate::ReadOptions::cluster_name).
+    #[serde(skip)]
+    pub(crate) name: Option<String>,
+    /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
+    pub nodes: u32,
+    /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
+    /// up. Defaults to 0.
+    #[serde(default)]
+    pub controllers: u32,
+    /// The number of brokers, counted from `broker-1`, that are also controllers. By default all are, or none
+    /// if `controllers` is set.
+    pub combined: Option<u32>,
+    /// Broker configs, by their Kafka names.
+    #[serde(default)]
+    pub config: BTreeMap<String, Value>,
+    /// A broker's `server.properties`: its path from the scenario's folder, or its lines. Whatever Trial cannot
+    /// use is left out with a note, and `config` overrides the rest.
+    pub properties: Option<String>,
+    /// Notes on the configs that have no effect.
+    #[serde(skip)]
+    pub(crate) notes: Vec<String>,
+    /// SASL user names and passwords. Each user can use any mechanism in `sasl.enabled.mechanisms`.
+    #[serde(default)]
+    pub users: BTreeMap<String, String>,
+    /// Each broker's `broker.rack`, in order. Unset by default.
+    #[serde(default)]
+    pub racks: Vec<String>,
+    /// The rack of each of the `controllers`, in order. By default they take the brokers' racks in turn.
+    #[serde(default)]
+    pub controller_racks: Vec<String>,
+    /// Initial feature levels, by their Kafka names.
+    #[serde(default)]
+    pub features: BTreeMap<String, i16>,
+    /// Known faults of Apache Kafka to fix in brokers and clients, by name, or `"all"`.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub mend: Vec<KafkaFault>,
+    /// A fixed bug of Apache Kafka to put back. Needs a build with the feature `known-bugs`.
+    #[serde(default, deserialize_with = "crate::causes::bug")]
+    pub bug: Option<KnownBug>,
+}
+
+impl Cluster {
+    /// The most dedicated controllers that a cluster may have.
+    pub const CONTROLLERS_MAX: u32 = 9;
+
+    /// The number of brokers and dedicated controllers.
+    pub fn servers(&self) -> u32 {
+        self.nodes + self.controllers
+    }
+
+    /// A server's host name.
+    pub fn host_name(&self, server: u32) -> String {
+        self.own_name(&match server.checked_sub(self.nodes) {
+            None => format!("broker-{}", server + 1),
+            Some(controller) => format!("controller-{}", controller + 1),
+        })
+    }
+
+    /// A server's `node.id`.
+    pub fn node_id(&self, server: u32) -> NodeId {
+        NodeId(server as i32 + 1)
+    }
+
+    /// Makes `name` unique among the clusters of a world.
+    pub fn own_name(&self, name: &str) -> String {
+        self.name.as_ref().map_or_else(|| name.to_owned(), |cluster| format!("{cluster}-{name}"))
+    }
+
+    /// The servers that vote in the metadata quorum.
+    pub fn voters(&self) -> impl Iterator<Item = u32> + use<> {
+        let combined = self.combined.unwrap_or(if self.controllers == 0 { self.nodes } else { 0 });
+        (0..combined).chain(self.nodes..self.servers())
+    }
+
+    /// A server's rack, if it has one.
+    pub fn rack(&self, server: u32) -> Option<&String> {
+        match server.checked_sub(self.nodes) {
+            None => self.racks.get(server as usize),
+            Some(controller) if self.controller_racks.is_empty() => {
+                let distinct =
+                    self.racks.iter().enumerate().filter(|(i, rack)| !self.racks[..*i].contains(rack));
+                distinct.map(|(_, rack)| rack).cycle().nth(controller as usize)
+            }
+            Some(controller) => self.controller_racks.get(controller as usize),
+        }
+    }
+
+    /// The racks of all servers, with repetitions.
+    pub fn all_racks(&self) -> Vec<String> {
+        [&self.racks[..], &self.controller_racks].concat()
+    }
+}
+
+impl Scenario {
+    /// The effective value of a numeric broker config.
+    pub(crate) fn limit(&self, key: &str) -> u64 {
+        let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
+        number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
+    }
+}
+
+/// Reads a numeric config, if it is set.
+pub(crate) fn number(config: &BTreeMap<String, Value>, key: &str) -> Option<u64> {
+    config.get(key)?.text().parse().ok()
+}

@@ -1,0 +1,37 @@
+//! The `[[fault]]` table. Its entries are those of a fault plan.
+
+use trial_faults::{Fault, FaultPlan, Repeats};
+
+use crate::Scenario;
+use crate::check::Problems;
+
+/// Error message for a `slow_disk` fault in a scenario without disk costs.
+pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or page_cache in [machine], \
+                                       for example fsync = \"1ms\"";
+
+impl Scenario {
+    /// Builds the fault plan.
+    pub fn plan(&self) -> FaultPlan {
+        FaultPlan { entries: self.faults.iter().map(|f| f.get_ref().clone()).collect() }
+    }
+
+    pub(crate) fn check_faults(&self, problems: &mut Problems) {
+        let names = self.names();
+        problems.of_each(&self.faults, |_, entry, problems| {
+            let is_free = matches!(entry.fault, Fault::SlowDisk { .. }) && !self.machine.has_disk();
+            let errors = [
+                entry.repeats.and_then(too_often).map(|what| ("times".to_owned(), what)),
+                self.too_late(entry.at),
+                is_free.then(|| ("slow_disk".to_owned(), NO_SLOW_DISK.to_owned())),
+                names.unknown_name(&entry.fault).or_else(|| names.without_disk(&entry.fault)),
+            ];
+            problems.extend_about("fault: ", errors.into_iter().flatten());
+        });
+    }
+}
+
+/// Returns an error message if a fault repeats too often. Each repetition takes one schedule entry.
+pub fn too_often(repeats: Repeats) -> Option<String> {
+    let Repeats { times, .. } = repeats;
+    (times > 1_000_000).then(|| format!("times = {times}: must be from 1 to 1000000"))
+}

@@ -1,0 +1,170 @@
+//! Checks that a scenario's workloads are consistent with each other and with the cluster.
+
+use std::collections::BTreeMap;
+
+use trial_node::Span;
+use trial_node::config::Value;
+use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
+
+use super::group;
+use crate::tables::cluster::number;
+use crate::{GroupProtocol, Scenario};
+
+/// Limit on the records or transactions one workload may schedule, which the checkers count in 32 bits.
+const MOST_PLANNED: u64 = 4_000_000_000;
+/// The producer's default `transaction.timeout.ms`.
+const TRANSACTION_TIMEOUT_MS: u64 = 60_000;
+/// The consumer's default `session.timeout.ms`.
+const SESSION_TIMEOUT_MS: u64 = 45_000;
+
+fn misfit(needle: &'static str, what: String) -> Option<InvalidField> {
+    Some(InvalidField { needle, what })
+}
+
+/// Returns the text an error should point at: the key if the workload sets it, otherwise nothing.
+fn place(config: &BTreeMap<String, Value>, key: &'static str) -> &'static str {
+    if config.contains_key(key) { key } else { "" }
+}
+
+fn shared_instance_id<'a>(
+    workload: &'a Workload,
+    before: impl Iterator<Item = &'a Workload>,
+) -> Option<InvalidField> {
+    const KEY: &str = "group.instance.id";
+    let identity =
+        |workload: &'a Workload| Some((group(workload)?, workload.consumer()?.config.get(KEY)?.text()));
+    let own = identity(workload)?;
+    let precedes = |first: &Workload, second: &Workload| {
+        first.lifetime().stop.zip(second.lifetime().start).is_some_and(|(stop, start)| stop < start)
+    };
+    let mut concurrent = before.filter(|other| !precedes(other, workload) && !precedes(workload, other));
+    let (group, id) = concurrent.find_map(|other| identity(other).filter(|other| *other == own))?;
+    let what = format!("{KEY} {id:?} is used by two workloads of group {group:?}");
+    misfit(KEY, format!("{what}, which would fence each other; change one"))
+}
+
+impl Scenario {
+    /// Checks a workload against the cluster and the workloads before it.
+    pub(super) fn misfits(&self, index: usize) -> impl Iterator<Item = InvalidField> {
+        let workload = self.workloads[index].get_ref();
+        let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
+        let misfits = [
+            self.wrong_timing(workload),
+            self.excessive_load(workload),
+            self.wrong_topics(workload, before()),
+            conflicting_group(workload, before()),
+            shared_instance_id(workload, before()).filter(|_| !self.legacy),
+            self.beyond_limits(workload),
+        ];
+        misfits.into_iter().flatten()
+    }
+
+    fn wrong_timing(&self, workload: &Workload) -> Option<InvalidField> {
+        let (lifetime, duration) = (workload.lifetime(), self.duration);
+        if lifetime.start >= Some(duration) {
+            return misfit("start", format!("start: must be before the load ends (duration {duration})"));
+        }
+        let start = lifetime.start.unwrap_or(Span::ZERO).max(self.warmup);
+        if lifetime.stop.is_some_and(|stop| stop <= start || stop > duration) {
+            return misfit(
+                "stop",
+                format!(
+                    "stop: must be after {start}, when the workload's load starts, and at most {duration}"
+                ),
+            );
+        }
+        let end = lifetime.stop.unwrap_or(duration);
+        let times = workload.rate_changes().iter().map(|change| change.at).chain([end]);
+        if !times.is_sorted_by(|earlier, later| earlier < later) {
+            return misfit(
+                "rate_changes",
+                format!("rate_changes: the times must ascend, and be before {end}"),
+            );
+        }
+        None
+    }
+
+    fn excessive_load(&self, workload: &Workload) -> Option<InvalidField> {
+        let (planned, text) = (workload.scheduled(self.warmup, self.duration), workload.rate()?);
+        (planned > MOST_PLANNED).then(|| InvalidField {
+            needle: "rate",
+            what: format!("rate {text:?}: {planned} in total exceeds the limit of {MOST_PLANNED}"),
+        })
+    }
+
+    fn wrong_topics<'a>(
+        &self,
+        workload: &Workload,
+        mut before: impl Iterator<Item = &'a Workload>,
+    ) -> Option<InvalidField> {
+        let topics = || self.topics.iter().map(|topic| topic.get_ref());
+        let partitions = |name: &str| Some(topics().find(|topic| topic.name == name)?.partitions);
+        if let Err(misfit) = workload.check_topics(&partitions) {
+            return Some(misfit);
+        }
+        let pipeline = workload.pipeline()?;
+        let same = |other: Pipeline<'_>| {
+            (other.from, other.to) == (pipeline.from, pipeline.to) && other.group != pipeline.group
+        };
+        let what = format!(
+            "two pipelines from {} to {}: their outputs would be indistinguishable; use separate topics",
+            pipeline.from, pipeline.to
+        );
+        before
+            .any(|other| other.pipeline().is_some_and(same))
+            .then_some(InvalidField { needle: "to =", what })
+    }
+
+    fn beyond_limits(&self, workload: &Workload) -> Option<InvalidField> {
+        let transactional = workload.producer().filter(|producer| producer.transactional_id.is_some());
+        if let Some(ProducerRole { config, .. }) = transactional {
+            const TIMEOUT: &str = "transaction.timeout.ms";
+            let (asked, most) = (
+                number(config, TIMEOUT).unwrap_or(TRANSACTION_TIMEOUT_MS),
+                self.limit("transaction.max.timeout.ms"),
+            );
+            if asked > most {
+                let what = format!(
+                    "config {TIMEOUT}: {asked} is above the brokers' transaction.max.timeout.ms, {most}"
+                );
+                return misfit(place(config, TIMEOUT), what);
+            }
+        }
+        let member = workload.consumer().filter(|consumer| consumer.group.is_some());
+        let config = member.map(|member| member.config).filter(|config| self.may_be_classic(config))?;
+        const TIMEOUT: &str = "session.timeout.ms";
+        let asked = number(config, TIMEOUT).unwrap_or(SESSION_TIMEOUT_MS);
+        let (least, most) =
+            (self.limit("group.min.session.timeout.ms"), self.limit("group.max.session.timeout.ms"));
+        if (least..=most).contains(&asked) {
+            return None;
+        }
+        let what = format!(
+            "config {TIMEOUT}: {asked} is not within the brokers' group.min.session.timeout.ms and \
+             group.max.session.timeout.ms, {least} to {most}"
+        );
+        misfit(place(config, TIMEOUT), what)
+    }
+
+    /// Returns true if consumers with this config can use the classic protocol in the selected variant.
+    fn may_be_classic(&self, config: &BTreeMap<String, Value>) -> bool {
+        let chosen = config.get("group.protocol").map(Value::text);
+        let of_variant = self.variant.group_protocol != Some(GroupProtocol::Consumer);
+        chosen.map_or(of_variant, |name| name == GroupProtocol::Classic.name())
+    }
+}
+
+/// Rejects a pipeline's group that a workload with another job also uses.
+fn conflicting_group<'a>(
+    workload: &Workload,
+    mut before: impl Iterator<Item = &'a Workload>,
+) -> Option<InvalidField> {
+    let own = group(workload)?;
+    before.find(|other| group(other) == Some(own) && other.pipeline() != workload.pipeline())?;
+    misfit(
+        "group",
+        format!(
+            "group {own:?}: a pipeline can only share its group with one that has the same from, to and semantics"
+        ),
+    )
+}

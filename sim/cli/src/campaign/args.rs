@@ -1,0 +1,106 @@
+//! The arguments of `trial campaign`.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::{Args, Subcommand};
+use trial_campaign::campaign::Shard;
+
+use crate::flags::{self, EffortArgs, Range, SearchArgs};
+
+const DEFAULT_SEEDS: u64 = 100;
+
+/// `trial campaign`.
+#[derive(Debug, Args)]
+#[command(
+    args_conflicts_with_subcommands = true,
+    subcommand_negates_reqs = true,
+    disable_help_subcommand = true,
+    after_help = "\
+Examples:
+  trial campaign mine.toml                       100 seeds; results in trial-report/mine-campaign
+  trial campaign mine.toml --for 1h              continue it for an hour
+  trial campaign mine.toml --seeds 5000 --shard 3/10 --report shard-3
+  trial campaign merge shard-*                   join the shards' results
+
+To continue a campaign that was stopped or killed, run the same command again.
+Exit codes: 0 every run passed, 1 a run failed, crashed or hung, 2 bad input."
+)]
+pub struct CampaignArgs {
+    #[command(subcommand)]
+    pub merge: Option<Merge>,
+    /// The name of a built-in scenario or the path to a scenario file.
+    #[arg(required = true)]
+    pub scenario: Option<String>,
+    /// The number of seeds, or a range such as 1000-1999. [default: 100, or no limit with --for]
+    #[arg(long, value_name = "N|A-B", value_parser = seeds, allow_hyphen_values = true)]
+    pub seeds: Option<Range>,
+    /// Stop looking after this much real time, such as 10m. Shrinking comes on top.
+    #[arg(long = "for", aliases = ["time", "duration"], value_name = "TIME", value_parser = flags::real_time)]
+    pub time: Option<Duration>,
+    /// Run only the Kth of every N seeds, for K from 1 to N.
+    #[arg(long, value_name = "K/N")]
+    pub shard: Option<Shard>,
+    /// Discard the campaign in the folder instead of continuing it.
+    #[arg(long)]
+    pub fresh: bool,
+    /// Draw every plan from its seed alone, instead of varying those that reached new states.
+    #[arg(long)]
+    pub unguided: bool,
+    #[command(flatten)]
+    pub choices: SearchArgs,
+    #[command(flatten)]
+    pub results: ResultArgs,
+}
+
+/// `trial campaign merge`.
+#[derive(Debug, Subcommand)]
+pub enum Merge {
+    /// Join the results of a campaign's shards.
+    #[command(
+        after_help = "Exit codes: 0 every run passed, 1 a run failed or a shard is missing or unfinished, 2 bad input."
+    )]
+    Merge {
+        /// The shards' folders.
+        #[arg(required = true, value_name = "DIR")]
+        folders: Vec<PathBuf>,
+        #[command(flatten)]
+        results: ResultArgs,
+    },
+}
+
+/// Flags for the results of a campaign or a merge.
+#[derive(Debug, Args)]
+pub struct ResultArgs {
+    /// The folder for the results. [default: trial-report/NAME-campaign with any shard appended, or
+    /// trial-report/merged]
+    #[arg(long, alias = "out", value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Also write the folder's junit.xml to this file.
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Print one JSON object (schema trial.campaign/1) instead of the summary.
+    #[arg(long)]
+    pub json: bool,
+    /// Group the failures, but do not shrink them.
+    #[arg(long)]
+    pub no_shrink: bool,
+    #[command(flatten)]
+    pub effort: EffortArgs,
+}
+
+impl CampaignArgs {
+    /// Returns the seeds of all shards. With only a time limit, they never end.
+    pub(super) fn seed_range(&self) -> Range {
+        let last = if self.time.is_some() { u64::MAX } else { DEFAULT_SEEDS };
+        self.seeds.unwrap_or(Range { first: 1, last })
+    }
+}
+
+fn seeds(text: &str) -> Result<Range, &'static str> {
+    match text.parse() {
+        Ok(last @ 1..) => Ok(Range { first: 1, last }),
+        _ => flags::range(text)
+            .map_err(|_| "expected a count, as in 500, or an ascending range, as in 1000-1999"),
+    }
+}

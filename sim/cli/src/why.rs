@@ -1,0 +1,113 @@
+//! `trial why`: explains a failure, a record, a slow request or an outage.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use clap::Args;
+use trial_explain::{Question, Roster};
+use trial_node::Time;
+use trial_reports::RunRecord;
+use trial_runner::{Detail, RunSpec};
+
+use crate::flags::PastRunArgs;
+use crate::input::past_run::PastRun;
+use crate::input::recipe;
+use crate::out::{report, say};
+use crate::rerun;
+
+/// `trial why`.
+#[derive(Debug, Args)]
+#[command(after_help = "\
+Examples:
+  trial why                                        what went wrong in the newest report, and which faults mattered
+  trial why unclean-election --record 0:2500       what became of record 2500 of producer 0
+  trial why leader-crash --outage orders-0         why a partition was unavailable
+  trial why session.trial --slow --at 12s          where a request's time went
+  trial why mine.toml --set min.insync.replicas=2  the same run with one change
+
+Exit codes: 0 the question was answered, even if the run is red; 2 bad input.")]
+pub struct WhyArgs {
+    #[command(flatten)]
+    pub source: PastRunArgs,
+    /// Explain the violations of this checker, or the violation with this number.
+    #[arg(long, value_name = "CHECKER", group = "question")]
+    pub violation: Option<String>,
+    /// Follow one record: PRODUCER:NUMBER, or PARTITION@OFFSET.
+    #[arg(long, value_name = "RECORD", group = "question")]
+    pub record: Option<String>,
+    /// Explain the slowest write and request, or the slowest write to one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub slow: Option<Option<String>>,
+    /// Explain the longest outage, or that of one partition.
+    #[arg(long, value_name = "PARTITION", groups = ["question", "timed"])]
+    pub outage: Option<Option<String>>,
+    /// With --slow or --outage: look only at this time.
+    #[arg(long, value_name = "TIME", requires = "timed")]
+    pub at: Option<String>,
+    /// Do not repeat the run without each fault to see which ones mattered.
+    #[arg(long)]
+    pub no_reruns: bool,
+    /// Also write a report with the answer, the table of faults and the slider.
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Print the answer as JSON, like `why` in record.json.
+    #[arg(long)]
+    pub json: bool,
+}
+
+/// Prints chains of causes, and which faults mattered.
+pub fn why(args: &WhyArgs) -> Result<bool> {
+    let run = PastRun::find(&args.source)?;
+    let (recording, mut record) = run.load()?;
+    let question = question(args, &recording.roster)?;
+    if let Some(question) = &question {
+        record.why = Some(trial_explain::answer(&recording, &record, question)?);
+    }
+
+    // The answer comes first, because the reruns take a while.
+    if let Some(why) = record.why.as_ref().filter(|_| !args.json) {
+        say!("{why}");
+    }
+    if question.is_none() && !args.no_reruns {
+        weigh(&run.spec, &mut record)?;
+    }
+
+    let why = record.why.clone().unwrap_or_default();
+    if args.json {
+        say!("{}", serde_json::to_string(&why)?);
+    } else if why.faults.iter().any(|fault| fault.without.is_some()) {
+        say!("\nWhich faults mattered:\n{}", trial_reports::aligned(&why.fault_table()));
+    }
+
+    if let Some(folder) = &args.report {
+        let links = why.chains.iter().flat_map(|chain| &chain.steps);
+        record.frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
+        report::prepare(folder)?;
+        report::attach(Some(&run.spec), &mut record, Some(folder))?;
+        trial_reports::write(&record, folder).context("--report")?;
+    }
+    Ok(true)
+}
+
+fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<Question>> {
+    let at = args.at.as_ref().map(|at| roster.time(at)).transpose().context("--at")?;
+    let questions = [
+        args.violation.clone().map(Question::Violation),
+        args.record.clone().map(Question::Record),
+        args.slow.clone().map(|partition| Question::Slow { partition, at }),
+        args.outage.clone().map(|partition| Question::Outage { partition, at }),
+    ];
+    Ok(questions.into_iter().flatten().next())
+}
+
+/// Repeats the run without its faults, to see which of them mattered.
+fn weigh(spec: &RunSpec, record: &mut RunRecord) -> Result<()> {
+    let scenario = spec.scenario()?.pinned(record.drawn_scenario.as_deref());
+    let rerun = |without: &[usize]| {
+        rerun::run(&recipe::stored(spec, &scenario.without_faults(without)?), Detail::Off)
+    };
+    trial_explain::weigh_faults(record, &|without| {
+        rerun(without).map(|it| it.record).map_err(|it| format!("{it:#}"))
+    });
+    Ok(())
+}

@@ -1,0 +1,96 @@
+//! Reduces a query's input and output to hashes that can be compared between runs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use trial_reports::{ResultRow, ResultSet};
+use trial_sql::{SourceKind, key_text, value_text};
+use trial_streams::Plan;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use crate::audit::{Audit, LogRecord};
+use crate::service::{Application, QueryDeployment};
+
+/// The rows that a record keeps by default.
+const ROWS_KEPT: usize = 10;
+
+/// Returns the committed output with its partitions, or only each key's last record if it is a table.
+pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec<(i32, &'a LogRecord)> {
+    let rows = application.plan.output_topics().into_iter().flat_map(|topic| audit.committed(topic));
+    if !is_table(application) {
+        return rows.collect();
+    }
+    let last: BTreeMap<_, _> = rows.map(|row| (&row.1.key, row)).collect();
+    last.into_values().filter(|(_, record)| record.value.is_some()).collect()
+}
+
+fn is_table(application: &Application) -> bool {
+    application.sink.as_ref().is_some_and(|sink| sink.kind == SourceKind::Table)
+}
+
+pub(super) fn result(
+    application: &Application,
+    queries: &QueryDeployment,
+    audit: &Audit,
+    all_rows: bool,
+) -> ResultSet {
+    let sink = application.sink.as_ref();
+    let mut rows = final_rows(application, audit);
+    rows.sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
+    let kept = rows.iter().take(if all_rows { usize::MAX } else { ROWS_KEPT }).map(|(partition, record)| {
+        ResultRow {
+            timestamp_ms: record.timestamp,
+            key: record.key.as_ref().map(|key| key_text(sink, key)),
+            value: record.value.as_ref().map(|value| value_text(sink, value)),
+            partition: *partition,
+            offset: record.offset.0,
+        }
+    });
+
+    let (plans, origins) = upstream(&application.plan, queries);
+    let inputs = || origins.iter().flat_map(|topic| audit.committed(topic));
+    let with_time = |record: &LogRecord| hash(record, record.timestamp.cast_unsigned());
+    ResultSet {
+        topic: application.plan.output_topics().join(", "),
+        is_table: is_table(application),
+        row_count: rows.len() as u64,
+        digest: digest(rows.iter().map(|(_, record)| hash(record, 0))),
+        input_digest: digest(inputs().map(|(_, record)| with_time(record))),
+        placement_digest: digest(
+            inputs()
+                .map(|(partition, record)| xxh3_64_with_seed(&partition.to_be_bytes(), with_time(record))),
+        ),
+        is_partial: audit.outcomes().iter().any(|it| it.is_behind && plans.contains(it.application.as_str())),
+        rows: kept.collect(),
+    }
+}
+
+/// Returns the ids of a plan and of those that feed it, and the topics upstream that no query writes.
+fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (BTreeSet<&'a str>, Vec<&'a str>) {
+    let mut plans = BTreeSet::from([plan.application_id()]);
+    let mut origins = Vec::new();
+
+    let mut unvisited = plan.input_topics();
+    let mut seen = BTreeSet::new();
+    while let Some(topic) = unvisited.pop() {
+        if seen.insert(topic) {
+            let writers =
+                Vec::from_iter(queries.applications().filter(|it| it.plan.output_topics().contains(&topic)));
+            unvisited.extend(writers.iter().flat_map(|it| it.plan.input_topics()));
+            plans.extend(writers.iter().map(|it| it.plan.application_id()));
+            origins.extend(writers.is_empty().then_some(topic));
+        }
+    }
+    (plans, origins)
+}
+
+fn hash(record: &LogRecord, seed: u64) -> u64 {
+    [&record.key, &record.value].iter().fold(seed, |hash, bytes| match bytes {
+        Some(bytes) => xxh3_64_with_seed(bytes, hash),
+        None => xxh3_64_with_seed(&[], !hash),
+    })
+}
+
+/// Adds hashes up, so that their order does not count and their copies do.
+fn digest(hashes: impl Iterator<Item = u64>) -> String {
+    format!("{:016x}", hashes.fold(0, u64::wrapping_add))
+}

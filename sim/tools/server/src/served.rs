@@ -1,0 +1,118 @@
+//! Lets the server drive a scenario's run.
+
+use bytes::Bytes;
+use trial_node::{ConnId, Endpoint, Input, Request, Time};
+use trial_reports::live::Live;
+use trial_runner::prometheus::Unanswered;
+use trial_runner::{PreparedRun, Run, RunError};
+use trial_wire::message::MessageError;
+
+use crate::session::Checkpoint;
+use crate::{Cluster, ControlCommand, FaultId, Limits, ListenerState, Scrape};
+
+/// A run as a [`Cluster`].
+pub struct ServedRun {
+    /// The run.
+    pub run: Run,
+    on_failure: fn(&str, &str),
+}
+
+impl ServedRun {
+    /// Sets up a run without starting it. The cluster's clock starts at `wall_start_ms` since the Unix epoch.
+    ///
+    /// # Errors
+    /// [`RunError`].
+    pub fn new(prepared: PreparedRun, wall_start_ms: i64) -> Result<ServedRun, RunError> {
+        Ok(ServedRun { run: prepared.open_to_clients(wall_start_ms)?, on_failure: |_, _| () })
+    }
+
+    /// Calls `tell` with the host and the reason whenever a process dies or fails to start.
+    pub fn report_failures(&mut self, tell: fn(&str, &str)) {
+        self.run.collect_failures();
+        self.on_failure = tell;
+    }
+}
+
+impl Cluster for ServedRun {
+    type Error = RunError;
+
+    fn now(&self) -> Time {
+        self.run.now()
+    }
+
+    fn next_event(&self) -> Option<Time> {
+        self.run.next_event()
+    }
+
+    fn run_until(&mut self, until: Time) -> Result<(), RunError> {
+        let ran = self.run.run_until(until);
+        for (host, why) in self.run.take_failures() {
+            (self.on_failure)(&host, &why);
+        }
+        ran
+    }
+
+    fn listener(&self, broker: &Endpoint) -> ListenerState {
+        if !self.run.is_reachable(broker) {
+            return ListenerState::Silent;
+        }
+        self.run.effective_config(broker).map_or(ListenerState::Refusing, |config| {
+            ListenerState::Accepting(Limits {
+                connections: config.max_connections,
+                connections_per_ip: config.max_connections_per_ip,
+                overrides: config.max_connections_per_ip_overrides.clone(),
+            })
+        })
+    }
+
+    fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
+        self.run.connect(to)
+    }
+
+    fn request(&mut self, conn: ConnId, request: Request, _frame: Bytes) -> Result<(), MessageError> {
+        self.run.request(conn, request)
+    }
+
+    fn close(&mut self, conn: ConnId) {
+        self.run.close(conn);
+    }
+
+    fn unread(&self, conn: ConnId) -> u64 {
+        self.run.unread(conn)
+    }
+
+    fn arrivals(&mut self) -> Vec<Input> {
+        self.run.arrivals()
+    }
+
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
+        let done = match order {
+            ControlCommand::Fault(fault) => self.run.inject_by_hand(fault),
+            ControlCommand::Heal(FaultId(id)) => self.run.heal_by_hand(*id),
+            ControlCommand::HealAll => self.run.heal_all_by_hand(),
+            ControlCommand::CancelManualFaults => self.run.call_off_by_hand(),
+        };
+        done.map(|done| done.to_string())
+    }
+
+    fn state(&self) -> String {
+        self.run.state().to_string()
+    }
+
+    fn live(&mut self) -> Live {
+        self.run.live()
+    }
+
+    fn scrape(&self, target: usize) -> Scrape {
+        match self.run.scrape(target) {
+            Ok(text) => Scrape::Metrics(text),
+            Err(Unanswered::Refused) => Scrape::Refused,
+            Err(Unanswered::Silent) => Scrape::Silent,
+        }
+    }
+
+    fn checkpoint(&self, index: usize) -> Option<Checkpoint> {
+        let (event, at, hash) = self.run.checkpoint(index)?;
+        Some(Checkpoint { event, at, hash })
+    }
+}
