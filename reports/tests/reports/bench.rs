@@ -1,10 +1,5 @@
 //! Tests benchmark reports against sample records.
 
-#[path = "records/markup.rs"]
-mod markup;
-#[path = "records/bench.rs"]
-mod records;
-
 use std::path::Path;
 use std::sync::LazyLock;
 
@@ -13,6 +8,8 @@ use trial_reports::{
     BenchRecord, bench_html, bench_json, bench_latency_csv, bench_series_csv, groups_csv, runs_csv, to_text,
     write_bench,
 };
+
+use crate::{bench_records as records, markup};
 
 /// Shared because the samples are slow to build.
 static SWEEP: LazyLock<BenchRecord> = LazyLock::new(records::sweep);
@@ -25,8 +22,8 @@ fn every_record() -> [&'static BenchRecord; 3] {
 
 #[test]
 fn a_terminal_shows_the_answer_first() {
-    expect_file!["golden/bench/sweep.txt"].assert_eq(&to_text(&SWEEP));
-    expect_file!["golden/bench/simulated.txt"].assert_eq(&to_text(&SIMULATED));
+    expect_file!["../golden/bench/sweep.txt"].assert_eq(&to_text(&SWEEP));
+    expect_file!["../golden/bench/simulated.txt"].assert_eq(&to_text(&SIMULATED));
     expect![[r#"
         Simulated cluster, 3 brokers on m6i.large; all times are simulated
         It was interrupted before anything was measured.
@@ -36,11 +33,11 @@ fn a_terminal_shows_the_answer_first() {
 
 #[test]
 fn tables_match_golden_files() {
-    expect_file!["golden/bench/runs.csv"].assert_eq(&runs_csv(&SWEEP));
-    expect_file!["golden/bench/groups.csv"].assert_eq(&groups_csv(&SIMULATED));
+    expect_file!["../golden/bench/runs.csv"].assert_eq(&runs_csv(&SWEEP));
+    expect_file!["../golden/bench/groups.csv"].assert_eq(&groups_csv(&SIMULATED));
     let beginning = |csv: String| csv.lines().take(8).map(|line| format!("{line}\n")).collect::<String>();
-    expect_file!["golden/bench/series.csv"].assert_eq(&beginning(bench_series_csv(&SWEEP)));
-    expect_file!["golden/bench/latency.csv"].assert_eq(&beginning(bench_latency_csv(&SWEEP)));
+    expect_file!["../golden/bench/series.csv"].assert_eq(&beginning(bench_series_csv(&SWEEP)));
+    expect_file!["../golden/bench/latency.csv"].assert_eq(&beginning(bench_latency_csv(&SWEEP)));
 }
 
 #[test]
@@ -64,7 +61,7 @@ fn page_matches_golden_file() {
     let shape = records::Shape { warmup: 1, measured: 2, ..records::Shape::default() };
     let runs = vec![records::run("", &[("orders", shape, &["billing"])])];
     let record = BenchRecord { runs, best: Some(0), ..records::interrupted() };
-    expect_file!["golden/bench/report.html"].assert_eq(&bench_html(&record));
+    expect_file!["../golden/bench/report.html"].assert_eq(&bench_html(&record));
 }
 
 #[test]

@@ -1,15 +1,11 @@
 //! Tests that reports survive the impossible numbers that a corrupt or edited file may contain.
 
-#[path = "records/markup.rs"]
-mod markup;
-#[allow(dead_code, reason = "other tests need the rest")]
-#[path = "records/bench.rs"]
-mod records;
-
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 use trial_reports::*;
+
+use crate::{bench_records as records, markup};
 
 /// Collects the names of all numeric fields.
 fn numbers(value: &Value, names: &mut BTreeSet<String>) {

@@ -1,11 +1,5 @@
 //! Tests run reports against sample records.
 
-#[path = "records/history.rs"]
-mod history;
-#[path = "records/markup.rs"]
-mod markup;
-mod records;
-
 use std::collections::BTreeSet;
 
 use expect_test::expect_file;
@@ -13,6 +7,8 @@ use trial_reports::{
     Junit, JunitCase, RunRecord, history_edn, history_ndjson, latency_csv, series_csv, timeline_csv, to_html,
     to_json, write,
 };
+
+use crate::{history, markup, run_records as records};
 
 fn every_record() -> [RunRecord; 6] {
     use records::{crowd, empty, guest, leader_crash, small, unclean};
@@ -22,11 +18,11 @@ fn every_record() -> [RunRecord; 6] {
 #[test]
 fn a_small_run_matches_golden_files() {
     let record = records::small();
-    expect_file!["golden/record.json"].assert_eq(&to_json(&record));
-    expect_file!["golden/series.csv"].assert_eq(&series_csv(&record));
-    expect_file!["golden/latency.csv"].assert_eq(&latency_csv(&record));
-    expect_file!["golden/timeline.csv"].assert_eq(&timeline_csv(&record));
-    expect_file!["golden/report.html"].assert_eq(&to_html(&record));
+    expect_file!["../golden/record.json"].assert_eq(&to_json(&record));
+    expect_file!["../golden/series.csv"].assert_eq(&series_csv(&record));
+    expect_file!["../golden/latency.csv"].assert_eq(&latency_csv(&record));
+    expect_file!["../golden/timeline.csv"].assert_eq(&timeline_csv(&record));
+    expect_file!["../golden/report.html"].assert_eq(&to_html(&record));
 }
 
 #[test]
@@ -40,7 +36,7 @@ fn junit_has_a_suite_per_scenario_and_a_case_per_seed() {
     let error = "seed 8: a node took a million steps in one instant";
     let broken = JunitCase::aborted("seed 8".into(), "unclean-election", "", error);
     junit.add(&broken, Some("trial run unclean-election --seed 8")).unwrap();
-    expect_file!["golden/junit.xml"].assert_eq(&xml(&mut junit));
+    expect_file!["../golden/junit.xml"].assert_eq(&xml(&mut junit));
 }
 
 fn junit(records: &[&RunRecord]) -> Junit {
@@ -159,6 +155,6 @@ fn a_missing_folder_is_an_error_that_names_it() {
 #[test]
 fn a_history_is_written_for_outside_checkers() {
     let history = history::history();
-    expect_file!["golden/history.ndjson"].assert_eq(&history_ndjson(&history));
-    expect_file!["golden/history.edn"].assert_eq(&history_edn(&history, &BTreeSet::from([4])));
+    expect_file!["../golden/history.ndjson"].assert_eq(&history_ndjson(&history));
+    expect_file!["../golden/history.edn"].assert_eq(&history_edn(&history, &BTreeSet::from([4])));
 }

@@ -1,16 +1,12 @@
 //! Tests loading, comparing and merging benchmarks.
 
-#[path = "records/markup.rs"]
-mod markup;
-#[allow(dead_code, reason = "other tests need the rest")]
-#[path = "records/bench.rs"]
-mod records;
-
 use std::path::{Path, PathBuf};
 
 use expect_test::{expect, expect_file};
-use records::Shape;
 use trial_reports::*;
+
+use crate::bench_records::Shape;
+use crate::{bench_records as records, markup};
 
 const SMALL: Shape = Shape {
     records_per_s: 5_000,
@@ -55,7 +51,7 @@ fn differences_are_shown_with_their_significance() {
     let slower = Shape { p50_ns: 2_600_000, seed: 4, ..SMALL };
     let sides = [side("before", vec![record(SMALL, "5")]), side("after <b>", vec![record(slower, "0")])];
     let compared = compare(&sides).unwrap();
-    expect_file!["golden/bench/compared.txt"].assert_eq(&compare_text(&compared));
+    expect_file!["../golden/bench/compared.txt"].assert_eq(&compare_text(&compared));
     let html = compare_html(&compared);
     markup::assert_page(&html);
     assert!(html.contains("after &lt;b&gt;"));
