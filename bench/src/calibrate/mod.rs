@@ -160,6 +160,7 @@ mod tests {
     use crate::scenario::Cluster;
 
     #[test]
+    #[ignore = "slow; scripts/soak runs it"]
     fn the_fit_recovers_a_machine_from_its_throughputs() {
         let usual = Catalog::built_in().machine(DEFAULT).unwrap().hardware(None);
         let assumed = Setup::new(Cluster::new(1, Properties::new()), usual);

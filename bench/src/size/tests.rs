@@ -146,6 +146,7 @@ fn nearest_replica_reads_save_the_consumers_traffic() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn limits_are_named_in_order_and_confirmed() {
     for (network, disk, expected) in [(2, 5, ["network", "disk"]), (5, 2, ["disk", "network"])] {
         let mut question = question(3.0);

@@ -194,5 +194,11 @@ fn survive(seed: u64) {
 
 #[test]
 fn a_cluster_survives() {
-    (0..20).for_each(survive);
+    (0..3).for_each(survive);
+}
+
+#[test]
+#[ignore = "slow; scripts/soak runs it"]
+fn a_cluster_survives_more_seeds() {
+    (3..20).for_each(survive);
 }

@@ -649,17 +649,25 @@ fn campaign(voters: i32, observers: i32, seeds: std::ops::Range<u64>) {
 
 #[test]
 fn three_voters_hold_under_faults() {
-    campaign(3, 0, 0..30);
+    campaign(3, 0, 0..3);
 }
 
 #[test]
 fn five_voters_hold_under_faults() {
-    campaign(5, 0, 100..120);
+    campaign(5, 0, 100..102);
 }
 
 #[test]
 fn observers_follow_under_faults() {
-    campaign(3, 2, 200..210);
+    campaign(3, 2, 200..202);
+}
+
+#[test]
+#[ignore = "slow; scripts/soak runs it"]
+fn quorums_hold_for_more_seeds() {
+    campaign(3, 0, 3..30);
+    campaign(5, 0, 102..120);
+    campaign(3, 2, 202..210);
 }
 
 #[test]
