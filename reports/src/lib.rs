@@ -24,5 +24,3 @@ pub use words::spreadsheet_text;
 
 // SHIM
 pub use layout::aligned;
-// SHIM: for bench/compare/
-use {draw::chart, layout as markup};

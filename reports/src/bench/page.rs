@@ -3,8 +3,9 @@
 use super::charts;
 use super::figures::{self, NONE, OVERLOADED_MARK, OVERLOADED_NOTE, bytes_rate, percent, rate, total};
 use super::{BenchRecord, BenchRun, BenchSetting, Histogram, LoadResult, RunState};
-pub(crate) use crate::layout::unbroken; // SHIM
-use crate::layout::{self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, esc, page_start};
+use crate::layout::{
+    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, esc, page_start, unbroken,
+};
 use trial_text::format::{bytes, count, counted, seconds, span};
 
 /// Maximum number of workloads with full charts, across all runs. The tables include the rest.

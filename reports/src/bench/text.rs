@@ -68,11 +68,6 @@ fn table(rows: &[Row<'_>]) -> String {
     Grid::FIGURES.lines(&Vec::from_iter([head].into_iter().chain(body)))
 }
 
-/// Lays out a table with the first column left-aligned and the others right-aligned.
-pub(crate) fn aligned(lines: Vec<Vec<String>>) -> String {
-    Grid::FIGURES.lines(&lines) // SHIM
-}
-
 /// Flattens untrusted text to one line and replaces terminal control characters.
 pub(crate) fn plain(text: &str) -> String {
     let breaks = |c: char| matches!(c, '\n' | '\r' | '\t');

@@ -14,7 +14,8 @@ use super::encoding::{
 };
 use super::json::{JsonDetector, json_records};
 use super::sample::Sample;
-use super::{Contents, CorpusError, counted, grouped};
+use super::{Contents, CorpusError};
+use trial_text::format::{count, counted};
 
 /// The maximum record size, roughly the default limit of brokers and producers.
 pub const RECORD_BYTES_MAX: u64 = 1_000_000;
@@ -154,7 +155,7 @@ impl Values {
             let what = format!("has {found}, too few for one value of {size}; choose a smaller size");
             return Err(wrong(path, what));
         };
-        let sampled = if kept < seen { format!("{} of ", grouped(kept)) } else { String::new() };
+        let sampled = if kept < seen { format!("{} of ", count(kept)) } else { String::new() };
         let evenly = if kept < seen { ", sampled evenly" } else { "" };
         let about = match self.size {
             Some(size) => {

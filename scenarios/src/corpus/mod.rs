@@ -55,21 +55,3 @@ impl std::fmt::Debug for Contents {
         f.debug_tuple("Contents").field(&self.about).finish()
     }
 }
-
-/// Formats a count and its noun: `1 file`, `3,120 files`.
-fn counted(n: u64, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(n), if n == 1 { "" } else { "s" })
-}
-
-/// Formats a number with thousands separators.
-fn grouped(n: u64) -> String {
-    let digits = n.to_string();
-    let mut text = String::with_capacity(digits.len() * 4 / 3);
-    for (i, digit) in digits.chars().enumerate() {
-        if i > 0 && (digits.len() - i).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}

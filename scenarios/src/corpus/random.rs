@@ -4,7 +4,8 @@ use bytes::Bytes;
 use trial_node::Rng;
 use trial_workloads::Corpus;
 
-use super::{Contents, counted};
+use super::Contents;
+use trial_text::format::counted;
 
 /// Fixed, so every run gets the same bytes.
 const SEED: u64 = 1;

@@ -4,9 +4,9 @@ use super::text::{about, change, judgement, value};
 use super::{ComparedFigure, ComparedLoad, Comparison, Difference, Judgement, letter};
 use crate::bench::charts::quantile_curves;
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
-use crate::bench::page::{head, notes, unbroken};
-use crate::chart::{CurveStyle, Ink};
-use crate::markup::esc;
+use crate::bench::page::{head, notes};
+use crate::draw::chart::{CurveStyle, Ink};
+use crate::layout::{Block, Cell, Column, PAGE_END, Section, Table, Text, esc, unbroken};
 
 /// Colours of the first four sides; further sides appear only in tables.
 const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
@@ -23,77 +23,75 @@ pub fn compare_html(comparison: &Comparison) -> String {
         out += &format!("<h1 class=\"answer\">{}</h1>\n", esc(&unbroken(answer)));
     }
     out += &notes(&comparison.notes);
-    out += "</header>\n<section id=\"figures\">\n<h2>Figures</h2>\n";
-    for load in &comparison.loads {
-        out += &table(load);
-    }
-    if comparison.loads.iter().any(|load| load.overloaded.contains(&true)) {
-        out += &format!("<p class=\"note\">{OVERLOADED_MARK} {OVERLOADED_NOTE}</p>\n");
-    }
-    out += &format!("<p class=\"note\">{}</p>\n</section>\n", esc(&comparison.method));
-    out += &settings(comparison);
-    out + "</main>\n</body>\n</html>\n"
+    out += "</header>\n";
+
+    out + &figures(comparison).to_html() + &settings(comparison).to_html() + PAGE_END
 }
 
-fn table(load: &ComparedLoad) -> String {
-    let mut out = String::new();
-    if !load.name.is_empty() {
-        out += &format!("<h3>{}</h3>\n", esc(&load.name));
-    }
-    out += "<div class=\"scroll\">\n<table class=\"numbers\">\n<thead><tr><th class=\"text\"></th><th>A</th>";
-    for side in 1..load.overloaded.len() {
-        out += &format!("<th>{}</th><th>against A</th><th></th>", letter(side));
-    }
-    out += "</tr></thead>\n<tbody>\n";
-    for figure in &load.figures {
-        out += &format!("<tr><th>{}</th><td>{}</td>", figure.name, value(figure, 0, load.overloaded[0]));
-        for (i, difference) in figure.differences.iter().enumerate() {
-            let class = difference.map_or("", |difference| class(figure, difference));
-            out += &format!(
-                "<td>{}</td><td class=\"{class}\">{}</td><td class=\"state {class}\">{}</td>",
-                value(figure, i + 1, load.overloaded[i + 1]),
-                difference.and_then(|difference| difference.change).map_or(NONE.to_owned(), change),
-                difference.map_or("", judgement)
-            );
+fn figures(comparison: &Comparison) -> Section {
+    let mut blocks = Vec::new();
+    for load in &comparison.loads {
+        if !load.name.is_empty() {
+            blocks.push(Block::heading(&load.name));
         }
-        out += "</tr>\n";
+        blocks.push(table(load));
+        blocks.push(chart(load));
     }
-    out += "</tbody>\n</table>\n</div>\n";
+
+    if comparison.loads.iter().any(|load| load.overloaded.contains(&true)) {
+        blocks.push(Block::note(format!("{OVERLOADED_MARK} {OVERLOADED_NOTE}")));
+    }
+    blocks.push(Block::note(&comparison.method));
+    Section::new("figures", "Figures", blocks)
+}
+
+fn table(load: &ComparedLoad) -> Block {
+    let mut table = Table::numbers([Column::names(""), Column::figures("A")]);
+    for side in 1..load.overloaded.len() {
+        table.columns.extend([letter(side).as_str(), "against A", ""].map(Column::figures));
+    }
+
+    for figure in &load.figures {
+        let mut row = vec![Cell::from(&figure.name), value(figure, 0, load.overloaded[0]).into()];
+        for (i, difference) in figure.differences.iter().enumerate() {
+            let [of_change, of_judgement] =
+                difference.map_or(["", "state"], |difference| classes(figure, difference));
+            let share = difference.and_then(|difference| difference.change);
+            row.push(value(figure, i + 1, load.overloaded[i + 1]).into());
+            row.push(Cell::of_class(of_change, share.map_or(NONE.to_owned(), change)));
+            row.push(Cell::of_class(of_judgement, difference.map_or("", judgement)));
+        }
+        table.push(row);
+    }
+    Block::Table(table)
+}
+
+fn chart(load: &ComparedLoad) -> Block {
     let curves = INKS.iter().zip(&load.produce_ns).enumerate();
     let name = |side: usize| letter(side) + if load.overloaded[side] { " (overloaded)" } else { "" };
     let curves = curves.map(|(i, (ink, points))| (*ink, CurveStyle::Line(2), name(i), points.clone()));
-    out + &quantile_curves(&curves.collect::<Vec<_>>())
+    Block::html(quantile_curves(&curves.collect::<Vec<_>>()))
 }
 
-/// Returns the CSS class that marks a difference as better, worse or insignificant.
-fn class(figure: &ComparedFigure, difference: Difference) -> &'static str {
+/// Returns the CSS classes that mark a change, and the judgement of it, as better, worse or insignificant.
+fn classes(figure: &ComparedFigure, difference: Difference) -> [&'static str; 2] {
     match (difference.judgement, difference.change) {
-        (Judgement::Real, Some(share)) if (share > 0.0) == figure.figure.more_is_better() => "better",
-        (Judgement::Real, _) => "worse",
-        _ => "none",
+        (Judgement::Real, Some(share)) if (share > 0.0) == figure.figure.more_is_better() => {
+            ["better", "state better"]
+        }
+        (Judgement::Real, _) => ["worse", "state worse"],
+        _ => ["none", "state none"],
     }
 }
 
-fn settings(comparison: &Comparison) -> String {
-    let mut out = String::from("<section id=\"settings\">\n<h2>Settings that differ</h2>\n");
-    if comparison.settings.is_empty() {
-        return out + "<p class=\"none\">None.</p>\n</section>\n";
-    }
-    out += "<div class=\"scroll\">\n<table>\n<thead><tr><th class=\"text\">applies to</th><th class=\"text\">setting</th>";
-    for side in 0..comparison.sides.len() {
-        out += &format!("<th class=\"text\">{}</th>", letter(side));
-    }
-    out += "</tr></thead>\n<tbody>\n";
+fn settings(comparison: &Comparison) -> Section {
+    let mut table = Table::new(["applies to", "setting"].map(Column::words));
+    table.columns.extend((0..comparison.sides.len()).map(letter).map(Column::words));
     for setting in &comparison.settings {
-        out += &format!(
-            "<tr><td class=\"text\">{}</td><td class=\"text\"><code>{}</code></td>",
-            esc(&setting.of),
-            esc(&setting.name)
-        );
-        for value in &setting.values {
-            out += &format!("<td class=\"text\"><code>{}</code></td>", esc(value.as_deref().unwrap_or(NONE)));
-        }
-        out += "</tr>\n";
+        let values = setting.values.iter().map(|value| Text::code(value.as_deref().unwrap_or(NONE)));
+        table.push([Text::from(&setting.of), Text::code(&setting.name)].into_iter().chain(values));
     }
-    out + "</tbody>\n</table>\n</div>\n</section>\n"
+
+    let block = if table.rows.is_empty() { Block::nothing("None.") } else { Block::Table(table) };
+    Section::new("settings", "Settings that differ", vec![block])
 }

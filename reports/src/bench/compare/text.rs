@@ -2,7 +2,8 @@
 
 use super::{ComparedFigure, Comparison, Difference, Judgement, letter};
 use crate::bench::figures::{NONE, OVERLOADED_MARK};
-use crate::bench::text::{aligned, plain};
+use crate::bench::text::plain;
+use crate::layout::Grid;
 
 /// Maximum number of settings shown.
 const SETTINGS_MAX: usize = 30;
@@ -11,7 +12,8 @@ const SETTINGS_MAX: usize = 30;
 pub fn compare_text(comparison: &Comparison) -> String {
     let mut out = String::new();
     let sides = comparison.sides.iter().enumerate();
-    out += &aligned(sides.map(|(i, side)| vec![format!("{}  {}", letter(i), about(side))]).collect());
+    out += &Grid::FIGURES
+        .lines(&Vec::from_iter(sides.map(|(i, side)| vec![format!("{}  {}", letter(i), about(side))])));
     out.push('\n');
 
     for answer in &comparison.answers {
@@ -29,7 +31,7 @@ pub fn compare_text(comparison: &Comparison) -> String {
             [format!("  {} {}", plain(&setting.of), plain(&setting.name))].into_iter().chain(values).collect()
         };
         let rows = comparison.settings.iter().take(SETTINGS_MAX).map(row);
-        out += &format!("\n{}", aligned([head].into_iter().chain(rows).collect()));
+        out += &format!("\n{}", Grid::FIGURES.lines(&Vec::from_iter([head].into_iter().chain(rows))));
         if comparison.settings.len() > SETTINGS_MAX {
             out +=
                 &format!("  and {} more; use --json to see all\n", comparison.settings.len() - SETTINGS_MAX);
@@ -50,7 +52,7 @@ pub fn compare_text(comparison: &Comparison) -> String {
             }
             row
         });
-        out += &format!("\n{}", aligned([head].into_iter().chain(rows).collect()));
+        out += &format!("\n{}", Grid::FIGURES.lines(&Vec::from_iter([head].into_iter().chain(rows))));
     }
 
     if !comparison.method.is_empty() {

@@ -229,8 +229,8 @@ fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brok
         }
         Some(ErrorCode::InvalidReplicationFactor) => {
             format!(
-                "the cluster has {brokers} broker{}; lower the replication factor",
-                if brokers == 1 { "" } else { "s" }
+                "the cluster has {}; lower the replication factor",
+                trial_text::format::counted(brokers as u64, "broker")
             )
         }
         Some(ErrorCode::NonEmptyGroup) => "it still has members; stop them and try again".to_owned(),

@@ -306,10 +306,10 @@ fn new_topic(
     }
     if topic.replication_factor as usize > brokers {
         return Err(format!(
-            "topic {}: replication_factor = {}, but the cluster has {brokers} broker{}; lower it, or use a larger cluster",
+            "topic {}: replication_factor = {}, but the cluster has {}; lower it, or use a larger cluster",
             topic.name,
             topic.replication_factor,
-            if brokers == 1 { "" } else { "s" }
+            trial_text::format::counted(brokers as u64, "broker")
         ));
     }
     if !topic.assignments.is_empty() {
