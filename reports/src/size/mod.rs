@@ -14,6 +14,6 @@ pub use words::{dollars, duration};
 
 // SHIM
 pub use record::{
-    Bottleneck as Limit, ClusterHealth as State, CostItem as Cost, GoalVerdict as Verdict,
+    CapacityLimit as Limit, ClusterHealth as State, CostItem as Cost, GoalVerdict as Verdict,
     SizedCluster as Cluster, SizingRun as Run,
 };

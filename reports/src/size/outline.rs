@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_text::format::{counted, span};
 
 use super::{
-    Alternative, Bottleneck, GoalVerdict, Interruption, Restore, SizeRecord, SizingRun, chart, dollars,
+    Alternative, CapacityLimit, GoalVerdict, Interruption, Restore, SizeRecord, SizingRun, chart, dollars,
     duration,
 };
 use crate::layout::{Block, Column, Section, Table, Text};
@@ -48,8 +48,8 @@ fn table(words: &[&str], figures: &[&str], rows: impl IntoIterator<Item = Vec<St
     Block::Table(table)
 }
 
-fn limit(record: &SizeRecord, place: usize, limit: &Bottleneck) -> Block {
-    let Bottleneck { what, remedy, .. } = limit;
+fn limit(record: &SizeRecord, place: usize, limit: &CapacityLimit) -> Block {
+    let CapacityLimit { what, remedy, .. } = limit;
     let mut text = format!("{}: {what}", if place == 0 { "First" } else { "Next" });
     if limit.capacity > 0.0 {
         text += &format!(", above {}", record.load(limit.capacity));

@@ -37,7 +37,7 @@ pub struct SizeRecord {
     /// Advice, if the cluster was given.
     pub next_step: Option<String>,
     /// The first limit, then those that appear as each is raised.
-    pub limits: Vec<Bottleneck>,
+    pub limits: Vec<CapacityLimit>,
     /// A run at the peak load in each state.
     pub runs: Vec<SizingRun>,
     /// Runs at other loads, healthy and degraded.
@@ -144,7 +144,7 @@ pub struct LoadCurve {
 
 /// A reason why the cluster cannot do more.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-pub struct Bottleneck {
+pub struct CapacityLimit {
     /// A stable name, such as `network` or `disk_space`.
     pub key: String,
     /// The limit in words.
