@@ -5,7 +5,7 @@ use std::fmt;
 use trial_wire::{StrBytes, TopicName};
 
 use crate::KafkaFault;
-use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition};
+use crate::id::{Endpoint, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition};
 
 /// A notable event at a node. Deliberately rare: none is emitted per record or per request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -272,6 +272,20 @@ pub enum TraceEvent {
         /// A description of the error.
         what: String,
     },
+    /// A client closed a connection because a response was overdue. It counts as a `client-error`.
+    RequestTimedOut {
+        /// The client's `client.id`.
+        client_id: StrBytes,
+        /// The address that did not answer.
+        endpoint: Endpoint,
+    },
+    /// A workload replaced its producer after a fatal error. It counts as a `client-error`.
+    ProducerReplaced {
+        /// The producer's number.
+        producer: u32,
+        /// Kafka's name for the error.
+        error: &'static str,
+    },
 }
 
 impl TraceEvent {
@@ -318,7 +332,9 @@ impl TraceEvent {
             TraceEvent::TasksAssigned { .. } => "tasks-assigned",
             TraceEvent::TaskRestored { .. } => "task-restored",
             TraceEvent::TasksLost { .. } => "tasks-lost",
-            TraceEvent::ClientError { .. } => "client-error",
+            TraceEvent::ClientError { .. }
+            | TraceEvent::RequestTimedOut { .. }
+            | TraceEvent::ProducerReplaced { .. } => "client-error",
         }
     }
 
@@ -338,6 +354,20 @@ impl TraceEvent {
             | TraceEvent::LogStartAdvanced { tp, .. }
             | TraceEvent::LogCompacted { tp, .. }
             | TraceEvent::LogUncleanable { tp, .. } => Some(tp),
+            _ => None,
+        }
+    }
+
+    /// Describes the error, if this is a `client-error`.
+    pub fn client_error(&self) -> Option<String> {
+        match self {
+            TraceEvent::ClientError { what } => Some(what.clone()),
+            TraceEvent::RequestTimedOut { client_id, endpoint } => {
+                Some(format!("{}: {endpoint}: no response within request.timeout.ms", client_id.as_str()))
+            }
+            TraceEvent::ProducerReplaced { producer, error } => {
+                Some(format!("producer {producer}: starts again: {error}"))
+            }
             _ => None,
         }
     }
@@ -473,8 +503,12 @@ impl fmt::Display for TraceEvent {
             TraceEvent::KafkaFault { fault, what, .. } => write!(f, " {}: {what}", fault.name()),
             TraceEvent::TasksAssigned { what }
             | TraceEvent::TaskRestored { what }
-            | TraceEvent::TasksLost { what }
-            | TraceEvent::ClientError { what } => write!(f, " {what}"),
+            | TraceEvent::TasksLost { what } => write!(f, " {what}"),
+            TraceEvent::ClientError { .. }
+            | TraceEvent::RequestTimedOut { .. }
+            | TraceEvent::ProducerReplaced { .. } => {
+                write!(f, " {}", self.client_error().unwrap_or_default())
+            }
         }
     }
 }

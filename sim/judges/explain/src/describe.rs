@@ -79,7 +79,7 @@ impl Roster {
                 format!("transactional id {} is {} in epoch {}", it.id, it.state, it.producer.1)
             }
             Fact::KafkaFault(_, note) => format!("{host} met Kafka's fault {}: {}", note.kind, note.text),
-            Fact::Traced(_, note) => format!("{host}: {}", note.text),
+            Fact::Traced(_, note) | Fact::Throttled(_, note) => format!("{host}: {}", note.text),
             Fact::Violated(.., note) => format!("{} was violated: {}", note.kind, note.text),
         })
         .into_owned()
@@ -130,7 +130,7 @@ impl Fact {
             Fact::Committed(..) => "commit",
             Fact::Transaction(_) => "transaction",
             Fact::KafkaFault(..) => "kafka-fault",
-            Fact::Traced(_, note) => &note.kind,
+            Fact::Traced(_, note) | Fact::Throttled(_, note) => &note.kind,
             Fact::Violated(..) => "violation",
         }
     }

@@ -73,6 +73,8 @@ pub enum Fact {
     Transaction(Box<Transaction>),
     /// A known fault of Kafka struck. The note's kind is the fault's name.
     KafkaFault(Option<PartitionIndex>, Box<Note>),
+    /// The host throttled the client with this `client.id` for exceeding a quota.
+    Throttled(String, Box<Note>),
     /// Any other trace event.
     Traced(Option<PartitionIndex>, Box<Note>),
     /// A checker found a violation. These events have the order of the run record's violations.

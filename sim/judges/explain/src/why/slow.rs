@@ -201,7 +201,7 @@ impl<'a> Inquiry<'a> {
         }
 
         let mut throttles =
-            facts.rare(to).filter(|it| it.host == host && it.fact.kind() == "client-throttled");
+            pick!(facts.rare(to).filter(|it| it.host == host), Fact::Throttled(client_id, _) => client_id);
         let (busy, busiest) = [host, peer]
             .map(|it| (self.busy(it, from, to), it))
             .into_iter()
@@ -223,8 +223,8 @@ impl<'a> Inquiry<'a> {
                 Some(facts.number(partition, "flush.messages", to)).filter(|it| *it < i64::MAX as u64);
             let costs = self.settings_under("machine.").chain(flush.map(|it| format!("flush.messages={it}")));
             self.reason(format!("{} was busy with CPU and disk ({})", roster.host(busiest), list(costs)));
-        } else if let Some(throttled) =
-            throttles.next_back().filter(|it| roster.describe(it).contains(roster.host(peer)))
+        } else if let Some((throttled, _)) =
+            throttles.next_back().filter(|(_, client_id)| client_id.contains(roster.host(peer)))
         {
             self.say(throttled.at, format!("at {}, {}", when(throttled.at), roster.describe(throttled)));
             self.reason(format!(

@@ -151,7 +151,11 @@ impl<'a> Inquiry<'a> {
         let facts = self.facts;
         let roster = self.roster;
         let related = facts.rare(at).rev().filter(|event| match event.fact {
-            Fact::Violated(..) | Fact::Traced(..) | Fact::Injected(_) | Fact::Healed(_) => false,
+            Fact::Violated(..)
+            | Fact::Traced(..)
+            | Fact::Throttled(..)
+            | Fact::Injected(_)
+            | Fact::Healed(_) => false,
             _ if partition.is_some() => event.fact.partition() == partition,
             _ => roster.is_milestone(event),
         });
