@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;
 
 use trial_net::remote::{Pushback, Throttles};
-use trial_node::{Effect, HaltReason, Intended, Measure, Span, Time, TopicPartition, TraceEvent};
+use trial_node::{Effect, HaltReason, Intended, Measure, Span, Time, TopicPartition};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
 use trial_wire::TopicName;
@@ -409,11 +409,12 @@ impl Observer<Member> for Meter {
         for effect in step.effects {
             match effect {
                 Effect::Measure(measure) => self.measure(step.done, measure),
-                Effect::Trace(TraceEvent::ClientError { what }) => {
+                Effect::Trace(event) => {
+                    let Some(what) = event.client_error() else { continue };
                     if self.client_errors.len() == 5 {
                         self.client_errors.pop_front();
                     }
-                    self.client_errors.push_back(what.clone());
+                    self.client_errors.push_back(what);
                 }
                 _ => {}
             }

@@ -133,8 +133,8 @@ impl Figures {
     /// Corrects the line for a JoinGroup that timed out, which has a timeout of its own. The client cannot,
     /// because its wording is part of the trace hash.
     pub(crate) fn corrected(&self, at: Time, host: HostId, event: &TraceEvent) -> Option<TraceEvent> {
-        let TraceEvent::ClientError { what } = event else { return None };
-        let start = what.strip_suffix(" within request.timeout.ms")?;
+        let TraceEvent::RequestTimedOut { client_id, endpoint } = event else { return None };
+        let start = format!("{}: {endpoint}: no response", client_id.as_str());
         let wait = self.hosts.get(host.0 as usize)?.connections.waits.last()?;
         (wait.awaited == Awaited::JoinGroup && wait.period.to == at).then(|| {
             let waited = trial_text::format::span(wait.period.length().0);
@@ -238,10 +238,9 @@ impl Figures {
                     group.requested(step.at, step.host, &request.body);
                 }
             }
-            Effect::Trace(TraceEvent::ClientError { what }) => {
+            Effect::Trace(TraceEvent::ProducerReplaced { error, .. }) => {
                 let fencing = [ErrorCode::ProducerFenced, ErrorCode::InvalidProducerEpoch].map(errors::name);
-                let restart = what.split_once("starts again: ");
-                host.times_fenced += u64::from(restart.is_some_and(|(_, error)| fencing.contains(&error)));
+                host.times_fenced += u64::from(fencing.contains(error));
             }
             _ => {}
         }

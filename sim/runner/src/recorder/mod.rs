@@ -87,6 +87,9 @@ impl Recorder {
             TraceEvent::KafkaFault { fault, tp, what } => {
                 Fact::KafkaFault(tp.as_ref().map(|tp| self.partition(tp)), note(fault.name(), what.clone()))
             }
+            TraceEvent::ClientThrottled { client_id, .. } => {
+                Fact::Throttled(client_id.to_string(), note(event.kind(), event.to_string()))
+            }
             // The views show these.
             TraceEvent::PartitionLeader { .. }
             | TraceEvent::PartitionFollower { .. }

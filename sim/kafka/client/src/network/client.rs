@@ -463,9 +463,7 @@ impl<C> NetworkClient<C> {
         }
         if connection.failures == 0 && !matches!(why, DisconnectReason::Idle) {
             let endpoint = &connection.endpoint;
-            io.trace(TraceEvent::ClientError {
-                what: format!("{}: {endpoint}: {}", self.client_id.as_str(), why.text()),
-            });
+            io.trace(why.event(&self.client_id, endpoint));
         }
         connection.disconnected(now.mono, &self.config, io.rng);
         for request in std::mem::take(&mut connection.in_flight) {
@@ -667,18 +665,24 @@ enum DisconnectReason {
 }
 
 impl DisconnectReason {
-    fn text(&self) -> &str {
-        match self {
+    fn event(&self, client_id: &StrBytes, endpoint: &Endpoint) -> TraceEvent {
+        let text = match self {
             DisconnectReason::Closed(CloseReason::Refused) => "connection refused",
             DisconnectReason::Closed(CloseReason::PeerClosed) => "closed by the broker",
             DisconnectReason::Closed(CloseReason::Reset) => "connection reset",
             DisconnectReason::Closed(CloseReason::TimedOut) => "connection timed out",
             DisconnectReason::SetupTimedOut => "no connection within socket.connection.setup.timeout.ms",
-            DisconnectReason::TimedOut => "no response within request.timeout.ms",
+            DisconnectReason::TimedOut => {
+                return TraceEvent::RequestTimedOut {
+                    client_id: client_id.clone(),
+                    endpoint: endpoint.clone(),
+                };
+            }
             DisconnectReason::Idle => "idle",
             DisconnectReason::Rebootstrap => "closed to return to the bootstrap servers",
             DisconnectReason::ProtocolError(what) => what,
             DisconnectReason::AuthenticationFailed(why) => why,
-        }
+        };
+        TraceEvent::ClientError { what: format!("{}: {endpoint}: {text}", client_id.as_str()) }
     }
 }

@@ -620,8 +620,7 @@ impl Stream {
 
     /// Replaces a failed producer with a new one, which fences it.
     fn replace_producer(&mut self, now: Now, io: &mut Io<'_>, error: ErrorCode) {
-        let what = format!("producer {}: starts again: {}", self.number, errors::name(error));
-        io.trace(TraceEvent::ClientError { what });
+        io.trace(TraceEvent::ProducerReplaced { producer: self.number, error: errors::name(error) });
         self.producer.close(error, io);
         self.report(io);
         let producer = Producer::new(self.config.clone(), self.client_id.clone(), self.bootstrap.clone());

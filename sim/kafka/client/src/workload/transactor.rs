@@ -195,8 +195,7 @@ impl Transactor {
     /// Replaces the producer. Initializing the new one fences the old one's requests.
     fn give_up(&mut self, now: Now, io: &mut Io<'_>, error: ErrorCode) -> Option<TransactionOutcome> {
         let name = errors::name(error);
-        let what = format!("producer {}: starts again: {name}", self.writer.number());
-        io.trace(TraceEvent::ClientError { what });
+        io.trace(TraceEvent::ProducerReplaced { producer: self.writer.number(), error: name });
         let commit_in_doubt = self.writer.restart(error, io);
         self.restarted = true;
         self.initialize_at = Some(now.mono + self.writer.producer().config().network.retry.initial);
