@@ -13,7 +13,7 @@ use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
 
 use crate::cause::Scope;
-use crate::load::Load;
+use crate::load::DeclaredLoad;
 use crate::model::Change;
 use crate::settings::Cleanup;
 use crate::violation::Findings;
@@ -200,7 +200,7 @@ fn justification(
 /// Checks a replica's new log start offset and, if it is justified, marks the earlier records as removable.
 pub(crate) fn log_start_moved(
     at: Time,
-    (load, broker): (&Load, &dyn BrokerView),
+    (load, broker): (&DeclaredLoad, &dyn BrokerView),
     removable: &mut RemovableRecords,
     change: &Change<'_>,
     out: &mut Findings,

@@ -11,14 +11,14 @@ use trial_storage::{AppendOrigin, LogConfig, LogOpen, UnifiedLog};
 use trial_wire::{BatchBuilder, Compression, Uuid};
 
 use crate::testing::{FakeBroker, FakeReplica, TP, batch, evidence};
-use crate::{Checkers, Load};
+use crate::{Checkers, DeclaredLoad};
 
 type Configs = &'static [(&'static str, &'static str)];
 
 fn setup(configs: Configs) -> (Checkers, FakeBroker) {
     let properties = [Property::UnwarrantedDeletion, Property::LostWrite];
     let mut checkers = Checkers::new(&properties);
-    checkers.describe(Load { wall_start_ms: 10_000, ..Load::default() });
+    checkers.describe(DeclaredLoad { wall_start_ms: 10_000, ..DeclaredLoad::default() });
     let mut broker = FakeBroker::new(1);
     broker.configs = configs.to_vec();
     (checkers, broker)

@@ -57,11 +57,16 @@ use trial_wire::{ResponseKind, TopicName, Uuid};
 pub use allowed::Allowed;
 pub use cause::Cause;
 pub use liveness::{ClusterState, pending};
-pub use load::{Load, Pipeline, PipelineCounts, Promise, Reader};
-pub use lost::LostRecords;
+pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
+pub use lost::LostRange;
 pub use misplaced::Misplaced;
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
+
+// SHIM
+pub use {
+    DeclaredLoad as Load, DeclaredPipeline as Pipeline, DeclaredReader as Reader, LostRange as LostRecords,
+};
 
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
@@ -466,7 +471,7 @@ impl Checkers {
     }
 
     /// Sets the workload description. Call this before the first client event.
-    pub fn describe(&mut self, load: Load) {
+    pub fn describe(&mut self, load: DeclaredLoad) {
         self.quorum_model.observers.clone_from(&load.quorum_observers);
         self.history.describe(load);
     }
@@ -476,7 +481,7 @@ impl Checkers {
         self.history.commit_offsets(offsets);
     }
 
-    /// Returns each pipeline's record counts, in the order of [`Load::pipelines`].
+    /// Returns each pipeline's record counts, in the order of [`DeclaredLoad::pipelines`].
     pub fn pipelines(&self) -> Vec<PipelineCounts> {
         let pipelines = self.history.load().pipelines.iter();
         pipelines.map(|pipeline| client::exactly_once::count(pipeline, &self.history)).collect()
@@ -525,7 +530,7 @@ impl Checkers {
     }
 
     /// Lists the records counted by [`Checkers::lost_records`].
-    pub fn lost(&self) -> Vec<LostRecords> {
+    pub fn lost(&self) -> Vec<LostRange> {
         lost::lost(&self.history)
     }
 

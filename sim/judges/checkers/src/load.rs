@@ -7,7 +7,7 @@ use trial_wire::TopicName;
 
 /// The workload description given to the checkers.
 #[derive(Clone, Debug, Default)]
-pub struct Load {
+pub struct DeclaredLoad {
     /// Consumers with `isolation.level=read_uncommitted`. All others either use `read_committed` or read
     /// non-transactional topics.
     pub read_uncommitted: BTreeSet<u32>,
@@ -18,14 +18,14 @@ pub struct Load {
     /// The brokers that follow the metadata log without voting.
     pub quorum_observers: BTreeSet<NodeId>,
     /// The readers of the workloads.
-    pub readers: Vec<Reader>,
+    pub readers: Vec<DeclaredReader>,
     /// The pipelines. No two of them may read and write the same topics.
-    pub pipelines: Vec<Pipeline>,
+    pub pipelines: Vec<DeclaredPipeline>,
 }
 
 /// A consumer group, or a consumer without one.
 #[derive(Clone, Debug)]
-pub struct Reader {
+pub struct DeclaredReader {
     /// `group.id`.
     pub group: Option<String>,
     /// The consumers' numbers.
@@ -38,7 +38,7 @@ pub struct Reader {
 
 /// A consumer group that copies records from one topic to another.
 #[derive(Clone, Debug)]
-pub struct Pipeline {
+pub struct DeclaredPipeline {
     /// `group.id`.
     pub group: String,
     /// The input topic.

@@ -6,7 +6,7 @@ use crate::client::History;
 
 /// A range of lost records from one producer, acknowledged at consecutive offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LostRecords {
+pub struct LostRange {
     /// The first lost record.
     pub first: RecordId,
     /// The number of records. Their sequence numbers are consecutive.
@@ -18,8 +18,8 @@ pub struct LostRecords {
 }
 
 /// Lists the records missing from fully audited partitions, ordered by producer and sequence.
-pub(crate) fn lost(history: &History) -> Vec<LostRecords> {
-    let mut list: Vec<LostRecords> = Vec::new();
+pub(crate) fn lost(history: &History) -> Vec<LostRange> {
+    let mut list: Vec<LostRange> = Vec::new();
     for (id, tp, offset) in history.lost() {
         if let Some(last) = list.last_mut()
             && (last.first.producer, &last.tp) == (id.producer, tp)
@@ -28,7 +28,7 @@ pub(crate) fn lost(history: &History) -> Vec<LostRecords> {
         {
             last.count += 1;
         } else {
-            list.push(LostRecords { first: id, count: 1, tp: tp.clone(), offset });
+            list.push(LostRange { first: id, count: 1, tp: tp.clone(), offset });
         }
     }
     list

@@ -8,7 +8,7 @@ use trial_reports::RunRecord;
 use crate::recording::duration;
 use crate::state::until;
 use crate::{
-    Event, Fact, HostIndex, PartitionIndex, QueryError, Question, Recording, Selection, Snapshot, State,
+    Event, Fact, HostIndex, PartitionIndex, QueryError, Recording, Selection, Snapshot, State, WhyQuestion,
 };
 
 const HELP: &str = "\
@@ -92,7 +92,8 @@ impl<'a> Debugger<'a> {
             ("show" | "p" | "inspect", [name]) => self.show(&Selection::of(roster, name)?),
             ("why", []) => crate::explain(self.recording, self.record).to_string(),
             ("why", [name]) => {
-                let question = Question::Outage { partition: Some((*name).to_owned()), at: Some(self.now) };
+                let question =
+                    WhyQuestion::Outage { partition: Some((*name).to_owned()), at: Some(self.now) };
                 crate::answer(self.recording, self.record, &question)?.to_string()
             }
             ("kinds", []) => self.kinds().join(" "),

@@ -7,7 +7,9 @@ use trial_node::Time;
 use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
-use crate::{Assignment, Event, Fact, HostIndex, Offsets, Outcome, Ownership, Process, Records, Roster};
+use crate::{
+    Assignment, Event, Fact, HostIndex, Offsets, Ownership, Process, Records, RequestOutcome, Roster,
+};
 
 impl Roster {
     /// Describes an event on one line, with its time and kind.
@@ -117,9 +119,9 @@ impl Fact {
             Fact::Cut(..) => "truncation",
             Fact::Appended(..) => "append",
             Fact::Sent(_) => "request",
-            Fact::Ended(_, Outcome::Answered | Outcome::OneWay) => "response",
+            Fact::Ended(_, RequestOutcome::Answered | RequestOutcome::OneWay) => "response",
             Fact::Ended(..) => "unanswered",
-            Fact::Produced(_, attempt) if matches!(attempt.outcome, Outcome::Refused(_)) => "refused",
+            Fact::Produced(_, attempt) if matches!(attempt.outcome, RequestOutcome::Refused(_)) => "refused",
             Fact::Produced(..) => "batch",
             Fact::Acked(..) => "ack",
             Fact::Failed(..) => "failed",
@@ -170,15 +172,15 @@ impl fmt::Display for Ownership {
     }
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for RequestOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Outcome::Answered => "was answered",
-            Outcome::Refused(code) => return write!(f, "was answered with {}", error(*code)),
-            Outcome::OneWay => "needed no answer",
-            Outcome::Disconnected => "lost its connection",
-            Outcome::Abandoned => "was given up without an answer",
-            Outcome::SenderStopped => "ended with its sender's process",
+            RequestOutcome::Answered => "was answered",
+            RequestOutcome::Refused(code) => return write!(f, "was answered with {}", error(*code)),
+            RequestOutcome::OneWay => "needed no answer",
+            RequestOutcome::Disconnected => "lost its connection",
+            RequestOutcome::Abandoned => "was given up without an answer",
+            RequestOutcome::SenderStopped => "ended with its sender's process",
         })
     }
 }

@@ -40,7 +40,7 @@ pub enum Fact {
     /// The partition's topic was deleted.
     Deleted(PartitionIndex),
     /// A config got its first or a new value.
-    Configured(Box<Setting>),
+    Configured(Box<ConfigSetting>),
     /// The host began to lead in this epoch, with this log end offset.
     Leads(PartitionIndex, LeaderEpoch, Offset),
     /// The offsets of the host's replica changed.
@@ -50,9 +50,9 @@ pub enum Fact {
     /// The host appended a batch as the leader.
     Appended(PartitionIndex, Append),
     /// The host sent a request.
-    Sent(Call),
+    Sent(SentRequest),
     /// A request of the host was answered or given up.
-    Ended(Call, Outcome),
+    Ended(SentRequest, RequestOutcome),
     /// One attempt of the host to write a batch ended.
     Produced(PartitionIndex, Attempt),
     /// A workload's records were acknowledged, starting at this offset.
@@ -117,7 +117,7 @@ pub struct Assignment {
 
 /// The effective value of a config.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Setting {
+pub struct ConfigSetting {
     /// The topic, or `None` for a broker config.
     pub topic: Option<String>,
     /// Kafka's name for the config.
@@ -185,7 +185,7 @@ pub struct Append {
 
 /// A request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Call {
+pub struct SentRequest {
     /// Its number within the run.
     pub number: u32,
     /// The host that it goes to.
@@ -198,7 +198,7 @@ pub struct Call {
 
 /// The end of a request, as its sender saw it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Outcome {
+pub enum RequestOutcome {
     /// The response arrived.
     Answered,
     /// The response had this error code for the batch.
@@ -229,7 +229,7 @@ pub struct Attempt {
     /// True if the batch has a producer id.
     pub idempotent: bool,
     /// The way the attempt ended.
-    pub outcome: Outcome,
+    pub outcome: RequestOutcome,
     /// The offset in the acknowledgement, or [`Offset::UNKNOWN`].
     pub offset: Offset,
 }

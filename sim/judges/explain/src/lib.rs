@@ -29,4 +29,7 @@ pub use recording::*;
 pub use snapshot::{Selection, Snapshot, frames};
 pub use state::State;
 pub use weigh::{Rerun, weigh_faults};
-pub use why::{Question, answer, explain};
+pub use why::{WhyQuestion, answer, explain};
+
+// SHIM
+pub use {ConfigSetting as Setting, RequestOutcome as Outcome, SentRequest as Call, WhyQuestion as Question};

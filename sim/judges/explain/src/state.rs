@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use trial_node::{LeaderEpoch, Offset, Time};
 
 use crate::{
-    Assignment, Call, Event, Fact, Group, HostIndex, Log, Ownership, PartitionIndex, Process, Recording,
-    Roster, Transaction,
+    Assignment, Event, Fact, Group, HostIndex, Log, Ownership, PartitionIndex, Process, Recording, Roster,
+    SentRequest, Transaction,
 };
 
 /// The number of milestones that a state remembers.
@@ -26,7 +26,7 @@ pub struct State {
     pub(crate) assignments: BTreeMap<PartitionIndex, Assignment>,
     pub(crate) logs: BTreeMap<(PartitionIndex, HostIndex), Log>,
     /// The requests in flight and their senders, by number.
-    pub(crate) calls: BTreeMap<u32, (HostIndex, Call)>,
+    pub(crate) calls: BTreeMap<u32, (HostIndex, SentRequest)>,
     /// The groups and their coordinators.
     pub(crate) groups: BTreeMap<String, (HostIndex, Group)>,
     pub(crate) committed: BTreeMap<(String, PartitionIndex), Offset>,
@@ -140,7 +140,7 @@ pub(crate) fn until(events: &[Event], at: Time) -> &[Event] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Host, Outcome, Partition};
+    use crate::{Host, Partition, RequestOutcome};
 
     #[test]
     fn a_state_does_not_depend_on_where_its_events_are_split() {
@@ -153,14 +153,14 @@ mod tests {
         let kept = PartitionIndex(0);
         let deleted = PartitionIndex(1);
         let log = |end| Log { end: Offset(end), ..Log::default() };
-        let call = |number| Call { number, to: host, api: 0, sent: Time::ZERO };
+        let call = |number| SentRequest { number, to: host, api: 0, sent: Time::ZERO };
         let facts = [
             Fact::Sent(call(1)),
             Fact::Log(kept, log(1)),
             Fact::Log(deleted, log(1)),
             Fact::Sent(call(2)),
             Fact::Deleted(deleted),
-            Fact::Ended(call(1), Outcome::Answered),
+            Fact::Ended(call(1), RequestOutcome::Answered),
             Fact::Log(kept, log(2)),
         ];
         let events = facts.map(|fact| Event { at: Time::ZERO, host, fact });

@@ -15,13 +15,16 @@ use trial_world::WorldError;
 
 use crate::job::{Answer, Breakdown};
 
+// SHIM
+pub use RunFailure as Failure;
+
 /// The longest part of a group's name, in characters.
 const NAME_MAX: usize = 60;
 
 /// A way in which a run fails, without the times, offsets and hosts that differ from run to run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Failure {
+pub enum RunFailure {
     /// A property does not hold.
     Violation {
         /// The property's name.
@@ -79,59 +82,59 @@ impl Abort {
     }
 }
 
-impl Failure {
+impl RunFailure {
     /// Lists the failures that make a run red, each with a line of evidence. The first is the one to look into:
     /// a violation without a known cause is never filed under one that has a cause.
-    pub(crate) fn of(answer: &Answer) -> Vec<(Failure, String)> {
+    pub(crate) fn of(answer: &Answer) -> Vec<(RunFailure, String)> {
         let breakdown = match answer {
-            Ok(run) => return Failure::of_record(&run.record),
+            Ok(run) => return RunFailure::of_record(&run.record),
             Err(breakdown) => breakdown,
         };
 
         let failure = match breakdown {
-            Breakdown::Hung(_) => Failure::Hang,
-            Breakdown::Panicked { location, .. } => Failure::Crash(location.clone()),
-            Breakdown::OutOfMemory(_) => Failure::Crash("out of memory".to_owned()),
-            Breakdown::Refused(_) => Failure::Crash("refused".to_owned()),
-            Breakdown::Aborted(abort) => Failure::Crash(label::of_abort(&abort.kind)),
-            Breakdown::Died(status) => Failure::Crash(label::of_exit_status(status)),
+            Breakdown::Hung(_) => RunFailure::Hang,
+            Breakdown::Panicked { location, .. } => RunFailure::Crash(location.clone()),
+            Breakdown::OutOfMemory(_) => RunFailure::Crash("out of memory".to_owned()),
+            Breakdown::Refused(_) => RunFailure::Crash("refused".to_owned()),
+            Breakdown::Aborted(abort) => RunFailure::Crash(label::of_abort(&abort.kind)),
+            Breakdown::Died(status) => RunFailure::Crash(label::of_exit_status(status)),
         };
         vec![(failure, breakdown.to_string())]
     }
 
-    fn of_record(record: &RunRecord) -> Vec<(Failure, String)> {
+    fn of_record(record: &RunRecord) -> Vec<(RunFailure, String)> {
         let (explained, unexplained): (Vec<_>, Vec<_>) =
             record.violations.iter().filter(|v| !v.expected).partition(|v| v.cause.is_some());
         let unmet = record.expectations.iter().filter(|expectation| !expectation.met);
-        let unmet = unmet.map(|e| (Failure::Expectation(e.what.clone()), e.found.clone()));
-        unexplained.into_iter().chain(explained).map(Failure::of_violation).chain(unmet).collect()
+        let unmet = unmet.map(|e| (RunFailure::Expectation(e.what.clone()), e.found.clone()));
+        unexplained.into_iter().chain(explained).map(RunFailure::of_violation).chain(unmet).collect()
     }
 
-    fn of_violation(violation: &ViolationRecord) -> (Failure, String) {
+    fn of_violation(violation: &ViolationRecord) -> (RunFailure, String) {
         let ViolationRecord { property, cause, evidence, facts, .. } = violation;
         let symptom = facts.pending.as_ref().filter(|_| cause.is_none()).map(|pending| pending.symptom);
-        let failure = Failure::Violation { property: property.clone(), cause: cause.clone(), symptom };
+        let failure = RunFailure::Violation { property: property.clone(), cause: cause.clone(), symptom };
         (failure, evidence.first().cloned().unwrap_or_default())
     }
 
     /// Returns true if this is a violation of the property.
     pub(crate) fn violates(&self, wanted: Property) -> bool {
-        matches!(self, Failure::Violation { property, .. } if property == wanted.name())
+        matches!(self, RunFailure::Violation { property, .. } if property == wanted.name())
     }
 
     /// The name of the violated property, or else of the kind of failure.
     pub(crate) fn property(&self) -> &str {
         match self {
-            Failure::Violation { property, .. } => property,
-            Failure::Expectation(_) => "expectation",
-            Failure::Crash(_) => "crash",
-            Failure::Hang => "hang",
+            RunFailure::Violation { property, .. } => property,
+            RunFailure::Expectation(_) => "expectation",
+            RunFailure::Crash(_) => "crash",
+            RunFailure::Hang => "hang",
         }
     }
 
     /// Returns true if a run can fail this way just because it is too small or too short.
     pub(crate) fn may_be_trivial(&self) -> bool {
-        matches!(self, Failure::Expectation(_)) || self.is_liveness()
+        matches!(self, RunFailure::Expectation(_)) || self.is_liveness()
     }
 
     /// Returns true if the cluster did not recover.
@@ -141,13 +144,13 @@ impl Failure {
 
     /// Returns true if the run came to a verdict, and so has a report.
     pub(crate) fn has_verdict(&self) -> bool {
-        !matches!(self, Failure::Crash(_) | Failure::Hang)
+        !matches!(self, RunFailure::Crash(_) | RunFailure::Hang)
     }
 
     /// Names the failure's group, which is its cause if that is known. The name is safe for a folder.
     pub(crate) fn group(&self) -> String {
         let text = match self {
-            Failure::Violation { cause: Some(cause), .. } => cause.clone(),
+            RunFailure::Violation { cause: Some(cause), .. } => cause.clone(),
             _ => self.to_string().to_ascii_lowercase(),
         };
         slug(&text)
@@ -155,7 +158,7 @@ impl Failure {
 
     /// Finds the chain of causes for this failure.
     pub(crate) fn chain<'a>(&self, answer: &'a Answer) -> Option<&'a Chain> {
-        let (Failure::Violation { property: name, .. } | Failure::Expectation(name)) = self else {
+        let (RunFailure::Violation { property: name, .. } | RunFailure::Expectation(name)) = self else {
             return None;
         };
         answer.as_ref().ok()?.record.why.as_ref()?.chains.iter().find(|chain| chain.explains.contains(name))
@@ -175,10 +178,10 @@ impl Failure {
     /// Returns false for a bug in Kafka or in Trial, which is the same with any settings.
     pub(crate) fn depends_on_settings(&self) -> bool {
         match self {
-            Failure::Violation { cause: Some(cause), .. } => {
+            RunFailure::Violation { cause: Some(cause), .. } => {
                 CauseKind::named(cause).is_some_and(CauseKind::depends_on_settings)
             }
-            other => matches!(other, Failure::Expectation(_)),
+            other => matches!(other, RunFailure::Expectation(_)),
         }
     }
 
@@ -191,19 +194,19 @@ impl Failure {
     }
 }
 
-impl fmt::Display for Failure {
+impl fmt::Display for RunFailure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Failure::Violation { property, cause: Some(cause), .. } => {
+            RunFailure::Violation { property, cause: Some(cause), .. } => {
                 write!(f, "{property}, caused by {cause}")
             }
-            Failure::Violation { property, symptom: Some(symptom), .. } => {
+            RunFailure::Violation { property, symptom: Some(symptom), .. } => {
                 write!(f, "{property} ({})", label::of_symptom(*symptom))
             }
-            Failure::Violation { property, .. } => f.write_str(property),
-            Failure::Expectation(what) => write!(f, "not met: {what}"),
-            Failure::Crash(what) => write!(f, "crash: {what}"),
-            Failure::Hang => f.write_str("hang"),
+            RunFailure::Violation { property, .. } => f.write_str(property),
+            RunFailure::Expectation(what) => write!(f, "not met: {what}"),
+            RunFailure::Crash(what) => write!(f, "crash: {what}"),
+            RunFailure::Hang => f.write_str("hang"),
         }
     }
 }

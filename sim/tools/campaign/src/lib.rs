@@ -22,7 +22,7 @@ pub mod shrink;
 mod worker;
 
 pub use error::Error;
-pub use failure::{Abort, Failure};
+pub use failure::{Abort, Failure, RunFailure};
 pub use files::JunitFile;
 pub use job::{Answer, Breakdown, Completed, Excerpt, Job, JobEngine, OUT_OF_MEMORY, Output, TopicShape};
 pub use pool::Pool;

@@ -8,7 +8,7 @@ use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
 use crate::client::{EventKinds, History};
 use crate::forgotten::ForgottenBatches;
-use crate::load::{Pipeline, PipelineCounts, Promise};
+use crate::load::{DeclaredPipeline, PipelineCounts, Promise};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
 
@@ -49,7 +49,7 @@ impl Input {
 /// A pipeline's inputs, keyed by partition slot and offset.
 type Inputs = BTreeMap<(u32, Offset), Input>;
 
-fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
+fn inputs(pipeline: &DeclaredPipeline, history: &History) -> Inputs {
     let mut inputs = Inputs::new();
     for (slot, _, known) in history.partitions_of(pipeline.from.as_str()) {
         for (offset, _) in known.audited.iter() {
@@ -71,7 +71,7 @@ fn inputs(pipeline: &Pipeline, history: &History) -> Inputs {
 
 /// Marks inputs whose output the audit missed but a setting may have removed. This includes unacknowledged
 /// outputs, whose offsets are unknown.
-fn note_removed(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
+fn note_removed(pipeline: &DeclaredPipeline, history: &History, inputs: &mut Inputs) {
     let any_removed =
         history.partitions_of(pipeline.to.as_str()).any(|(.., known)| !known.removable.is_empty());
 
@@ -109,7 +109,7 @@ fn note_removed(pipeline: &Pipeline, history: &History, inputs: &mut Inputs) {
 /// Takes out the extra copies that the producer's retries wrote, where a setting allows them. The pipeline sent
 /// such an output only once.
 fn discount_retries(
-    pipeline: &Pipeline,
+    pipeline: &DeclaredPipeline,
     history: &History,
     forgotten: &ForgottenBatches,
     inputs: &mut Inputs,
@@ -130,12 +130,12 @@ fn discount_retries(
 }
 
 /// Returns the group's committed offset for the partition, or zero if it has none.
-fn committed(pipeline: &Pipeline, history: &History, tp: &TopicPartition) -> Offset {
+fn committed(pipeline: &DeclaredPipeline, history: &History, tp: &TopicPartition) -> Offset {
     history.committed_offset(&pipeline.group, tp).unwrap_or(Offset::ZERO)
 }
 
 /// Counts a pipeline's inputs, outputs, losses and duplicates.
-pub(crate) fn count(pipeline: &Pipeline, history: &History) -> PipelineCounts {
+pub(crate) fn count(pipeline: &DeclaredPipeline, history: &History) -> PipelineCounts {
     let mut counts = PipelineCounts::default();
     for ((slot, offset), input) in inputs(pipeline, history) {
         let (tp, partition) = history.partition(slot);

@@ -14,7 +14,7 @@ use crate::client::readers::Readers;
 use crate::client::transactions::{Transaction, Transactions};
 use crate::client::unread::Unread;
 use crate::deletion::RemovableRecords;
-use crate::load::Load;
+use crate::load::DeclaredLoad;
 use crate::slot_cache::SlotCache;
 
 /// The state of one produced record. Kept compact because a run stores one per record.
@@ -250,7 +250,7 @@ pub(crate) struct History {
     transactions: Transactions,
     /// The contents of all records other than `Content::Plain` ones.
     contents: BTreeMap<RecordId, Content>,
-    load: Load,
+    load: DeclaredLoad,
     /// The groups' final committed offsets.
     committed_offsets: BTreeMap<(String, TopicPartition), Offset>,
 }
@@ -271,11 +271,11 @@ impl History {
     }
 
     /// Workload settings that cannot be derived from events.
-    pub(crate) fn load(&self) -> &Load {
+    pub(crate) fn load(&self) -> &DeclaredLoad {
         &self.load
     }
 
-    pub(crate) fn describe(&mut self, load: Load) {
+    pub(crate) fn describe(&mut self, load: DeclaredLoad) {
         self.readers = Readers::new(load.readers.clone());
         self.load = load;
     }
@@ -361,12 +361,12 @@ impl History {
         &mut self,
         tp: &TopicPartition,
         topic_id: Uuid,
-    ) -> Option<(&Load, &mut RemovableRecords)> {
+    ) -> Option<(&DeclaredLoad, &mut RemovableRecords)> {
         let removable = self.removable_by_name(tp);
         removable.1.track_topic(topic_id).then_some(removable)
     }
 
-    fn removable_by_name(&mut self, tp: &TopicPartition) -> (&Load, &mut RemovableRecords) {
+    fn removable_by_name(&mut self, tp: &TopicPartition) -> (&DeclaredLoad, &mut RemovableRecords) {
         let slot = self.slot_or_new(tp);
         (&self.load, &mut self.partitions[slot as usize].removable)
     }

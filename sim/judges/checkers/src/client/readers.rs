@@ -9,7 +9,7 @@ use trial_node::{GroupEvent, Offset, Span, Time, TopicPartition};
 use crate::allowed::Allowed;
 use crate::client::History;
 use crate::deletion::RemovableRecords;
-use crate::load::Reader;
+use crate::load::DeclaredReader;
 
 /// The reason why a reader jumped over a range of offsets, or back to its start.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,7 +48,7 @@ struct Progress {
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Readers {
-    readers: Vec<Reader>,
+    readers: Vec<DeclaredReader>,
     /// Each consumer's index in `readers`.
     index: BTreeMap<u32, usize>,
     /// Keyed by reader index and partition slot.
@@ -60,7 +60,7 @@ pub(crate) struct Readers {
 }
 
 impl Readers {
-    pub(crate) fn new(readers: Vec<Reader>) -> Readers {
+    pub(crate) fn new(readers: Vec<DeclaredReader>) -> Readers {
         let members =
             readers.iter().enumerate().flat_map(|(i, reader)| reader.consumers.iter().map(move |c| (*c, i)));
         Readers { index: members.collect(), readers, ..Readers::default() }
@@ -166,7 +166,7 @@ impl Readers {
         self.reader(consumer).is_some_and(|reader| reader.resets_to_latest || reader.resets_by_duration)
     }
 
-    fn reader(&self, consumer: u32) -> Option<&Reader> {
+    fn reader(&self, consumer: u32) -> Option<&DeclaredReader> {
         self.index.get(&consumer).map(|index| &self.readers[*index])
     }
 
@@ -184,7 +184,7 @@ impl Readers {
 
     pub(crate) fn explain(&self, history: &History, allowed: &mut Allowed) {
         for ((index, slot), progress) in &self.progress {
-            let Reader { group, consumers, resets_by_duration, .. } = &self.readers[*index];
+            let DeclaredReader { group, consumers, resets_by_duration, .. } = &self.readers[*index];
             let name = group
                 .as_ref()
                 .map_or_else(|| format!("consumer {}", consumers[0]), |group| format!("group {group}"));

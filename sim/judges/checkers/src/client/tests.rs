@@ -6,7 +6,7 @@ use trial_node::{
 use trial_wire::{TopicName, Uuid};
 
 use crate::testing::{evidence, only};
-use crate::{Checkers, LostRecords, PROPERTIES};
+use crate::{Checkers, LostRange, PROPERTIES};
 
 fn id(sequence: u64) -> RecordId {
     RecordId { producer: 0, sequence }
@@ -373,12 +373,8 @@ fn lost_records_are_listed_regardless_of_acks() {
     checkers.client_event(Time(1), &polled_by(9, 12, 2));
     assert_eq!(checkers.lost(), [], "an unreadable record is not necessarily lost");
     checkers.audited(tp());
-    let lost = |sequence, count, offset| LostRecords {
-        first: id(sequence),
-        count,
-        tp: tp(),
-        offset: Offset(offset),
-    };
+    let lost =
+        |sequence, count, offset| LostRange { first: id(sequence), count, tp: tp(), offset: Offset(offset) };
     assert_eq!(checkers.lost(), [lost(0, 2, 10), lost(3, 1, 13), lost(5, 1, 14)]);
     assert_eq!(checkers.lost_records(), 4);
     checkers.finish(Time(2), &[]);

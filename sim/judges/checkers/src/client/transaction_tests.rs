@@ -10,7 +10,7 @@ use trial_node::{
 use trial_wire::TopicName;
 
 use crate::testing::{evidence, only};
-use crate::{Checkers, Load, Pipeline, Promise};
+use crate::{Checkers, DeclaredLoad, DeclaredPipeline, Promise};
 
 const AUDITOR: u32 = 90;
 
@@ -77,7 +77,7 @@ const UNKNOWN: TransactionOutcome = TransactionOutcome::Unknown { error: "REQUES
 /// Checks a history, followed by an audit, against one property.
 fn check(
     property: Property,
-    load: Load,
+    load: DeclaredLoad,
     history: &[ClientEvent],
     audit: &[ClientEvent],
     committed: i64,
@@ -102,11 +102,11 @@ fn check(
 }
 
 fn holds(property: Property, history: &[ClientEvent], audit: &[ClientEvent]) {
-    assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), Vec::<&str>::new());
+    assert_eq!(evidence(&check(property, DeclaredLoad::default(), history, audit, 0)), Vec::<&str>::new());
 }
 
 fn fires(property: Property, history: &[ClientEvent], audit: &[ClientEvent], what: &str) {
-    assert_eq!(evidence(&check(property, Load::default(), history, audit, 0)), [what]);
+    assert_eq!(evidence(&check(property, DeclaredLoad::default(), history, audit, 0)), [what]);
 }
 
 fn with(history: Vec<ClientEvent>, more: &[ClientEvent]) -> Vec<ClientEvent> {
@@ -123,7 +123,7 @@ fn detects_an_aborted_read() {
     let broken = with(transaction(false), &[aborted, seen]);
     let what = "consumer 3 read lists-0 offset 0: record 0 of producer 0, whose transaction 0 was aborted";
     fires(Property::AbortedRead, &broken, &[], what);
-    let load = Load { read_uncommitted: BTreeSet::from([3]), ..Load::default() };
+    let load = DeclaredLoad { read_uncommitted: BTreeSet::from([3]), ..DeclaredLoad::default() };
     assert_eq!(evidence(&check(Property::AbortedRead, load, &broken, &[], 0)), Vec::<&str>::new());
     // Crashing before the commit request also aborts the transaction.
     let died = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };
@@ -166,7 +166,7 @@ fn uncommitted_records_may_be_missing_or_skipped() {
         format!("record {n} of producer 0 was acknowledged at lists-{p} offset 0 but is missing from the log")
     };
     assert_eq!(
-        evidence(&check(Property::LostWrite, Load::default(), &committed, &[], 0)),
+        evidence(&check(Property::LostWrite, DeclaredLoad::default(), &committed, &[], 0)),
         [what(0, 0), what(1, 1)]
     );
 }
@@ -237,13 +237,13 @@ fn pipeline(promise: Promise, written: [u64; 2], committed: i64) -> Vec<String> 
         }
     }
 
-    let pipeline = Pipeline {
+    let pipeline = DeclaredPipeline {
         group: "billing".to_owned(),
         from: TopicName("orders".into()),
         to: TopicName("lists".into()),
         promise,
     };
-    let load = Load { pipelines: vec![pipeline], ..Load::default() };
+    let load = DeclaredLoad { pipelines: vec![pipeline], ..DeclaredLoad::default() };
     let checkers = check(Property::ExactlyOnce, load, &history, &audit, committed);
 
     let counts = &checkers.pipelines()[0];
@@ -280,14 +280,14 @@ fn duplicated_records_count_twice() {
     let copy = |sequence, offset| {
         sent(8, sequence, Content::Copy { source: source.clone(), offset: Offset(offset) })
     };
-    let pipeline = Pipeline {
+    let pipeline = DeclaredPipeline {
         group: "billing".to_owned(),
         from: TopicName("orders".into()),
         to: TopicName("lists".into()),
         promise: Promise::ExactlyOnce,
     };
     let check = |audit: &[ClientEvent]| {
-        let load = Load { pipelines: vec![pipeline.clone()], ..Load::default() };
+        let load = DeclaredLoad { pipelines: vec![pipeline.clone()], ..DeclaredLoad::default() };
         let history = [sent(7, 0, Content::Plain), copy(0, 0), copy(1, 1)];
         let checkers = check(Property::ExactlyOnce, load, &history, audit, 2);
         evidence(&checkers).into_iter().map(str::to_owned).collect::<Vec<_>>()
@@ -308,14 +308,14 @@ fn duplicated_records_count_twice() {
 
 #[test]
 fn an_unaudited_pipeline_fails() {
-    let pipeline = Pipeline {
+    let pipeline = DeclaredPipeline {
         group: "billing".to_owned(),
         from: TopicName("orders".into()),
         to: TopicName("lists".into()),
         promise: Promise::ExactlyOnce,
     };
     let mut checkers = only(Property::ExactlyOnce);
-    checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
+    checkers.describe(DeclaredLoad { pipelines: vec![pipeline], ..DeclaredLoad::default() });
     checkers.client_event(Time(1), &acked(8, 0, 0, 0));
     checkers.finish(Time(3), &[]);
     let what = "lists could not be read to the end, so the output of group billing cannot be checked";
@@ -491,14 +491,14 @@ fn a_processed_input_may_be_compacted_away_unless_it_was_aborted() {
         (TransactionOutcome::Aborted, true, 1),
     ] {
         let lists = TopicName("lists".into());
-        let pipeline = Pipeline {
+        let pipeline = DeclaredPipeline {
             group: "billing".to_owned(),
             from: lists.clone(),
             to: lists,
             promise: Promise::AtMostOnce,
         };
         let mut checkers = only(Property::ExactlyOnce);
-        checkers.describe(Load { pipelines: vec![pipeline], ..Load::default() });
+        checkers.describe(DeclaredLoad { pipelines: vec![pipeline], ..DeclaredLoad::default() });
 
         let output = sent(8, 0, Content::Copy { source: tp(0), offset: Offset(0) });
         for event in [

@@ -8,7 +8,7 @@ use trial_text::format::counted;
 use super::facts::{Facts, Found, pick};
 use super::inquiry::Inquiry;
 use crate::describe::when;
-use crate::{Append, Attempt, Cut, Event, Fact, HostIndex, Offsets, Outcome, PartitionIndex, Process};
+use crate::{Append, Attempt, Cut, Event, Fact, HostIndex, Offsets, PartitionIndex, Process, RequestOutcome};
 
 /// A batch, and the election that dropped it from the log.
 #[derive(Clone, Copy)]
@@ -81,7 +81,7 @@ impl<'a> Facts<'a> {
             self.appends(loss.partition).find(|(other, it)| it.batch == append.batch && other.at > event.at);
         self.attempts(loss.partition).find(|(answer, it)| {
             it.batch == append.batch
-                && matches!(it.outcome, Outcome::Answered | Outcome::OneWay)
+                && matches!(it.outcome, RequestOutcome::Answered | RequestOutcome::OneWay)
                 && again.is_none_or(|(again, _)| answer.at < again.at)
         })
     }
@@ -115,8 +115,10 @@ impl<'a> Facts<'a> {
                     count += if one_way.remove(&it.batch) { it.offsets.count() } else { 0 };
                 }
                 Fact::Appended(_, it) => _ = dropped.remove(&it.batch),
-                Fact::Produced(_, it) if it.outcome == Outcome::OneWay => _ = one_way.insert(it.batch),
-                Fact::Produced(_, it) if it.outcome == Outcome::Answered && dropped.remove(&it.batch) => {
+                Fact::Produced(_, it) if it.outcome == RequestOutcome::OneWay => _ = one_way.insert(it.batch),
+                Fact::Produced(_, it)
+                    if it.outcome == RequestOutcome::Answered && dropped.remove(&it.batch) =>
+                {
                     count += u64::from(it.records);
                 }
                 _ => {}
@@ -274,7 +276,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn never_arrived(&mut self, partition: PartitionIndex) -> Option<String> {
         let facts = self.facts;
         let mut missing: Vec<_> =
-            facts.attempts(partition).filter(|(_, it)| it.outcome == Outcome::OneWay).collect();
+            facts.attempts(partition).filter(|(_, it)| it.outcome == RequestOutcome::OneWay).collect();
         missing.first()?;
         let appended: BTreeSet<_> = facts.appends(partition).map(|(_, it)| it.batch).collect();
         missing.retain(|(_, it)| !appended.contains(&it.batch));

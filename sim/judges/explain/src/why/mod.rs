@@ -35,7 +35,7 @@ const MOMENT: Span = Span::from_millis(100);
 
 /// Something to explain.
 #[derive(Clone, Debug)]
-pub enum Question {
+pub enum WhyQuestion {
     /// The violations of a checker, or the violation with a number counted from 1.
     Violation(String),
     /// The record `PRODUCER:NUMBER` or `PARTITION@OFFSET`.
@@ -95,7 +95,7 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
 pub fn answer(
     recording: &Recording,
     record: &RunRecord,
-    question: &Question,
+    question: &WhyQuestion,
 ) -> Result<Explanation, QueryError> {
     let facts = Facts::new(recording);
     let roster = &recording.roster;
@@ -108,7 +108,7 @@ pub fn answer(
     };
 
     let chains = match question {
-        Question::Violation(name) => {
+        WhyQuestion::Violation(name) => {
             let names: Vec<String> = record.violations.iter().map(|it| it.property.clone()).collect();
             let mut is_meant =
                 |index: usize| names[index] == trial_text::dashed(name) || name.parse() == Ok(index + 1);
@@ -117,8 +117,8 @@ pub fn answer(
                 QueryError::unknown("violation", name, &Vec::from_iter(BTreeSet::from_iter(names)))
             })?
         }
-        Question::Record(name) => facts.follow(name)?,
-        Question::Slow { partition, at } => {
+        WhyQuestion::Record(name) => facts.follow(name)?,
+        WhyQuestion::Slow { partition, at } => {
             let write = facts.slowest_write(find(partition)?, *at, None);
             let request = facts.slowest_request(*at).filter(|_| partition.is_none());
             [write.unwrap_or_else(|| none("acknowledged write", partition, at))]
@@ -126,7 +126,7 @@ pub fn answer(
                 .chain(request)
                 .collect()
         }
-        Question::Outage { partition, at } => {
+        WhyQuestion::Outage { partition, at } => {
             vec![
                 facts
                     .longest_outage(record, find(partition)?, *at)

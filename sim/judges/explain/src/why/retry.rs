@@ -8,7 +8,7 @@ use trial_wire::ErrorCode;
 use super::facts::Found;
 use super::inquiry::Inquiry;
 use crate::describe::{between, when};
-use crate::{Append, Attempt, BatchId, Event, HostIndex, Outcome, PartitionIndex, Records};
+use crate::{Append, Attempt, BatchId, Event, HostIndex, PartitionIndex, Records, RequestOutcome};
 
 /// The most attempts of one batch that are described.
 const ATTEMPTS_MAX: usize = 2;
@@ -109,7 +109,7 @@ impl<'a> Inquiry<'a> {
             let mut own = facts
                 .attempts(partition)
                 .filter(|(it, _)| it.host == event.host && (from..=event.at).contains(&it.at));
-            if let Some(failed @ (_, attempt)) = own.find(|(_, it)| it.outcome != Outcome::Answered) {
+            if let Some(failed @ (_, attempt)) = own.find(|(_, it)| it.outcome != RequestOutcome::Answered) {
                 self.failed_attempt(partition, failed);
                 self.kafka_faults_at(attempt.to, from, event.at);
             }
@@ -147,12 +147,12 @@ impl<'a> Inquiry<'a> {
         }
 
         match attempt.outcome {
-            Outcome::Abandoned => self.timed_out(event.host, "request.timeout.ms", sent, event.at),
-            Outcome::Refused(code) if code == ErrorCode::MessageTooLarge.code() => {
+            RequestOutcome::Abandoned => self.timed_out(event.host, "request.timeout.ms", sent, event.at),
+            RequestOutcome::Refused(code) if code == ErrorCode::MessageTooLarge.code() => {
                 let limit = self.facts.number(partition, "max.message.bytes", sent);
                 self.blame(format!("max.message.bytes={limit}"), "is less than the batch's size");
             }
-            Outcome::Refused(code) if code == ErrorCode::NotLeaderOrFollower.code() => {
+            RequestOutcome::Refused(code) if code == ErrorCode::NotLeaderOrFollower.code() => {
                 self.leader_left(partition, event.at)
             }
             _ => {}
@@ -186,5 +186,5 @@ impl<'a> Inquiry<'a> {
 }
 
 pub(super) fn has_failed(attempt: &Attempt) -> bool {
-    !matches!(attempt.outcome, Outcome::Answered | Outcome::OneWay)
+    !matches!(attempt.outcome, RequestOutcome::Answered | RequestOutcome::OneWay)
 }

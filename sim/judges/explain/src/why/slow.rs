@@ -7,7 +7,7 @@ use trial_wire::ApiKey;
 use super::facts::{Facts, Found, pick};
 use super::inquiry::Inquiry;
 use crate::describe::{api, between, list, when};
-use crate::{Append, Attempt, Call, Event, Fact, HostIndex, Outcome, PartitionIndex};
+use crate::{Append, Attempt, Event, Fact, HostIndex, PartitionIndex, RequestOutcome, SentRequest};
 
 /// An acknowledged write.
 #[derive(Clone, Copy)]
@@ -53,8 +53,8 @@ impl<'a> Facts<'a> {
             }
             Fact::Produced(_, it) if self.roster.hosts[acked.host.0 as usize].settings.is_empty() => {
                 let from = first_sent.remove(&it.batch).unwrap_or(it.sent);
-                first_sent.extend((it.outcome != Outcome::Answered).then_some((it.batch, from)));
-                (it.outcome == Outcome::Answered).then_some(Write {
+                first_sent.extend((it.outcome != RequestOutcome::Answered).then_some((it.batch, from)));
+                (it.outcome == RequestOutcome::Answered).then_some(Write {
                     partition,
                     offset: it.offset,
                     from,
@@ -263,7 +263,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains a request of any API.
-    pub(super) fn slow_request(&mut self, (event, call): Found<'a, Call>) -> String {
+    pub(super) fn slow_request(&mut self, (event, call): Found<'a, SentRequest>) -> String {
         let facts = self.facts;
         let cause = self.obstacle_between(call.to, event.host, call.sent, event.at);
         let group = self.roster.group_of(event.host);

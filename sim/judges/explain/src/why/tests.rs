@@ -11,7 +11,7 @@ use trial_reports::{Subject, Verdict, ViolationFacts, ViolationRecord};
 use super::*;
 use crate::{
     Append, Archive, Assignment, Attempt, BatchId, Event, Harm, Host, HostIndex, Injection, Log, Note,
-    Offsets, Outcome, Partition, PartitionIndex, Process, weigh_faults,
+    Offsets, Partition, PartitionIndex, Process, RequestOutcome, weigh_faults,
 };
 
 const BROKER_1: HostIndex = HostIndex(0);
@@ -104,7 +104,7 @@ impl BuiltRun {
     }
 
     /// Ends an attempt with `acks=1` and without idempotence.
-    fn attempt(&mut self, sent: u64, ended: u64, outcome: Outcome, offset: Offset) {
+    fn attempt(&mut self, sent: u64, ended: u64, outcome: RequestOutcome, offset: Offset) {
         let attempt = Attempt {
             batch: BATCH,
             records: 1,
@@ -176,7 +176,7 @@ impl BuiltRun {
 fn lost_record() -> BuiltRun {
     let mut run = BuiltRun::new();
     run.append(10_000, 0);
-    run.attempt(9_999, 10_001, Outcome::Answered, Offset(0));
+    run.attempt(9_999, 10_001, RequestOutcome::Answered, Offset(0));
     run.stop(10_002, BROKER_1, Process::Killed);
     run.assign(12_000, BROKER_2, 1, &[BROKER_2]);
     run.at(12_000, BROKER_2, Fact::Leads(ORDERS, LeaderEpoch(1), Offset(0)));
@@ -188,9 +188,9 @@ fn retried_record() -> BuiltRun {
     let mut run = BuiltRun::new();
     run.append(10_000, 0);
     run.stop(10_001, BROKER_1, Process::Paused);
-    run.attempt(9_999, 14_000, Outcome::Abandoned, Offset::UNKNOWN);
+    run.attempt(9_999, 14_000, RequestOutcome::Abandoned, Offset::UNKNOWN);
     run.append(15_100, 1);
-    run.attempt(14_100, 15_101, Outcome::Answered, Offset(1));
+    run.attempt(14_100, 15_101, RequestOutcome::Answered, Offset(1));
     run
 }
 
@@ -305,7 +305,7 @@ fn a_fault_of_kafka_gets_its_own_chain_only_if_no_other_blames_it() {
     let mut run = BuiltRun::new();
     run.strike(10_000, KafkaFault::ClockBehind);
     run.strike(10_001, KafkaFault::SixthBatch);
-    run.attempt(9_999, 10_002, Outcome::Disconnected, Offset::UNKNOWN);
+    run.attempt(9_999, 10_002, RequestOutcome::Disconnected, Offset::UNKNOWN);
     let records = crate::Records { producer: 0, first: 0, count: 1, intended: ms(9_999) };
     run.at(10_003, PRODUCER, Fact::Failed(Some(ORDERS), Box::new((records, "NETWORK_EXCEPTION".to_owned()))));
 

@@ -5,7 +5,7 @@ use trial_reports::ViolationFacts;
 use super::*;
 
 fn group(breakdown: Breakdown) -> String {
-    Failure::of(&Err(breakdown))[0].0.group()
+    RunFailure::of(&Err(breakdown))[0].0.group()
 }
 
 fn aborted(error: WorldError, message: &str) -> Breakdown {
@@ -13,7 +13,7 @@ fn aborted(error: WorldError, message: &str) -> Breakdown {
     Breakdown::Aborted(abort.expect("the world's errors abort a run"))
 }
 
-fn not_recovered(symptom: Symptom, words: &str, cause: Option<CauseKind>) -> Failure {
+fn not_recovered(symptom: Symptom, words: &str, cause: Option<CauseKind>) -> RunFailure {
     let violation = ViolationRecord {
         property: Property::Liveness.to_string(),
         at_ns: 0,
@@ -23,7 +23,7 @@ fn not_recovered(symptom: Symptom, words: &str, cause: Option<CauseKind>) -> Fai
         cause: cause.map(|cause| cause.name().to_owned()),
         facts: ViolationFacts::new(Property::Liveness, Some(Pending::new(symptom, words))),
     };
-    Failure::of_violation(&violation).0
+    RunFailure::of_violation(&violation).0
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn a_symptom_is_stored_as_its_label() {
     let stored = json!({ "violation": { "property": "liveness", "cause": null, "symptom": "consumer is behind in read up" } });
 
     assert_eq!(serde_json::to_value(&failure).unwrap(), stored);
-    assert_eq!(serde_json::from_value::<Failure>(stored).unwrap(), failure);
+    assert_eq!(serde_json::from_value::<RunFailure>(stored).unwrap(), failure);
 }
 
 #[test]
@@ -83,7 +83,7 @@ fn symptoms_of_release_0_2_join_the_groups_of_today() {
     ] {
         let stored = json!({ "violation": { "property": "liveness", "cause": null, "symptom": label } });
         assert_eq!(
-            serde_json::from_value::<Failure>(stored).unwrap(),
+            serde_json::from_value::<RunFailure>(stored).unwrap(),
             not_recovered(symptom, "", None),
             "{label}"
         );
@@ -100,7 +100,7 @@ fn crashes_of_release_0_2_join_the_groups_of_today() {
         ("seed sent a request on the", AbortKind::WrongEnd { sent: "request".to_owned() }),
         ("seed reading a log for the", AbortKind::UnreadableLog),
     ] {
-        let stored: Failure = serde_json::from_value(json!({ "crash": label })).unwrap();
+        let stored: RunFailure = serde_json::from_value(json!({ "crash": label })).unwrap();
         assert_eq!(
             stored.group(),
             group(Breakdown::Aborted(Abort { kind, message: String::new() })),
