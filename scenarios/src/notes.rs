@@ -4,8 +4,8 @@ use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
 
-use crate::consistency::number;
-use crate::model::Scenario;
+use crate::Scenario;
+use crate::tables::cluster::number;
 
 /// Broker configs that give the same time in different units. Kafka uses the first that is set.
 const UNITS: [&[&str]; 3] = [
@@ -20,8 +20,8 @@ impl Scenario {
         let of_clients =
             [self.ignored_note(), self.idle_note(), self.fencing_note(), self.new_partitions_note()];
         let of_servers = self.outranked_notes().chain(self.unused_configs_note());
-        let of_queries = self.query_entries().flat_map(|entry| &entry.program.notes);
-        let of_tables = self.cluster.notes.iter().chain(&self.machine.notes).chain(of_queries);
+        let of_services = self.inventories().flat_map(|inventory| &inventory.notes);
+        let of_tables = self.cluster.notes.iter().chain(&self.machine.notes).chain(of_services);
         let of_file = self.doubts.iter().chain(of_tables).cloned();
         of_file.chain(of_servers).chain(of_clients.into_iter().flatten()).collect()
     }
@@ -51,9 +51,9 @@ impl Scenario {
     }
 
     fn ignored_note(&self) -> Option<String> {
-        let of_queries =
-            std::collections::BTreeSet::from_iter(self.applications().flat_map(|it| &it.settings.ignored));
-        let names = Vec::from_iter(self.ignored_properties.iter().chain(of_queries).cloned()).join(", ");
+        let of_services =
+            std::collections::BTreeSet::from_iter(self.inventories().flat_map(|it| &it.ignored_configs));
+        let names = Vec::from_iter(self.ignored_properties.iter().chain(of_services).cloned()).join(", ");
         (!names.is_empty()).then(|| format!("these client properties have no effect here: {names}"))
     }
 

@@ -4,22 +4,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
-use trial_client::{ClientContext, Corpus, InvalidField, Workload, WorkloadConfig};
 use trial_metadata::config::{MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG};
 use trial_node::config::properties;
 use trial_node::{Endpoint, Time};
 use trial_wire::StrBytes;
+use trial_workloads::{ClientContext, Corpus, InvalidField, Workload, WorkloadConfig};
 
-use crate::model::Scenario;
+use crate::Scenario;
 
-pub use trial_client::topic_name;
+pub use trial_workloads::topic_name;
 
 /// The name of the host shared by all external clients.
 pub const OUTSIDE: &str = "outside";
-/// The cluster id. It can be a constant because a run has only one cluster.
-pub const CLUSTER_ID: &str = "trial-cluster-000000001";
+/// The id of a cluster without a name.
+const CLUSTER_ID: &str = "trial-cluster-000000001";
 
-/// Returns the broker host names in order. Broker `i` has node id `i + 1`.
+/// Returns the cluster's id.
+pub fn cluster_id(scenario: &Scenario) -> String {
+    scenario.cluster.own_name(CLUSTER_ID)
+}
+
+/// Returns the broker host names in order.
 pub fn broker_names(scenario: &Scenario) -> Vec<String> {
     (0..scenario.cluster.nodes).map(|server| scenario.cluster.host_name(server)).collect()
 }
@@ -39,17 +44,27 @@ pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
     properties
 }
 
-/// Returns the hosts that faults can target: brokers, dedicated controllers, workloads, then queries.
+/// Returns the hosts that faults can target: brokers, dedicated controllers, workloads, then services.
 pub fn host_names(scenario: &Scenario) -> Vec<String> {
     let cluster = &scenario.cluster;
     let mut names: Vec<String> = (0..cluster.servers()).map(|server| cluster.host_name(server)).collect();
+    names.extend(workload_host_names(scenario));
+    names.extend(scenario.service_hosts().map(|host| host.name.clone()));
+    names
+}
+
+/// Returns the host of each client of the workloads. Workloads of one kind share one row of numbers.
+pub fn workload_host_names(scenario: &Scenario) -> Vec<String> {
+    let mut names = Vec::new();
     let mut counts = BTreeMap::new();
     for workload in scenario.workloads.iter().map(|w| w.get_ref()) {
         let count = counts.entry(workload.name()).or_insert(0);
-        names.extend((0..workload.clients()).map(|i| format!("{}-{}", workload.name(), *count + i)));
-        *count += workload.clients();
+        let numbers = *count..*count + workload.clients();
+        *count = numbers.end;
+        names.extend(
+            numbers.map(|number| scenario.cluster.own_name(&format!("{}-{number}", workload.name()))),
+        );
     }
-    names.extend(scenario.query_entries().flat_map(crate::QueryEntry::host_names));
     names
 }
 

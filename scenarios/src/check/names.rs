@@ -6,11 +6,10 @@ use trial_faults::{DiskPart, Fault, Leadership, Target};
 use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
-use trial_streams::TopicKind;
 use trial_text::nearest;
 
-use crate::model::Scenario;
-use crate::operate::most_partitions;
+use crate::Scenario;
+use crate::admin::most_partitions;
 use crate::text::meant;
 
 /// The topics that brokers create for their coordinators, and the configs with their partition counts.
@@ -28,7 +27,11 @@ impl Scenario {
             hosts,
             brokers: self.cluster.nodes,
             controllers: self.cluster.controllers,
-            instances: self.query_entries().flat_map(crate::QueryEntry::servers).collect(),
+            instances: self
+                .service_hosts()
+                .filter(|host| host.has_disk)
+                .map(|host| host.name.clone())
+                .collect(),
             racks: self.cluster.all_racks(),
             topics: self
                 .partition_counts()
@@ -48,20 +51,8 @@ impl Scenario {
             let given = self.cluster.config.get(config).and_then(|count| count.text().parse().ok());
             Some((topic.to_owned(), given.unwrap_or(default)))
         });
-        declared.chain(self.query_topics()).chain(of_coordinators)
-    }
-
-    /// The repartition and changelog topics of the queries, with their partition counts.
-    fn query_topics(&self) -> impl Iterator<Item = (String, u32)> {
-        let declared =
-            |name: &str| Some(self.topics.iter().find(|t| t.get_ref().name == name)?.get_ref().partitions);
-        let topics = self.applications().filter_map(move |it| {
-            Some(it.plan.topics().iter().zip(it.plan.partition_counts(declared).ok()?.topics))
-        });
-        topics
-            .flatten()
-            .filter(|(topic, _)| topic.kind != TopicKind::External)
-            .map(|(topic, count)| (topic.name.clone(), count))
+        let of_services = self.inventories().flat_map(|inventory| inventory.internal_topics.clone());
+        declared.chain(of_services).chain(of_coordinators)
     }
 }
 
@@ -78,7 +69,7 @@ pub struct KnownNames {
     pub brokers: u32,
     /// The number of dedicated controllers, which follow the brokers.
     pub controllers: u32,
-    /// The hosts that run queries. They have disks too.
+    /// The hosts of services that have disks too.
     pub instances: Vec<String>,
     /// Rack names.
     pub racks: Vec<String>,

@@ -1,6 +1,5 @@
 //! Gives the entries of a table their documented names and forms.
 
-use serde::de::Error as _;
 use toml::Value;
 use trial_client::properties::ClientKind;
 use trial_metadata::config::ConfigScope;
@@ -8,7 +7,6 @@ use trial_text::{dashed, folded, nearest};
 
 use super::configs;
 use super::findings::Findings;
-use super::lenient::ReadError;
 use super::tree::{Content, Node};
 use crate::text::explain;
 
@@ -29,8 +27,6 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("processing_time", "processing"),
     ("produce", "producer"),
     ("producer", "producer_config"),
-    ("queries", "query"),
-    ("query", "queries"),
     ("replication_factor", "replicas"),
     ("sql", "ksql text statements script"),
     ("start", "start_at"),
@@ -42,7 +38,7 @@ const SYNONYMS: &[(&str, &str)] = &[
 /// Finds the name that `written` stands for: in another case, in the singular or plural, or as a synonym.
 pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static str> {
     let find = |matches: &dyn Fn(&str) -> bool| known.iter().copied().find(|name| matches(name));
-    let is_alike = |name: &str| folded(name).trim_end_matches('s') == folded(written).trim_end_matches('s');
+    let is_alike = |name: &str| singular(name) == singular(written);
     let is_synonym = |name: &str| {
         let mut words = SYNONYMS.iter().filter(|(of, _)| *of == name).flat_map(|(_, words)| words.split(' '));
         words.any(|word| folded(word) == folded(written))
@@ -50,10 +46,26 @@ pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static 
     find(&|name| name == written).or_else(|| find(&is_synonym)).or_else(|| find(&is_alike))
 }
 
+fn singular(name: &str) -> String {
+    let name = folded(name);
+    name.strip_suffix("ies").map_or_else(|| name.trim_end_matches('s').to_owned(), |stem| format!("{stem}y"))
+}
+
+/// Words the error as serde does, which cannot take a list of fields that is made at run time.
+fn unknown_field(written: &str, known: &[&str]) -> String {
+    let expected = match known {
+        [] => "there are no fields".to_owned(),
+        [only] => format!("expected `{only}`"),
+        [one, other] => format!("expected `{one}` or `{other}`"),
+        _ => format!("expected one of `{}`", known.join("`, `")),
+    };
+    format!("unknown field `{written}`, {expected}")
+}
+
 /// Rewrites the entries of the struct `table`, whose fields are `known`. A second call changes nothing.
 pub(super) fn standardize(
     table: &str,
-    known: &'static [&'static str],
+    known: &[&'static str],
     entries: &mut Vec<Node>,
     findings: &mut Findings,
 ) {
@@ -69,7 +81,7 @@ pub(super) fn standardize(
                 standardize_value(table, entry, findings);
             }
             None => {
-                findings.reject(entry, explain(&ReadError::unknown_field(&entry.key, known).to_string()));
+                findings.reject(entry, explain(&unknown_field(&entry.key, known)));
                 // The field that was meant is not reported as missing too.
                 entry.key = nearest(&entry.key, known.iter().copied()).unwrap_or_default().to_owned();
             }
@@ -89,7 +101,9 @@ fn standardize_value(table: &str, entry: &mut Node, findings: &mut Findings) {
             configs::client(ClientKind::Consumer, entry, findings)
         }
         ("Cluster", "config") | (_, "broker_config") => configs::server(ConfigScope::Broker, entry, findings),
-        ("QueryEntry", "config") => configs::streams(entry, findings),
+        (_, "config") if let Some(names) = findings.reading.and_then(|service| service.configs) => {
+            configs::service(names, entry, findings)
+        }
         ("Topic", "config") => configs::server(ConfigScope::Topic, entry, findings),
         (_, "topic_config") => {
             entries(entry).for_each(|topic| configs::server(ConfigScope::Topic, topic, findings))

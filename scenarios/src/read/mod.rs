@@ -5,22 +5,25 @@ mod doubts;
 mod fields;
 mod findings;
 mod lenient;
+mod services;
 mod tree;
 
 use std::fmt;
 use std::path::Path;
 
 use serde::Deserialize;
-use trial_streams::Plan;
 
+use crate::Scenario;
 use crate::check::CheckError;
-use crate::model::Scenario;
 use crate::server_properties;
+use crate::services::{Services, Undeployed};
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
 use findings::{Findings, is_consequence};
+pub(crate) use lenient::ReadError;
 use lenient::Reader;
+pub(crate) use services::ServiceTables;
 use tree::{Content, Node};
 
 /// The most problems in one message. Each may take a pass over the file.
@@ -63,6 +66,15 @@ impl ScenarioError {
     }
 }
 
+/// The surroundings in which a file is read.
+#[derive(Clone, Debug, Default)]
+pub struct ReadOptions {
+    /// The services that it may use. Defaults to the built-in ones.
+    pub services: Services,
+    /// Sets its cluster apart from others in the same world. With `west`, its hosts are `west-broker-1` and so on.
+    pub cluster_name: Option<String>,
+}
+
 /// The use of a scenario, which decides what it must contain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
@@ -79,20 +91,20 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &[])
+        read(file, text, Purpose::Run, &ReadOptions::default())
     }
 
-    /// Like [`Scenario::from_toml`]. Each plan runs in the `[[query]]` whose name is its application id.
+    /// Like [`Scenario::from_toml`], with other services or for a world with several clusters.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn with_plans(file: &str, text: &str, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, plans)
+    pub fn from_toml_with(file: &str, text: &str, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Run, options)
     }
 
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.plans)
+        read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.read_with)
     }
 
     /// Parses and validates a scenario for `trial serve`. Topics are optional because clients create their own.
@@ -100,7 +112,7 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Serve, &[])
+        read(file, text, Purpose::Serve, &ReadOptions::default())
     }
 
     /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
@@ -108,34 +120,44 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(file, text, if legacy { Purpose::LegacyReplay } else { Purpose::Replay }, &[])
+        read(
+            file,
+            text,
+            if legacy { Purpose::LegacyReplay } else { Purpose::Replay },
+            &ReadOptions::default(),
+        )
     }
 }
 
-fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
+fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
     let (text, left_out) = &server_properties::embed(text, file)?;
     let failed = |problems| ScenarioError::new(file, text, problems);
     let mut root = parse(text).map_err(failed)?;
     let as_written = root.to_value();
     name_after_file(&mut root, file);
-    let mut findings = Findings { source: text.to_owned(), ..Findings::default() };
-    let Some(mut scenario) = deserialize(&mut root, &mut findings) else {
+
+    let services = options.services.manifests().collect();
+    let mut findings = Findings { source: text.to_owned(), services, ..Findings::default() };
+    let Some((mut scenario, services)) = deserialize(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
     };
     scenario.source = text.to_owned();
-    scenario.plans = plans.to_vec();
+    scenario.read_with = options.clone();
+    scenario.cluster.name.clone_from(&options.cluster_name);
     scenario.legacy = purpose == Purpose::LegacyReplay;
     scenario.cluster.adopt_properties(scenario.behavior(), left_out.clone());
+
     let nodes = root.descendants();
     if let Err(error) = scenario.machine.load(file) {
         let table = place(text, &nodes, 0, "machine");
         findings.problems.push((place(text, &nodes, table, error.culprit()), format!("machine: {error}")));
     }
-    for CheckError { from, needle, what } in check(&mut scenario, purpose) {
+    for CheckError { from, needle, what } in check(&mut scenario, services, purpose) {
         if findings.problems.len() < PROBLEMS_MAX && !is_consequence(&nodes, from, &what) {
             findings.problems.push((place(text, &nodes, from, &needle), what));
         }
     }
+
     let doubts = Doubts::of(text, &root);
     if matches!(purpose, Purpose::Run | Purpose::Serve) {
         let is_new = |(at, _): &(usize, String)| !nodes.iter().any(|node| node.rejected && node.at == *at);
@@ -144,6 +166,7 @@ fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scen
     if !findings.problems.is_empty() {
         return Err(failed(findings.problems));
     }
+
     // Code that edits a scenario's text then needs to know only one spelling.
     let standard = root.to_value();
     if let Some(table) = standard.as_table().filter(|_| standard != as_written) {
@@ -195,10 +218,17 @@ fn name_after_file(root: &mut Node, file: &str) {
 }
 
 /// Reads the tree again and again, each time without the nodes that were rejected so far.
-fn deserialize(root: &mut Node, findings: &mut Findings) -> Option<Scenario> {
+fn deserialize(
+    root: &mut Node,
+    services: &Services,
+    findings: &mut Findings,
+) -> Option<(Scenario, Vec<Undeployed>)> {
     while !root.rejected && findings.problems.len() < PROBLEMS_MAX {
-        match Scenario::deserialize(Reader { node: root, findings }) {
-            Ok(scenario) => return Some(scenario),
+        let scenario = Scenario::deserialize(Reader { node: root, findings });
+        match scenario
+            .and_then(|scenario| Ok((scenario, services.read(&mut ServiceTables { root, findings })?)))
+        {
+            Ok(read) => return Some(read),
             Err(error) => findings.blame(root, error),
         };
     }
@@ -206,11 +236,12 @@ fn deserialize(root: &mut Node, findings: &mut Findings) -> Option<Scenario> {
 }
 
 /// Checks every variant, the default one last so that it stays selected.
-fn check(scenario: &mut Scenario, purpose: Purpose) -> Vec<CheckError> {
-    if let Err(error) = scenario.compile_queries() {
-        // The rest of the file may refer to the topics and hosts that the queries would have had.
-        return vec![error];
+fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose) -> Vec<CheckError> {
+    if let Err(error) = services.into_iter().try_for_each(|service| scenario.deploy(service)) {
+        // The rest of the file may refer to the topics and hosts that the service would have had.
+        return vec![error.into()];
     }
+
     let mut errors = Vec::new();
     for variant in scenario.variants.all().into_iter().rev() {
         scenario.variant = variant;

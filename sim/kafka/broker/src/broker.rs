@@ -12,16 +12,16 @@ use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use crate::apis::delete_topics::MeantTopics;
-use crate::channel::{ChannelId, Channels, Completion, Purpose, SendError};
+use crate::channel::{ChannelCompletion, ChannelError, ChannelId, ChannelPurpose, Channels};
 use crate::connections::{CONTROLLER_PORT, Connections};
 use crate::controller::ActiveController;
 use crate::coordinator::{Coordinators, Verification, topics};
-use crate::lifecycle::{BrokerState, Identity, Lifecycle, LifecycleConfig, LifecycleEvent};
+use crate::lifecycle::{BrokerIdentity, BrokerLifecycle, BrokerState, LifecycleConfig, LifecycleEvent};
 use crate::loader::SnapshotDue;
 use crate::published::PublishedMetadata;
 use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
-use crate::replica::{self, ReplicaContext, ReplicaManager, RequestFailure};
+use crate::replica::{self, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure};
 use crate::security::Security;
 use crate::shutdown::Phase;
 use crate::to_controller::{ControllerResponse, ToController};
@@ -58,7 +58,7 @@ pub struct Broker {
     pub(crate) controller: Option<ActiveController>,
     pub(crate) published: PublishedMetadata,
     pub(crate) snapshot_due: SnapshotDue,
-    pub(crate) lifecycle: Lifecycle,
+    pub(crate) lifecycle: BrokerLifecycle,
     /// True if the metadata shows this incarnation of the broker as unfenced.
     pub(crate) unfenced: bool,
     pub(crate) replicas: ReplicaManager,
@@ -87,15 +87,18 @@ impl Node for Broker {
         let published = PublishedMetadata::new(config.node_id, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
+
         let directories = log_dirs::open(&config, &effective, io)?;
         let previous_broker_epoch = log_dirs::previous_broker_epoch(&directories);
         let metadata_log_dir = directories[0].path.clone();
         let quorum = Quorum::open(&config, &effective, &metadata_log_dir, io, now)?;
         let replicas = ReplicaManager::open(config.node_id, effective.clone(), io.disk, directories, now);
+
         let coordinators = Coordinators::new(&effective);
         let quotas = Quotas::new(&effective);
         let security = Security::new(&effective);
-        let identity = Identity {
+
+        let identity = BrokerIdentity {
             node_id: config.node_id,
             cluster_id: config.cluster_id.clone(),
             log_dirs: replicas.online_directories(),
@@ -111,7 +114,8 @@ impl Node for Broker {
             registration_timeout: Span::from_secs(60),
             log_dir_failure_timeout: effective.log_dir_failure_timeout,
         };
-        let lifecycle = Lifecycle::new(identity, lifecycle_config, now, io);
+        let lifecycle = BrokerLifecycle::new(identity, lifecycle_config, now, io);
+
         let client_id = StrBytes::from(config.node_id.to_string());
         // KAFKA-14392: give up on a controller early enough to try another before the session ends.
         let lifecycle_timeout = match config.behavior.is_legacy() {
@@ -140,13 +144,14 @@ impl Node for Broker {
             coordinators,
             last_id: 0,
             caught_up: false,
-            lifecycle_requests: ToController::new(Purpose::Lifecycle, lifecycle_timeout),
-            replication_requests: ToController::new(Purpose::Replication, Span(u64::MAX)),
-            forwarding: ToController::new(Purpose::Forwarding, FORWARDING_TIMEOUT),
+            lifecycle_requests: ToController::new(ChannelPurpose::Lifecycle, lifecycle_timeout),
+            replication_requests: ToController::new(ChannelPurpose::Replication, Span(u64::MAX)),
+            forwarding: ToController::new(ChannelPurpose::Forwarding, FORWARDING_TIMEOUT),
             auto_creating: BTreeSet::new(),
             phase: Phase::Running,
             fatal: None,
         };
+
         if broker.is_broker() {
             io.trace(TraceEvent::BrokerStarted);
         } else {
@@ -164,6 +169,7 @@ impl Node for Broker {
         if self.phase == Phase::Halted {
             return;
         }
+
         match input {
             Input::Timeout => self.timeout(now, io),
             Input::Connected { conn } => {
@@ -184,9 +190,14 @@ impl Node for Broker {
             Input::Response { conn, response } => {
                 self.channels.response(now, io, conn, response);
             }
+            // Kafka reads the first bytes as an absurd length, and hangs up.
+            Input::HttpRequest { conn, .. } | Input::HttpResponse { conn, .. } => {
+                self.connections.close(io, conn)
+            }
             Input::Signal(Signal::Terminate) => self.terminate(now, io),
             Input::Signal(Signal::ResignQuorumLeadership) => self.resign(now, io),
         }
+
         self.settle(now, io);
     }
 
@@ -341,10 +352,12 @@ impl Broker {
             self.completed(now, io, completion);
         }
         self.expire(now, io);
+
         if let Some(body) = self.lifecycle.poll_request(now, self.published.next_offset + -1) {
             let version = latest(request_api(&body));
             self.lifecycle_requests.enqueue(now, (), version, body);
         }
+
         let waiting = self.lifecycle_requests.is_waiting()
             || self.replication_requests.is_waiting()
             || self.forwarding.is_waiting();
@@ -354,26 +367,27 @@ impl Broker {
             self.replication_requests.drive(now, io, &mut self.channels, leader);
             self.forwarding.drive(now, io, &mut self.channels, leader);
         }
+
         self.maybe_finish_resigning(io);
     }
 
-    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: replica::Output) {
+    fn replica_output(&mut self, now: Now, io: &mut Io<'_>, output: ReplicaOutput) {
         match output {
-            replica::Output::Respond { token, mut body } => {
+            ReplicaOutput::Respond { token, mut body } => {
                 self.throttle(now, io, token, Some(&mut body));
                 self.connections.respond_boxed(io, token, body);
             }
-            replica::Output::NoResponse { token, close: false } => {
+            ReplicaOutput::NoResponse { token, close: false } => {
                 self.throttle(now, io, token, None);
                 self.connections.no_response(io, token);
             }
-            replica::Output::NoResponse { token, close: true } => {
+            ReplicaOutput::NoResponse { token, close: true } => {
                 self.quotas.closed(token.conn);
                 self.connections.close(io, token.conn);
             }
-            replica::Output::ToBroker { node, id, version, body } => match self.published.endpoint(node) {
+            ReplicaOutput::ToBroker { node, id, version, body } => match self.published.endpoint(node) {
                 Some(endpoint) => {
-                    let channel = ChannelId { node, purpose: Purpose::Fetcher };
+                    let channel = ChannelId { node, purpose: ChannelPurpose::Fetcher };
                     let timeout = self.effective.replica_socket_timeout;
                     self.channels.send(now, io, channel, endpoint, (id.0, version, body), timeout);
                 }
@@ -381,10 +395,10 @@ impl Broker {
                     replicas.handle_response(ctx, id, Err(RequestFailure::Disconnected));
                 }),
             },
-            replica::Output::ToController { id, version, body } => {
+            ReplicaOutput::ToController { id, version, body } => {
                 self.replication_requests.enqueue(now, id, version, *body);
             }
-            replica::Output::VerifyTransaction {
+            ReplicaOutput::VerifyTransaction {
                 id,
                 transactional_id,
                 producer_id,
@@ -402,50 +416,50 @@ impl Broker {
                 };
                 self.verify_transaction(now, io, verification);
             }
-            replica::Output::Leadership { tp, leader_epoch } => {
+            ReplicaOutput::Leadership { tp, leader_epoch } => {
                 self.coordinate(now, io, |coordinators, context| {
                     coordinators.groups.leadership(context, tp, leader_epoch);
                     coordinators.transactions.leadership(context, tp, leader_epoch);
                 });
             }
-            replica::Output::Committed { waiter, result } => self.committed(now, io, waiter, result),
-            replica::Output::Verified { waiter, result } => self.verified(now, io, waiter, result),
-            replica::Output::Trace(event) => io.trace(*event),
-            replica::Output::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
+            ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),
+            ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
+            ReplicaOutput::Trace(event) => io.trace(*event),
+            ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
                 self.fail(&error);
             }
-            replica::Output::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
+            ReplicaOutput::DirectoryFailed { id, .. } => self.lifecycle.directory_failed(now, id),
         }
     }
 
-    fn completed(&mut self, now: Now, io: &mut Io<'_>, completion: Completion) {
+    fn completed(&mut self, now: Now, io: &mut Io<'_>, completion: ChannelCompletion) {
         let channels = &mut self.channels;
         match completion.channel.purpose {
-            Purpose::Raft => self.raft_completion(now, io, completion),
-            Purpose::Fetcher => {
+            ChannelPurpose::Raft => self.raft_completion(now, io, completion),
+            ChannelPurpose::Fetcher => {
                 let id = replica::RequestId(completion.tag);
                 let result = completion.result.map_err(|error| match error {
-                    SendError::Disconnected => RequestFailure::Disconnected,
-                    SendError::TimedOut => RequestFailure::TimedOut,
+                    ChannelError::Disconnected => RequestFailure::Disconnected,
+                    ChannelError::TimedOut => RequestFailure::TimedOut,
                 });
                 self.replicate(now, io, |replicas, ctx| replicas.handle_response(ctx, id, result));
             }
-            Purpose::Coordinator => {
+            ChannelPurpose::Coordinator => {
                 let response = completion.result.ok().map(|body| *body);
                 self.coordinator_response(now, io, completion.tag, response);
             }
-            Purpose::Verification => self.verification_answer(now, io, completion),
-            Purpose::Lifecycle => {
+            ChannelPurpose::Verification => self.verification_answer(now, io, completion),
+            ChannelPurpose::Lifecycle => {
                 if let Some(answer) = self.lifecycle_requests.complete(now, io, channels, completion) {
                     self.lifecycle_answer(now, io, answer);
                 }
             }
-            Purpose::Replication => {
+            ChannelPurpose::Replication => {
                 if let Some(answer) = self.replication_requests.complete(now, io, channels, completion) {
                     self.replication_answer(now, io, answer);
                 }
             }
-            Purpose::Forwarding => {
+            ChannelPurpose::Forwarding => {
                 if let Some(answer) = self.forwarding.complete(now, io, channels, completion) {
                     self.forwarding_answer(now, io, answer);
                 }

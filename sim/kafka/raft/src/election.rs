@@ -12,7 +12,7 @@ use crate::messages::{self, Status};
 use crate::output::RaftContext;
 use crate::quorum_state::ElectionState;
 use crate::raft::{Raft, ResponseOutcome};
-use crate::role::Role;
+use crate::role::QuorumRole;
 
 /// The largest epoch. Messages that carry it are rejected, because no election could ever follow.
 const LAST_EPOCH: LeaderEpoch = LeaderEpoch(i32::MAX);
@@ -54,11 +54,13 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::vote_partition(request) else {
             return Ok(VoteResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let candidate = NodeId(partition.replica_id.0);
         let epoch = LeaderEpoch(partition.replica_epoch);
         let pre_vote = partition.pre_vote;
         let end =
             OffsetAndEpoch::new(Offset(partition.last_offset), LeaderEpoch(partition.last_offset_epoch));
+
         // A candidate has just started its epoch, so its log cannot have records from that epoch.
         let possible_epoch = if pre_vote { end.epoch <= epoch } else { end.epoch < epoch };
         let possible_epoch = possible_epoch && epoch != LAST_EPOCH;
@@ -76,31 +78,37 @@ impl<L: ReplicatedLog> Raft<L> {
         if error.is_some() {
             return Ok(messages::vote_response(&self.config, version, self.status(error), false));
         }
+
         if epoch > self.election.epoch {
             self.become_unattached(ctx, epoch)?;
         }
+
         let granted = self.can_grant_vote(candidate, end, pre_vote);
         if granted && !pre_vote && self.election.voted.is_none() {
             // Reset the election timer to give the candidate time to win. Its chances are as good as ours.
             let election_deadline = Some(self.random_election_deadline(ctx));
             let election = ElectionState { voted: Some(candidate), ..self.election };
-            self.set_role(ctx, election, Role::Unattached { election_deadline })?;
+            self.set_role(ctx, election, QuorumRole::Unattached { election_deadline })?;
         }
+
         Ok(messages::vote_response(&self.config, version, self.status(None), granted))
     }
 
     fn can_grant_vote(&self, candidate: NodeId, end: OffsetAndEpoch, pre_vote: bool) -> bool {
         let up_to_date = end >= self.log_end();
         match &self.role {
-            Role::Unattached { .. } | Role::Prospective(_) if !pre_vote => match self.election.voted {
-                Some(voted) => voted == candidate,
-                None => self.election.leader.is_none() && up_to_date,
-            },
-            Role::Unattached { .. } | Role::Prospective(_) | Role::Candidate(_) | Role::Resigned { .. } => {
-                pre_vote && up_to_date
+            QuorumRole::Unattached { .. } | QuorumRole::Prospective(_) if !pre_vote => {
+                match self.election.voted {
+                    Some(voted) => voted == candidate,
+                    None => self.election.leader.is_none() && up_to_date,
+                }
             }
-            Role::Follower(follower) => pre_vote && up_to_date && !follower.has_fetched,
-            Role::Leader(leader) => pre_vote && up_to_date && leader.high_watermark.is_none(),
+            QuorumRole::Unattached { .. }
+            | QuorumRole::Prospective(_)
+            | QuorumRole::Candidate(_)
+            | QuorumRole::Resigned { .. } => pre_vote && up_to_date,
+            QuorumRole::Follower(follower) => pre_vote && up_to_date && !follower.has_fetched,
+            QuorumRole::Leader(leader) => pre_vote && up_to_date && leader.high_watermark.is_none(),
         }
     }
 
@@ -118,7 +126,7 @@ impl<L: ReplicatedLog> Raft<L> {
             return Ok(handled);
         }
         // A role change drops all requests in flight, so this response belongs to the current election.
-        if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
+        if let QuorumRole::Prospective(election) | QuorumRole::Candidate(election) = &mut self.role {
             election.record(from, granted);
         }
         Ok(ResponseOutcome::Accepted)
@@ -175,7 +183,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        if let Role::Leader(leader) = &mut self.role
+        if let QuorumRole::Leader(leader) = &mut self.role
             && let Some(voter) = leader.voter_mut(from)
         {
             voter.last_contact = Some(ctx.now.mono);
@@ -199,6 +207,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::end_partition(request) else {
             return Ok(EndQuorumEpochResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let leader = NodeId(partition.leader_id.0);
         let epoch = LeaderEpoch(partition.leader_epoch);
         let error = self.check_leader_request(leader, epoch);
@@ -207,12 +216,13 @@ impl<L: ReplicatedLog> Raft<L> {
             let (position, successors) =
                 messages::successor_position(version, partition, self.config.node_id);
             let backoff = successor_backoff(self.config.election_backoff_max, position, successors);
-            if let Role::Follower(follower) = &mut self.role {
+            if let QuorumRole::Follower(follower) = &mut self.role {
                 follower.fetch_deadline = ctx.now.mono + backoff;
                 // The leader has resigned, so there is no reason to deny pre-votes any more.
                 follower.has_fetched = false;
             }
         }
+
         Ok(messages::end_response(&self.config, version, self.status(error)))
     }
 
@@ -228,7 +238,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if let Some(handled) = self.handle_common_response(ctx, status)? {
             return Ok(handled);
         }
-        if let Role::Resigned { unacknowledged, .. } = &mut self.role {
+        if let QuorumRole::Resigned { unacknowledged, .. } = &mut self.role {
             unacknowledged.retain(|voter| *voter != from);
         }
         Ok(ResponseOutcome::Accepted)

@@ -8,7 +8,7 @@ use trial_wire::{Batch, BatchError, Header};
 use crate::config::LogConfig;
 use crate::index::{Index, OffsetEntry, TimeEntry};
 use crate::leader_epoch::LeaderEpochCache;
-use crate::log::ReadError;
+use crate::log::LogReadError;
 use crate::txn_index::AbortedTxn;
 use crate::whole_file;
 
@@ -212,7 +212,7 @@ impl LogSegment {
     }
 
     /// Reads the batch header at `position`. The rest of the batch may be missing.
-    pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, ReadError> {
+    pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, LogReadError> {
         let mut bytes = [0; HEADER_LEN];
         disk.read_into(self.file, position.into(), &mut bytes)?;
         Ok(Batch::peek(&bytes)?)
@@ -225,7 +225,7 @@ impl LogSegment {
         position: u32,
         header: &Header,
         check: Check,
-    ) -> Result<Batch, ReadError> {
+    ) -> Result<Batch, LogReadError> {
         let bytes = disk.read(self.file, position.into(), header.size as u64)?;
         Ok(match check {
             Check::Headers if disk.is_cached(self.file, position.into()) => Batch::parse_trusted(bytes)?,
@@ -238,14 +238,16 @@ impl LogSegment {
         &self,
         disk: &mut dyn Disk,
         offset: Offset,
-    ) -> Result<Option<(u32, Header)>, ReadError> {
+    ) -> Result<Option<(u32, Header)>, LogReadError> {
         if offset >= self.next_offset {
             return Ok(None);
         }
+
         let relative = self.relative(offset.max(self.base_offset));
         let entry = self.offset_index.floor(relative);
         let mut position = entry.map_or(0, |entry| entry.position);
         let mut lowest = self.base_offset.0;
+
         while position < self.size {
             let header = self.header_at(disk, position)?;
             if header.base_offset < lowest {
@@ -260,6 +262,7 @@ impl LogSegment {
             if lowest > self.next_offset.0 || header.size as u64 > u64::from(self.size - position) {
                 return Err(misplaced(position, "it ends beyond its segment"));
             }
+
             if header.last_offset() >= offset.0 {
                 return Ok(Some((position, header)));
             }
@@ -278,8 +281,10 @@ impl LogSegment {
         records: &Bytes,
         from: Offset,
         epoch_for: impl Fn(Offset) -> Option<LeaderEpoch>,
-    ) -> Result<(), ReadError> {
-        let (mut at, mut lowest) = (0, from.0);
+    ) -> Result<(), LogReadError> {
+        let mut at = 0;
+        let mut lowest = from.0;
+
         while at < records.len() {
             let header = Batch::check(&records[at..], at)?;
             let place = position + at as u32;
@@ -290,9 +295,11 @@ impl LogSegment {
             if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
                 return Err(misplaced(place, "it is of another leader epoch"));
             }
+
             lowest = header.next_offset();
             at += header.size;
         }
+
         let end = position + records.len() as u32;
         let next = if end < self.size { self.header_at(disk, end)?.base_offset } else { self.next_offset.0 };
         if next < lowest {
@@ -337,6 +344,7 @@ impl LogSegment {
     ) -> Result<Result<(), BadIndex>, DiskError> {
         let offset_path = path(folder, self.base_offset, "index");
         let time_path = path(folder, self.base_offset, "timeindex");
+
         self.offset_index = match Index::load(disk, &offset_path)? {
             Ok(index) => index,
             Err(what) => return Ok(Err(BadIndex { path: offset_path, what })),
@@ -345,6 +353,7 @@ impl LogSegment {
             Ok(index) => index,
             Err(what) => return Ok(Err(BadIndex { path: time_path, what })),
         };
+
         let entries = self.offset_index.entries().len();
         if entries > 0 && self.time_index.last().is_none() {
             return Ok(Err(BadIndex {
@@ -366,6 +375,7 @@ impl LogSegment {
         if self.time_index.last().is_some_and(beyond) {
             return Ok(Err(BadIndex { path: time_path, what: "it goes beyond the log's end".to_owned() }));
         }
+
         self.indexes_durable = true;
         Ok(Ok(()))
     }
@@ -454,9 +464,11 @@ impl LogSegment {
             Ok(header) if header.last_offset() == self.base_offset.0 + i64::from(last.relative_offset) => {
                 Ok(None)
             }
-            Ok(_) | Err(ReadError::Corrupt(_)) => Ok(Some("its last entry does not fit the log".to_owned())),
-            Err(ReadError::Disk(error)) => Err(error),
-            Err(ReadError::OffsetOutOfRange { .. }) => unreachable!("header reads do not look up offsets"),
+            Ok(_) | Err(LogReadError::Corrupt(_)) => {
+                Ok(Some("its last entry does not fit the log".to_owned()))
+            }
+            Err(LogReadError::Disk(error)) => Err(error),
+            Err(LogReadError::OffsetOutOfRange { .. }) => unreachable!("header reads do not look up offsets"),
         }
     }
 
@@ -496,6 +508,7 @@ impl LogSegment {
         if from == 0 {
             self.next_offset = self.base_offset;
         }
+
         let mut content = Vec::new();
         while u64::from(self.size) < end {
             let position = self.size;
@@ -503,6 +516,7 @@ impl LogSegment {
                 let what = format!("{} bytes are too few for a batch", end - u64::from(position));
                 return Ok(Some(BadBatch { position, what }));
             }
+
             let header = match self.header_at(disk, position) {
                 Ok(header) => header,
                 Err(error) => return bad_batch(position, error).map(Some),
@@ -512,11 +526,13 @@ impl LogSegment {
                 let what = format!("a batch of {} bytes, of which {left} are there", header.size);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             let lowest = if position == from && from > 0 { self.base_offset } else { self.next_offset };
             if header.base_offset < lowest.0 || self.is_out_of_reach(Offset(header.last_offset())) {
                 let what = format!("a batch at offset {}, expected {lowest}", header.base_offset);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             if check == Check::Content {
                 // Copy instead of sharing, to avoid touching each batch's reference count.
                 content.resize(header.size, 0);
@@ -525,11 +541,13 @@ impl LogSegment {
                     return bad_batch(position, error.into()).map(Some);
                 }
             }
+
             let epoch = epochs.and_then(|epochs| epochs.epoch_for_offset(Offset(header.last_offset())));
             if epoch.is_some_and(|epoch| epoch.0 != header.partition_leader_epoch) {
                 let what = format!("a batch of leader epoch {}", header.partition_leader_epoch);
                 return Ok(Some(BadBatch { position, what }));
             }
+
             self.note(&header, index_interval_bytes);
         }
         Ok(None)
@@ -549,7 +567,7 @@ impl LogSegment {
         disk: &mut dyn Disk,
         offset: Offset,
         index_interval_bytes: u32,
-    ) -> Result<Option<Offset>, ReadError> {
+    ) -> Result<Option<Offset>, LogReadError> {
         let Some((position, header)) = self.find(disk, offset)? else { return Ok(None) };
         self.cut(disk, position)?;
         let relative = self.relative(Offset(header.base_offset).max(self.base_offset));
@@ -613,7 +631,9 @@ impl LogSegment {
     /// Returns the end offset of a complete log file that is not installed as a segment yet.
     pub(crate) fn end_of_file(disk: &mut dyn Disk, path: &str, base: Offset) -> Result<Offset, DiskError> {
         let file = disk.open(path, false)?;
-        let (len, mut position, mut end) = (disk.len(file), 0, base);
+        let len = disk.len(file);
+        let mut position = 0;
+        let mut end = base;
         while position + HEADER_LEN as u64 <= len {
             let bytes = disk.read(file, position, HEADER_LEN as u64)?;
             let Ok(header) = Batch::peek(&bytes) else { break };
@@ -682,14 +702,14 @@ pub(crate) struct BadIndex {
     pub(crate) what: String,
 }
 
-fn misplaced(position: u32, what: &'static str) -> ReadError {
-    ReadError::Corrupt(BatchError::Field { position: position as usize, what })
+fn misplaced(position: u32, what: &'static str) -> LogReadError {
+    LogReadError::Corrupt(BatchError::Field { position: position as usize, what })
 }
 
 /// Turns corruption into a [`BadBatch`] and passes disk errors through.
-pub(crate) fn bad_batch(position: u32, error: ReadError) -> Result<BadBatch, DiskError> {
+pub(crate) fn bad_batch(position: u32, error: LogReadError) -> Result<BadBatch, DiskError> {
     match error {
-        ReadError::Disk(error) => Err(error),
+        LogReadError::Disk(error) => Err(error),
         error => Ok(BadBatch { position, what: error.to_string() }),
     }
 }

@@ -301,7 +301,8 @@ impl Transactions {
             TxnRequest::FindCoordinator(_) => {}
             TxnRequest::InitProducerId => {
                 self.state = TransactionState::Ready;
-                (self.bump, self.forgotten) = (false, false);
+                self.bump = false;
+                self.forgotten = false;
             }
             TxnRequest::AddPartitions(added) => {
                 for slot in added {
@@ -345,6 +346,7 @@ impl Transactions {
         if *txn_request == (TxnRequest::EndTxn { commit: true }) && !refuses_commit(error) {
             self.commit_in_doubt = true;
         }
+
         let verdict = verdict(txn_request, error, self.behavior);
         match verdict {
             ErrorAction::Retry | ErrorAction::Moved => self.retry_at = retry_at,
@@ -361,7 +363,8 @@ impl Transactions {
                 }
             }
             ErrorAction::Uninitialize => {
-                (self.state, self.retry_at) = (TransactionState::Uninitialized, retry_at)
+                self.state = TransactionState::Uninitialized;
+                self.retry_at = retry_at;
             }
             ErrorAction::Fatal => {
                 let fenced = matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced);
@@ -369,6 +372,7 @@ impl Transactions {
                 self.state = TransactionState::FatalError(error);
             }
         }
+
         if verdict == ErrorAction::Moved
             && let Some(kind) = txn_request.coordinator()
         {

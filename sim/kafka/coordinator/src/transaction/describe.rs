@@ -12,13 +12,20 @@ use trial_wire::messages::{
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::{TransactionCoordinator, state};
-use crate::{CallId, CoordinatorContext, Output, pattern};
+use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, pattern};
 
 impl TransactionCoordinator {
-    pub(super) fn describe_transactions(&mut self, call: CallId, body: DescribeTransactionsRequest) {
+    pub(super) fn describe_transactions(
+        &mut self,
+        call: CoordinatorCallId,
+        body: DescribeTransactionsRequest,
+    ) {
         let states = body.transactional_ids.into_iter().map(|id| self.describe(id)).collect();
         let response = DescribeTransactionsResponse::default().with_transaction_states(states);
-        self.outputs.push_back(Output::Respond { call, body: ResponseKind::DescribeTransactions(response) });
+        self.outputs.push_back(CoordinatorOutput::Respond {
+            call,
+            body: ResponseKind::DescribeTransactions(response),
+        });
     }
 
     fn describe(&self, id: TransactionalId) -> Described {
@@ -30,6 +37,7 @@ impl TransactionCoordinator {
         let Some((entry, known)) = entry.and_then(|entry| Some((entry, entry.committed()?))) else {
             return described.with_error_code(ErrorCode::TransactionalIdNotFound.code());
         };
+
         let partitions = match state::is_prepared(known.log.state) {
             true => &entry.unmarked,
             false => &known.log.partitions,
@@ -43,6 +51,7 @@ impl TransactionCoordinator {
                 ),
             }
         }
+
         described
             .with_producer_id(ProducerId(known.log.producer_id.0))
             .with_producer_epoch(known.log.producer_epoch.0)
@@ -55,7 +64,7 @@ impl TransactionCoordinator {
     pub(super) fn list_transactions(
         &mut self,
         env: &CoordinatorContext<'_>,
-        call: CallId,
+        call: CoordinatorCallId,
         body: ListTransactionsRequest,
     ) {
         let mut states: BTreeSet<TransactionState> = BTreeSet::new();
@@ -68,13 +77,18 @@ impl TransactionCoordinator {
                 None => unknown.push(filter.clone()),
             }
         }
+
         let pattern = body.transactional_id_pattern.as_deref().filter(|pattern| !pattern.is_empty());
         let Ok(pattern) = pattern.map(pattern::whole).transpose() else {
             let response = ListTransactionsResponse::default()
                 .with_error_code(ErrorCode::InvalidRegularExpression.code());
-            self.outputs.push_back(Output::Respond { call, body: ResponseKind::ListTransactions(response) });
+            self.outputs.push_back(CoordinatorOutput::Respond {
+                call,
+                body: ResponseKind::ListTransactions(response),
+            });
             return;
         };
+
         let producers: BTreeSet<i64> = body.producer_id_filters.iter().map(|id| id.0).collect();
         let mut listed = Vec::new();
         for (id, entry) in &self.ids {
@@ -93,10 +107,12 @@ impl TransactionCoordinator {
                 );
             }
         }
+
         let response = ListTransactionsResponse::default()
             .with_unknown_state_filters(unknown)
             .with_transaction_states(listed);
-        self.outputs.push_back(Output::Respond { call, body: ResponseKind::ListTransactions(response) });
+        self.outputs
+            .push_back(CoordinatorOutput::Respond { call, body: ResponseKind::ListTransactions(response) });
     }
 }
 

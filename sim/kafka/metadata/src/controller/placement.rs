@@ -95,7 +95,8 @@ struct Racks {
 impl Racks {
     fn new<'a>(brokers: impl Iterator<Item = &'a BrokerRegistration>, rng: &mut Rng) -> Racks {
         let mut by_name: BTreeMap<Option<&StrBytes>, Rack> = BTreeMap::new();
-        let (mut unfenced, mut total) = (0, 0);
+        let mut unfenced = 0;
+        let mut total = 0;
         for broker in brokers.filter(|broker| !broker.in_controlled_shutdown) {
             let rack = by_name.entry(broker.rack.as_ref()).or_default();
             let ring = if broker.fenced { &mut rack.fenced } else { &mut rack.unfenced };
@@ -122,10 +123,12 @@ impl Racks {
             }
             self.stripes = 0;
         }
+
         let epoch = self.epoch;
         let count = self.racks.len();
         let start = self.start % count;
         let mut replicas = Vec::with_capacity(replication_factor);
+
         // Take the leader from the first rack with an unfenced broker.
         let mut leader_rack = start;
         loop {
@@ -135,6 +138,7 @@ impl Racks {
             }
             leader_rack = (leader_rack + 1) % count;
         }
+
         // Take followers from each rack in turn, skipping the leader's rack on the first pass.
         let mut rack = start;
         let mut skip = Some(leader_rack);
@@ -147,6 +151,7 @@ impl Racks {
             }
             rack = (rack + 1) % count;
         }
+
         self.epoch += 1;
         self.stripes += 1;
         self.start = (start + 1) % count;

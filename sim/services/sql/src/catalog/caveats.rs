@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use super::Catalog;
 use crate::expr::Op;
 use crate::functions::AggregateKind;
-use crate::planner::Analysis;
+use crate::planner::QueryAnalysis;
 use crate::{Caveat, Query, Source, SourceKind};
 
 impl Catalog {
-    pub(super) fn caveat(&self, analysis: &Analysis) -> Option<Caveat> {
+    pub(super) fn caveat(&self, analysis: &QueryAnalysis) -> Option<Caveat> {
         analysis.grouping()?;
         let ranks = analysis.items.iter().flat_map(|item| item.expr.parts()).any(|part| {
             matches!(&part.op, Op::Aggregate(it) if matches!(it.kind, AggregateKind::Top | AggregateKind::TopDistinct))
@@ -34,7 +34,9 @@ impl Catalog {
 
     /// Lists the nearest tables whose records reach a source, through its topic or through queries of streams.
     fn tables_behind<'a>(&'a self, source: &'a Source) -> Vec<&'a Source> {
-        let (mut tables, mut topics, mut seen) = (Vec::new(), vec![&source.topic], BTreeSet::new());
+        let mut tables = Vec::new();
+        let mut topics = vec![&source.topic];
+        let mut seen = BTreeSet::new();
         while let Some(topic) = topics.pop() {
             if !seen.insert(topic) {
                 continue;

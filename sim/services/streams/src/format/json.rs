@@ -57,7 +57,8 @@ pub(crate) fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
             write_each(b"[]", items.len(), out, &|index, out| encode(&items[index], ty.item(), out));
         }
         (Value::Map(entries), _) => write_each(b"{}", entries.len(), out, &|index, out| {
-            write_member(&entries[index].0.to_string(), &entries[index].1, ty.item(), out);
+            let (key, value) = &entries[index];
+            write_member(&key.to_string(), value, ty.item(), out);
         }),
         _ => scalar::write(value, out),
     }
@@ -194,7 +195,9 @@ impl<'a> Reader<'a> {
 
     fn string(&mut self) -> Result<Cow<'a, str>> {
         self.expect(b'"')?;
-        let (start, mut end, mut escaped) = (self.at, self.at, false);
+        let start = self.at;
+        let mut end = self.at;
+        let mut escaped = false;
         loop {
             match self.text.as_bytes().get(end) {
                 Some(b'"') => break,

@@ -8,10 +8,11 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use trial_reports::JunitCase;
 use trial_runner::coverage::Reached;
+use trial_runner::spec::Build;
 
 use super::alerts::RunAlerts;
-use super::plans::Plan;
-use super::queries::RunQuery;
+use super::plans::SeedPlan;
+use super::results::RunResults;
 use crate::error::{Error, at};
 use crate::{Answer, Failure};
 
@@ -21,7 +22,7 @@ pub(super) const JOURNAL: &str = "runs.ndjson";
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Entry {
     pub(super) seed: u64,
-    pub(super) plan: Plan,
+    pub(super) plan: SeedPlan,
     /// The run's first failure, with a line of evidence.
     pub(super) failure: Option<(Failure, String)>,
     /// The settings that are blamed for it.
@@ -29,6 +30,9 @@ pub(super) struct Entry {
     pub(super) settings: BTreeSet<String>,
     pub(super) facts: Facts,
     pub(super) junit: JunitCase,
+    /// The build that made the run, unless it is the one in the folder's setup.
+    #[serde(default, with = "super::stored::optional_build", skip_serializing_if = "Option::is_none")]
+    pub(super) build: Option<Build>,
 }
 
 /// Figures of a run that came to a verdict.
@@ -44,33 +48,35 @@ pub(super) struct Facts {
     pub(super) tolerated: Vec<String>,
     pub(super) reached: Reached,
     pub(super) alerts: Option<RunAlerts>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(super) queries: Vec<RunQuery>,
+    #[serde(flatten)]
+    pub(super) results: RunResults,
 }
 
 impl Entry {
-    pub(super) fn new(scenario: &str, seed: u64, plan: Plan, answer: Answer) -> Entry {
-        let (name, failure) = (format!("seed {seed}"), Failure::of(&answer).into_iter().next());
+    pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: Answer) -> Entry {
+        let name = format!("seed {seed}");
+        let failure = Failure::of(&answer).into_iter().next();
         let settings = failure.as_ref().map(|(failure, _)| failure.settings(&answer)).unwrap_or_default();
+
         let (junit, facts) = match answer {
             Ok(mut run) => {
-                let queries = RunQuery::all_of(&run.record);
+                let results = super::results::of_run(&run.record);
                 // One example per property keeps the JUnit file of a thousand failures readable.
                 let mut seen = BTreeSet::new();
                 run.record.violations.retain(|v| !v.expected && seen.insert(v.property.clone()));
-                (JunitCase::ended(name, &run.record), Facts::new(*run, queries))
+                (JunitCase::ended(name, &run.record), Facts::new(*run, results))
             }
             Err(why) => (
                 JunitCase::aborted(name, scenario, &plan.variant.to_string(), &why.to_string()),
                 Facts::default(),
             ),
         };
-        Entry { seed, plan, failure, settings, facts, junit }
+        Entry { seed, plan, failure, settings, facts, junit, build: None }
     }
 }
 
 impl Facts {
-    fn new(crate::Completed { record, output }: crate::Completed, queries: Vec<RunQuery>) -> Facts {
+    fn new(crate::Completed { record, output }: crate::Completed, results: RunResults) -> Facts {
         let failed_at = record.violations.first().map_or(u64::MAX, |violation| violation.at_ns);
         let tolerated = record.causes.into_iter().filter(|cause| cause.allowed || cause.violations == 0);
         Facts {
@@ -81,7 +87,7 @@ impl Facts {
             tolerated: tolerated.map(|cause| cause.name).collect(),
             reached: output.reached,
             alerts: record.alerts.as_ref().map(RunAlerts::new),
-            queries,
+            results,
         }
     }
 }

@@ -14,7 +14,7 @@ use super::member::{
 };
 use super::reconcile::{Target, reconcile};
 use super::regex::{InvalidRegex, RegexResolution};
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::GroupConfig;
 use crate::group::classic::Caller;
 use crate::group::context::{AfterAppend, GroupContext};
@@ -29,7 +29,7 @@ pub(in crate::group) struct Heartbeat<'a> {
     pub(in crate::group) body: ConsumerGroupHeartbeatRequest,
     /// Records that convert a classic group: its tombstone and its members' state. They precede the
     /// heartbeat's own records and are dropped if the heartbeat is rejected.
-    pub(in crate::group) before: Vec<Record>,
+    pub(in crate::group) before: Vec<CoordinatorRecord>,
 }
 
 /// The reason a heartbeat was rejected.
@@ -50,7 +50,7 @@ fn reworded<T>(error: ErrorCode, message: String, legacy: impl Into<String>) -> 
 
 /// The result of updating and reconciling a member.
 pub(super) struct MemberUpdate {
-    pub(super) records: Vec<Record>,
+    pub(super) records: Vec<CoordinatorRecord>,
     /// The member's new assignment.
     pub(super) assignment: MemberAssignment,
     /// True if the logged topic metadata is known to be up to date.
@@ -59,7 +59,7 @@ pub(super) struct MemberUpdate {
 
 /// The result of a heartbeat.
 struct Decision {
-    records: Vec<Record>,
+    records: Vec<CoordinatorRecord>,
     response: ConsumerGroupHeartbeatResponse,
     /// True if the logged topic metadata is known to be up to date.
     topics_confirmed: bool,
@@ -132,6 +132,7 @@ fn validate(
 ) -> Result<(), HeartbeatError> {
     let invalid = |message: &str| refused(ErrorCode::InvalidRequest, message);
     let is_empty = |text: &Option<StrBytes>| text.as_ref().is_some_and(|text| text.trim().is_empty());
+
     if body.group_id.trim().is_empty() {
         return invalid("GroupId can't be empty.");
     }
@@ -147,6 +148,7 @@ fn validate(
     if body.member_id.is_empty() && (version >= CLIENT_MAKES_MEMBER_ID || body.member_epoch != JOIN_EPOCH) {
         return invalid("MemberId can't be empty.");
     }
+
     match body.member_epoch {
         JOIN_EPOCH => {
             if body.rebalance_timeout_ms == -1 {
@@ -165,9 +167,11 @@ fn validate(
         epoch if epoch < LEAVE_STATIC_EPOCH => return invalid("MemberEpoch is invalid."),
         _ => {}
     }
+
     if body.subscribed_topic_regex.as_ref().is_some_and(|regex| regex.len() > STRING_LENGTH_MAX) {
         return refused(ErrorCode::InvalidRegularExpression, "SubscribedTopicRegex must fit into a record.");
     }
+
     let supports = |name: &StrBytes| config.consumer_assignors.iter().any(|a| a.name() == name.as_str());
     if let Some(name) = body.server_assignor.as_ref().filter(|name| !supports(name)) {
         let message = format!("ServerAssignor {} is not supported.", name.as_str());
@@ -175,6 +179,7 @@ fn validate(
         let full = format!("{message} Supported assignors: {}.", names.join(", "));
         return reworded(ErrorCode::UnsupportedAssignor, full, message);
     }
+
     Ok(())
 }
 
@@ -264,6 +269,7 @@ impl ConsumerGroup {
     ) -> Result<Sender<'_>, HeartbeatError> {
         let joins = body.member_epoch == JOIN_EPOCH;
         let unknown = |what: String| refused(ErrorCode::UnknownMemberId, what);
+
         let Some(instance_id) = &body.instance_id else {
             return match self.members.get(id) {
                 Some(member) => {
@@ -278,6 +284,7 @@ impl ConsumerGroup {
                 ),
             };
         };
+
         match self.static_member(instance_id) {
             None if joins => Ok(self.members.get(id).map_or_else(Sender::new, Sender::known)),
             None => unknown(format!("Instance id {} is unknown.", instance_id.as_str())),
@@ -286,11 +293,13 @@ impl ConsumerGroup {
                 if member.assignment.epoch == LEAVE_STATIC_EPOCH || member.metadata.classic.is_some() {
                     return Ok(Sender::successor(old, member));
                 }
+
                 // The owner of the instance id is retrying after a lost response.
                 if old == id {
                     let behavior = ctx.config.behavior;
                     if behavior.has(KafkaFault::StaticSelfFence) {
-                        let (instance, group) = (instance_id.as_str(), self.group_id.as_str());
+                        let instance = instance_id.as_str();
+                        let group = self.group_id.as_str();
                         let what = format!(
                             "{instance} repeated its request to join group {group} and got the fatal \
                              UNRELEASED_INSTANCE_ID, although it holds that id itself"
@@ -302,6 +311,7 @@ impl ConsumerGroup {
                         return Ok(Sender::known(member));
                     }
                 }
+
                 let message =
                     format!("Instance id {} is owned by member {}.", instance_id.as_str(), old.as_str());
                 let full = format!(
@@ -339,6 +349,7 @@ impl ConsumerGroup {
             return reworded(ErrorCode::UnknownMemberId, message, "The member is not a member of the group.");
         };
         validate_instance(id, body)?;
+
         let records = if body.member_epoch == LEAVE_EPOCH {
             self.removal(ctx, std::slice::from_ref(id))
         } else {
@@ -351,6 +362,7 @@ impl ConsumerGroup {
             };
             vec![self.assignment_record(id, &away)]
         };
+
         let response = ConsumerGroupHeartbeatResponse::default()
             .with_member_id(Some(id.clone()))
             .with_member_epoch(body.member_epoch);
@@ -385,7 +397,8 @@ fn validate_epoch(
 
 /// Checks that the sender owns its instance id.
 fn validate_instance(owner: &StrBytes, body: &ConsumerGroupHeartbeatRequest) -> Result<(), HeartbeatError> {
-    let (member, instance) = (&body.member_id, body.instance_id.as_deref().unwrap_or_default());
+    let member = &body.member_id;
+    let instance = body.instance_id.as_deref().unwrap_or_default();
     if owner == member {
         return Ok(());
     }

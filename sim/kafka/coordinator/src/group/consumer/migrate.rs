@@ -9,13 +9,13 @@ use trial_wire::{StrBytes, TopicName};
 use super::ConsumerGroup;
 use super::assignor::Partitions;
 use super::classic::{as_assignment, by_id};
-use super::member::{ClassicMember, Member, MemberAssignment, MemberMetadata};
+use super::member::{ClassicMember, ConsumerGroupMember, MemberAssignment, MemberMetadata};
 use crate::group::classic::{self, ClassicGroup};
 use crate::group::consumer_protocol::{self, Subscription};
 use crate::group::context::{GroupContext, owned};
 use crate::group::migrant::MigratingMember;
 use crate::group::{GroupConfig, timers};
-use crate::{ClusterMetadata, Record};
+use crate::{ClusterMetadata, CoordinatorRecord};
 
 use trial_node::Span;
 
@@ -48,7 +48,7 @@ impl ConsumerGroup {
                 ..MemberAssignment::default()
             };
             claims.push((migrant.id.clone(), claimed));
-            group.members.insert(migrant.id, Member { metadata, assignment });
+            group.members.insert(migrant.id, ConsumerGroupMember { metadata, assignment });
         }
         // Assignments are empty during a rebalance, but cooperative members keep reading (KIP-429).
         for (id, claimed) in claims {
@@ -78,7 +78,7 @@ impl ConsumerGroup {
     }
 
     /// Appends the records that create this group.
-    pub(in crate::group) fn records(&self, records: &mut Vec<Record>) {
+    pub(in crate::group) fn records(&self, records: &mut Vec<CoordinatorRecord>) {
         let members = &self.members;
         records.extend(members.iter().map(|(id, member)| self.metadata_record(id, &member.metadata)));
         records.push(self.epoch_record(self.epoch));
@@ -106,7 +106,11 @@ impl ConsumerGroup {
 
     /// Returns the records that convert the group, minus `gone`, to a classic group, and schedules a
     /// rebalance.
-    pub(super) fn downgrade(&self, ctx: &mut GroupContext<'_, '_>, gone: &[StrBytes]) -> Vec<Record> {
+    pub(super) fn downgrade(
+        &self,
+        ctx: &mut GroupContext<'_, '_>,
+        gone: &[StrBytes],
+    ) -> Vec<CoordinatorRecord> {
         let migrants = self.members.iter().filter(|(id, _)| !gone.contains(id)).filter_map(|(id, member)| {
             let classic = member.metadata.classic.clone()?;
             let held = member.assignment.assigned.union(&member.assignment.pending_revocation);
@@ -124,6 +128,7 @@ impl ConsumerGroup {
                 assignment,
             })
         });
+
         let mut records = Vec::new();
         self.tombstones(&mut records);
         records.push(ClassicGroup::downgrade_record(
@@ -132,6 +137,7 @@ impl ConsumerGroup {
             self.epoch,
             migrants.collect(),
         ));
+
         // If the append fails, the timer finds no classic group and does nothing.
         let timer = timers::Timer::Classic(self.group_id.clone(), classic::Timer::Downgraded);
         ctx.schedule(timer, Span::ZERO);

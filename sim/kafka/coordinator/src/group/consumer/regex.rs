@@ -15,7 +15,7 @@ use super::member::MemberMetadata;
 use super::target::Members;
 use crate::group::context::owned;
 use crate::group::record::RegularExpression;
-use crate::{CoordinatorContext, Record, pattern};
+use crate::{CoordinatorContext, CoordinatorRecord, pattern};
 
 /// Resolved subscriptions, keyed by regex.
 pub(super) type Regexes = BTreeMap<StrBytes, ResolvedRegex>;
@@ -33,7 +33,7 @@ pub(super) struct ResolvedRegex {
 /// Controls whether a request resolves new or stale regexes.
 #[derive(Clone, Copy)]
 pub(super) enum RegexResolution<'a> {
-    /// Resolve them, filtering topics with the `describes` check of the [`Request`](crate::Request).
+    /// Resolve them, filtering topics with the `describes` check of the [`CoordinatorCall`](crate::CoordinatorCall).
     For(Option<&'a dyn Fn(&TopicName) -> bool>),
     /// Leave them unchanged.
     Nothing,
@@ -74,15 +74,17 @@ impl ConsumerGroup {
         sender: &MemberMetadata,
         env: &CoordinatorContext<'_>,
         resolving: RegexResolution<'_>,
-        records: &mut Vec<Record>,
+        records: &mut Vec<CoordinatorRecord>,
     ) -> Result<Cow<'_, Regexes>, InvalidRegex> {
         let wanted = members.regexes();
         if wanted.is_empty() && self.regexes.is_empty() {
             return Ok(Cow::Borrowed(&self.regexes));
         }
+
         let mut regexes = self.regexes.clone();
         self.forget_regexes(members, &mut regexes, records);
         let RegexResolution::For(describes) = resolving else { return Ok(Cow::Owned(regexes)) };
+
         for regex in wanted {
             let known = regexes.get(regex);
             // Resolve once per change, or members with different permissions would keep overwriting each
@@ -92,6 +94,7 @@ impl ConsumerGroup {
             if known.is_some_and(is_right) {
                 continue;
             }
+
             let topics = match matching(regex, env, describes) {
                 Ok(topics) => topics,
                 Err(why) if known.is_none() && sender.subscribed_topic_regex.as_ref() == Some(regex) => {
@@ -100,13 +103,16 @@ impl ConsumerGroup {
                 // The regex was accepted by a coordinator with slightly different syntax rules.
                 Err(_) => BTreeSet::new(),
             };
+
             if known.is_none_or(|known| known.topics != topics) {
-                let (version, timestamp_ms) = (env.metadata.version(), env.now.wall_ms);
+                let version = env.metadata.version();
+                let timestamp_ms = env.now.wall_ms;
                 let resolved = ResolvedRegex { topics, version, timestamp_ms };
                 records.push(self.regex_record(regex, &resolved));
                 regexes.insert(regex.clone(), resolved);
             }
         }
+
         Ok(Cow::Owned(regexes))
     }
 
@@ -115,7 +121,7 @@ impl ConsumerGroup {
         &self,
         members: &Members<'_>,
         regexes: &mut Regexes,
-        records: &mut Vec<Record>,
+        records: &mut Vec<CoordinatorRecord>,
     ) {
         let wanted = members.regexes();
         regexes.retain(|regex, _| {

@@ -56,7 +56,7 @@ proptest! {
         (protocol, leader) in (option::of(text()), option::of(text())),
         members in vec((text(), option::of(text()), text(), any::<i32>(), vec(any::<u8>(), 0..9)), 0..4),
     ) {
-        let members = members.iter().map(|(id, instance, client, timeout, bytes)| MemberMetadata {
+        let members = members.iter().map(|(id, instance, client, timeout, bytes)| GenerationMember {
             member_id: id,
             group_instance_id: instance.as_deref(),
             client_id: client,
@@ -66,7 +66,7 @@ proptest! {
             subscription: bytes,
             assignment: &bytes[bytes.len() / 2..],
         });
-        let value = GroupMetadata {
+        let value = ClassicGroupMetadata {
             protocol_type: &protocol_type,
             generation,
             protocol: protocol.as_deref(),
@@ -167,6 +167,6 @@ fn encoding_matches_kafka_schemas() {
     assert_eq!(&epoch.key[..], b"\0\x03\0\x01g");
     assert_eq!(epoch.value.as_deref(), Some(&b"\0\0\0\0\0\x09\0"[..]));
     assert_eq!(GroupRecord::decode(b"\0\x0b\0\x01g", None), Ok(None));
-    let version = Err(RecordError::Version { key: 3, version: 1 });
+    let version = Err(GroupRecordError::Version { key: 3, version: 1 });
     assert_eq!(GroupRecord::decode(&epoch.key, Some(b"\0\x01\0\0\0\x09\0")), version);
 }

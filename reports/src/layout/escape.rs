@@ -1,0 +1,62 @@
+//! Escapes untrusted text for HTML.
+
+use std::fmt::{self, Write};
+
+/// Displays text with HTML escaping, safe for both element content and quoted attributes.
+#[derive(Clone, Copy, Debug)]
+pub struct Escaped<'a>(&'a str);
+
+/// The characters that XML forbids, besides control characters.
+pub(crate) const NOT_IN_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
+
+/// Escapes untrusted text.
+pub fn esc(text: &str) -> Escaped<'_> {
+    Escaped(text)
+}
+
+impl fmt::Display for Escaped<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for c in self.0.chars() {
+            match c {
+                '&' => f.write_str("&amp;")?,
+                '<' => f.write_str("&lt;")?,
+                '>' => f.write_str("&gt;")?,
+                '"' => f.write_str("&quot;")?,
+                '\'' => f.write_str("&#39;")?,
+                // Control characters are invalid in HTML, even when escaped.
+                c if c.is_control() && !matches!(c, '\n' | '\t') => f.write_char('\u{fffd}')?,
+                c if NOT_IN_XML.contains(&c) => f.write_char('\u{fffd}')?,
+                c => f.write_char(c)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Truncates text to `max` characters, ending with an ellipsis if it was cut.
+pub fn shortened(text: &str, max: usize) -> String {
+    if text.chars().count() <= max {
+        return text.to_owned();
+    }
+    text.chars().take(max.saturating_sub(1)).chain(['…']).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn escapes_markup() {
+        assert_eq!(esc("\u{ffff}").to_string(), "\u{fffd}");
+        assert_eq!(
+            esc("<a href=\"x\">'&\u{0}\n").to_string(),
+            "&lt;a href=&quot;x&quot;&gt;&#39;&amp;\u{fffd}\n"
+        );
+    }
+
+    #[test]
+    fn truncation_adds_an_ellipsis() {
+        assert_eq!(shortened("orders", 6), "orders");
+        assert_eq!(shortened("öräers", 4), "örä…");
+    }
+}

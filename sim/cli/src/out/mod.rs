@@ -1,0 +1,117 @@
+//! The output that several commands share. This file writes to stdout and stderr without panicking on a closed
+//! pipe (`trial list | head -1`).
+
+pub mod repeat;
+pub mod report;
+pub mod shrunk;
+pub mod stale;
+pub mod status;
+
+use std::collections::BTreeSet;
+use std::fmt::Arguments;
+use std::io::{ErrorKind, Write};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use trial_scenarios::secret::Mask;
+
+/// The exit code a shell reports for a process killed by SIGPIPE.
+const BROKEN_PIPE: u8 = 128 + 13;
+
+static OUTLIVES_READERS: AtomicBool = AtomicBool::new(false);
+/// The exit code for the first line that could not be printed.
+static FAILURE: OnceLock<u8> = OnceLock::new();
+static IS_STDOUT_LOST: AtomicBool = AtomicBool::new(false);
+
+/// Lets the command go on when printing fails, because it has results to write. See [`failure`].
+pub fn outlive_readers() {
+    OUTLIVES_READERS.store(true, Ordering::Relaxed);
+}
+
+/// Returns the code to exit with if printing has failed.
+pub fn failure() -> Option<u8> {
+    FAILURE.get().copied()
+}
+
+fn fail(code: u8) {
+    let code = *FAILURE.get_or_init(|| code);
+    if !OUTLIVES_READERS.load(Ordering::Relaxed) {
+        std::process::exit(code.into());
+    }
+}
+
+/// Writes a line to stdout. A broken pipe gives the exit code of SIGPIPE.
+pub fn line(text: Arguments<'_>) {
+    if IS_STDOUT_LOST.load(Ordering::Relaxed) {
+        return;
+    }
+    let Err(error) = try_line(text) else { return };
+
+    IS_STDOUT_LOST.store(true, Ordering::Relaxed);
+    if error.kind() == ErrorKind::BrokenPipe {
+        return fail(BROKEN_PIPE);
+    }
+    complaint(format_args!("error: standard output: {error}"));
+    fail(crate::BAD_INPUT);
+}
+
+/// Like [`line`], but leaves errors to the caller.
+pub fn try_line(text: Arguments<'_>) -> std::io::Result<()> {
+    // One write, so that a killed process leaves whole lines.
+    std::io::stdout().write_all(visible(format!("{text}\n")).as_bytes())
+}
+
+/// Writes a line that may quote records to stderr, and goes on if that fails.
+pub fn try_complaint(text: &str) {
+    std::io::stderr().write_all(visible(format!("{text}\n")).as_bytes()).ok();
+}
+
+/// Escapes control characters other than newline and tab, so that users' names cannot steer the terminal. The
+/// notation is JSON's, so printed JSON keeps its meaning.
+fn visible(mut text: String) -> String {
+    let hidden: BTreeSet<_> = text.chars().filter(|c| c.is_control() && !matches!(c, '\n' | '\t')).collect();
+    for character in hidden {
+        text = text.replace(character, &format!("\\u{:04x}", u32::from(character)));
+    }
+    text
+}
+
+/// Hides the secrets in a message, which may quote any input.
+pub fn masked(message: &str) -> String {
+    Mask::default().text(message)
+}
+
+/// Writes a line to stderr, without secrets. A broken pipe gives the exit code of SIGPIPE. Other errors are ignored
+/// because there is nowhere to report them.
+pub fn complaint(text: Arguments<'_>) {
+    let line = visible(masked(&text.to_string())) + "\n";
+    if std::io::stderr().write_all(line.as_bytes()).is_err_and(|error| error.kind() == ErrorKind::BrokenPipe)
+    {
+        fail(BROKEN_PIPE);
+    }
+}
+
+/// Returns true if [`complaint`] would print the message as it is.
+pub fn is_harmless(message: &str) -> bool {
+    visible(masked(message)) == message
+}
+
+/// Like `println!`, but uses [`line`].
+macro_rules! say {
+    ($($text:tt)*) => { $crate::out::line(format_args!($($text)*)) };
+}
+pub(crate) use say;
+
+/// Like `eprintln!`, but uses [`complaint`].
+macro_rules! complain {
+    ($($text:tt)*) => { $crate::out::complaint(format_args!($($text)*)) };
+}
+pub(crate) use complain;
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn control_characters_become_visible() {
+        assert_eq!(super::visible("é\x1b[2J\r\t\n".to_owned()), "é\\u001b[2J\\u000d\t\n");
+    }
+}

@@ -1,0 +1,223 @@
+//! A fabric that connects Trial's clients to an external cluster, in real time.
+
+use std::cell::RefCell;
+use std::collections::VecDeque;
+use std::future::pending;
+use std::io::{self, ErrorKind};
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+
+use tokio::select;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::task::{LocalSet, yield_now};
+use trial_faults::Fault;
+use trial_node::{Endpoint, Time};
+
+use crate::alarm::Alarm;
+use crate::channel::Channel;
+use crate::connect::{Reactor, Stream, connect};
+use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
+use crate::login::relay::hand_over;
+use crate::security::Security;
+use trial_net::engine::fabric::{Fabric, ToDriver};
+use trial_net::engine::kernel::{Call, Event, Kernel, Stack};
+use trial_net::engine::links::Link;
+
+/// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).
+const SETUP_MAX: Duration = Duration::from_secs(10);
+/// Number of recent errors to keep.
+const ERRORS_MAX: usize = 100;
+
+/// Runs client hosts against a real cluster over TCP or TLS, in real time. Hosts cannot listen.
+///
+/// Such runs are not reproducible, so nothing is hashed. A `Remote` is single-threaded; create one per core
+/// to use several.
+pub struct Remote {
+    // Both are declared before the runtime, which must still exist when they are dropped.
+    tasks: LocalSet,
+    alarm: Alarm,
+    runtime: Reactor,
+    began: Instant,
+    security: Security,
+    errors: Errors,
+    /// Each host's kernel; `None` while powered off.
+    kernels: Vec<Option<UnboundedSender<Call>>>,
+}
+
+/// Recent connection errors, oldest first.
+type Errors = Rc<RefCell<VecDeque<ConnectError>>>;
+
+fn note(errors: &Errors, to: Endpoint, cause: ConnectFailure) {
+    let mut errors = errors.borrow_mut();
+    if errors.len() >= ERRORS_MAX {
+        errors.pop_front();
+    }
+    errors.push_back(ConnectError { to, cause });
+}
+
+/// The sockets of one host.
+pub struct Sockets {
+    security: Security,
+    errors: Errors,
+}
+
+impl Sockets {
+    async fn open(&self, to: &Endpoint) -> Result<Stream, ConnectFailure> {
+        if !self.security.fabric_logs_in() {
+            return connect(to, self.security.tls.as_ref(), SETUP_MAX).await;
+        }
+
+        let channel = Channel::open(to, &self.security).await?;
+        let (errors, to) = (self.errors.clone(), to.clone());
+        hand_over(channel, move |cause| note(&errors, to, cause))
+    }
+}
+
+impl Stack for Sockets {
+    type Listener = ();
+    type Stream = Stream;
+
+    async fn listen(&self, _port: u16) -> io::Result<()> {
+        Err(ErrorKind::Unsupported.into())
+    }
+
+    async fn accept(_listener: &()) -> io::Result<Stream> {
+        pending().await
+    }
+
+    async fn connect(&self, to: &Endpoint) -> io::Result<Stream> {
+        self.open(to).await.map_err(|cause| {
+            let kind = match cause {
+                ConnectFailure::TimedOut(_) => ErrorKind::TimedOut,
+                _ => ErrorKind::ConnectionRefused,
+            };
+            note(&self.errors, to.clone(), cause);
+            kind.into()
+        })
+    }
+
+    /// In TLS 1.3, a rejected client certificate only shows up on the first read.
+    fn lost(&self, to: &Endpoint, error: &io::Error) {
+        let Some(tls) = &self.security.tls else { return };
+        if let Some(cause) = classify_tls_error(error, tls.has_certificate()) {
+            note(&self.errors, to.clone(), cause);
+        }
+    }
+}
+
+impl Remote {
+    /// Creates a fabric with no hosts and starts its clock. All connections use `security`.
+    ///
+    /// # Errors
+    /// The async runtime or timer cannot be created.
+    pub fn new(security: &Security) -> io::Result<Remote> {
+        let runtime = Reactor::new()?;
+        let alarm = {
+            let _inside = runtime.enter();
+            Alarm::new()?
+        };
+        Ok(Remote {
+            tasks: LocalSet::new(),
+            alarm,
+            runtime,
+            began: Instant::now(),
+            security: security.clone(),
+            errors: Errors::default(),
+            kernels: Vec::new(),
+        })
+    }
+
+    /// The connection errors since the last [`Remote::take_errors`], up to the latest 100.
+    pub fn errors(&self) -> Vec<ConnectError> {
+        self.errors.borrow().iter().cloned().collect()
+    }
+
+    /// Returns and clears the recent connection errors.
+    pub fn take_errors(&self) -> Vec<ConnectError> {
+        self.errors.take().into()
+    }
+
+    fn start(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
+        let (calls, taken) = unbounded_channel();
+        let stack = Sockets { security: self.security.clone(), errors: self.errors.clone() };
+        let kernel = Kernel { host, stack, events: to_driver.events, ids: to_driver.ids };
+        self.tasks.spawn_local(kernel.run(taken));
+        calls
+    }
+}
+
+impl Fabric for Remote {
+    const NAME: &'static str = "remote";
+    const HASHES: bool = false;
+    const TIMES_INPUTS: bool = true;
+
+    fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
+        match fault {
+            Fault::Partition(_) | Fault::LinkDelay { .. } => {
+                Some("Trial cannot partition or delay the network to a real cluster")
+            }
+            Fault::Kill(_)
+            | Fault::PowerOff(_)
+            | Fault::Restart(_)
+            | Fault::Pause(_)
+            | Fault::LinkBandwidth { .. }
+            | Fault::SlowDisk { .. }
+            | Fault::FsyncStall(_)
+            | Fault::ClockSkew { .. }
+            | Fault::TransferLeadership(_)
+            | Fault::Disk { .. }
+            | Fault::Exec(_) => None,
+        }
+    }
+
+    fn now(&self) -> Time {
+        Time(u64::try_from(self.began.elapsed().as_nanos()).expect("no run lasts 584 years"))
+    }
+
+    fn add_host(&mut self, _name: &str, to_driver: ToDriver) -> UnboundedSender<Call> {
+        let calls = self.start(self.kernels.len() as u32, to_driver);
+        self.kernels.push(Some(calls.clone()));
+        calls
+    }
+
+    /// The cluster sees the host's connections close, as after a kill.
+    fn switch_off(&mut self, host: u32) {
+        if let Some(calls) = self.kernels[host as usize].take() {
+            // The kernel may already have exited.
+            drop(calls.send(Call::Kill));
+        }
+    }
+
+    fn switch_on(&mut self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
+        let calls = self.start(host, to_driver);
+        self.kernels[host as usize] = Some(calls.clone());
+        calls
+    }
+
+    fn set_link(&mut self, _a: u32, _b: u32, _link: Link) {
+        // Clients do not talk to each other, and we do not control their links to the cluster.
+    }
+
+    fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String> {
+        let wait = Duration::from_nanos(until.since(self.now()).0);
+        let next = self.tasks.run_until(async {
+            if wait.is_zero() {
+                // Poll the sockets even if a node's timeout is already due.
+                yield_now().await;
+                return Ok(None);
+            }
+            select! {
+                biased;
+                event = events.recv() => Ok(event),
+                rung = self.alarm.ring(until, wait) => rung.map(|()| None),
+            }
+        });
+        self.runtime.block_on(next).map_err(|error| format!("timer failed: {error}"))
+    }
+
+    fn garbled(&mut self, peer: Option<&Endpoint>, what: String) -> Result<(), String> {
+        let peer = peer.ok_or("unexpected inbound connection on a client host")?;
+        note(&self.errors, peer.clone(), ConnectFailure::NotKafka(what));
+        Ok(())
+    }
+}

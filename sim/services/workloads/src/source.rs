@@ -1,0 +1,451 @@
+//! Wraps a workload's consumer and records its activity in the history.
+
+use trial_client::consumer::{
+    CommitId, Consumer, ConsumerConfig, ConsumerEvent, FetchedBatch, GroupMetadata,
+};
+use trial_client::network::{Holdup, TopicSlot};
+use trial_client::{errors, timeout};
+use trial_node::{
+    ClientEvent, ConnId, Effect, GroupEvent, Input, Io, KafkaFault, Measure, Now, Offset, OpenError,
+    PolledRecord, RecordId, RunMark, Span, Time, TopicPartition, TraceEvent,
+};
+use trial_wire::{ErrorCode, RecordRef, StrBytes, TopicName};
+
+use super::config::ClientConfig;
+use super::view::{AssignedPartition, ConsumerView};
+
+/// The time a supervisor takes to start a consumer again after a fatal error.
+const RESTART_DELAY: Span = Span::from_millis(500);
+
+/// The way an application uses its consumer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PollLoop {
+    /// The application finishes its work in a rebalance listener. Without one, it commits the records of each
+    /// poll before the next.
+    pub rebalance_listener: bool,
+    /// The time spent on each record, during which the application neither polls nor commits.
+    pub processing_time: Span,
+}
+
+impl Default for PollLoop {
+    fn default() -> PollLoop {
+        PollLoop { rebalance_listener: true, processing_time: Span::ZERO }
+    }
+}
+
+/// A consumer of one topic. Joins a group if `group.id` is set.
+#[derive(Clone, Debug)]
+pub(super) struct Source {
+    number: u32,
+    mark: RunMark,
+    topic_name: TopicName,
+    topic: TopicSlot,
+    group: Option<StrBytes>,
+    consumer: Consumer,
+    /// The consumer before its first step, for restarts.
+    fresh: Box<Consumer>,
+    poll_loop: PollLoop,
+    /// The records left to process, and the time at which the first is done. They are counted off one by one,
+    /// so that a paused process makes no progress.
+    processing: Option<(usize, Time)>,
+    /// A supervisor restarts the consumer after a fatal error.
+    supervised: bool,
+    /// The end of the delay before a restart.
+    restart_at: Option<Time>,
+    /// The last error of the consumers that this one replaced.
+    earlier_error: Option<(&'static str, Time)>,
+    /// Partition numbers, by the consumer's partition index.
+    partitions: Vec<i32>,
+    /// The generation or member epoch of the last assignment; `None` if not a member.
+    epoch: Option<i32>,
+    /// Nothing has been revoked or lost since the last assignment.
+    settled: bool,
+    /// The partitions being revoked.
+    revoking: Vec<usize>,
+    /// `Some(decode)` if batches are measured instead of records being logged.
+    measured: Option<bool>,
+}
+
+/// An event that the workload must handle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Signal {
+    /// Partitions are being revoked. Call [`Source::revoked`] when ready.
+    Revoking,
+    /// These partitions were lost and may already have a new owner.
+    Lost(Vec<usize>),
+    /// A commit finished; `true` means success.
+    Committed(CommitId, bool),
+    /// The consumer hit a fatal error.
+    Failed(ErrorCode),
+}
+
+impl Source {
+    /// Creates a consumer of `topic` with the run-wide number `number`.
+    pub fn new(
+        process: &ClientConfig,
+        mut config: ConsumerConfig,
+        poll_loop: PollLoop,
+        number: u32,
+        topic: &TopicName,
+    ) -> Result<Source, OpenError> {
+        config.network.set_behavior(process.behavior);
+        if let Some(group) = &mut config.group {
+            group.rebalance_listener = poll_loop.rebalance_listener;
+        }
+        let client_id = StrBytes::from_string(format!("{}-consumer-{number}", process.client_id.as_str()));
+        let group = config.group.as_ref().map(|group| group.group_id.clone());
+        let mut consumer = Consumer::new(config, client_id, process.bootstrap.clone())?;
+        let slot = consumer.topic(topic);
+        if group.is_some() {
+            consumer.subscribe(std::slice::from_ref(topic));
+        }
+        Ok(Source {
+            number,
+            mark: process.mark,
+            topic_name: topic.clone(),
+            topic: slot,
+            group,
+            fresh: Box::new(consumer.clone()),
+            poll_loop,
+            processing: None,
+            supervised: !process.behavior.is_legacy(),
+            restart_at: None,
+            earlier_error: None,
+            consumer,
+            partitions: Vec::new(),
+            epoch: None,
+            settled: false,
+            revoking: Vec::new(),
+            measured: None,
+        })
+    }
+
+    pub fn number(&self) -> u32 {
+        self.number
+    }
+
+    pub fn owns(&self, conn: ConnId) -> bool {
+        self.consumer.owns(conn)
+    }
+
+    pub fn poll_timeout(&self) -> Option<Time> {
+        timeout::first([self.consumer.poll_timeout(), self.processing.map(|(_, at)| at), self.restart_at])
+    }
+
+    pub fn has_listener(&self) -> bool {
+        self.poll_loop.rebalance_listener
+    }
+
+    /// Returns true while the application is busy with the records of the last poll.
+    pub fn is_processing(&self) -> bool {
+        self.processing.is_some()
+    }
+
+    /// Returns true if the consumer has failed and its restart is not due yet.
+    pub fn awaits_restart(&self) -> bool {
+        self.restart_at.is_some()
+    }
+
+    /// Replaces a closed consumer once any restart delay has passed. Returns true if it did, in which case
+    /// partition indexes and commit ids start over.
+    pub fn restart_if_closed(&mut self, io: &mut Io<'_>) -> bool {
+        if !self.is_closed() || self.awaits_restart() {
+            return false;
+        }
+        self.earlier_error = self.holdup().error;
+        self.consumer = (*self.fresh).clone();
+        self.partitions.clear();
+        self.revoking.clear();
+        (self.epoch, self.settled, self.processing) = (None, false, None);
+        io.history(ClientEvent::ClientStarted { consumers: true, first: self.number, count: 1 });
+        true
+    }
+
+    fn holdup(&self) -> Holdup {
+        let holdup = self.consumer.holdup();
+        Holdup { error: holdup.error.or(self.earlier_error), ..holdup }
+    }
+
+    /// Notes that a transaction is about to commit an offset for this partition.
+    pub fn committing_in_transaction(&self, io: &mut Io<'_>, index: usize) {
+        self.consumer.report_stale_commit(io, index, true);
+    }
+
+    /// Manually assigns newly discovered partitions that match `chosen`. Not for group members.
+    pub fn assign(&mut self, chosen: impl Fn(usize) -> bool, seen: &mut usize) {
+        let count = self.consumer.metadata().partition_count(self.topic).unwrap_or(0);
+        for partition in (*seen..count).filter(|partition| chosen(*partition)) {
+            self.consumer.assign(self.topic, partition as i32);
+        }
+        *seen = count.max(*seen);
+    }
+
+    pub fn group_metadata(&self) -> Option<GroupMetadata> {
+        self.consumer.group_metadata()
+    }
+
+    /// Returns the known positions of all owned partitions.
+    pub fn positions(&self) -> Vec<(usize, Offset)> {
+        let position = |index| Some((index, self.consumer.position(index)?));
+        self.consumer.owned().filter_map(position).collect()
+    }
+
+    /// Returns true if the assignment is stable and every owned partition is consumed up to its last known
+    /// end.
+    pub fn has_caught_up(&self) -> bool {
+        let settled = self.group.is_none() || self.settled;
+        let mut owned = self.consumer.owned();
+        settled
+            && owned.all(|index| {
+                let end = self.consumer.end_offset(index);
+                end.is_some() && self.consumer.position(index) == end
+            })
+    }
+
+    /// Returns a snapshot. `uncommitted` means the application still has offsets to commit.
+    pub fn view(&self, uncommitted: bool) -> ConsumerView {
+        let partitions = self.consumer.owned().map(|index| AssignedPartition {
+            tp: self.tp(index),
+            position: self.consumer.position(index),
+            end_offset: self.consumer.end_offset(index),
+        });
+        ConsumerView {
+            number: self.number,
+            partitions: partitions.collect(),
+            group: self.group.clone(),
+            epoch: self.epoch,
+            revoking: !self.revoking.is_empty(),
+            uncommitted,
+            holdup: self.holdup(),
+        }
+    }
+
+    pub fn tp(&self, index: usize) -> TopicPartition {
+        TopicPartition { topic: self.topic_name.clone(), partition: self.consumer.partition(index).1 }
+    }
+
+    fn tps(&self, indexes: &[usize]) -> Vec<TopicPartition> {
+        indexes.iter().map(|index| self.tp(*index)).collect()
+    }
+
+    /// Handles a connection input, or a timeout if `input` is `None`.
+    pub fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        self.restart_at.take_if(|at| *at <= now.mono);
+        if let Some((left, _)) = self.processing.take_if(|(_, at)| *at <= now.mono) {
+            self.process(now, left - 1);
+        }
+        match input {
+            Some(input) => self.consumer.handle(now, input, io),
+            None => self.consumer.wake(now, io),
+        }
+    }
+
+    /// Starts on the first of `records` unprocessed records.
+    fn process(&mut self, now: Now, records: usize) {
+        let each = self.poll_loop.processing_time;
+        self.processing = (records > 0 && each > Span::ZERO).then(|| (records, now.mono + each));
+    }
+
+    /// Sends any requests that are due.
+    pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
+        self.consumer.poll(now, io);
+    }
+
+    /// Polls once, passing each record and its partition to `each`. Returns the record count.
+    pub fn read(
+        &mut self,
+        now: Now,
+        io: &mut Io<'_>,
+        each: &mut dyn FnMut(&mut Io<'_>, usize, &TopicPartition, &RecordRef<'_>),
+    ) -> usize {
+        if self.is_processing() {
+            return 0;
+        }
+        self.learn_partitions();
+        let (number, mark, topic, partitions) = (self.number, self.mark, &self.topic_name, &self.partitions);
+        // Records arrive grouped by partition. Log one event per group, ahead of any events that `each`
+        // causes.
+        let mut current: Option<(usize, usize, TopicPartition)> = None;
+        let mut hand = |index: usize, record: &RecordRef<'_>| {
+            if current.as_ref().is_none_or(|(other, ..)| *other != index) {
+                let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
+                current = Some((index, io.effects.len(), tp.clone()));
+                io.history(ClientEvent::Polled { consumer: number, tp, records: Vec::new() });
+            }
+            let (_, at, tp) = current.as_ref().expect("set above");
+            let Effect::History(ClientEvent::Polled { records, .. }) = &mut io.effects[*at] else {
+                unreachable!("the Polled event was pushed at this index")
+            };
+            let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
+            let id = id.and_then(|id| RecordId::from_header(id, mark));
+            records.push(PolledRecord { offset: Offset(record.offset), id });
+            each(io, index, tp, record);
+        };
+        let records = self.consumer.take(now, &mut hand);
+        self.process(now, records);
+        records
+    }
+
+    /// Switches from logging records to measuring batches ([`Measure::Read`]). With `decode`, records are
+    /// still decompressed and decoded.
+    pub fn measure(&mut self, decode: bool) {
+        self.measured = Some(decode);
+    }
+
+    /// Polls once and discards the records. Returns the record count.
+    pub fn read_all(&mut self, now: Now, io: &mut Io<'_>) -> usize {
+        let Some(decode) = self.measured else { return self.read(now, io, &mut |_, _, _, _| {}) };
+        self.learn_partitions();
+        let (consumer, topic, partitions) = (self.number, &self.topic_name, &self.partitions);
+        self.consumer.take_batches(now, decode, &mut |index, batch| {
+            let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
+            let FetchedBatch { base_offset, records, size } = batch;
+            io.measure(Measure::Read { consumer, tp, base_offset, records, size });
+        })
+    }
+
+    fn learn_partitions(&mut self) {
+        while self.partitions.len() < self.consumer.assigned() {
+            self.partitions.push(self.consumer.partition(self.partitions.len()).1);
+        }
+    }
+
+    /// Seeks to `offset` if the partition has been owned since the last poll.
+    pub fn seek(&mut self, io: &mut Io<'_>, index: usize, offset: Offset) {
+        if !self.consumer.is_owned(index)
+            || self.consumer.was_released(index)
+            || self.consumer.position(index) == Some(offset)
+        {
+            return;
+        }
+        let from = self.consumer.position(index).unwrap_or(Offset::UNKNOWN);
+        self.consumer.seek(index, offset);
+        let (consumer, tp) = (self.number, self.tp(index));
+        io.history(ClientEvent::PositionReset { consumer, tp, from, to: offset });
+    }
+
+    /// Commits `offsets` as the next offsets to read. The result arrives as [`Signal::Committed`].
+    pub fn commit(&mut self, now: Now, offsets: &[(usize, Offset)]) -> CommitId {
+        self.consumer.commit(now, offsets)
+    }
+
+    /// Completes the pending revocation.
+    pub fn revoked(&mut self, now: Now, io: &mut Io<'_>) {
+        let revoking = std::mem::take(&mut self.revoking);
+        let partitions = self.tps(&revoking);
+        io.history(ClientEvent::Group(GroupEvent::Revoked { consumer: self.number, partitions }));
+        self.consumer.revoked(now);
+    }
+
+    /// Starts closing the consumer.
+    pub fn close(&mut self, now: Now) {
+        self.consumer.close(now);
+    }
+
+    pub fn is_closed(&self) -> bool {
+        self.consumer.is_closed()
+    }
+
+    /// Logs the consumer's events in the history, and returns those the workload must handle.
+    pub fn report(&mut self, now: Now, io: &mut Io<'_>) -> Vec<Signal> {
+        if !self.consumer.has_events() {
+            return Vec::new();
+        }
+        let events: Vec<ConsumerEvent> = self.consumer.events().collect();
+        let mut signals = Vec::new();
+        let consumer = self.number;
+        for event in events {
+            match event {
+                ConsumerEvent::PositionReset { index, from, to } => {
+                    let tp = self.tp(index);
+                    io.history(ClientEvent::PositionReset { consumer, tp, from, to });
+                }
+                ConsumerEvent::InheritedPosition { index, offset } => {
+                    let tp = self.tp(index);
+                    let what =
+                        format!("consumer {consumer} began to read the re-created {tp} at offset {offset}");
+                    io.trace(KafkaFault::RecreatedTopic.met(Some(tp), what));
+                }
+                ConsumerEvent::NoPosition { index } => {
+                    self.trace_error(io, index, "no position and no reset policy");
+                }
+                ConsumerEvent::Damaged { index, offset } => {
+                    self.trace_error(io, index, &format!("damaged batch at offset {offset}"));
+                }
+                ConsumerEvent::Refused { index, error } => self.trace_error(io, index, errors::name(error)),
+                ConsumerEvent::Assigned { epoch, partitions } => {
+                    (self.epoch, self.settled) = (Some(epoch), true);
+                    let (group, partitions) = (self.group_id(), self.tps(&partitions));
+                    io.history(ClientEvent::Group(GroupEvent::Assigned {
+                        consumer,
+                        group,
+                        epoch,
+                        partitions,
+                    }));
+                }
+                ConsumerEvent::Revoking { partitions } => {
+                    self.settled = false;
+                    self.revoking = partitions;
+                    if self.has_listener() {
+                        signals.push(Signal::Revoking);
+                    } else {
+                        self.revoked(now, io);
+                    }
+                }
+                ConsumerEvent::Lost { partitions } => {
+                    (self.epoch, self.settled) = (None, false);
+                    let tps = self.tps(&partitions);
+                    io.history(ClientEvent::Group(GroupEvent::Lost { consumer, partitions: tps }));
+                    if self.has_listener() {
+                        signals.push(Signal::Lost(partitions));
+                    }
+                }
+                ConsumerEvent::Committing { commit: CommitId(commit), epoch, offsets } => {
+                    let offsets = offsets.iter().map(|(index, offset)| (self.tp(*index), *offset)).collect();
+                    io.history(ClientEvent::Group(GroupEvent::CommitInvoked {
+                        consumer,
+                        group: self.group_id(),
+                        epoch,
+                        commit,
+                        transaction: None,
+                        offsets,
+                    }));
+                }
+                ConsumerEvent::Committed { commit } => {
+                    io.history(ClientEvent::Group(GroupEvent::CommitAcked { consumer, commit: commit.0 }));
+                    signals.push(Signal::Committed(commit, true));
+                }
+                ConsumerEvent::CommitFailed { commit: id, error, ambiguous } => {
+                    let commit = id.0;
+                    io.history(ClientEvent::Group(GroupEvent::CommitFailed {
+                        consumer,
+                        commit,
+                        error,
+                        ambiguous,
+                    }));
+                    signals.push(Signal::Committed(id, false));
+                }
+                ConsumerEvent::GroupFailed { error } => {
+                    let what = format!("consumer {consumer}: {}", errors::name(error));
+                    io.trace(TraceEvent::ClientError { what });
+                    if self.supervised {
+                        (self.epoch, self.settled) = (None, false);
+                        self.restart_at = Some(now.mono + RESTART_DELAY);
+                        self.close(now);
+                    }
+                    signals.push(Signal::Failed(error));
+                }
+            }
+        }
+        signals
+    }
+
+    fn group_id(&self) -> StrBytes {
+        self.group.clone().expect("group events require a group")
+    }
+
+    fn trace_error(&self, io: &mut Io<'_>, index: usize, what: &str) {
+        let what = format!("consumer {}: {}: {what}", self.number, self.tp(index));
+        io.trace(TraceEvent::ClientError { what });
+    }
+}
