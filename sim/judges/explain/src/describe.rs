@@ -7,7 +7,9 @@ use trial_node::Time;
 use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
-use crate::{Assignment, Event, Fact, HostIndex, Offsets, Outcome, Ownership, Process, Records, Roster};
+use crate::{
+    Assignment, Event, Fact, HostIndex, Offsets, Ownership, Process, Records, RequestOutcome, Roster,
+};
 
 impl Roster {
     /// Describes an event on one line, with its time and kind.
@@ -79,7 +81,7 @@ impl Roster {
                 format!("transactional id {} is {} in epoch {}", it.id, it.state, it.producer.1)
             }
             Fact::KafkaFault(_, note) => format!("{host} met Kafka's fault {}: {}", note.kind, note.text),
-            Fact::Traced(_, note) => format!("{host}: {}", note.text),
+            Fact::Traced(_, note) | Fact::Throttled(_, note) => format!("{host}: {}", note.text),
             Fact::Violated(.., note) => format!("{} was violated: {}", note.kind, note.text),
         })
         .into_owned()
@@ -117,9 +119,9 @@ impl Fact {
             Fact::Cut(..) => "truncation",
             Fact::Appended(..) => "append",
             Fact::Sent(_) => "request",
-            Fact::Ended(_, Outcome::Answered | Outcome::OneWay) => "response",
+            Fact::Ended(_, RequestOutcome::Answered | RequestOutcome::OneWay) => "response",
             Fact::Ended(..) => "unanswered",
-            Fact::Produced(_, attempt) if matches!(attempt.outcome, Outcome::Refused(_)) => "refused",
+            Fact::Produced(_, attempt) if matches!(attempt.outcome, RequestOutcome::Refused(_)) => "refused",
             Fact::Produced(..) => "batch",
             Fact::Acked(..) => "ack",
             Fact::Failed(..) => "failed",
@@ -130,7 +132,7 @@ impl Fact {
             Fact::Committed(..) => "commit",
             Fact::Transaction(_) => "transaction",
             Fact::KafkaFault(..) => "kafka-fault",
-            Fact::Traced(_, note) => &note.kind,
+            Fact::Traced(_, note) | Fact::Throttled(_, note) => &note.kind,
             Fact::Violated(..) => "violation",
         }
     }
@@ -170,15 +172,15 @@ impl fmt::Display for Ownership {
     }
 }
 
-impl fmt::Display for Outcome {
+impl fmt::Display for RequestOutcome {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Outcome::Answered => "was answered",
-            Outcome::Refused(code) => return write!(f, "was answered with {}", error(*code)),
-            Outcome::OneWay => "needed no answer",
-            Outcome::Disconnected => "lost its connection",
-            Outcome::Abandoned => "was given up without an answer",
-            Outcome::SenderStopped => "ended with its sender's process",
+            RequestOutcome::Answered => "was answered",
+            RequestOutcome::Refused(code) => return write!(f, "was answered with {}", error(*code)),
+            RequestOutcome::OneWay => "needed no answer",
+            RequestOutcome::Disconnected => "lost its connection",
+            RequestOutcome::Abandoned => "was given up without an answer",
+            RequestOutcome::SenderStopped => "ended with its sender's process",
         })
     }
 }

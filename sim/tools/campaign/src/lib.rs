@@ -23,7 +23,7 @@ pub mod shrink;
 mod worker;
 
 pub use error::Error;
-pub use failure::{Abort, Failure};
+pub use failure::{Abort, Failure, RunFailure};
 pub use files::JunitFile;
 pub use job::{Answer, Breakdown, Completed, Excerpt, Job, JobOutput, OUT_OF_MEMORY, TopicShape};
 pub use pool::Pool;

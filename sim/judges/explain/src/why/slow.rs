@@ -7,7 +7,7 @@ use trial_wire::ApiKey;
 use super::facts::{Facts, Found, pick};
 use super::inquiry::Inquiry;
 use crate::describe::{api, between, list, when};
-use crate::{Append, Attempt, Call, Event, Fact, HostIndex, Outcome, PartitionIndex};
+use crate::{Append, Attempt, Event, Fact, HostIndex, PartitionIndex, RequestOutcome, SentRequest};
 
 /// An acknowledged write.
 #[derive(Clone, Copy)]
@@ -53,8 +53,8 @@ impl<'a> Facts<'a> {
             }
             Fact::Produced(_, it) if self.roster.hosts[acked.host.0 as usize].settings.is_empty() => {
                 let from = first_sent.remove(&it.batch).unwrap_or(it.sent);
-                first_sent.extend((it.outcome != Outcome::Answered).then_some((it.batch, from)));
-                (it.outcome == Outcome::Answered).then_some(Write {
+                first_sent.extend((it.outcome != RequestOutcome::Answered).then_some((it.batch, from)));
+                (it.outcome == RequestOutcome::Answered).then_some(Write {
                     partition,
                     offset: it.offset,
                     from,
@@ -201,7 +201,7 @@ impl<'a> Inquiry<'a> {
         }
 
         let mut throttles =
-            facts.rare(to).filter(|it| it.host == host && it.fact.kind() == "client-throttled");
+            pick!(facts.rare(to).filter(|it| it.host == host), Fact::Throttled(client_id, _) => client_id);
         let (busy, busiest) = [host, peer]
             .map(|it| (self.busy(it, from, to), it))
             .into_iter()
@@ -223,8 +223,8 @@ impl<'a> Inquiry<'a> {
                 Some(facts.number(partition, "flush.messages", to)).filter(|it| *it < i64::MAX as u64);
             let costs = self.settings_under("machine.").chain(flush.map(|it| format!("flush.messages={it}")));
             self.reason(format!("{} was busy with CPU and disk ({})", roster.host(busiest), list(costs)));
-        } else if let Some(throttled) =
-            throttles.next_back().filter(|it| roster.describe(it).contains(roster.host(peer)))
+        } else if let Some((throttled, _)) =
+            throttles.next_back().filter(|(_, client_id)| client_id.contains(roster.host(peer)))
         {
             self.say(throttled.at, format!("at {}, {}", when(throttled.at), roster.describe(throttled)));
             self.reason(format!(
@@ -263,7 +263,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains a request of any API.
-    pub(super) fn slow_request(&mut self, (event, call): Found<'a, Call>) -> String {
+    pub(super) fn slow_request(&mut self, (event, call): Found<'a, SentRequest>) -> String {
         let facts = self.facts;
         let cause = self.obstacle_between(call.to, event.host, call.sent, event.at);
         let group = self.roster.group_of(event.host);
