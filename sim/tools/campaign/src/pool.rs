@@ -61,7 +61,7 @@ enum Event {
 
 impl Pool {
     /// Creates a pool whose workers run `command`. A run that makes no progress for `hang_after` is stopped.
-    fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
+    pub(crate) fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let (sender, events) = mpsc::channel();
         let size = size.get().min(trial_memory::parallel_max(WORKER_BYTES_MIN));
@@ -158,7 +158,8 @@ impl Pool {
         let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
-        let (id, sender) = (self.started, self.sender.clone());
+        let id = self.started;
+        let sender = self.sender.clone();
         std::thread::Builder::new().spawn(move || {
             let events = output.lines().map_while(|line| parse(&line.ok()?));
             events.chain([Event::Gone]).try_for_each(|event| sender.send((id, event))).is_ok()

@@ -1,1 +1,122 @@
+//! Tests with a folder of release 0.2.0: shard 1 of 2, killed after seed 1 failed and seed 3 passed.
 
+use std::fs;
+use std::num::NonZeroUsize;
+use std::process::Command;
+
+use tempfile::TempDir;
+
+use super::*;
+
+const OLD_SETUP: &str = include_str!("release-0.2.0/setup.json");
+const OLD_JOURNAL: &str = include_str!("release-0.2.0/runs.ndjson");
+
+fn old_folder() -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join(SETUP), OLD_SETUP).unwrap();
+    fs::write(folder.path().join(JOURNAL), OLD_JOURNAL).unwrap();
+    folder
+}
+
+fn build(version: &str) -> Build {
+    Build::new(version, "abc", true)
+}
+
+/// The same campaign, as another version lays it out.
+fn setup_of(version: &str) -> Setup {
+    let old: Setup = serde_json::from_str(OLD_SETUP).unwrap();
+    Setup { build: build(version), scenario: format!("\n{}", old.scenario), alerts_digest: 1, ..old }
+}
+
+/// Continues with workers that give up on every run.
+fn run(folder: &Path, setup: Setup, last_seed: u64) -> Result<Campaign, Error> {
+    let mut worker = Command::new("sh");
+    worker.args(["-c", r#"read -r job; echo '{"Broke":{"Aborted":"no"}}'"#]);
+    let mut pool = Pool::new(worker, NonZeroUsize::MIN, Duration::from_secs(600));
+
+    let mut campaign = Campaign::open(folder, setup, None, false)?;
+    campaign.run(&mut pool, last_seed, Duration::MAX, &mut |_| ())?;
+    Ok(campaign)
+}
+
+fn versions(campaign: &Campaign) -> Vec<String> {
+    let line = |it: &BuildRuns| {
+        format!("{}: {}/{} in {}-{}", it.version, it.failed, it.runs, it.first_seed, it.last_seed)
+    };
+    campaign.summary().versions.iter().map(line).collect()
+}
+
+#[test]
+fn an_earlier_campaign_is_continued_and_each_run_keeps_its_version() {
+    let folder = old_folder();
+    drop(run(folder.path(), setup_of("0.3.0"), 5).unwrap());
+    let campaign = run(folder.path(), setup_of("0.4.0"), 9).unwrap();
+
+    assert_eq!(versions(&campaign), ["0.2.0: 1/2 in 1-3", "0.3.0: 1/1 in 5-5", "0.4.0: 2/2 in 7-9"]);
+    assert_eq!(campaign.summary().groups[0].found_by.as_deref(), Some("0.2.0 (86d774b60d51)"));
+    assert!(fs::read_to_string(folder.path().join(JOURNAL)).unwrap().starts_with(OLD_JOURNAL));
+}
+
+#[test]
+fn the_coverage_of_an_earlier_campaign_keeps_its_meaning() {
+    let folder = old_folder();
+    let campaign = Campaign::open(folder.path(), setup_of("0.3.0"), None, false).unwrap();
+
+    // A journal numbers the points of coverage, so new ones must come last.
+    let reached = campaign.summary().coverage.iter().flat_map(|area| area.reached.keys());
+    let as_reported_then = "down, leader, leader -> down, active, active -> down, down, down -> starting, starting, starting -> \
+        active, starting -> down, in-sync, offline, broker-started, broker-unfenced, client-error, \
+        controller-activated, controller-fenced-broker, controller-unfenced-broker, leader-elected, \
+        partition-follower, partition-leader, quorum-election-started, quorum-leader-elected, recovered, \
+        topic-created, unclean-leader-elected";
+    assert_eq!(reached.cloned().collect::<Vec<_>>().join(", "), as_reported_then);
+}
+
+#[test]
+fn shards_of_different_versions_are_merged() {
+    let old = old_folder();
+    let [again, other, merged] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    drop(run(again.path(), setup_of("0.3.0"), 1).unwrap());
+    drop(run(other.path(), Setup { shard: "2/2".parse().ok(), ..setup_of("0.3.0") }, 4).unwrap());
+
+    let sources = [&old, &again, &other, &old].map(|folder| folder.path().to_owned());
+    let campaign = Campaign::merge(&sources, &build("0.3.0"), merged.path(), None).unwrap();
+    assert_eq!(versions(&campaign), ["0.2.0: 1/2 in 1-3", "0.3.0: 3/3 in 1-4"]);
+    assert!(!campaign.summary().finished, "the old shard was killed");
+}
+
+#[test]
+fn the_runs_of_a_later_version_are_left_alone() {
+    let continued = old_folder();
+    let [begun, merged] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    for folder in [continued.path(), begun.path()] {
+        drop(run(folder, setup_of("0.4.0"), 5).unwrap());
+        let journal = fs::read(folder.join(JOURNAL)).unwrap();
+
+        let opened = Campaign::open(folder, setup_of("0.3.0"), None, false);
+        assert!(matches!(opened, Err(Error::NewerBuild(..))));
+        let merged = Campaign::merge(&[folder.to_owned()], &build("0.3.0"), merged.path(), None);
+        assert!(matches!(merged, Err(Error::NewerBuild(..))));
+        assert_eq!(fs::read(folder.join(JOURNAL)).unwrap(), journal);
+    }
+}
+
+#[test]
+fn a_campaign_of_one_version_names_none() {
+    let folder = tempfile::tempdir().unwrap();
+    drop(run(folder.path(), setup_of("0.3.0"), 1).unwrap());
+
+    for (file, key) in [(SUMMARY, "\"versions\""), (SUMMARY, "\"found_by\""), (JOURNAL, "\"build\"")] {
+        assert!(!fs::read_to_string(folder.path().join(file)).unwrap().contains(key), "{key}");
+    }
+}
+
+#[test]
+fn stored_alert_flags_keep_their_bytes() {
+    let flags = r#"["--alerts","/r.yml","--exporter","strimzi,0.20","--scrape-interval","5s","--metrics-label","a=b=c","--kubernetes=k/c"]"#;
+    let setup: Setup =
+        serde_json::from_str(&OLD_SETUP.replace("\"alerts\": []", &format!("\"alerts\": {flags}"))).unwrap();
+
+    assert_eq!(setup.alerts.labels, [("a".to_owned(), "b=c".to_owned())]);
+    assert_eq!(serde_json::to_value(&setup).unwrap()["alerts"].to_string(), flags);
+}

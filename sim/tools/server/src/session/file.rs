@@ -95,3 +95,71 @@ impl SessionFile {
         Ok(replayed)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use bytes::Bytes;
+    use trial_node::{ConnId, Time};
+    use trial_runner::spec::ScenarioSource;
+    use trial_runner::{Capture, Preloaded, PreparedRun};
+    use trial_scenarios::RemovedFaults;
+
+    use super::*;
+    use crate::session::{Difference, Entry, Journal, Outcome};
+    use crate::{ControlCommand, FaultId};
+
+    /// The clients' host is down when the recording has its first connection.
+    const SCENARIO: &str = "
+warmup = '1s'
+duration = '4s'
+cluster.nodes = 1
+fault = [{ at = '1s', kill = 'outside', for = '1s' }]
+";
+    /// ApiVersions in version 0, without a client id.
+    const REQUEST: Bytes = Bytes::from_static(&[0, 18, 0, 0, 0, 0, 0, 1, 255, 255]);
+
+    fn replay_by(build: &Build) -> (Result<Replayed, ReplayError<RunError>>, ServedRun) {
+        let source = ScenarioSource::Stored {
+            path: "s.toml".to_owned(),
+            text: SCENARIO.to_owned(),
+            removed_faults: RemovedFaults::default(),
+        };
+        let header = SessionHeader::new(&RunSpec::new(source, 1), &Build::new("0.2.0", "abc", true), 0);
+        let client = |ms: u64, id| {
+            let at = Time(ms * 1_000_000);
+            let conn = ConnId(id);
+            [Entry::Connect { at, conn, broker: 0, port: 9092 }, Entry::Request { at, conn, frame: REQUEST }]
+        };
+        let end = [
+            Entry::ControlCommand { at: Time(3_000_000_000), order: ControlCommand::Heal(FaultId(7)) },
+            Entry::Outcome(Outcome { events: 1, hash: 1, passed: false }),
+        ];
+
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let journal = Journal::create(file.path(), header.to_json()).unwrap();
+        assert!(journal.put([client(1_500, 1), client(2_500, 2), end].concat()));
+        journal.close().unwrap();
+
+        let mut session = SessionFile::open(file.path()).unwrap();
+        let prepared = PreparedRun::new(&session.spec().unwrap(), Preloaded::default(), Capture::default());
+        let mut served = ServedRun::new(prepared.unwrap(), 0).unwrap();
+        (session.replay(&mut served, build), served)
+    }
+
+    #[test]
+    fn a_session_of_another_build_is_replayed_past_the_inputs_that_no_longer_fit() {
+        let (replayed, served) = replay_by(&Build::new("0.3.0", "abc", true));
+        let replayed = replayed.unwrap();
+        let record = served.run.finish(&mut |_| ()).unwrap().record;
+
+        assert_eq!((replayed.inputs, replayed.skipped), (5, 3));
+        assert!(matches!(replayed.difference(&record), Some(Difference::Input(first)) if first.input == 1));
+        assert_eq!(record.outside.unwrap().responses, 1, "the second client is served under its new id");
+    }
+
+    #[test]
+    fn a_session_of_this_build_stops_at_the_first_of_them() {
+        let (replayed, _) = replay_by(&Build::new("0.2.0", "abc", true));
+        assert!(matches!(replayed, Err(ReplayError::Diverged(first)) if first.input == 1));
+    }
+}
