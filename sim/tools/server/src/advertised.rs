@@ -30,20 +30,30 @@ impl Advertised {
     pub(crate) fn translate(&self, body: &mut ResponseKind) {
         match body {
             ResponseKind::Metadata(metadata) => {
-                metadata.brokers.iter_mut().for_each(|b| self.replace(&mut b.host, &mut b.port));
+                for broker in &mut metadata.brokers {
+                    self.replace(&mut broker.host, &mut broker.port);
+                }
             }
             ResponseKind::FindCoordinator(found) => {
                 self.replace(&mut found.host, &mut found.port);
-                found.coordinators.iter_mut().for_each(|c| self.replace(&mut c.host, &mut c.port));
+                for coordinator in &mut found.coordinators {
+                    self.replace(&mut coordinator.host, &mut coordinator.port);
+                }
             }
             ResponseKind::DescribeCluster(cluster) => {
-                cluster.brokers.iter_mut().for_each(|b| self.replace(&mut b.host, &mut b.port));
+                for broker in &mut cluster.brokers {
+                    self.replace(&mut broker.host, &mut broker.port);
+                }
             }
             ResponseKind::Produce(produce) => {
-                produce.node_endpoints.iter_mut().for_each(|n| self.replace(&mut n.host, &mut n.port));
+                for node in &mut produce.node_endpoints {
+                    self.replace(&mut node.host, &mut node.port);
+                }
             }
             ResponseKind::Fetch(fetch) => {
-                fetch.node_endpoints.iter_mut().for_each(|n| self.replace(&mut n.host, &mut n.port));
+                for node in &mut fetch.node_endpoints {
+                    self.replace(&mut node.host, &mut node.port);
+                }
             }
             _ => {}
         }

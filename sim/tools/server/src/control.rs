@@ -125,6 +125,7 @@ async fn parse(request: Request<Incoming>) -> Result<ControlRequest, BadRequest>
     if let Some(why) = origin::refusal(request.headers()) {
         return Err(BadRequest::new(StatusCode::FORBIDDEN, why));
     }
+
     let file = |content_type, text| Ok(ControlRequest::GetFile { content_type, text });
     let path = request.uri().path().to_owned();
     match (request.method(), path.as_str()) {

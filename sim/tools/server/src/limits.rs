@@ -105,7 +105,8 @@ mod tests {
 
     #[test]
     fn full_listener_waits_for_a_disconnect() {
-        let (limiter, limits) = (ConnectionLimiter::default(), Limits { connections: 1, ..Limits::NONE });
+        let limiter = ConnectionLimiter::default();
+        let limits = Limits { connections: 1, ..Limits::NONE };
         let only = limiter.take(&limits, from(1)).expect("there is room");
         let mut room = pin!(limiter.room(&limits));
         let mut context = Context::from_waker(Waker::noop());

@@ -78,16 +78,19 @@ impl Listener {
                 pending().await
             };
         };
+
         let socket = match &self.socket {
             Some(socket) => socket,
             None => self.socket.insert(bind(self.address)?.listen(BACKLOG)?),
         };
+
         loop {
             self.limiter.room(limits).await;
             let Ok((stream, from)) = socket.accept().await else {
                 sleep(ACCEPT_BACKOFF).await;
                 continue;
             };
+
             match self.limiter.take(limits, from.ip()) {
                 Ok(permit) => {
                     let peer = PeerId(self.last_peer.fetch_add(1, Ordering::Relaxed));

@@ -42,7 +42,8 @@ pub(crate) async fn serve(
     events: Sender<Event>,
 ) {
     http::serve(listener, move |request, local| {
-        let (all, events) = (all.clone(), events.clone());
+        let all = all.clone();
+        let events = events.clone();
         async move {
             match (request.method(), request.uri().path()) {
                 (&Method::GET | &Method::HEAD, "/" | "/metrics") => scrape(target, &events).await,

@@ -12,7 +12,8 @@ use hyper::http::uri::Authority;
 /// origin, which `Host` gives away. Scripts may use any name.
 pub(crate) fn refusal(headers: &HeaderMap) -> Option<&'static str> {
     let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
-    let (host, origin) = (text(HOST).unwrap_or_default(), text(ORIGIN));
+    let host = text(HOST).unwrap_or_default();
+    let origin = text(ORIGIN);
     if origin.is_some_and(|origin| origin.strip_prefix("http://") != Some(host)) {
         return Some("requests from other web pages are not allowed; remove the Origin header");
     }

@@ -28,7 +28,8 @@ impl Outgoing {
 
     /// Appends a response.
     pub(crate) fn put(&mut self, response: &Response) -> Result<(), MessageError> {
-        let (frames, apart) = (self.frames.len(), self.apart.len());
+        let frames = self.frames.len();
+        let apart = self.apart.len();
         let Response { correlation_id, api_version, body, .. } = response;
         encode_response_frame_vectored(
             *correlation_id,
@@ -129,7 +130,8 @@ mod tests {
             body: Box::new(ResponseKind::Metadata(MetadataResponse::default())),
         };
         let responses = [fetched(&[20_000, 10, 30_000]), metadata, fetched(&[40_000])];
-        let (mut out, mut expected) = (Outgoing::default(), BytesMut::new());
+        let mut out = Outgoing::default();
+        let mut expected = BytesMut::new();
         for round in [1, 77, 20_000, usize::MAX] {
             expected.clear();
             for response in &responses {

@@ -93,9 +93,18 @@ impl Peers {
                     self.tally.ended += 1;
                     return true;
                 };
-                let (in_flight, silent) = Default::default();
+
                 self.by_conn.insert(conn, peer);
-                self.peers.insert(peer, Peer { conn, link, in_flight, silent, login_responses: 0 });
+                self.peers.insert(
+                    peer,
+                    Peer {
+                        conn,
+                        link,
+                        in_flight: VecDeque::new(),
+                        silent: VecDeque::new(),
+                        login_responses: 0,
+                    },
+                );
                 if let Some((subject, certificate_login)) = certified {
                     self.log_in(peer, (certificate_login.login)(&subject), cluster);
                 }
@@ -144,7 +153,8 @@ impl Peers {
     fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
-            let (correlation_id, version) = (request.correlation_id, request.api_version);
+            let correlation_id = request.correlation_id;
+            let version = request.api_version;
             let mut frame = BytesMut::new();
             encode_request_frame(correlation_id, version, &request.client_id, &request.body, &mut frame)
                 .and_then(|()| cluster.request(peer.conn, request, frame.split_off(4).freeze()))
@@ -184,6 +194,7 @@ impl Peers {
                         peer.login_responses -= 1;
                         continue;
                     }
+
                     self.tally.responses += 1;
                     let cost = peer.in_flight.pop_front().expect("a request is answered once");
                     peer.link.respond(response, cost);
@@ -197,13 +208,17 @@ impl Peers {
                 _ => {}
             }
         }
+
+        // A request without a response is done once the broker has caught up with its connection.
         let peers = &mut self.peers;
         self.silent.retain(|id| {
             let Some(peer) = peers.get_mut(id) else { return false };
             if cluster.unread(peer.conn) > UNREAD_MAX {
                 return true;
             }
-            peer.silent.drain(..).for_each(|cost| peer.link.done(cost));
+            for cost in peer.silent.drain(..) {
+                peer.link.done(cost);
+            }
             false
         });
     }

@@ -161,7 +161,9 @@ impl Server {
         let _inside = self.runtime.enter();
         let asked = Arc::new(AtomicBool::new(false));
         for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
-            let (mut signals, owner, asked) = (signal(kind)?, self.to_owner.clone(), asked.clone());
+            let mut signals = signal(kind)?;
+            let owner = self.to_owner.clone();
+            let asked = asked.clone();
             self.runtime.spawn(async move {
                 while signals.recv().await.is_some() {
                     if asked.swap(true, Ordering::Relaxed) || owner.send(Event::Stop).is_err() {

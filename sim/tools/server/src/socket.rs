@@ -207,6 +207,7 @@ fn open(
     let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
     let before_login = before_login.filter(|_| subject.is_none());
     let login = Arc::new(Login::new(before_login.is_some()));
+
     let incoming = RequestReader {
         peer,
         events: events.clone(),
@@ -220,11 +221,13 @@ fn open(
     if events.send(Event::Opened { peer, broker, subject, link }).is_err() {
         return;
     }
+
     let reader = tokio::spawn(async move {
         let end = incoming.read(reading).await;
         let refused = end.err().map(|refused| refused.to_string());
         notify(&incoming.events, Event::Closed { peer, refused });
     });
+
     tokio::spawn(async move {
         // The socket is closed however this ends.
         match write(writing, taken, &advertised, &budget).await {
@@ -270,16 +273,19 @@ impl RequestReader {
                 // space.
                 let place = self.queue.clone().acquire_many_owned(within(expected, 1, QUEUED_MAX)).await;
                 let Ok(queued) = place else { return Ok(()) };
+
                 let request = edge::request(frame.clone())?;
                 unpaid = memory_max(&frame, &request).saturating_sub(expected);
                 if let RequestKind::SaslHandshake(handshake) = &*request.body {
                     self.login.choose(&handshake.mechanism);
                 }
+
                 let event = Event::Request { peer: self.peer, request, frame, cost, queued };
                 if self.events.send(event).is_err() {
                     return Ok(());
                 }
             }
+
             make_room(&mut received);
             match timeout(IDLE_MAX, socket.read_buf(&mut received)).await {
                 Ok(Ok(bytes)) if bytes > 0 => {}
@@ -372,6 +378,7 @@ async fn write(
             response = next;
             paid += cost as usize;
         }
+
         let mut pieces = out.take();
         // Without a flush, TLS could buffer the tail until the next response.
         let written = async {
@@ -379,6 +386,7 @@ async fn write(
             socket.flush().await
         };
         taken(written).await?;
+
         drop(pieces);
         budget.add_permits(paid);
         out.shrink();
@@ -409,7 +417,8 @@ mod tests {
 
     fn incoming(peer: u64, events: mpsc::Sender<Event>, queue: Arc<Semaphore>) -> RequestReader {
         let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
-        let (peer, login) = (PeerId(peer), Arc::new(Login::new(false)));
+        let peer = PeerId(peer);
+        let login = Arc::new(Login::new(false));
         RequestReader { peer, events, budget, queue, login, before_login: 0 }
     }
 
@@ -571,7 +580,8 @@ mod tests {
     #[test]
     fn large_requests_are_rejected_before_login() {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("it starts");
-        let (small, large) = (frame(9, &records(1, 100)), frame(9, &records(1, 1000)));
+        let small = frame(9, &records(1, 100));
+        let large = frame(9, &records(1, 1000));
         let sent = |mechanisms: &[&'static str], steps: &[i16]| {
             let (events, taken) = mpsc::channel();
             runtime.block_on(async {

@@ -81,6 +81,7 @@ impl Tls {
                 config.with_client_cert_verifier(verifier)
             }
         };
+
         let private = PrivateKeyDer::from_pem_slice(read(key)?.as_bytes()).map_err(|error| match error {
             pem::Error::NoItemsFound => {
                 let what = "no unencrypted PEM private key found; to decrypt a key, run \

@@ -97,7 +97,9 @@ pub(super) fn fewer_partitions(case: &Case) -> Vec<Edit> {
 }
 
 pub(super) fn one_partition_each(case: &mut Case) {
-    (0..tables(&case.file, "topic").count()).for_each(|index| set_partitions(case, index, 1));
+    for index in 0..tables(&case.file, "topic").count() {
+        set_partitions(case, index, 1);
+    }
 }
 
 fn set_partitions(case: &mut Case, index: usize, count: i64) {
@@ -168,7 +170,11 @@ pub(super) fn drop_settings(case: &Case) -> Vec<Edit> {
     let removals = std::rc::Rc::new(setting_removals(&case.file));
     let remove = |range: std::ops::Range<usize>| {
         let removals = removals.clone();
-        edit(move |case| removals[range.clone()].iter().for_each(|remove| remove(case)))
+        edit(move |case| {
+            for remove in &removals[range.clone()] {
+                remove(case);
+            }
+        })
     };
     chunks(removals.len()).map(remove).collect()
 }
@@ -211,7 +217,11 @@ fn smaller_counts(case: &Case, list: &str, key: &str) -> impl Iterator<Item = (u
 }
 
 fn edit_table(list: &'static str, index: usize, change: impl Fn(&mut Table) + 'static) -> Edit {
-    edit(move |case| tables_mut(&mut case.file, list).nth(index).into_iter().for_each(&change))
+    edit(move |case| {
+        if let Some(table) = tables_mut(&mut case.file, list).nth(index) {
+            change(table);
+        }
+    })
 }
 
 fn truncate(table: &mut Table, key: &str, length: i64) {

@@ -119,7 +119,8 @@ pub(super) fn drop_one_fault(case: &Case) -> Vec<Edit> {
 pub(super) fn close_gaps(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
     for gap in case.moments().windows(2).rev() {
-        let (until, seconds) = (gap[1], (gap[1] - gap[0]).0 / SECOND.0);
+        let until = gap[1];
+        let seconds = (gap[1] - gap[0]).0 / SECOND.0;
         let lengths = [seconds.saturating_sub(1), seconds / 2, seconds / 4];
         edits.extend(lengths.map(|seconds| edit(move |case| case.cut(until, Span::from_secs(seconds)))));
     }

@@ -177,6 +177,7 @@ impl Entry {
         let text = |payload: &mut Bytes| String::from_utf8(payload.split_off(0).into()).ok();
         let conn = |payload: &mut Bytes| payload.try_get_u64().map(ConnId);
         let at = |payload: &mut Bytes| payload.try_get_u64().map(Time);
+
         Ok(Some(match payload.try_get_u8()? {
             HEADER => match text(payload) {
                 Some(text) => Entry::Header(text),

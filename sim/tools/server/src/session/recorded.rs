@@ -143,7 +143,9 @@ impl<C: Cluster> Cluster for Recorded<C> {
 
     fn arrivals(&mut self) -> Vec<Input> {
         let mut arrivals = self.cluster.arrivals();
-        arrivals.iter_mut().for_each(|input| self.masker.arrival(input));
+        for input in &mut arrivals {
+            self.masker.arrival(input);
+        }
         arrivals
     }
 

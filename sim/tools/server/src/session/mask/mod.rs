@@ -75,7 +75,9 @@ impl Masker {
                 true
             }
             RequestKind::AlterUserScramCredentials(alter) => {
-                alter.upsertions.iter_mut().for_each(|upsertion| self.keys.replace(upsertion));
+                for upsertion in &mut alter.upsertions {
+                    self.keys.replace(upsertion);
+                }
                 true
             }
             RequestKind::AlterConfigs(alter) => {

@@ -28,7 +28,8 @@ impl Keys {
     /// Remembers a credential, and replaces it by that of a stand-in.
     pub fn replace(&mut self, upsertion: &mut ScramCredentialUpsertion) {
         let salted = std::mem::replace(&mut upsertion.salted_password, Bytes::from(HIDDEN));
-        let (salt, iterations) = (&upsertion.salt, upsertion.iterations);
+        let salt = &upsertion.salt;
+        let iterations = upsertion.iterations;
         let is_acceptable = (MIN_ITERATIONS..=MAX_ITERATIONS).contains(&iterations);
         let Some(mechanism) = ScramMechanism::from_id(upsertion.mechanism).filter(|_| is_acceptable) else {
             return;
@@ -90,7 +91,8 @@ impl Exchange {
         let ["n" | "y", acting_as, name, nonce, ..] = message.splitn(5, ',').collect::<Vec<_>>()[..] else {
             return None;
         };
-        let (name, nonce) = (name.strip_prefix("n=")?, nonce.strip_prefix("r=")?);
+        let name = name.strip_prefix("n=")?;
+        let nonce = nonce.strip_prefix("r=")?;
         // The cluster refuses any other authorization id.
         let acting_as = if acting_as.strip_prefix("a=") == Some(name) { "" } else { acting_as };
 
