@@ -1,11 +1,15 @@
-//! Draws p99 against load.
+//! Draws p99 against load, for the page and for the terminal.
 
-use super::SizeRecord;
-use crate::axis::ValueAxis;
+use trial_text::format::span;
+
+use super::{SizeRecord, SizingRun};
 use crate::bench::bytes_rate;
-use crate::chart::{Curve, CurveStyle, Ink, by_percentile};
-use crate::latency::{legend, log_label};
+use crate::draw::axis::ValueAxis;
+use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
+use crate::draw::labels::{legend, log_label};
 
+/// The length of a bar that reaches the goal.
+const BAR: usize = 30;
 const NOTE: &str = "p99 of producing, simulated, on a logarithmic scale. A dashed line that leaves the chart \
                     leads to the first load that overloads the cluster.";
 
@@ -13,14 +17,15 @@ const NOTE: &str = "p99 of producing, simulated, on a logarithmic scale. A dashe
 pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     let runs = || record.curves.iter().flat_map(|curve| &curve.runs);
     let latencies = || runs().filter_map(|run| run.p99_ns).chain(record.p99_goal_ns);
-    let (load, height) =
-        (|rate: f64| rate * record.record_bytes as f64, |ns: u64| (ns.max(1) as f64).log10());
+    let load = |rate: f64| rate * record.record_bytes as f64;
+    let height = |ns: u64| (ns.max(1) as f64).log10();
     let highest = runs().filter(|run| run.p99_ns.is_some()).map(|run| run.rate).fold(record.rate, f64::max);
     let x = ValueAxis::linear(load(highest) * 1.1);
     let (low, high) = latencies().min().zip(latencies().max()).unwrap_or((1_000_000, 1_000_000_000));
     let y = ValueAxis::log10(low - low / 5, high.saturating_mul(2));
 
-    let (mut curves, mut names) = (Vec::new(), Vec::new());
+    let mut curves = Vec::new();
+    let mut names = Vec::new();
     let mut draw = |ink, curve_style, name: Option<&'static str>, points| {
         curves.push(Curve { ink, curve_style, segments: vec![points] });
         names.extend(name.map(|name| (ink, curve_style, name)));
@@ -38,6 +43,32 @@ pub(super) fn p99_against_load(record: &SizeRecord) -> String {
     }
     let peak = load(record.rate);
     draw(Ink::Base, CurveStyle::Line(3), Some("peak load"), vec![(peak, y.low), (peak, y.high)]);
+
     let svg = by_percentile("p99 against load", &x, &|at| bytes_rate(*at), &y, &log_label, &curves);
     format!("{}<div class=\"scroll\">{svg}</div>\n<p class=\"note\">{NOTE}</p>\n", legend(&names))
+}
+
+/// Draws a bar for each run's p99, with the goal as a vertical line.
+pub(super) fn bars(record: &SizeRecord) -> String {
+    let slowest = record.curves.iter().flat_map(|curve| &curve.runs).filter_map(|run| run.p99_ns).max();
+    let full = record.p99_goal_ns.or(slowest).unwrap_or(1).max(1);
+    let line = if record.p99_goal_ns.is_some() { "|" } else { "" };
+    let bar = |run: &SizingRun| {
+        let Some(p99) = run.p99_ns else {
+            return format!("overloaded: carries {}", record.throughput(run.carried));
+        };
+        let marks = "#".repeat(((p99 * BAR as u64).div_ceil(full) as usize).min(2 * BAR));
+        let (within, beyond) = marks.split_at(marks.len().min(BAR));
+        format!("{:>8}  {within:BAR$}{line}{beyond}", span(p99))
+    };
+
+    let goal = record.p99_goal_ns.map(|goal| format!("{:1$}| goal: {2}\n", "", 40 + BAR, span(goal)));
+    let mut out = goal.unwrap_or_default();
+    for curve in &record.curves {
+        for (n, run) in curve.runs.iter().enumerate() {
+            let state = if n == 0 { curve.state.describe() } else { "" };
+            out += &format!("  {state:15}{:>11}  {}\n", record.throughput(run.rate), bar(run).trim_end());
+        }
+    }
+    out
 }

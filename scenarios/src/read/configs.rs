@@ -6,6 +6,7 @@ use toml::Value;
 use trial_client::properties::{ClientKind, Translation};
 use trial_metadata::config::{ConfigKind, ConfigScope};
 use trial_node::config::plain_value;
+use trial_service::ConfigNames;
 use trial_text::{folded, properties};
 
 use super::findings::Findings;
@@ -141,11 +142,11 @@ pub(super) fn server(scope: ConfigScope, config: &mut Node, findings: &mut Findi
     config.content = Content::Table(by_name.into_values().collect());
 }
 
-/// Rewrites the configs of a query. They are validated later.
-pub(super) fn streams(config: &mut Node, findings: &mut Findings) {
+/// Rewrites the configs of a service. They are validated later.
+pub(super) fn service(names: ConfigNames, config: &mut Node, findings: &mut Findings) {
     let mut by_name = BTreeMap::new();
     for (entry, value) in take_entries(config, findings) {
-        let name = trial_query::Settings::standard_name(&entry.key);
+        let name = (names.standard)(&entry.key);
         if by_name.insert(name.clone(), rewritten(&entry, &name, &plain_value(&name, &value))).is_some() {
             findings.problems.push((entry.at, format!("config {name} is set twice; remove one of them")));
         }

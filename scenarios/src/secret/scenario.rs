@@ -3,11 +3,8 @@
 use toml::{Table, Value};
 
 use super::Mask;
+use crate::Scenario;
 use crate::change::ChangeError;
-use crate::model::Scenario;
-
-/// The parts of a file that can hold configs, scripts or commands.
-const PARTS: [&str; 6] = ["cluster", "topic", "workload", "query", "admin", "fault"];
 
 impl Scenario {
     /// Returns the scenario as a simulated run uses and saves it. No secret but the password of one of its users
@@ -33,7 +30,9 @@ impl Scenario {
     pub(crate) fn masked_file(&self, mask: &Mask) -> Table {
         let mut file = self.file();
         file.get_mut("about").into_iter().for_each(|about| rewrite(about, |text| mask.text(text)));
-        for (_, part) in file.iter_mut().filter(|(name, _)| PARTS.contains(&name.as_str())) {
+
+        let can_hold_secrets = |name: &str| name == "cluster" || self.lists().any(|list| list == name);
+        for (_, part) in file.iter_mut().filter(|(name, _)| can_hold_secrets(name)) {
             let entries = match part {
                 Value::Array(entries) => entries.as_mut_slice(),
                 one => std::slice::from_mut(one),

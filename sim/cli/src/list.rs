@@ -39,8 +39,8 @@ pub fn list(args: &ListArgs) -> Result<bool> {
 }
 
 fn checkers() {
-    for property in trial_scenarios::PROPERTIES {
-        say!("{:<26} {}\n{:<26}   [{}]", property.name, property.about, "", property.source);
+    for property in trial_scenarios::all_properties() {
+        say!("{:<26} {}\n{:<26}   [{}]", property.name(), property.about, "", property.source);
     }
 }
 

@@ -14,10 +14,8 @@ use trial_bench::scenario::Cluster;
 use trial_bench::simulated::Setup;
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
-use trial_net::remote::{
-    ClientProperties, ClusterAdmin, LogDir, Needs, NewTopic, Remote, Security, bootstrap,
-};
 use trial_node::{Behavior, Endpoint, Span};
+use trial_remote::{ClientProperties, ClusterAdmin, LogDir, Needs, NewTopic, Remote, Security, bootstrap};
 use trial_reports::words;
 use trial_runner::Member;
 use trial_scenarios::machines::Fleet;
@@ -202,7 +200,7 @@ impl RemoteCluster {
         let bytes_of = |load: &Load| {
             let mean = load.mean_value_bytes();
             let per_s = match &load.pace {
-                trial_client::Pace::Steady(rate) => {
+                trial_workloads::Pace::Steady(rate) => {
                     let records = u128::from(rate.records) * 1_000_000_000 / u128::from(rate.per.0.max(1));
                     u64::try_from(records).unwrap_or(u64::MAX).saturating_mul(mean)
                 }

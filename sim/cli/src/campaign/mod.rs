@@ -40,7 +40,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     let is_stopped =
         args.merge.is_none() && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
 
-    campaign.compare_queries(&mut pool)?;
+    campaign.compare_results(&mut pool)?;
     if !results.no_shrink {
         let progress = &mut |size| status.show(format!("shrinking: {size}"));
         campaign.shrink(&mut Shrinker { pool: &mut pool, runs_max: results.effort.shrink_runs, progress })?;

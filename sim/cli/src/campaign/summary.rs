@@ -25,7 +25,7 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     for group in &summary.groups {
         print_group(group, &campaign.folder_of(group));
     }
-    summary.queries.iter().for_each(|query| say!("\n{query}"));
+    summary.results.values().flatten().for_each(|totals| say!("\n{totals}"));
     print_alerts(summary);
     print_coverage(summary);
 }

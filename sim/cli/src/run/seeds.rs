@@ -18,7 +18,7 @@ use crate::flags::Range;
 use crate::input::{duration, recipe};
 use crate::out::{self, complain, repeat, say};
 use crate::rerun;
-use crate::summary::{print_failures, verdict};
+use crate::summary::print_failures;
 
 /// Runs the seeds. Returns true if all passed.
 pub fn run(
@@ -121,7 +121,7 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         "{:<20} seed {:<6} {} {} {} records acknowledged, {} violations{}{}{causes}{harm}",
         record.scenario,
         record.seed,
-        verdict(record),
+        record.verdict_in_words(),
         record.trace_hash,
         record.acked_records,
         record.violations.len(),
@@ -129,7 +129,6 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         record.variant,
     );
     if record.verdict == Verdict::Fail {
-        out::chains::print_chains(record);
         print_failures(record);
         say!("repeat: {repeat}");
     }

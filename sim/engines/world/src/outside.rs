@@ -9,6 +9,7 @@ use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Message, Node, Re
 use trial_wire::message::MessageError;
 
 use crate::config::MachineProfile;
+use crate::error::Unsendable;
 use crate::machine::Machine;
 use crate::net::EndState;
 use crate::step::{hash_message, hash_notice};
@@ -68,7 +69,14 @@ impl<N: Node> World<N> {
         let Some(pipe) = self.outside_mut(host).conns.get(conn) else { return Ok(()) };
         let mut message = Message::Request(request);
         let (now, wire) = (self.sim.now, self.config.wire);
-        let size = hash_message(&mut self.sim.trace, now, host.0, conn.0, &mut message, wire)?;
+        let size =
+            hash_message(&mut self.sim.trace, now, host.0, conn.0, &mut message, wire).map_err(|error| {
+                match error {
+                    Unsendable::Kafka(error) => error,
+                    Unsendable::Http(_) => unreachable!("the message is Kafka's"),
+                }
+            })?;
+
         let mut send = Effect::Send { conn, message };
         self.record(host, &send);
         let place = self.sim.net.messages.insert(&mut send);

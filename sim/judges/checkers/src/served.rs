@@ -4,11 +4,11 @@ use trial_node::{NodeId, Time};
 use trial_wire::Batches;
 use trial_wire::messages::FetchResponse;
 
-use crate::PropertyInfo;
 use crate::violation::Findings;
+use crate::{Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "served-checksum",
+    property: Property::ServedChecksum,
     about: "Every batch that a broker sends to clients or followers has a valid checksum, even after disk \
             corruption.",
     source: "Kafka documentation, Record Batch: crc; KIP-98",
@@ -43,7 +43,8 @@ mod tests {
         let topic = FetchableTopicResponse::default()
             .with_topic(TopicName(StrBytes::from_static_str("orders")))
             .with_partitions(vec![data]);
-        let mut out = Findings::default();
+        let mut out = Findings::new(&[INFO.property]);
+        out.of(INFO.property);
         check(Time::ZERO, NodeId(1), &FetchResponse::default().with_responses(vec![topic]), &mut out);
         for violation in out.violations() {
             assert!(violation.evidence[0].contains("of orders-3"), "{violation:?}");

@@ -11,9 +11,9 @@ use trial_wire::{BatchBuilder, Compression, ErrorCode};
 
 use crate::log::{OffsetAndEpoch, RaftError, ReplicatedLog};
 use crate::messages;
-use crate::output::{AppendError, Output, RaftContext, RequestToken};
+use crate::output::{RaftAppendError, RaftContext, RaftOutput, RequestToken};
 use crate::raft::{Raft, ValidOffset};
-use crate::role::{HeldFetch, PendingBatch, Replica, Role};
+use crate::role::{HeldFetch, PendingBatch, QuorumRole, ReplicaProgress};
 
 /// The maximum size of the records in one batch, as in Kafka.
 const BATCH_BYTES_MAX: usize = 8 << 20;
@@ -30,26 +30,28 @@ impl<L: ReplicatedLog> Raft<L> {
         ctx: &mut RaftContext<'_>,
         epoch: LeaderEpoch,
         values: &[Bytes],
-    ) -> Result<Offset, AppendError> {
+    ) -> Result<Offset, RaftAppendError> {
         assert!(!values.is_empty(), "an append has at least one record");
         let (known, current) = self.leader_and_epoch();
-        let Role::Leader(leader) = &self.role else {
-            return Err(AppendError::NotLeader { epoch, current, leader: known });
+        let QuorumRole::Leader(leader) = &self.role else {
+            return Err(RaftAppendError::NotLeader { epoch, current, leader: known });
         };
         if epoch != current {
-            return Err(AppendError::NotLeader { epoch, current, leader: known });
+            return Err(RaftAppendError::NotLeader { epoch, current, leader: known });
         }
+
         let size = values.iter().map(|value| BatchBuilder::record_size_bound(None, Some(value), &[])).sum();
         if size > BATCH_BYTES_MAX {
-            return Err(AppendError::TooLarge { size, max: BATCH_BYTES_MAX });
+            return Err(RaftAppendError::TooLarge { size, max: BATCH_BYTES_MAX });
         }
         let full = |pending: &PendingBatch| pending.builder.uncompressed_size() + size > BATCH_BYTES_MAX;
         if leader.pending.as_ref().is_some_and(full) {
             self.write_pending(ctx)?;
         }
+
         let end = self.log.end_offset();
         let write_at = ctx.now.mono + self.config.append_linger;
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             panic!("writing a batch does not end a leadership");
         };
         let pending = leader.pending.get_or_insert_with(|| {
@@ -57,6 +59,7 @@ impl<L: ReplicatedLog> Raft<L> {
             builder.base_offset(end.0).leader_epoch(epoch.0);
             PendingBatch { builder, next_offset: end, write_at }
         });
+
         for value in values {
             pending.builder.push(ctx.now.wall_ms, None, Some(value), &[]);
             pending.next_offset += 1;
@@ -65,7 +68,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     pub(crate) fn write_pending(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         match leader.pending.take() {
@@ -86,7 +89,7 @@ impl<L: ReplicatedLog> Raft<L> {
         }
         self.changed = true;
         let end = self.log.end_offset();
-        if let Role::Leader(leader) = &mut self.role {
+        if let QuorumRole::Leader(leader) = &mut self.role {
             leader.flushed = end;
         }
         self.answer_held(ctx, |held| held.offset < end)?;
@@ -95,7 +98,7 @@ impl<L: ReplicatedLog> Raft<L> {
 
     fn maybe_commit(&mut self, ctx: &mut RaftContext<'_>) -> Result<(), RaftError> {
         let majority = self.config.majority();
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         let Some(high_watermark) = leader.maybe_advance_high_watermark(majority) else {
@@ -111,7 +114,7 @@ impl<L: ReplicatedLog> Raft<L> {
         ctx: &mut RaftContext<'_>,
         due: impl Fn(&HeldFetch) -> bool,
     ) -> Result<(), RaftError> {
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
         if !leader.held.iter().any(&due) {
@@ -122,7 +125,7 @@ impl<L: ReplicatedLog> Raft<L> {
         for held in due {
             let partition = self.read_for_fetch(ctx, &held)?;
             let body = messages::fetch_response(&self.config, held.api_version, self.status(None), partition);
-            self.outputs.push_back(Output::Response { token: held.token, body: body.into() });
+            self.outputs.push_back(RaftOutput::Response { token: held.token, body: body.into() });
         }
         Ok(())
     }
@@ -153,6 +156,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(partition) = messages::fetch_partition(version, request) else {
             return top_level(ErrorCode::InvalidRequest);
         };
+
         let replica = messages::fetch_replica(version, request);
         let epoch = LeaderEpoch(partition.current_leader_epoch);
         let malformed = request.max_wait_ms < 0
@@ -164,6 +168,7 @@ impl<L: ReplicatedLog> Raft<L> {
         if error.is_some() {
             return Ok(Some(messages::fetch_error(&self.config, version, self.status(error))));
         }
+
         let wait = Span::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
         let fetch = HeldFetch {
             token,
@@ -171,12 +176,14 @@ impl<L: ReplicatedLog> Raft<L> {
             offset: Offset(partition.fetch_offset),
             last_fetched_epoch: partition.last_fetched_epoch,
             max_bytes: request.max_bytes.min(partition.partition_max_bytes),
+            // Only version 18 tells the leader which high watermark the follower knows (KIP-1166).
             high_watermark: if version >= 18 { partition.high_watermark } else { i64::MAX },
             deadline: ctx.now.mono + wait,
         };
         if let Some(replica) = replica {
             self.record_fetch(ctx, replica, &fetch)?;
         }
+
         let has_updates = |partition: &fetch_response::PartitionData| {
             partition.records.as_ref().is_some_and(|records| !records.is_empty())
                 || partition.diverging_epoch.epoch >= 0
@@ -187,7 +194,8 @@ impl<L: ReplicatedLog> Raft<L> {
         if wait == Span::ZERO || has_updates(&partition) {
             return Ok(Some(messages::fetch_response(&self.config, version, self.status(None), partition)));
         }
-        if let Role::Leader(leader) = &mut self.role {
+
+        if let QuorumRole::Leader(leader) = &mut self.role {
             leader.held.push(fetch);
         }
         Ok(None)
@@ -202,23 +210,26 @@ impl<L: ReplicatedLog> Raft<L> {
     ) -> Result<(), RaftError> {
         let valid = self.validate(fetch.offset, LeaderEpoch(fetch.last_fetched_epoch)) == ValidOffset::Valid;
         let end = self.log.end_offset();
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             return Ok(());
         };
+
         leader.check_quorum(&self.config, id, ctx.now.mono);
+        // A diverging replica is alive, but its fetch offset says nothing about this log.
         if !valid {
             if let Some(voter) = leader.voter_mut(id) {
                 voter.last_contact = Some(ctx.now.mono);
             }
             return Ok(());
         }
+
         match leader.voter_mut(id) {
             Some(voter) => {
                 voter.fetched(ctx.now, fetch.offset, end);
                 self.maybe_commit(ctx)
             }
             None => {
-                let observer = leader.observers.entry(id).or_insert_with(|| Replica::new(id));
+                let observer = leader.observers.entry(id).or_insert_with(|| ReplicaProgress::new(id));
                 observer.fetched(ctx.now, fetch.offset, end);
                 Ok(())
             }
@@ -231,13 +242,15 @@ impl<L: ReplicatedLog> Raft<L> {
         fetch: &HeldFetch,
     ) -> Result<fetch_response::PartitionData, RaftError> {
         let known = match &self.role {
-            Role::Leader(leader) => leader.high_watermark,
+            QuorumRole::Leader(leader) => leader.high_watermark,
             _ => None,
         };
+
         let mut partition = fetch_response::PartitionData::default()
             .with_high_watermark(known.unwrap_or(Offset::UNKNOWN).0)
             .with_log_start_offset(self.log.start_offset().0)
             .with_records(Some(Bytes::new()));
+
         // An empty follower catches up faster from the snapshot than from the log.
         let valid = match self.snapshots.latest().filter(|_| fetch.offset == Offset::ZERO) {
             Some(latest) => ValidOffset::Snapshot(latest),
@@ -259,6 +272,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 partition.snapshot_id.end_offset = id.offset.0;
             }
         }
+
         Ok(partition)
     }
 
@@ -278,6 +292,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let Some(asked) = messages::fetch_snapshot_partition(request) else {
             return Ok(FetchSnapshotResponse::default().with_error_code(ErrorCode::InvalidRequest.code()));
         };
+
         let id =
             OffsetAndEpoch::new(Offset(asked.snapshot_id.end_offset), LeaderEpoch(asked.snapshot_id.epoch));
         let mut partition = fetch_snapshot_response::PartitionSnapshot::default().with_snapshot_id(
@@ -285,6 +300,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 .with_end_offset(id.offset.0)
                 .with_epoch(id.epoch.0),
         );
+
         let mut error = self.check_led_epoch(LeaderEpoch(asked.current_leader_epoch));
         if error.is_none() && !self.snapshots.contains(id) {
             error = Some(ErrorCode::SnapshotNotFound);
@@ -299,8 +315,9 @@ impl<L: ReplicatedLog> Raft<L> {
                 None => error = Some(ErrorCode::PositionOutOfRange),
             }
         }
+
         if error.is_none()
-            && let Role::Leader(leader) = &mut self.role
+            && let QuorumRole::Leader(leader) = &mut self.role
         {
             let replica = NodeId(request.replica_id.0);
             leader.check_quorum(&self.config, replica, ctx.now.mono);
@@ -308,6 +325,7 @@ impl<L: ReplicatedLog> Raft<L> {
                 voter.last_contact = Some(ctx.now.mono);
             }
         }
+
         Ok(messages::fetch_snapshot_response(&self.config, version, self.status(error), partition))
     }
 
@@ -324,15 +342,18 @@ impl<L: ReplicatedLog> Raft<L> {
             partition.error_code = ErrorCode::UnknownTopicOrPartition.code();
             return messages::describe_response(&self.config, version, partition);
         }
+
         let own = self.config.node_id;
         let epoch = self.election.epoch;
-        let Role::Leader(leader) = &mut self.role else {
+        let QuorumRole::Leader(leader) = &mut self.role else {
             partition.error_code = ErrorCode::NotLeaderOrFollower.code();
             return messages::describe_response(&self.config, version, partition);
         };
+
         leader.observers.retain(|_, observer| {
             observer.last_fetch.is_some_and(|fetch| now.mono.since(fetch.mono) < OBSERVER_SESSION_TIMEOUT)
         });
+
         let itself = describe_quorum_response::ReplicaState::default()
             .with_replica_id(BrokerId(own.0))
             .with_log_end_offset(leader.flushed.0)
@@ -341,6 +362,7 @@ impl<L: ReplicatedLog> Raft<L> {
         let mut voters: Vec<_> = leader.voters.iter().map(describe).collect();
         voters.push(itself);
         voters.sort_by_key(|voter| voter.replica_id);
+
         partition.leader_id = BrokerId(own.0);
         partition.leader_epoch = epoch.0;
         partition.high_watermark = leader.high_watermark.unwrap_or(Offset::UNKNOWN).0;
@@ -350,7 +372,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 }
 
-fn describe(replica: &Replica) -> describe_quorum_response::ReplicaState {
+fn describe(replica: &ReplicaProgress) -> describe_quorum_response::ReplicaState {
     describe_quorum_response::ReplicaState::default()
         .with_replica_id(BrokerId(replica.id.0))
         .with_log_end_offset(replica.end_offset.unwrap_or(Offset::UNKNOWN).0)

@@ -54,7 +54,9 @@ impl Driver {
     ) -> Result<(), RecordError> {
         let source = self.plan.topic_id(topic).filter(|id| !self.topics[id.0].readers.is_empty());
         let source = source.ok_or_else(|| RecordError::NotASource { topic: topic.into() })?;
-        self.tasks.iter_mut().for_each(|task| task.set_clock(timestamp));
+        for task in &mut self.tasks {
+            task.set_clock(timestamp);
+        }
         let mut result = self.deliver(source, key, value, timestamp);
         for _ in 0..=FOLLOW_UPS_MAX {
             let Some(next) = self.next_unread() else { return result };
@@ -109,7 +111,8 @@ impl Driver {
         let position = Position { partition: 0, offset: state.next_offset };
         let record = SourceRecord { topic, position, key, value, timestamp };
         state.next_offset += 1;
-        let (first_new, mut result) = (self.output.len(), Ok(()));
+        let first_new = self.output.len();
+        let mut result = Ok(());
         for &reader in &state.readers {
             let task = &mut self.tasks[reader];
             result = result.and(task.process(&record, &mut self.output)).and(task.flush(&mut self.output));

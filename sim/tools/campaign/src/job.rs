@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::RunRecord;
+use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
 use trial_runner::coverage::Reached;
 use trial_server::session::InputRef;
@@ -25,7 +25,7 @@ pub struct Job {
     pub coverage: bool,
     /// True to repeat a red run with recording on, for its chains of causes.
     pub explain: bool,
-    /// True for every row of the queries' results.
+    /// True for every row of the services' results.
     pub all_rows: bool,
     /// True for the whole record, as `trial run` prints it. Otherwise only the verdict matters.
     pub detailed: bool,
@@ -69,6 +69,8 @@ pub struct TopicShape {
 pub struct JobOutput {
     /// The run's record as one line of JSON.
     pub json: String,
+    /// The facts that the JSON leaves out.
+    pub typed: TypedFacts,
     /// The protocol states reached, if the job asked for them.
     pub reached: Reached,
     /// The topics of a session.
@@ -92,7 +94,7 @@ pub enum Breakdown {
     Refused(String),
     /// The simulator gave up on the run.
     #[error("{0}")]
-    Aborted(String),
+    Aborted(crate::Abort),
     /// The run does not fit into the memory budget, even with no other run beside it.
     #[error("{0}")]
     OutOfMemory(String),

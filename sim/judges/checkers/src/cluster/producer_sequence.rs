@@ -8,10 +8,10 @@ use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "producer-sequence",
+    property: Property::ProducerSequence,
     about: "In every replica's log, the sequence numbers of one producer id and epoch are contiguous, and an older \
             epoch never follows a newer one.",
     source: "KIP-98, idempotent producer",
@@ -35,6 +35,7 @@ impl ClusterProperty for ProducerSequence {
         if change.compacted || (change.appended.is_empty() && change.truncated_to.is_none()) {
             return;
         }
+
         let last = self.last.of(change);
         // A replica whose log directory was offline may have been truncated in the meantime. An empty one
         // may be a new replica, on a broker that the partition left earlier.
@@ -52,6 +53,7 @@ impl ClusterProperty for ProducerSequence {
                 );
             }
         }
+
         for batch in change.appended.iter().filter(|batch| is_sequenced(change, batch)) {
             let before = last
                 .insert(batch.producer_id, (batch.producer_epoch, batch.last_sequence, batch.last_offset));

@@ -12,13 +12,13 @@ use super::classic::ClassicGroup;
 use super::consumer::{self, ConsumerGroup};
 use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
-use super::record::{ConsumerGroupRecord, GroupMetadata, GroupRecord};
+use super::record::{ClassicGroupMetadata, ConsumerGroupRecord, GroupRecord};
 use super::refusal::{append_error, refuse};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
 use crate::{
-    Coordinator, CoordinatorContext, CorruptRecord, LogRecord, Marker, Output, Record, Request, SendId,
-    Ticket,
+    Coordinator, CoordinatorCall, CoordinatorContext, CoordinatorOutput, CoordinatorRecord, CorruptRecord,
+    LogRecord, Marker, SendId, Ticket,
 };
 
 /// Coordinates the groups in one partition of `__consumer_offsets`.
@@ -59,7 +59,7 @@ impl Group {
     }
 
     /// Appends tombstones for all of the group's records except its offsets.
-    pub(super) fn tombstones(&self, records: &mut Vec<Record>) {
+    pub(super) fn tombstones(&self, records: &mut Vec<CoordinatorRecord>) {
         match self {
             Group::Classic(group) => group.tombstones(records),
             Group::Consumer(group) => group.tombstones(records),
@@ -117,10 +117,11 @@ impl Coordinator for GroupCoordinator {
         ctx.schedule(Timer::OffsetExpiry, ctx.config.offsets_retention_check_interval);
     }
 
-    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: Request<'_>) {
-        let Request { call, version, client_id, client_host, describes, body } = request;
+    fn handle(&mut self, env: &mut CoordinatorContext<'_>, request: CoordinatorCall<'_>) {
+        let CoordinatorCall { call, version, client_id, client_host, describes, body } = request;
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         let caller = classic::Caller { call, version, client_id, client_host, describes };
+
         match body {
             RequestKind::JoinGroup(body) => classic::join(&mut self.groups, &mut ctx, caller, body),
             RequestKind::SyncGroup(body) => classic::sync(&mut self.groups, &mut ctx, caller, body),
@@ -238,7 +239,7 @@ impl Coordinator for GroupCoordinator {
         self.out.timers.next()
     }
 
-    fn poll_output(&mut self) -> Option<Output> {
+    fn poll_output(&mut self) -> Option<CoordinatorOutput> {
         self.out.poll()
     }
 
@@ -263,7 +264,7 @@ impl Coordinator for GroupCoordinator {
 }
 
 impl GroupCoordinator {
-    fn replay_classic(&mut self, id: &str, value: Option<GroupMetadata<'_>>) {
+    fn replay_classic(&mut self, id: &str, value: Option<ClassicGroupMetadata<'_>>) {
         let Some(value) = value else {
             if let Some(Group::Classic(_)) = self.groups.get(id.as_bytes()) {
                 self.groups.remove(id.as_bytes());
@@ -347,6 +348,7 @@ fn heartbeat(
                 } else {
                     ErrorCode::UnknownMemberId
                 };
+
                 let id = body.group_id.as_str();
                 let obstacle = ConsumerGroup::upgrade_obstacle(group, ctx.config);
                 let message = match obstacle.filter(|_| joins && !ctx.config.behavior.is_legacy()) {
@@ -360,9 +362,11 @@ fn heartbeat(
                     .with_error_message(Some(StrBytes::from_string(message)));
                 return ctx.out.respond(caller.call, response);
             };
+
             if !group.has_protocol() && ctx.config.behavior.has(KafkaFault::EarlyUpgradeKillsConsumer) {
                 return fail_early_upgrade(group, ctx, caller, &body.group_id);
             }
+
             group.tombstones(&mut before);
             upgraded.records(&mut before);
             let heartbeat = consumer::Heartbeat { caller, body, before };

@@ -17,25 +17,25 @@ pub static SYSTEM_COLUMNS: [(&str, Slot, Type); 5] = [
 ];
 
 pub fn system_slot(name: &str) -> Option<Slot> {
-    SYSTEM_COLUMNS.iter().find(|column| column.0 == name).map(|column| column.1)
+    SYSTEM_COLUMNS.iter().find(|(known, ..)| *known == name).map(|(_, slot, _)| *slot)
 }
 
 /// A source in a `FROM` clause.
-pub struct Input {
+pub struct FromSource {
     pub alias: String,
     pub source: Source,
     /// The key, value and system columns.
     pub columns: Vec<(Column, ColumnId)>,
 }
 
-impl Input {
-    pub fn new(input: usize, alias: String, source: Source) -> Input {
+impl FromSource {
+    pub fn new(input: usize, alias: String, source: Source) -> FromSource {
         let schema = &source.schema;
         let slots = (0..schema.key.len())
             .map(|index| Slot::of_key(index, schema.key.len()))
             .chain((0..).map(Slot::Value));
         let system =
-            SYSTEM_COLUMNS.iter().filter(|column| source.window.is_some() || !column.1.is_window_bound());
+            SYSTEM_COLUMNS.iter().filter(|(_, slot, _)| source.window.is_some() || !slot.is_window_bound());
         let system = system.map(|(name, slot, ty)| (Column::new(*name, ty.clone()), *slot));
         let columns = schema
             .columns()
@@ -44,7 +44,7 @@ impl Input {
             .chain(system)
             .map(|(column, slot)| (column, ColumnId { input, slot }))
             .collect();
-        Input { alias, source, columns }
+        FromSource { alias, source, columns }
     }
 
     pub fn find(&self, name: &str, at: usize) -> Option<Expr> {
@@ -59,7 +59,7 @@ impl Input {
 
 impl<'a> Binder<'a> {
     /// Returns the input with this alias or name, or all inputs.
-    pub fn inputs_named(&self, name: Option<&str>, at: usize) -> Result<&'a [Input]> {
+    pub fn inputs_named(&self, name: Option<&str>, at: usize) -> Result<&'a [FromSource]> {
         let (inputs, Some(name)) = (self.inputs, name) else { return Ok(self.inputs) };
         let by_alias = inputs.iter().find(|input| input.alias == name);
         if let Some(input) = by_alias.or_else(|| inputs.iter().find(|input| input.source.name == name)) {
@@ -121,8 +121,7 @@ impl<'a> Binder<'a> {
     /// Names an expression in a message.
     pub fn describe(&self, expr: &Expr) -> String {
         let input = expr.column().map(|id| &self.inputs[id.input]);
-        let column =
-            input.and_then(|input| input.columns.iter().find(|column| Some(column.1) == expr.column()));
+        let column = input.and_then(|input| input.columns.iter().find(|(_, id)| Some(*id) == expr.column()));
         match (input.zip(column), &self.synthetic_key) {
             (Some((_, (column, _))), _) if self.inputs.len() == 1 => format!("`{}`", column.name),
             (Some((input, (column, _))), _) => format!("`{}.{}`", input.alias, column.name),

@@ -10,7 +10,7 @@ use crate::bind::Binder;
 use crate::bind::coerce::{convert, is_assignable};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Op};
-use crate::syntax::{Name, Node};
+use crate::syntax::{ExprNode, Name};
 use crate::{Insert, Source, SourceKind, Statement};
 
 const ROWTIME: &str = "ROWTIME";
@@ -20,9 +20,10 @@ impl Catalog {
         &self,
         name: &Name,
         mut columns: Vec<Name>,
-        values: &[Node],
+        values: &[ExprNode],
     ) -> Result<Statement> {
-        let (sink, at) = (self.live_source(name)?, name.at);
+        let sink = self.live_source(name)?;
+        let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
             sink.window.is_none(),
@@ -30,20 +31,24 @@ impl Catalog {
             "`{}` is windowed; insert into the stream that it comes from",
             sink.name
         );
+
         if columns.is_empty() {
             columns.extend(sink.schema.columns().map(|column| Name { text: column.name.clone(), at }));
         }
         let mut given = self.assign_values(&sink, &columns, values)?;
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
+
         let mut row =
             |columns: &[Column]| Value::row(columns.iter().map(|column| given.remove(&column.name).into()));
-        let (key, value) = (row(&sink.schema.key), row(&sink.schema.value));
+        let key = row(&sink.schema.key);
+        let value = row(&sink.schema.value);
         if sink.kind == SourceKind::Table
             && let Some(index) = key.items().iter().position(Value::is_null)
         {
             bail!(at, "a table's row needs its primary key; give `{}` a value", sink.schema.key[index].name);
         }
+
         let key = sink.key_codec.to_bytes(if key.items().len() > 1 { &key } else { key.field(0) });
         Ok(Statement::Insert(Insert {
             key,
@@ -57,7 +62,7 @@ impl Catalog {
         &self,
         sink: &Source,
         names: &[Name],
-        values: &[Node],
+        values: &[ExprNode],
     ) -> Result<BTreeMap<String, Value>> {
         let listed = || names.iter().map(|name| &*name.text).collect::<Vec<_>>().join(", ");
         ensure!(
@@ -67,6 +72,7 @@ impl Catalog {
             listed(),
             values.len()
         );
+
         let row_time = Column::new(ROWTIME, Type::BigInt);
         let columns = || sink.schema.columns().chain([&row_time]);
         let mut given = BTreeMap::new();
@@ -88,10 +94,11 @@ impl Catalog {
                 name.text
             );
         }
+
         Ok(given)
     }
 
-    fn evaluate(&self, node: &Node, column: &Column) -> Result<Value> {
+    fn evaluate(&self, node: &ExprNode, column: &Column) -> Result<Value> {
         let expr = Binder::default().scalar(node, "VALUES")?;
         ensure!(
             is_assignable(&expr.ty, &column.ty),

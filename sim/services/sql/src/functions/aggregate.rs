@@ -73,6 +73,7 @@ impl Aggregate {
         at: usize,
     ) -> Result<Expr> {
         let wrong = wrong_arguments(&args, usage, at);
+
         let mut take_literal = |allowed: bool, ty: Type| {
             let allowed = allowed && args.len() > 1;
             args.pop_if(|last| allowed && last.ty == ty && last.constant().is_some())?.constant().cloned()
@@ -82,6 +83,7 @@ impl Aggregate {
         let limit = take_literal(matches!(kind, Earliest | Latest | Top | TopDistinct), Type::Int)
             .and_then(|count| count.as_i64());
         ensure!(limit.is_none_or(|count| count > 0), at, "the count must be at least 1");
+
         let input = match (kind, &args[..]) {
             (Count, []) => Expr::literal(true.into(), at),
             (Correlation, [x, y]) if x.ty.is_number() && y.ty.is_number() => bundle(args, at),
@@ -90,6 +92,7 @@ impl Aggregate {
             (_, [only]) if kind != Correlation => only.clone(),
             _ => return Err(wrong),
         };
+
         let aggregate = Aggregate {
             kind,
             limit: limit.map(|count| count as usize),
@@ -207,13 +210,18 @@ impl Aggregate {
             Count => self.tally(state, later, later.as_i64().unwrap_or(0)),
             Sum if later.is_null() => *state = Value::Null,
             Sum | Min | Max => self.add(state, later),
-            Histogram | Attribute => later
-                .entries()
-                .iter()
-                .for_each(|(key, count)| self.tally(state, key, count.as_i64().unwrap_or(0))),
+            Histogram | Attribute => {
+                for (key, count) in later.entries() {
+                    self.tally(state, key, count.as_i64().unwrap_or(0));
+                }
+            }
             Average | Deviation | Variance => add_moments(state, doubles(later)),
             Correlation => add_sums(state, doubles(later)),
-            _ => later.items().iter().for_each(|item| self.add(state, item)),
+            _ => {
+                for item in later.items() {
+                    self.add(state, item);
+                }
+            }
         }
     }
 
@@ -305,20 +313,24 @@ fn add_sums(state: &mut Value, terms: [f64; 6]) {
 /// Combines counts, sums, and sums of squared deviations, by the formula of Chan, Golub and LeVeque.
 fn add_moments(state: &mut Value, [m, more, more_spread]: [f64; 3]) {
     let [n, sum, spread] = doubles(state);
-    let (gap, weight) = (n * more - m * sum, n * m * (n + m));
+    let gap = n * more - m * sum;
+    let weight = n * m * (n + m);
     let between = if weight == 0.0 { 0.0 } else { gap * gap / weight };
     set_doubles(state, [n + m, sum + more, spread + more_spread + between]);
 }
 
 fn count_key(state: &mut Value, key: &Value, weight: i64) {
     let mut entries = state.entries().to_vec();
-    match entries.binary_search_by(|entry| entry.0.cmp(key)) {
-        Ok(index) => entries[index].1 = entries[index].1.as_i64().map(|count| count + weight).into(),
+    match entries.binary_search_by(|(known, _)| known.cmp(key)) {
+        Ok(index) => {
+            let (_, count) = &mut entries[index];
+            *count = count.as_i64().map(|count| count + weight).into();
+        }
         Err(index) if entries.len() < HISTOGRAM_KEYS_MAX => {
             entries.insert(index, (key.clone(), weight.into()))
         }
         Err(_) => {}
     }
-    entries.retain(|entry| entry.1.as_i64() > Some(0));
+    entries.retain(|(_, count)| count.as_i64() > Some(0));
     *state = Value::Map(entries.into());
 }

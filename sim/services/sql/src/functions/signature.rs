@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_streams::{Type, Value};
 
-use super::{Args, Call, Definition, Regex, Zone, calendar};
+use super::{Args, FunctionDefinition, Regex, ScalarCall, Zone, calendar};
 use crate::bind::coerce::{common_type, convert, spells_time};
 use crate::error::{Mistake, Result};
 use crate::expr::{Expr, Op};
@@ -147,12 +147,12 @@ impl Function {
     }
 }
 
-impl Call {
+impl ScalarCall {
     /// Calls the first overload that accepts the arguments.
     pub fn bind(name: &str, mut args: Vec<Expr>, at: usize) -> Result<Expr> {
         let overloads = || super::all().filter(|definition| definition.name() == name);
         let chosen = overloads().find_map(|definition| match definition {
-            Definition::Scalar(function) | Definition::Table(function) => {
+            FunctionDefinition::Scalar(function) | FunctionDefinition::Table(function) => {
                 Some((function, function.accept(&args)?))
             }
             _ => None,
@@ -160,11 +160,11 @@ impl Call {
         let Some((function, (kinds, t))) = chosen else {
             return Err(wrong_arguments(
                 &args,
-                &overloads().map(Definition::usage).collect::<Vec<_>>().join(" or "),
+                &overloads().map(FunctionDefinition::usage).collect::<Vec<_>>().join(" or "),
                 at,
             ));
         };
-        let mut call = Call { function, regex: None };
+        let mut call = ScalarCall { function, regex: None };
         for (kind, arg) in kinds.into_iter().zip(&mut args) {
             convert(arg, &kind.ty(&t))?;
             if let Some(text) = arg.constant().and_then(Value::as_str) {

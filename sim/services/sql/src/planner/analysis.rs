@@ -6,20 +6,20 @@ use trial_streams::{Column, Type, WindowKind, Windows};
 use super::join_rules::{self, JoinStep};
 use super::ranking::{self, Ranking, SortKey};
 use super::select_list::{self, Item};
-use crate::bind::{Binder, Input, require_boolean};
+use crate::bind::{Binder, FromSource, require_boolean};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Op, Slot};
 use crate::functions::Aggregate;
-use crate::syntax::{Condition, Emit, Node, Select, WindowClause};
+use crate::syntax::{Condition, Emit, ExprNode, Select, WindowClause};
 use crate::{Catalog, SourceKind};
 
 /// A query whose names and types are checked.
-pub struct Analysis {
+pub struct QueryAnalysis {
     pub at: usize,
-    pub inputs: Vec<Input>,
+    pub inputs: Vec<FromSource>,
     pub joins: Vec<JoinStep>,
     pub filter: Option<Filter>,
-    pub shape: Shape,
+    pub shape: QueryShape,
     /// The parts of the result's key, each with its name in messages.
     pub keys: Vec<(Expr, String)>,
     /// The selected columns, then those that only `ORDER BY` needs.
@@ -36,7 +36,7 @@ pub struct Filter {
 }
 
 /// The step after `FROM` and `WHERE`.
-pub enum Shape {
+pub enum QueryShape {
     Project,
     PartitionBy,
     Aggregate(Grouping),
@@ -50,14 +50,15 @@ pub struct Grouping {
     pub is_final: bool,
 }
 
-impl Analysis {
-    pub fn new(select: &Select, catalog: &Catalog) -> Result<Analysis> {
+impl QueryAnalysis {
+    pub fn new(select: &Select, catalog: &Catalog) -> Result<QueryAnalysis> {
         let inputs = inputs(select, catalog)?;
         let mut binder = Binder::new(&inputs);
         let (joins, key_choices) = join_rules::analyze(select, &mut binder)?;
         let filter = filter(&select.filter, &mut |node| binder.scalar(node, "WHERE"))?;
         let group_by = key_list(&select.group_by, &mut binder, "GROUP BY")?;
         let partition_by = key_list(&select.partition_by, &mut binder, "PARTITION BY")?;
+
         binder.has_window = select.window.is_some();
         let mut items = select_list::bind(select, &partition_by, &mut binder)?;
         let selected = items.len();
@@ -68,15 +69,17 @@ impl Analysis {
         {
             catalog.limit_collections(expr);
         }
+
         let results: Vec<_> =
             items.iter().map(|item| &item.expr).chain(having.as_ref().map(|having| &having.expr)).collect();
         let aggregates = results.iter().any(|expr| expr.find(Op::is_aggregate).is_some());
         check_clauses(select, &results, aggregates, inputs[0].source.kind)?;
+
         let (shape, keys) = if aggregates {
             results.iter().try_for_each(|expr| check_grouped(expr, &group_by, &binder))?;
             let is_final = select.emit == Some(Emit::Final);
             (
-                Shape::Aggregate(Grouping {
+                QueryShape::Aggregate(Grouping {
                     at: select.window.map_or(select.at, |clause| clause.at),
                     windows: select.window.map(|clause| windows(clause, is_final)),
                     having,
@@ -87,17 +90,18 @@ impl Analysis {
         } else if select.partition_by.is_empty() {
             let is_selected = |key: &&Expr| items.iter().any(|item| item.expr == **key);
             (
-                Shape::Project,
+                QueryShape::Project,
                 key_choices
                     .iter()
                     .map(|choices| choices.iter().find(is_selected).unwrap_or(&choices[0]).clone())
                     .collect(),
             )
         } else {
-            (Shape::PartitionBy, partition_by)
+            (QueryShape::PartitionBy, partition_by)
         };
+
         let keys = keys.iter().map(|key| (key.clone(), binder.describe(key))).collect();
-        Ok(Analysis {
+        Ok(QueryAnalysis {
             at: select.at,
             inputs,
             joins,
@@ -112,7 +116,7 @@ impl Analysis {
     }
 
     pub fn grouping(&self) -> Option<&Grouping> {
-        if let Shape::Aggregate(grouping) = &self.shape { Some(grouping) } else { None }
+        if let QueryShape::Aggregate(grouping) = &self.shape { Some(grouping) } else { None }
     }
 
     pub fn kind(&self) -> SourceKind {
@@ -138,7 +142,7 @@ impl Analysis {
 
     /// Hides the groups of a table that all rows have left. A query that follows changes must show that they did.
     pub fn skip_empty_groups(&mut self) {
-        let Shape::Aggregate(Grouping { having, at, .. }) = &mut self.shape else { return };
+        let QueryShape::Aggregate(Grouping { having, at, .. }) = &mut self.shape else { return };
         if self.inputs[0].source.kind == SourceKind::Stream || self.keys.is_empty() {
             return;
         }
@@ -173,10 +177,11 @@ impl Analysis {
     }
 }
 
-fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<Input>> {
-    let mut inputs = Vec::<Input>::new();
+fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<FromSource>> {
+    let mut inputs = Vec::<FromSource>::new();
     for relation in [&select.from].into_iter().chain(select.joins.iter().map(|join| &join.relation)) {
-        let (source, alias) = (catalog.live_source(&relation.name)?, &relation.alias);
+        let source = catalog.live_source(&relation.name)?;
+        let alias = &relation.alias;
         let is_new = inputs.iter().all(|input| input.source.name != source.name);
         ensure!(
             is_new,
@@ -190,21 +195,21 @@ fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<Input>> {
             "two sources are called `{}`; rename one with AS",
             alias.text
         );
-        inputs.push(Input::new(inputs.len(), alias.text.clone(), source));
+        inputs.push(FromSource::new(inputs.len(), alias.text.clone(), source));
     }
     Ok(inputs)
 }
 
 fn filter(
     condition: &Option<Condition>,
-    bind: &mut dyn FnMut(&Node) -> Result<Expr>,
+    bind: &mut dyn FnMut(&ExprNode) -> Result<Expr>,
 ) -> Result<Option<Filter>> {
     let Some(Condition { node, text }) = condition else { return Ok(None) };
     let expr = bind(node)?;
     require_boolean(&expr).map(|()| Some(Filter { expr, text: text.clone() }))
 }
 
-fn key_list(nodes: &[Node], binder: &mut Binder, clause: &str) -> Result<Vec<Expr>> {
+fn key_list(nodes: &[ExprNode], binder: &mut Binder, clause: &str) -> Result<Vec<Expr>> {
     let mut keys = Vec::new();
     for node in nodes {
         let key = binder.scalar(node, clause)?;
@@ -238,10 +243,12 @@ fn check_clauses(select: &Select, results: &[&Expr], aggregates: bool, input: So
             "GROUP BY and HAVING need an aggregate function; select one, such as COUNT(*)"
         );
     }
+
     if let Some(node) = select.partition_by.first() {
         ensure!(!aggregates, node.at, "GROUP BY already sets the key; remove PARTITION BY");
         ensure!(is_stream, node.at, "a table cannot get a new key with PARTITION BY; use GROUP BY");
     }
+
     if let Some(window) = select.window {
         ensure!(
             aggregates,
@@ -250,11 +257,13 @@ fn check_clauses(select: &Select, results: &[&Expr], aggregates: bool, input: So
         );
         ensure!(is_stream, window.at, "a table cannot be windowed; read its topic as a stream");
     }
+
     ensure!(
         select.emit != Some(Emit::Final) || select.window.is_some(),
         select.at,
         "only windows have final results; add WINDOW, or use EMIT CHANGES"
     );
+
     if let Some(call) = results.iter().find_map(|expr| expr.find(Op::is_explode)) {
         ensure!(
             !aggregates,

@@ -5,10 +5,10 @@ use trial_streams::{Column, JoinWindows};
 use super::check_key_type;
 use super::select_list::Aliases;
 use crate::SourceKind::{Stream, Table};
-use crate::bind::{Binder, Input};
+use crate::bind::{Binder, FromSource};
 use crate::error::{Result, bail, ensure};
 use crate::expr::{Comparison, Expr, Slot};
-use crate::syntax::{Form, Join, JoinType, Select};
+use crate::syntax::{Form, JoinClause, JoinType, Select};
 
 /// Joins the next input to the result so far.
 #[derive(Clone, Debug, PartialEq)]
@@ -39,6 +39,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
     let inputs = binder.inputs;
     let mut keys: Vec<Vec<Expr>> = inputs[0].keys(select.at).into_iter().map(|key| vec![key]).collect();
     let mut steps = Vec::new();
+
     for (join, index) in select.joins.iter().zip(1..) {
         let [(owner, left), (_, right)] = sides(join, index, binder)?;
         let is_known_key = matches!(&keys[..], [equal] if equal.contains(&left));
@@ -48,9 +49,11 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
             && steps.iter().all(|step: &JoinStep| step.method == Method::PrimaryKey);
         let left = JoinSide { is_key: is_known_key || is_primary, on: left };
         let right = JoinSide { is_key: right.slot() == Some(Slot::Key), on: right };
+
         let step =
             JoinStep { ty: join.ty, method: method(join, &inputs[..=index], &left, &right)?, left, right };
         check_windows(&step, &inputs[owner], &inputs[index], join.at)?;
+
         if step.method != Method::ForeignKey {
             check_partitions(&inputs[0], &inputs[index], join.relation.name.at)?;
             let mut equal = if is_known_key { keys.remove(0) } else { vec![step.left.on.clone()] };
@@ -59,6 +62,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
         }
         steps.push(step);
     }
+
     if let (Some(last), [equal]) = (steps.last(), &mut keys[..]) {
         equal.retain(|key| key.column().is_some());
         if equal.is_empty() {
@@ -71,13 +75,15 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
 }
 
 /// Returns the two sides of the condition with the input of each, the new input last.
-fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr); 2]> {
-    let (on, alias) = (&join.on, &join.relation.alias.text);
+fn sides(join: &JoinClause, index: usize, binder: &mut Binder) -> Result<[(usize, Expr); 2]> {
+    let on = &join.on;
+    let alias = &join.relation.alias.text;
     ensure!(
         matches!(on.form, Form::Compare(Comparison::Eq)),
         on.at,
         "ON takes one equality, such as a.id = b.id; move other conditions to WHERE"
     );
+
     let mut side = |side: usize| {
         let expr = binder.scalar(&on.args[side], "ON")?;
         let mut owners: Vec<_> = expr.parts().filter_map(Expr::column).map(|id| id.input).collect();
@@ -87,25 +93,29 @@ fn sides(join: &Join, index: usize, binder: &mut Binder) -> Result<[(usize, Expr
         };
         Ok((owner, expr))
     };
-    let (a, b) = (side(0)?, side(1)?);
-    let [left, right] = if a.0 < b.0 { [a, b] } else { [b, a] };
+
+    let mut sides = [side(0)?, side(1)?];
+    sides.sort_by_key(|(input, _)| *input);
+    let [(left_input, left), (right_input, right)] = &sides;
     ensure!(
-        left.0 < index && right.0 == index,
+        *left_input < index && *right_input == index,
         on.at,
         "ON must compare `{alias}` with a source that comes before it"
     );
     ensure!(
-        left.1.ty == right.1.ty,
+        left.ty == right.ty,
         on.at,
         "the join compares {} with {}; CAST one side so that the keys have one type",
-        left.1.ty,
-        right.1.ty
+        left.ty,
+        right.ty
     );
-    check_key_type(&left.1.ty, on.at).map(|()| [left, right])
+    check_key_type(&left.ty, on.at)?;
+    Ok(sides)
 }
 
-fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> Result<Method> {
-    let (at, other) = (join.at, &inputs[inputs.len() - 1].source);
+fn method(join: &JoinClause, inputs: &[FromSource], left: &JoinSide, right: &JoinSide) -> Result<Method> {
+    let at = join.at;
+    let other = &inputs[inputs.len() - 1].source;
     let method = match (inputs[0].source.kind, other.kind, join.within) {
         (Stream, Stream, Some(windows)) => return Ok(Method::Streams(windows)),
         (Stream, Stream, None) => {
@@ -131,6 +141,7 @@ fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> R
         }
         _ => Method::ForeignKey,
     };
+
     ensure!(
         matches!(join.ty, JoinType::Inner | JoinType::Left),
         at,
@@ -139,7 +150,7 @@ fn method(join: &Join, inputs: &[Input], left: &JoinSide, right: &JoinSide) -> R
     Ok(method)
 }
 
-fn check_windows(step: &JoinStep, left: &Input, right: &Input, at: usize) -> Result<()> {
+fn check_windows(step: &JoinStep, left: &FromSource, right: &FromSource, at: usize) -> Result<()> {
     ensure!(
         left.source.window == right.source.window,
         at,
@@ -155,10 +166,13 @@ fn check_windows(step: &JoinStep, left: &Input, right: &Input, at: usize) -> Res
     Ok(())
 }
 
-fn check_partitions(left: &Input, right: &Input, at: usize) -> Result<()> {
-    let (left, right) = (&left.source, &right.source);
+fn check_partitions(left: &FromSource, right: &FromSource, at: usize) -> Result<()> {
+    let left = &left.source;
+    let right = &right.source;
     let (fewer, more) = if left.partitions < right.partitions { (left, right) } else { (right, left) };
-    let (name, count, kind) = (&fewer.name, more.partitions, fewer.kind);
+    let name = &fewer.name;
+    let count = more.partitions;
+    let kind = fewer.kind;
     ensure!(
         fewer.partitions == count,
         at,

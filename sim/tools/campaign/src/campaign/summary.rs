@@ -9,7 +9,7 @@ use trial_runner::spec::Build;
 use super::alerts::AlertTotals;
 use super::journal::Entry;
 use super::plans::SeedPlan;
-use super::queries::QueryTotals;
+use super::results::ResultTotals;
 use crate::Failure;
 use crate::shrink::Saved;
 
@@ -47,9 +47,9 @@ pub struct Summary {
     pub coverage: Vec<Area>,
     /// The firings of the alert rules, if any were given.
     pub alerts: Option<AlertTotals>,
-    /// The different results of each persistent query.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub queries: Vec<QueryTotals>,
+    /// The different results of services, under the key that each has in a run's record.
+    #[serde(flatten)]
+    pub results: BTreeMap<&'static str, Vec<ResultTotals>>,
     /// For a merged campaign: the shards that are missing or did not finish.
     pub gaps: Vec<String>,
     /// The runs by the build that made them. It is shown only if another build than this one made some.
@@ -143,7 +143,7 @@ impl Summary {
         if let Some(alerts) = &entry.facts.alerts {
             self.alerts.get_or_insert_default().add(alerts, repeat);
         }
-        QueryTotals::add_run(&mut self.queries, entry);
+        ResultTotals::add_run(&mut self.results, entry);
         for cause in &entry.facts.tolerated {
             *self.tolerated.entry(cause.clone()).or_default() += 1;
         }

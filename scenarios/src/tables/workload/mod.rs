@@ -1,0 +1,103 @@
+//! The `[[workload]]` table. Its entries are defined by `trial_workloads`.
+
+mod fit;
+
+use std::collections::BTreeSet;
+
+use trial_node::OpenError;
+use trial_workloads::{Corpus, InvalidField, Pipeline, Workload};
+
+use crate::Scenario;
+use crate::check::{Problems, unknown_topic};
+use crate::plan::{ClientNumbers, client_workload};
+
+pub(crate) const CLIENTS_MAX: u32 = 1_000;
+
+impl Scenario {
+    /// The group ids of all workloads and services.
+    pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
+        let of_services = self.inventories().flat_map(|inventory| &inventory.groups).map(String::as_str);
+        self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_services)
+    }
+
+    /// The pipelines. Workloads that are instances of the same one count once.
+    pub fn pipelines(&self) -> impl Iterator<Item = Pipeline<'_>> {
+        let mut groups = BTreeSet::new();
+        let all = self.workloads.iter().filter_map(|workload| workload.get_ref().pipeline());
+        all.filter(move |pipeline| groups.insert(pipeline.group))
+    }
+
+    /// The transactional ids of all workloads and services.
+    pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
+        let of_services = self.inventories().flat_map(|inventory| inventory.transactional_ids.clone());
+        self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref())).chain(of_services)
+    }
+
+    /// The first transactional id that two workloads have in common.
+    pub fn shared_transactional_id(&self) -> Option<String> {
+        let mut seen = BTreeSet::new();
+        self.transactional_ids().find(|id| !seen.insert(id.clone()))
+    }
+
+    /// The total number of records and transactions that rate-driven workloads will start.
+    pub fn planned_load(&self) -> u128 {
+        self.workloads.iter().map(|w| u128::from(w.get_ref().scheduled(self.warmup, self.duration))).sum()
+    }
+
+    pub(crate) fn check_workload(&self, index: usize, workload: &Workload, problems: &mut Problems) {
+        let clients = workload.clients();
+        if (1..=CLIENTS_MAX).contains(&clients) {
+            problems.extend(self.wrong_client(index));
+        } else {
+            problems.add("clients", format!("clients = {clients}: must be from 1 to {CLIENTS_MAX}"));
+        }
+        for topic in workload.topics() {
+            let unknown = unknown_topic(topic, || self.topics.iter().map(|t| t.get_ref().name.as_str()));
+            problems.extend(unknown.map(|what| (format!("\"{topic}\""), what)));
+        }
+        problems.extend(self.conflicting_config(workload));
+        problems.extend(self.wrong_user(workload));
+        for InvalidField { needle, what } in workload.check().err().into_iter().chain(self.misfits(index)) {
+            problems.add(needle, what);
+        }
+    }
+
+    /// Builds one client's config, so that the client's own validation runs too.
+    fn wrong_client(&self, index: usize) -> Option<(String, String)> {
+        let workload = self.workloads[index].get_ref();
+        let corpus = Corpus::new(vec![bytes::Bytes::new()]);
+        let error = match client_workload(self, index, 0, ClientNumbers::default(), &corpus) {
+            Err(InvalidField { needle, what }) => return Some((needle.to_owned(), what)),
+            // The client would only repeat these in other words.
+            Ok(_) if workload.check().is_err() || self.wrong_user(workload).is_some() => return None,
+            Ok(client) => client.check().err()?,
+        };
+        let key = if let OpenError::Config { key, .. } = &error { key.clone() } else { String::new() };
+        Some((key, error.to_string()))
+    }
+
+    /// Finds a consumer config that conflicts with another setting in the file. Returns its key and the
+    /// error.
+    fn conflicting_config(&self, workload: &Workload) -> Option<(&'static str, String)> {
+        let config = workload.consumer().filter(|consumer| consumer.group.is_some())?.config;
+        if config.contains_key("group.id") {
+            let what = "group.id: differs from the workload's `group`; remove one of them".to_owned();
+            return Some(("group.id", what));
+        }
+        if config.contains_key("group.protocol") && !self.variants.group_protocol.is_empty() {
+            let what = "group.protocol: also set in [variants]; remove one of them".to_owned();
+            return Some(("group.protocol", what));
+        }
+        None
+    }
+}
+
+fn group(workload: &Workload) -> Option<&str> {
+    workload.consumer()?.group
+}
+
+fn transactional_ids(workload: &Workload) -> impl Iterator<Item = String> {
+    let prefix = workload.producer().and_then(|producer| producer.transactional_id_prefix());
+    let clients = workload.clients();
+    prefix.into_iter().flat_map(move |prefix| (0..clients).map(move |client| format!("{prefix}-{client}")))
+}

@@ -1,0 +1,73 @@
+//! A run as Prometheus would see it through the JMX exporter, kafka_exporter and Kubernetes.
+//!
+//! Gauges are read from the nodes at each scrape. Counters and request times come from watching their
+//! messages. Neither can influence the run.
+
+mod catalog;
+mod counters;
+mod exporter;
+mod kubelet;
+mod lag;
+mod monitor;
+mod naming;
+mod node;
+mod probe;
+mod quantiles;
+mod requests;
+mod series;
+mod store;
+mod targets;
+mod text;
+mod topics;
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::Arc;
+
+use trial_node::Span;
+
+pub use catalog::Metric;
+pub(crate) use lag::Survey;
+pub use monitor::Monitor;
+pub(crate) use naming::{Advice, Naming};
+pub use naming::{Exporter, ExporterError};
+pub use probe::{Probe, Unanswered};
+pub use store::Samples;
+pub use targets::{Kubernetes, ScrapeTarget};
+pub use text::Exported;
+
+use crate::alerts::Rules;
+
+/// The scrape interval of Prometheus's example configuration.
+pub const SCRAPE_INTERVAL: Span = Span::from_secs(15);
+
+/// The settings of the Prometheus that watches a run.
+#[derive(Clone, Default)]
+pub struct Monitoring {
+    /// The time between scrapes and between rule evaluations. Defaults to [`SCRAPE_INTERVAL`].
+    pub interval: Option<Span>,
+    /// Adds the labels and series of a Strimzi cluster.
+    pub kubernetes: Option<Kubernetes>,
+    /// Labels to set on every target.
+    pub labels: BTreeMap<String, String>,
+    /// The rules to evaluate at the end of the run.
+    pub rules: Option<Arc<Rules>>,
+    /// Keeps every sample for an export if true.
+    pub export: bool,
+    /// The exporter that names the brokers' metrics. Without one, the names of all usual exporters work.
+    pub exporter: Option<Arc<Exporter>>,
+}
+
+/// Campaigns store a digest of this text, so a setting that they may lack appears only if it is used.
+impl fmt::Debug for Monitoring {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Monitoring { interval, kubernetes, labels, rules, export, exporter } = self;
+        let mut text = f.debug_struct("Monitoring");
+        text.field("interval", interval).field("kubernetes", kubernetes).field("labels", labels);
+        text.field("rules", rules).field("export", export);
+        if let Some(exporter) = exporter {
+            text.field("exporter", exporter);
+        }
+        text.finish()
+    }
+}

@@ -1,0 +1,212 @@
+//! Watches a cluster's nodes and scrapes them.
+
+use std::collections::BTreeMap;
+
+use trial_broker::Broker;
+use trial_node::view::BrokerView;
+use trial_node::{Effect, Input, NodeId, Time, TraceEvent};
+use trial_scenarios::{Scenario, log_dirs};
+use trial_world::{StepFacts, StepInput};
+
+use super::kubelet::{Pod, Volume};
+use super::lag::OffsetHistory;
+use super::node::NodeMetrics;
+use super::targets::{Source, targets};
+use super::{Metric, Monitoring, Naming, Probe, SCRAPE_INTERVAL, Samples, Unanswered, exporter};
+
+/// Kafka's number for the state of a broker that serves.
+const RUNNING: u8 = 3;
+
+/// The exporters of a cluster, and the Prometheus that scrapes them.
+#[derive(Clone, Debug)]
+pub struct Monitor {
+    pub(crate) settings: Monitoring,
+    /// The results of the periodic scrapes.
+    pub samples: Samples,
+    exporters: Exporters,
+}
+
+/// The state that exporters keep between scrapes.
+#[derive(Clone, Debug)]
+struct Exporters {
+    nodes: BTreeMap<NodeId, NodeExporter>,
+    history: OffsetHistory,
+    /// The highest epoch of each KIP-848 group on any node so far.
+    group_epochs: BTreeMap<String, i32>,
+}
+
+#[derive(Clone, Debug)]
+struct NodeExporter {
+    metrics: NodeMetrics,
+    volumes: Vec<Volume>,
+}
+
+impl Monitor {
+    /// Watches `nodes`, each with its host's name. The first scrape is at the end of the warm-up, so that
+    /// counters have a value from before any load.
+    pub fn new(
+        settings: Monitoring,
+        scenario: &Scenario,
+        nodes: &[(NodeId, &str)],
+        wall_start_ms: i64,
+    ) -> Monitor {
+        let naming = Naming::new(settings.exporter.clone(), settings.rules.as_deref());
+        let read = settings.rules.as_ref().map(|rules| naming.read_by(rules)).unwrap_or_default();
+        let wants = |metric| settings.export || read.contains(&metric);
+
+        let first = Time::ZERO + scenario.warmup;
+        let interval = settings.interval.unwrap_or(SCRAPE_INTERVAL);
+        let mut samples = Samples::new(targets(&settings, nodes), first, interval, wall_start_ms, &wants);
+        samples.naming = naming;
+
+        // Without `log.dirs`, the whole disk is one volume.
+        let mut directories = log_dirs(&scenario.cluster.config);
+        directories.resize(directories.len().max(1), String::new());
+        let volumes =
+            directories.into_iter().map(|directory| Volume { directory, used_bytes: 0, is_full: false });
+        let node = NodeExporter { metrics: NodeMetrics::default(), volumes: volumes.collect() };
+
+        let exporters = Exporters {
+            nodes: nodes.iter().map(|(id, _)| (*id, node.clone())).collect(),
+            history: OffsetHistory::default(),
+            group_epochs: BTreeMap::new(),
+        };
+        Monitor { settings, samples, exporters }
+    }
+
+    /// Counts an input that `broker` is about to handle, and that has waited since it `arrived`.
+    pub fn input(&mut self, arrived: Time, at: Time, input: &Input, broker: &Broker) {
+        self.exporters.node_mut(broker).metrics.counters.input(arrived, at, input, broker);
+    }
+
+    /// Counts a step of `broker`.
+    pub fn step(&mut self, step: &StepFacts<'_>, broker: &Broker) {
+        let metrics = &mut self.exporters.node_mut(broker).metrics;
+        if matches!(step.input, StepInput::Open) {
+            metrics.restart(step.at);
+        }
+        metrics.counters.step(step, broker);
+
+        for effect in step.effects {
+            match effect {
+                // Every controller counts it when it replays the record.
+                Effect::Trace(TraceEvent::LeaderElected { unclean: true, .. }) => {
+                    for node in self.exporters.nodes.values_mut() {
+                        node.metrics.counters.unclean_elections += 1;
+                    }
+                }
+                Effect::Trace(TraceEvent::LogDirOffline { directory, what }) if what.contains("ENOSPC") => {
+                    for volume in &mut self.exporters.node_mut(broker).volumes {
+                        volume.ran_full(directory);
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns the time of the next periodic scrape.
+    pub fn next_scrape(&self) -> Time {
+        self.samples.time_of(self.samples.scrapes)
+    }
+
+    /// Makes the next periodic scrape. `probes` has all servers, by node id.
+    pub fn tick(&mut self, now: Time, probes: &[Probe<'_>]) {
+        let Monitor { settings, samples, exporters } = self;
+        for (node, probe) in exporters.nodes.values_mut().zip(probes) {
+            node.metrics.tick(now, probe.busy, probe.node, &mut exporters.group_epochs);
+            if let (Some(broker), Some(_)) = (probe.node, &settings.kubernetes) {
+                node.volumes.iter_mut().for_each(|volume| volume.measure(broker));
+            }
+        }
+        if let Some(survey) = Probe::survey(probes) {
+            exporters.history.tick(now, &survey);
+        }
+
+        if settings.export || settings.rules.is_some() {
+            for target in 0..samples.targets.len() {
+                let is_up = exporters.scrape(settings, target, now, probes, samples).is_ok();
+                samples.put(&[], &[(Metric::Up, is_up.into())]);
+            }
+        }
+        samples.end_scrape();
+    }
+
+    /// Lists the exporter, the nodes, and the kubelet if there is one.
+    pub fn targets(&self) -> &[super::ScrapeTarget] {
+        &self.samples.targets
+    }
+
+    /// Answers a real Prometheus with the current metrics of one of [`Monitor::targets`], in its text format.
+    ///
+    /// # Errors
+    /// [`Unanswered`] if a fault keeps the target from answering.
+    pub fn exposition(&self, target: usize, now: Time, probes: &[Probe<'_>]) -> Result<String, Unanswered> {
+        let Monitor { settings, samples, exporters } = self;
+        let targets = vec![samples.targets[target].clone()];
+        let mut out = Samples::new(targets, now, samples.interval, samples.wall_start_ms, &|_| true);
+        out.naming = samples.naming.clone();
+
+        exporters.scrape(settings, 0, now, probes, &mut out)?;
+        out.end_scrape();
+        Ok(out.exposition())
+    }
+
+    pub(crate) fn history(&self) -> &OffsetHistory {
+        &self.exporters.history
+    }
+}
+
+impl Exporters {
+    fn node_mut(&mut self, broker: &Broker) -> &mut NodeExporter {
+        self.nodes.get_mut(&broker.node_id()).expect("every server of the cluster is watched")
+    }
+
+    fn scrape(
+        &self,
+        settings: &Monitoring,
+        target: usize,
+        now: Time,
+        probes: &[Probe<'_>],
+        out: &mut Samples,
+    ) -> Result<(), Unanswered> {
+        out.begin_target(target);
+        match out.targets[target].source {
+            Source::Exporter => match Probe::survey(probes) {
+                Some(survey) => exporter::scrape(now, &survey, &self.history, out),
+                None => out.put(&[], &[(Metric::Brokers, 0.0)]),
+            },
+
+            Source::Node(node) => {
+                let probe =
+                    probes.iter().find(|probe| probe.server.node == node).ok_or(Unanswered::Refused)?;
+                self.nodes[&node].metrics.scrape(
+                    now,
+                    probe.busy,
+                    probe.answer()?,
+                    probe.server.is_broker,
+                    out,
+                );
+            }
+
+            Source::Kubelet => {
+                let kubernetes = settings.kubernetes.as_ref().expect("only Kubernetes has a kubelet");
+                for (probe, NodeExporter { metrics, volumes }) in probes.iter().zip(self.nodes.values()) {
+                    let serves =
+                        |node: &Broker| !probe.server.is_broker || node.gauges().broker_state == RUNNING;
+                    let pod = Pod {
+                        name: kubernetes.pod(probe.server.node),
+                        state: probe.state,
+                        is_ready: probe.answer().is_ok_and(serves),
+                        starts: metrics.starts,
+                        cpu: probe.busy.cpu - metrics.inherited.cpu,
+                        volumes,
+                        faults: &probe.faults,
+                    };
+                    pod.scrape(now, out);
+                }
+            }
+        }
+        Ok(())
+    }
+}

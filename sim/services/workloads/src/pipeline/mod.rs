@@ -1,0 +1,333 @@
+//! The pipeline workload: copies records from one topic to another under a chosen delivery guarantee.
+
+mod exactly_once;
+mod plain;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use trial_client::consumer::ConsumerConfig;
+use trial_client::producer::ProducerConfig;
+use trial_client::properties::invalid;
+use trial_node::config::Value;
+use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_text::quantity;
+use trial_wire::{RecordRef, StrBytes, TopicName};
+
+use super::app::App;
+use super::config::{
+    ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number, transactional,
+};
+use super::counter::DurableCounter;
+use super::kind::{
+    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, one, topic_name, yes,
+};
+use super::namespace::Namespace;
+use super::source::{PollLoop, Source};
+use super::timing::Lifetime;
+use super::writer::{Output, Writer};
+
+use exactly_once::ExactlyOnce;
+use plain::Plain;
+
+/// Clients that read one topic as a consumer group and write to another. Their hosts are `pipeline-0`,
+/// `pipeline-1`, and so on.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PipelineEntry {
+    /// The topic to read.
+    pub from: String,
+    /// The topic to write.
+    pub to: String,
+    /// The `group.id`. Client `i` uses the `transactional.id` `<group>-<i>`, or `<transactional.id>-<i>` if
+    /// the producer config sets one.
+    pub group: String,
+    /// The number of clients. Defaults to 1.
+    #[serde(default = "one")]
+    pub clients: u32,
+    /// The delivery guarantee. Defaults to `exactly-once`.
+    #[serde(default)]
+    pub semantics: Semantics,
+    /// The length of a transaction, or the time between offset commits. Defaults to 100 ms.
+    #[serde(default = "hundred_millis", with = "quantity::span")]
+    pub commit_interval: Span,
+    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    #[serde(default, with = "quantity::span")]
+    pub processing_time: Span,
+    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    #[serde(default = "yes")]
+    pub rebalance_listener: bool,
+    /// The time at which the clients start. By default they run from the beginning.
+    #[serde(default, with = "quantity::span::option")]
+    pub start: Option<Span>,
+    /// The time at which the clients shut down cleanly. By default they run to the end.
+    #[serde(default, with = "quantity::span::option")]
+    pub stop: Option<Span>,
+    /// The user to authenticate as, from `[cluster.users]`.
+    pub user: Option<String>,
+    /// Kafka consumer configs.
+    #[serde(default)]
+    pub consumer: BTreeMap<String, Value>,
+    /// Kafka producer configs.
+    #[serde(default)]
+    pub producer: BTreeMap<String, Value>,
+}
+
+fn hundred_millis() -> Span {
+    Span::from_millis(100)
+}
+
+impl Kind for PipelineEntry {
+    fn clients(&self) -> u32 {
+        self.clients
+    }
+
+    fn lifetime(&self) -> Lifetime {
+        Lifetime { start: self.start, stop: self.stop }
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    fn topics(&self) -> Vec<&str> {
+        vec![&self.from, &self.to]
+    }
+
+    fn producer(&self) -> Option<ProducerRole<'_>> {
+        let transactional_id = (self.semantics == Semantics::ExactlyOnce).then_some(self.group.as_str());
+        Some(ProducerRole { config: &self.producer, transactional_id })
+    }
+
+    fn processing_time(&self) -> Span {
+        self.processing_time
+    }
+
+    fn consumer(&self) -> Option<ConsumerRole<'_>> {
+        let read_committed = self.semantics == Semantics::ExactlyOnce;
+        Some(ConsumerRole { config: &self.consumer, group: Some(&self.group), read_committed })
+    }
+
+    fn pipeline(&self) -> Option<Pipeline<'_>> {
+        Some(Pipeline { group: &self.group, from: &self.from, to: &self.to, semantics: self.semantics })
+    }
+
+    fn check(&self) -> Result<(), InvalidField> {
+        let needle = "enable.auto.commit";
+        if self.consumer.get(needle).is_some_and(|enabled| enabled.text() != "false") {
+            let what = format!("{needle}: a pipeline commits its own offsets; set `commit_interval` instead");
+            return Err(InvalidField { needle, what });
+        }
+        let interval = "auto.commit.interval.ms";
+        if self.consumer.contains_key(interval) && !self.consumer.contains_key(needle) {
+            let what =
+                format!("{interval}: a pipeline commits its own offsets; set `commit_interval` instead");
+            return Err(InvalidField { needle: interval, what });
+        }
+        Ok(())
+    }
+
+    fn check_topics(&self, _partitions: &dyn Fn(&str) -> Option<u32>) -> Result<(), InvalidField> {
+        if self.from == self.to {
+            let what =
+                format!("a pipeline from {0} to {0} would loop forever; use two different topics", self.from);
+            return Err(InvalidField { needle: "to =", what });
+        }
+        Ok(())
+    }
+
+    fn move_to(&mut self, namespace: &Namespace) {
+        namespace.move_topic(&mut self.from);
+        namespace.move_topic(&mut self.to);
+        if self.semantics == Semantics::ExactlyOnce {
+            namespace.move_transactional_id(&mut self.producer, &self.group);
+        }
+        self.group = namespace.id(&self.group);
+    }
+
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
+        Ok(Arc::new(PipelineWorkload {
+            from: topic_name(&self.from),
+            to: topic_name(&self.to),
+            group: StrBytes::from_string(self.group.clone()),
+            semantics: self.semantics,
+            commit_interval: self.commit_interval,
+            poll_loop: PollLoop {
+                rebalance_listener: self.rebalance_listener,
+                processing_time: self.processing_time,
+            },
+            share: Share::one(context.first_producer, context.client, self.clients),
+            first_consumer: context.first_consumer,
+            consumer: context.member_properties(&self.consumer),
+            producer: context.properties(&self.producer),
+        }))
+    }
+}
+
+/// Reads a topic as a consumer group and copies each record's key and value to another topic. Each client has
+/// one consumer and one producer.
+#[derive(Clone, Debug)]
+pub struct PipelineWorkload {
+    /// The topic to read. It may be created later.
+    pub from: TopicName,
+    /// The topic to write.
+    pub to: TopicName,
+    /// `group.id`.
+    pub group: StrBytes,
+    /// The delivery guarantee.
+    pub semantics: Semantics,
+    /// The length of a transaction, or the time between offset commits. At least 1 ms.
+    pub commit_interval: Span,
+    /// The clients that this process hosts, numbered as producers.
+    pub share: Share,
+    /// The way each client uses its consumer.
+    pub poll_loop: PollLoop,
+    /// The run-wide number of client 0's consumer.
+    pub first_consumer: u32,
+    /// Kafka consumer configs. `enable.auto.commit` is always off. `auto.offset.reset` defaults to
+    /// `earliest`; for exactly-once, `isolation.level` defaults to `read_committed`. `-<client>` is appended
+    /// to any `group.instance.id`.
+    pub consumer: BTreeMap<String, String>,
+    /// Kafka producer configs. For exactly-once, client `i` appends `-<i>` to the `transactional.id`, which
+    /// defaults to the group name.
+    pub producer: BTreeMap<String, String>,
+}
+
+/// A pipeline's delivery guarantee.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Semantics {
+    /// Output and offsets are committed in one transaction (KIP-98, KIP-447).
+    #[default]
+    ExactlyOnce,
+    /// Offsets are committed after the output is acknowledged, so records may be duplicated.
+    AtLeastOnce,
+    /// Offsets are committed before the output is sent, so records may be lost.
+    AtMostOnce,
+}
+
+impl Semantics {
+    /// Returns the name used in scenario files.
+    pub fn name(self) -> &'static str {
+        match self {
+            Semantics::ExactlyOnce => "exactly-once",
+            Semantics::AtLeastOnce => "at-least-once",
+            Semantics::AtMostOnce => "at-most-once",
+        }
+    }
+}
+
+impl WorkloadConfig for PipelineWorkload {
+    fn check(&self) -> Result<(), OpenError> {
+        self.consumer_config(0)?;
+        self.producer_config(0).map(drop)
+    }
+
+    fn clients(&self) -> HostedClients {
+        HostedClients {
+            share: self.share,
+            first_producer: Some(self.share.first_number),
+            first_consumer: Some(self.first_consumer),
+        }
+    }
+
+    fn open(
+        &self,
+        process: &ClientConfig,
+        client: (u32, u32),
+        _from: Time,
+        io: &mut Io<'_>,
+    ) -> Result<Box<dyn App>, OpenError> {
+        Ok(match self.semantics {
+            Semantics::ExactlyOnce => Box::new(ExactlyOnce::new(process, self, client, io)?),
+            Semantics::AtLeastOnce | Semantics::AtMostOnce => {
+                Box::new(Plain::new(process, self, client, io)?)
+            }
+        })
+    }
+}
+
+impl PipelineWorkload {
+    pub(super) fn consumer_config(&self, index: u32) -> Result<ConsumerConfig, OpenError> {
+        self.share.check()?;
+        if self.commit_interval < Span::from_millis(1) {
+            return Err(invalid("commit_interval", "must be at least 1 ms".to_owned()));
+        }
+        let mut config = self.consumer.clone();
+        config.insert("group.id".to_owned(), self.group.to_string());
+        config.insert("enable.auto.commit".to_owned(), "false".to_owned());
+        number(&mut config, "group.instance.id", index);
+        if self.semantics == Semantics::ExactlyOnce {
+            config.entry("isolation.level".to_owned()).or_insert("read_committed".to_owned());
+        }
+        consumer_config(config)
+    }
+
+    pub(super) fn producer_config(&self, index: u32) -> Result<ProducerConfig, OpenError> {
+        if self.semantics == Semantics::ExactlyOnce {
+            return transactional(&self.producer, &self.group, index);
+        }
+        if self.producer.contains_key("transactional.id") {
+            let what =
+                "only exactly-once pipelines use transactions; remove it or change `semantics`".to_owned();
+            return Err(invalid("transactional.id", what));
+        }
+        ProducerConfig::from_properties(&self.producer)
+    }
+}
+
+/// Reading pauses while this many output records are outstanding.
+const MAX_OUTSTANDING: u64 = 1_000;
+
+/// The half-open range of offsets read but not yet committed, by partition index.
+#[derive(Clone, Debug, Default)]
+struct UncommittedOffsets(BTreeMap<usize, (Offset, Offset)>);
+
+impl UncommittedOffsets {
+    fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    fn add(&mut self, index: usize, offset: i64) {
+        let (_, next) = self.0.entry(index).or_insert((Offset(offset), Offset::UNKNOWN));
+        *next = Offset(offset + 1);
+    }
+
+    /// Forgets partitions that the consumer has lost.
+    fn lose(&mut self, indexes: &[usize]) {
+        self.0.retain(|index, _| !indexes.contains(index));
+    }
+
+    /// The offsets to commit.
+    fn offsets(&self) -> Vec<(usize, Offset)> {
+        self.0.iter().map(|(index, (_, next))| (*index, *next)).collect()
+    }
+
+    /// Seeks back to reread everything uncommitted.
+    fn rewind(&mut self, source: &mut Source, io: &mut Io<'_>) {
+        for (index, (first, _)) in std::mem::take(&mut self.0) {
+            source.seek(io, index, first);
+        }
+    }
+}
+
+/// Writes a copy of the record's key and value.
+fn copy(
+    writer: &mut Writer,
+    numbers: &mut DurableCounter,
+    now: Now,
+    io: &mut Io<'_>,
+    source: &TopicPartition,
+    record: &RecordRef<'_>,
+) {
+    let output = Output {
+        sequence: numbers.next(io),
+        intended: now.mono,
+        partition: None,
+        key: record.key,
+        value: record.value,
+    };
+    let content = Content::Copy { source: source.clone(), offset: Offset(record.offset) };
+    writer.send(now, io, output, content);
+}

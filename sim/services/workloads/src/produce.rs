@@ -1,0 +1,457 @@
+//! The produce workload: sends records at a steady rate and logs each outcome in the history.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use trial_client::errors;
+use trial_client::network::TopicSlot;
+use trial_client::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::properties::invalid;
+use trial_client::timeout;
+use trial_node::config::Value;
+use trial_node::{
+    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
+    TraceEvent,
+};
+use trial_text::quantity;
+use trial_wire::{ErrorCode, StrBytes, TopicName};
+
+use super::app::App;
+use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
+use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, one, topic_name};
+use super::namespace::Namespace;
+use super::records::{RecordGenerator, Records};
+use super::schedule::{RateChange, Schedule};
+use super::timing::Lifetime;
+use super::value_size::ValueSize;
+use super::view::{ClientView, ProducerView};
+
+/// Producers that send records at a steady rate. Their hosts are `produce-0`, `produce-1`, and so on.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ProduceEntry {
+    /// The topic to write to.
+    pub topic: String,
+    /// The number of clients. Defaults to 1.
+    #[serde(default = "one")]
+    pub clients: u32,
+    /// The total record rate across all clients, such as `"1000/s"`.
+    pub rate: String,
+    /// Later rates, as in `[{ at = "20s", rate = "50/s" }]`. `"0/s"` is a pause.
+    #[serde(default)]
+    pub rate_changes: Vec<RateChange>,
+    /// The number of distinct keys. By default, records have no key.
+    pub keys: Option<u64>,
+    /// Makes some keys hot, from 51 to 99: with 80, 80% of the records have 20% of the keys, and so on within those.
+    pub key_skew: Option<u8>,
+    /// The size of each value, from 0 to `"256MiB"`, or a range such as `"100B..10kB"`. Defaults to 200 bytes.
+    #[serde(default)]
+    pub value_bytes: ValueSize,
+    /// Keys and values with fields, instead of `keys` and `value_bytes`; see [Structured records](records.md).
+    pub records: Option<Box<Records>>,
+    /// The time at which the clients start. By default they run from the beginning.
+    #[serde(default, with = "quantity::span::option")]
+    pub start: Option<Span>,
+    /// The time at which the clients shut down cleanly. By default they run to the end.
+    #[serde(default, with = "quantity::span::option")]
+    pub stop: Option<Span>,
+    /// The user to authenticate as, from `[cluster.users]`.
+    pub user: Option<String>,
+    /// Kafka producer configs.
+    #[serde(default)]
+    pub config: BTreeMap<String, Value>,
+}
+
+impl ProduceEntry {
+    /// Returns the distribution of the records' keys.
+    pub fn key_distribution(&self) -> Keys {
+        match (self.keys, self.key_skew) {
+            (None, _) => Keys::None,
+            (Some(keys), None) => Keys::Uniform(keys),
+            (Some(keys), Some(percent)) => Keys::Skewed { keys, percent },
+        }
+    }
+}
+
+impl Kind for ProduceEntry {
+    fn clients(&self) -> u32 {
+        self.clients
+    }
+
+    fn lifetime(&self) -> Lifetime {
+        Lifetime { start: self.start, stop: self.stop }
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    fn topics(&self) -> Vec<&str> {
+        vec![&self.topic]
+    }
+
+    fn producer(&self) -> Option<ProducerRole<'_>> {
+        Some(ProducerRole { config: &self.config, transactional_id: None })
+    }
+
+    fn rate(&self) -> Option<&str> {
+        Some(&self.rate)
+    }
+
+    fn rate_changes(&self) -> &[RateChange] {
+        &self.rate_changes
+    }
+
+    fn value_bytes(&self) -> Option<ValueSize> {
+        Some(self.value_bytes)
+    }
+
+    fn count(&self) -> Option<u64> {
+        self.records.as_ref()?.count()
+    }
+
+    fn check(&self) -> Result<(), InvalidField> {
+        if let Some(records) = &self.records {
+            if self.keys.is_some() || self.value_bytes != ValueSize::default() {
+                let what = "records: decides the keys and values; remove `keys` and `value_bytes`".to_owned();
+                return Err(InvalidField { needle: "records", what });
+            }
+            records.check()?;
+        }
+        if self.key_skew.is_some_and(|percent| self.keys.is_none() || !(51..=99).contains(&percent)) {
+            let what = "key_skew: must be a percentage from 51 to 99, and needs `keys`".to_owned();
+            return Err(InvalidField { needle: "key_skew", what });
+        }
+        if self.keys == Some(0) {
+            let what = "keys = 0: must be at least 1; omit `keys` to send records without keys".to_owned();
+            return Err(InvalidField { needle: "keys", what });
+        }
+        Ok(())
+    }
+
+    fn move_to(&mut self, namespace: &Namespace) {
+        if let Some(records) = &mut self.records {
+            records.seed_from(&self.topic);
+        }
+        namespace.move_topic(&mut self.topic);
+    }
+
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
+        Ok(Arc::new(ProduceWorkload {
+            topic: topic_name(&self.topic),
+            share: Share::one(context.first_producer, context.client, self.clients),
+            rate: self.rate.parse()?,
+            rate_changes: self.rate_changes.clone(),
+            start_at: context.start_at,
+            keys: self.key_distribution(),
+            corpus: context.corpus.clone(),
+            records: self.records.clone().map(|records| RecordGenerator::new(*records, &self.topic)),
+            config: context.properties(&self.config),
+        }))
+    }
+}
+
+/// Produces records at a steady rate. The load is open-loop: a stalled producer does not shift the schedule.
+///
+/// Record `n` of the whole workload is scheduled for `start_at + n × per ÷ records`. Client `n mod of` sends
+/// it, with `n div of` as its [`trial_node::RecordId::sequence`]. A process that starts late or restarts
+/// skips the records it missed.
+#[derive(Clone, Debug)]
+pub struct ProduceWorkload {
+    /// The topic. It must exist or be created within `max.block.ms`.
+    pub topic: TopicName,
+    /// The producers that this process hosts.
+    pub share: Share,
+    /// The total record rate across all producers.
+    pub rate: Rate,
+    /// Later rates, in time order.
+    pub rate_changes: Vec<RateChange>,
+    /// The scheduled time of the first record.
+    pub start_at: Time,
+    /// The records' keys.
+    pub keys: Keys,
+    /// The records' values.
+    pub corpus: Corpus,
+    /// Structured records, which take the place of `keys` and `corpus`.
+    pub records: Option<RecordGenerator>,
+    /// Kafka producer configs.
+    pub config: BTreeMap<String, String>,
+}
+
+impl WorkloadConfig for ProduceWorkload {
+    fn check(&self) -> Result<(), OpenError> {
+        self.producer_config().map(drop)
+    }
+
+    fn clients(&self) -> HostedClients {
+        HostedClients {
+            share: self.share,
+            first_producer: Some(self.share.first_number),
+            first_consumer: None,
+        }
+    }
+
+    fn open(
+        &self,
+        process: &ClientConfig,
+        client: (u32, u32),
+        from: Time,
+        _io: &mut Io<'_>,
+    ) -> Result<Box<dyn App>, OpenError> {
+        Ok(Box::new(ProduceApp::new(process, self, client, from)?))
+    }
+}
+
+impl ProduceWorkload {
+    /// Returns the key and value of the record generated last, whose workload-wide number is `global`.
+    fn contents<'a>(
+        &'a self,
+        made: &'a GeneratedRecord,
+        global: u64,
+    ) -> (Option<&'a [u8]>, Option<&'a [u8]>) {
+        match &self.records {
+            Some(records) => records.record(),
+            None => (made.key.as_ref().map(<[u8; 8]>::as_slice), Some(self.corpus.value(global))),
+        }
+    }
+
+    pub(super) fn producer_config(&self) -> Result<ProducerConfig, OpenError> {
+        self.share.check()?;
+        self.rate.check()?;
+        self.keys.check()?;
+        if self.config.contains_key("transactional.id") {
+            let what = "the produce workload is not transactional; use pipeline, bank or lists".to_owned();
+            return Err(invalid("transactional.id", what));
+        }
+        ProducerConfig::from_properties(&self.config)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct ProduceApp {
+    number: u32,
+    plan: ProduceWorkload,
+    schedule: Schedule,
+    stop_at: Option<Time>,
+    producer: Producer,
+    topic: TopicSlot,
+    mark: RunMark,
+    /// The number of the next record to generate.
+    next: u64,
+    next_intended: Time,
+    /// A record the producer could not accept yet. The application waits, as with Kafka's blocking `send`.
+    blocked: Option<Blocked>,
+    outstanding: u64,
+    stopped: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Blocked {
+    made: GeneratedRecord,
+    /// The `max.block.ms` deadline.
+    until: Time,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct GeneratedRecord {
+    sequence: u64,
+    key: Option<[u8; 8]>,
+    timestamp: i64,
+}
+
+impl ProduceApp {
+    /// Creates producer `index` of the workload, with run-wide number `number`. Skips records scheduled
+    /// before `from`.
+    pub fn new(
+        process: &ClientConfig,
+        plan: &ProduceWorkload,
+        (index, number): (u32, u32),
+        from: Time,
+    ) -> Result<ProduceApp, OpenError> {
+        let client_id = StrBytes::from_string(format!("{}-producer-{number}", process.client_id.as_str()));
+        let mut config = plan.producer_config()?;
+        config.network.set_behavior(process.behavior);
+        let mut producer = Producer::new(config, client_id, process.bootstrap.clone())?;
+        let topic = producer.topic(&plan.topic);
+        let schedule = Schedule::new(plan.start_at, plan.rate, &plan.rate_changes, (index, plan.share.of));
+        let next = schedule.first_from(from);
+        Ok(ProduceApp {
+            number,
+            plan: plan.clone(),
+            stop_at: process.stop_at,
+            producer,
+            topic,
+            mark: process.mark,
+            next,
+            next_intended: schedule.intended(next),
+            schedule,
+            blocked: None,
+            outstanding: 0,
+            stopped: false,
+        })
+    }
+}
+
+impl App for ProduceApp {
+    fn owns(&self, conn: ConnId) -> bool {
+        self.producer.owns(conn)
+    }
+
+    fn poll_timeout(&self) -> Option<Time> {
+        let next = (!self.stopped && self.blocked.is_none()).then_some(self.next_intended);
+        let stop = self.stop_at.filter(|_| !self.stopped);
+        let blocked = self.blocked.map(|blocked| blocked.until);
+        timeout::first([self.producer.poll_timeout(), next, stop, blocked])
+    }
+
+    fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        if let Some(input) = input {
+            self.producer.handle(now, input, io);
+            self.report(io);
+        }
+        if !self.stopped && self.stop_at.is_some_and(|stop_at| stop_at <= now.mono) {
+            self.finish();
+        }
+        self.make_records(now, io);
+        self.producer.poll(now, io);
+        self.report(io);
+    }
+
+    fn is_done(&self, _after_stop: bool) -> bool {
+        self.is_stopped()
+    }
+
+    fn stop(&mut self, _now: Now) {
+        self.finish();
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.stopped && self.outstanding == 0
+    }
+
+    fn show(&self, view: &mut ClientView) {
+        view.producers.push(ProducerView {
+            number: self.number,
+            outstanding: self.outstanding,
+            stopped: self.stopped,
+            holdup: self.producer.holdup(),
+            ..ProducerView::default()
+        });
+    }
+}
+
+impl ProduceApp {
+    /// Stops generating records and flushes.
+    fn finish(&mut self) {
+        self.stopped = true;
+        self.producer.flush();
+    }
+
+    fn make_records(&mut self, now: Now, io: &mut Io<'_>) {
+        if let Some(records) = &mut self.plan.records {
+            records.set_clock(now);
+        }
+        loop {
+            let (made, until) = match self.blocked.take() {
+                Some(blocked) => (blocked.made, blocked.until),
+                None if self.stopped || self.next_intended > now.mono => return,
+                None if self.is_exhausted() => return self.finish(),
+                None => (self.make(now, io), now.mono + self.producer.config().max_block),
+            };
+            match self.send(now, io, made) {
+                Ok(()) => {}
+                Err(SendError::Failed(error)) => self.refused(io, made, error),
+                Err(_) if until <= now.mono => self.refused(io, made, ErrorCode::RequestTimedOut),
+                Err(_) => {
+                    self.blocked = Some(Blocked { made, until });
+                    return;
+                }
+            }
+        }
+    }
+
+    fn is_exhausted(&self) -> bool {
+        self.plan.records.as_ref().is_some_and(|records| records.ends_before(self.schedule.global(self.next)))
+    }
+
+    fn id(&self, sequence: u64) -> RecordId {
+        RecordId { producer: self.number, sequence }
+    }
+
+    fn make(&mut self, now: Now, io: &mut Io<'_>) -> GeneratedRecord {
+        let sequence = self.next;
+        let intended = self.next_intended;
+        self.next += 1;
+        self.next_intended = self.schedule.intended(self.next);
+        let global = self.schedule.global(sequence);
+        let key = self.plan.keys.key(global, io.rng);
+        let timestamp = self.plan.records.as_mut().map_or(now.wall_ms, |it| it.generate(global, intended));
+        let made = GeneratedRecord { sequence, key, timestamp };
+        let (key, value) = self.plan.contents(&made, global);
+        self.outstanding += 1;
+        io.history(ClientEvent::SendInvoked {
+            id: self.id(sequence),
+            topic: self.plan.topic.clone(),
+            intended,
+            bytes: (key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len)) as u32,
+            idempotent: self.producer.config().idempotence,
+            acks: self.producer.config().acks,
+            content: Content::Plain,
+        });
+        made
+    }
+
+    fn send(&mut self, now: Now, io: &mut Io<'_>, made: GeneratedRecord) -> Result<(), SendError> {
+        let id = self.id(made.sequence).to_header(self.mark);
+        let (key, value) = self.plan.contents(&made, self.schedule.global(made.sequence));
+        let record = ProducerRecord {
+            timestamp: made.timestamp,
+            key,
+            value,
+            partition: None,
+            headers: &[(RecordId::HEADER.as_bytes(), &id)],
+            token: made.sequence,
+        };
+        self.producer.send(now, io, self.topic, &record)
+    }
+
+    /// Reports a record that the producer never accepted.
+    fn refused(&mut self, io: &mut Io<'_>, made: GeneratedRecord, error: ErrorCode) {
+        self.outstanding -= 1;
+        io.history(ClientEvent::SendFailed {
+            producer: self.number,
+            sequences: vec![made.sequence],
+            tp: None,
+            error: errors::name(error),
+            ambiguous: false,
+        });
+    }
+
+    /// Logs delivery results in the history.
+    fn report(&mut self, io: &mut Io<'_>) {
+        if !self.producer.has_deliveries() {
+            return;
+        }
+        let producer = self.number;
+        for Delivery { partition, tokens, outcome, .. } in self.producer.deliveries() {
+            let sequences = tokens.to_vec();
+            self.outstanding -= sequences.len() as u64;
+            let tp = TopicPartition { topic: self.plan.topic.clone(), partition };
+            let event = match outcome {
+                Ok(base_offset) => ClientEvent::SendAcked { producer, sequences, tp, base_offset },
+                Err(error) => {
+                    let what = format!(
+                        "producer {producer}: {} records for {tp}: {}",
+                        sequences.len(),
+                        error.name()
+                    );
+                    io.trace(TraceEvent::ClientError { what });
+                    let (error, ambiguous) = (error.name(), error.ambiguous);
+                    ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous }
+                }
+            };
+            io.history(event);
+        }
+    }
+}
