@@ -6,6 +6,7 @@ mod bench_remote;
 mod campaign;
 mod commands;
 mod compare;
+mod earlier_versions;
 mod explain;
 mod figures;
 mod guest;

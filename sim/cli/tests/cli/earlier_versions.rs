@@ -1,0 +1,71 @@
+//! Tests what the commands say about sessions and campaigns whose runs an earlier version made.
+
+use std::fs;
+use std::path::Path;
+
+use trial_node::Time;
+use trial_server::session::{Journal, SessionEntry, SessionOutcome};
+use trial_server::{ControlCommand, FaultId};
+
+use crate::harness::{folder, text, trial_in};
+
+#[track_caller]
+fn trial(folder: &Path, line: &str, code: i32) -> String {
+    let output = trial_in(folder).args(line.split(' ')).output().unwrap();
+    assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+    text(&output.stdout) + &text(&output.stderr)
+}
+
+#[test]
+fn a_session_that_meets_a_correction_gets_todays_verdict() {
+    let folder = folder("earlier-session");
+    // Release 0.2.0 called itself 0.1.0. In its run, there was a fault to heal, and the checks failed.
+    let header = r#"{"version":"0.1.0","commit":"86d774b60d51","file":"s.toml","revision":2,"seed":1,"wall_start_ms":0,
+        "scenario":"warmup = '1s'\nduration = '2s'\ncluster.nodes = 1"}"#;
+    let journal = Journal::create(&folder.join("s.trial"), header.to_owned()).unwrap();
+    assert!(journal.put(vec![
+        SessionEntry::ControlCommand { at: Time(1_000_000_000), order: ControlCommand::Heal(FaultId(0)) },
+        SessionEntry::ControlCommand { at: Time(1_500_000_000), order: ControlCommand::CancelManualFaults },
+        SessionEntry::Outcome(SessionOutcome { events: 1, hash: 1, passed: false }),
+    ]));
+    journal.close().unwrap();
+
+    let said = trial(&folder, "replay s.trial", 1);
+    for part in [
+        "DIVERGED: the replay diverged at or before 1.000s, input 1",
+        "recorded by trial 0.2.0 (86d774b60d51)",
+        "today         the run passes with all 2 inputs, of which 1 could not be applied; the recorded run failed",
+    ] {
+        assert!(said.contains(part), "{part}\n{said}");
+    }
+    assert!(trial(&folder, "inspect s.trial", 0).contains("does not repeat the session exactly"));
+}
+
+#[test]
+fn a_campaign_says_which_version_made_which_runs() {
+    let folder = folder("earlier-campaign");
+    let scenario = r#"name = "lone"
+warmup = "3s"
+duration = "6s"
+cluster = { nodes = 1 }
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "produce", topic = "orders", rate = "10/s" }]
+nemesis = { kinds = ["power_off", "pause"], lasts_max = "1s", vary = [] }"#;
+    fs::write(folder.join("lone.toml"), scenario).unwrap();
+    let old = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tools/campaign/src/campaign/release-0.2.0");
+    fs::create_dir(folder.join("old")).unwrap();
+    for file in ["setup.json", "runs.ndjson"] {
+        fs::copy(old.join(file), folder.join("old").join(file)).unwrap();
+    }
+
+    let continued = trial(&folder, "campaign lone.toml --seeds 5 --shard 1/2 --no-shrink --report old", 1);
+    let merged = trial(&folder, "campaign merge old --no-shrink", 1);
+    for said in [continued, merged] {
+        let versions: Vec<_> =
+            said.lines().filter_map(|line| line.strip_prefix("  version       ")).collect();
+        let [then, now] = versions[..] else { panic!("{said}") };
+        assert_eq!(then, "0.2.0 (86d774b60d51): 2 runs, 1 failed, among seeds 1-3");
+        assert!(now.contains(": 1 run, ") && now.ends_with("among seeds 5-5"), "{now}");
+        assert!(said.contains("found by      trial 0.2.0 (86d774b60d51)"), "{said}");
+    }
+}
