@@ -10,7 +10,7 @@ use trial_runner::footprint::Footprint;
 use trial_runner::spec::{Build, Changes};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_server::ServedRun;
-use trial_server::session::{Ending, ReplayError, Replayed, SessionFile};
+use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 
 use crate::flags::ChangeArgs;
 use crate::out::report::{self, HistoryFile};
@@ -107,7 +107,7 @@ fn replay_as_recorded(
 
     let difference = match &replayed.ending {
         // The memory budget stopped the session here.
-        Ending::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
+        SessionEnding::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
         _ if record.stopped.is_some() => return memory::passed(&record),
         _ => replayed.difference(&record),
     };
@@ -157,9 +157,9 @@ impl Results<'_> {
 
 fn warn_of_damage(session: &Path, replayed: &Replayed) {
     let what = match &replayed.ending {
-        Ending::Whole(_) => return,
-        Ending::Early => "the recording is truncated".to_owned(),
-        Ending::Damaged(error) => error.to_string(),
+        SessionEnding::Whole(_) => return,
+        SessionEnding::Early => "the recording is truncated".to_owned(),
+        SessionEnding::Damaged(error) => error.to_string(),
     };
     complain!(
         "{}: {what}; replaying the first {} inputs, then continuing without external clients",
@@ -170,8 +170,8 @@ fn warn_of_damage(session: &Path, replayed: &Replayed) {
 
 fn agreement(Replayed { inputs, ending, checkpoints, .. }: &Replayed) -> String {
     match ending {
-        Ending::Whole(_) => format!("{inputs} inputs; identical to the recording"),
-        Ending::Early | Ending::Damaged(_) => format!(
+        SessionEnding::Whole(_) => format!("{inputs} inputs; identical to the recording"),
+        SessionEnding::Early | SessionEnding::Damaged(_) => format!(
             "{inputs} inputs; the recording has no final hash, but its {} checkpoints match",
             checkpoints.len()
         ),
@@ -194,9 +194,9 @@ fn verdict_of_today(replayed: &Replayed, record: &RunRecord) -> String {
         skipped => format!(", of which {skipped} could not be applied"),
     };
     let then = match &replayed.ending {
-        Ending::Whole(outcome) if outcome.passed => "the recorded run passed",
-        Ending::Whole(_) => "the recorded run failed",
-        Ending::Early | Ending::Damaged(_) => "the recording has no verdict",
+        SessionEnding::Whole(outcome) if outcome.passed => "the recorded run passed",
+        SessionEnding::Whole(_) => "the recorded run failed",
+        SessionEnding::Early | SessionEnding::Damaged(_) => "the recording has no verdict",
     };
     format!("the run {now} with all {} inputs{left_out}; {then}", replayed.inputs)
 }

@@ -8,7 +8,7 @@ use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Changes, EngineKind};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunSpec};
 use trial_server::ServedRun;
-use trial_server::session::{Ending, SessionFile};
+use trial_server::session::{SessionEnding, SessionFile};
 
 use crate::input::{self, recipe};
 use crate::out::complain;
@@ -102,9 +102,9 @@ fn replay(spec: &RunSpec, file: &Path, prepared: PreparedRun) -> Result<Finished
     match replayed.ending {
         _ if !is_as_recorded => {}
         // The memory budget stopped the session here.
-        Ending::Whole(outcome) if outcome.hash == hash_at_end => {}
-        Ending::Whole(outcome) if format!("{:032x}", outcome.hash) == finished.record.trace_hash => {}
-        Ending::Whole(_) => complain!("note: {name}: this build does not repeat the session exactly"),
+        SessionEnding::Whole(outcome) if outcome.hash == hash_at_end => {}
+        SessionEnding::Whole(outcome) if format!("{:032x}", outcome.hash) == finished.record.trace_hash => {}
+        SessionEnding::Whole(_) => complain!("note: {name}: this build does not repeat the session exactly"),
         _ => complain!("note: {name}: only the first {} inputs can be read", replayed.inputs),
     }
     Ok(finished)

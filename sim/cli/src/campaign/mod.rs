@@ -8,7 +8,9 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use trial_campaign::Pool;
-use trial_campaign::campaign::{Campaign, Group, Setup, Shard, Summary, alerts_digest, with_random_faults};
+use trial_campaign::campaign::{
+    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Shard, alerts_digest, with_random_faults,
+};
 use trial_campaign::command::absolute;
 use trial_campaign::shrink::Shrinker;
 use trial_runner::footprint::Footprint;
@@ -90,7 +92,7 @@ fn open(args: &CampaignArgs) -> Result<Campaign> {
     let prepared = PreparedRun::new(&random, files, Capture::default())?;
     Footprint::of(&prepared.scenario, None).admit()?;
 
-    let setup = Setup {
+    let setup = CampaignSetup {
         build: BUILD.clone(),
         scenario,
         first_seed: seeds.first,
@@ -120,8 +122,8 @@ fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status:
     let total =
         if last == u64::MAX { String::new() } else { format!(" of {}", campaign.setup().runs_up_to(last)) };
     let mut announced = 0;
-    let progress = &mut |summary: &Summary| {
-        for Group { seeds, failure, repeat, .. } in &summary.groups[announced..] {
+    let progress = &mut |summary: &CampaignSummary| {
+        for FailureGroup { seeds, failure, repeat, .. } in &summary.groups[announced..] {
             status.announce(&format!("seed {}: {failure}; repeat: {repeat}", seeds[0]));
         }
         announced = summary.groups.len();

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use trial_campaign::campaign::{Allowed, Area, BuildRuns, Campaign, Group, Summary};
+use trial_campaign::campaign::{AllowedHarm, Area, BuildRuns, Campaign, CampaignSummary, FailureGroup};
 use trial_text::format::counted;
 
 use crate::out::{self, say};
@@ -30,7 +30,7 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     print_coverage(summary);
 }
 
-fn print_totals(summary: &Summary) {
+fn print_totals(summary: &CampaignSummary) {
     for gap in &summary.gaps {
         say!("  INCOMPLETE    {gap}");
     }
@@ -50,7 +50,7 @@ fn print_totals(summary: &Summary) {
         let runs = counted(summary.passed_with_loss, "run");
         say!("  allowed       {runs} lost acknowledged records; set [expect] lost_max = 0 to fail on that");
     }
-    if let Some(Allowed { runs, example, repeat }) = &summary.allowed {
+    if let Some(AllowedHarm { runs, example, repeat }) = &summary.allowed {
         say!("  allowed       in {}, such as: {example}", counted(*runs, "run"));
         say!("                {repeat}");
     }
@@ -61,7 +61,7 @@ fn print_totals(summary: &Summary) {
     );
 }
 
-fn print_alerts(summary: &Summary) {
+fn print_alerts(summary: &CampaignSummary) {
     if let Some(alerts) = &summary.alerts {
         say!(
             "\nalerts: clients suffered in {}, and in {} of them no alert fired",
@@ -77,7 +77,7 @@ fn print_alerts(summary: &Summary) {
     }
 }
 
-fn print_coverage(summary: &Summary) {
+fn print_coverage(summary: &CampaignSummary) {
     say!("\nstates and transitions reached");
     for Area { name, reached, never_reached } in &summary.coverage {
         let is_partial = !reached.is_empty() && !never_reached.is_empty();
@@ -86,7 +86,7 @@ fn print_coverage(summary: &Summary) {
     }
 }
 
-fn print_group(group: &Group, folder: &Path) {
+fn print_group(group: &FailureGroup, folder: &Path) {
     let failure = group.shrunk.as_ref().map_or(&group.failure, |saved| &saved.failure);
     let settings = trial_explain::list(group.settings.iter().cloned());
     let with = if settings.is_empty() { "" } else { ", with " };

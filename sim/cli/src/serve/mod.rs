@@ -17,8 +17,10 @@ use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, Run, RunSpec};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{RemovedFaults, Scenario};
-use trial_server::session::{Entry, Journal, Outcome, Password, RecordError, Recorded, SessionHeader};
-use trial_server::{BrokerListeners, CertificateLogin, Cluster, ServedRun, Server, ServerStats, Tls};
+use trial_server::session::{
+    Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
+};
+use trial_server::{BrokerListeners, CertificateLogin, ServedCluster, ServedRun, Server, ServerStats, Tls};
 
 pub use self::args::ServeArgs;
 use crate::out::{complain, repeat, report, say};
@@ -68,8 +70,8 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     BUILD.stamp(&mut record, began.elapsed());
     let outcome = match record.stopped {
         // A replay would not stop at the same event, so it is compared where the clients left.
-        Some(_) => Outcome { events, hash, passed: false },
-        None => Outcome::of(&record),
+        Some(_) => SessionOutcome { events, hash, passed: false },
+        None => SessionOutcome::of(&record),
     };
 
     // A recording that cannot be written does not cost the report.
@@ -207,9 +209,9 @@ fn run_server(
     let mut recorded = Recorded::new(cluster, journal, brokers, users);
     let stats = match server.run(&mut recorded, args.time_scale) {
         Ok(stats) => stats,
-        Err(RecordError::Cluster(error)) => return Err(error.into()),
+        Err(RecordingError::Cluster(error)) => return Err(error.into()),
         // The session ends here, and closing the journal gives the reason.
-        Err(RecordError::Journal) => ServerStats::default(),
+        Err(RecordingError::Journal) => ServerStats::default(),
     };
     recorded.cancel_manual_faults().map_err(Error::msg)?;
     let (cluster, journal) = recorded.end();
@@ -223,9 +225,9 @@ fn create_journal(file: &Path, header: &SessionHeader) -> Result<Journal> {
     Ok(journal)
 }
 
-fn close_journal(journal: Journal, file: &Path, outcome: Outcome) -> Result<()> {
+fn close_journal(journal: Journal, file: &Path, outcome: SessionOutcome) -> Result<()> {
     // `close` reports any write error.
-    let _written = journal.put(vec![Entry::Outcome(outcome)]);
+    let _written = journal.put(vec![SessionEntry::Outcome(outcome)]);
     journal.close().with_context(|| {
         format!("--record {}: write failed; the part already recorded can be replayed", file.display())
     })

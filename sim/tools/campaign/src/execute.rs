@@ -10,10 +10,10 @@ use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError};
 use trial_server::session::{
-    Entry, Journal, OpenError, Outcome, Password, RecordError, Recorded, SessionFile, SessionHeader,
-    replay_excerpt,
+    Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
+    SessionOutcome, replay_excerpt,
 };
-use trial_server::{Cluster, ServedRun};
+use trial_server::{ServedCluster, ServedRun};
 
 use crate::Abort;
 use crate::job::{Breakdown, Job, JobOutput, TopicShape};
@@ -61,9 +61,9 @@ pub(crate) enum JobError {
     #[error("--corpus")]
     Corpus(#[source] io::Error),
     #[error(transparent)]
-    Session(#[from] OpenError),
+    Session(#[from] SessionOpenError),
     #[error(transparent)]
-    Record(#[from] RecordError<RunError>),
+    Record(#[from] RecordingError<RunError>),
     #[error("{0}: cannot be written")]
     Unwritten(PathBuf, #[source] io::Error),
     #[error("{0}")]
@@ -157,7 +157,7 @@ fn record(
     let (served, journal) = recorded.end();
     let finished = served.run.finish(&mut |_| progress())?;
     // `close` reports any write error.
-    let _written = journal.put(vec![Entry::Outcome(Outcome::of(&finished.record))]);
+    let _written = journal.put(vec![SessionEntry::Outcome(SessionOutcome::of(&finished.record))]);
     journal.close().map_err(unwritten)?;
     Ok(finished)
 }

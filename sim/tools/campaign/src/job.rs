@@ -115,7 +115,9 @@ pub enum Breakdown {
 }
 
 /// The result of a job.
-pub type Answer = Result<Box<Completed>, Breakdown>;
+pub type JobResult = Result<Box<Completed>, Breakdown>;
+
+pub(crate) use JobResult as Answer; // SHIM
 
 /// A line of a worker's output.
 #[derive(Debug, Serialize, Deserialize)]

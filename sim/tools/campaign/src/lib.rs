@@ -25,6 +25,6 @@ mod worker;
 pub use error::Error;
 pub use failure::{Abort, Failure};
 pub use files::JunitFile;
-pub use job::{Answer, Breakdown, Completed, Excerpt, Job, JobOutput, OUT_OF_MEMORY, TopicShape};
+pub use job::{Breakdown, Completed, Excerpt, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
 pub use pool::Pool;
 pub use worker::work;

@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use crate::Error;
-use crate::job::{Answer, Breakdown, Completed, Job, JobOutput, OUT_OF_MEMORY, Reply};
+use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
 
 /// The number of jobs per worker that may run ahead of a slow one.
 const LOOKAHEAD: usize = 8;
@@ -46,16 +46,16 @@ struct Worker {
 struct Task {
     job: Job,
     worker: Option<WorkerId>,
-    answer: Option<Answer>,
+    answer: Option<JobResult>,
     /// The run's result without its causes, while the worker looks for those.
-    unexplained: Option<Answer>,
+    unexplained: Option<JobResult>,
     retried: bool,
 }
 
 enum Event {
     Progress,
-    Unexplained(Answer),
-    Answered(Answer),
+    Unexplained(JobResult),
+    Answered(JobResult),
     Gone,
 }
 
@@ -105,7 +105,7 @@ impl Pool {
     ///
     /// # Panics
     /// If no job is outstanding.
-    pub fn answer(&mut self) -> Result<Answer, Error> {
+    pub fn answer(&mut self) -> Result<JobResult, Error> {
         loop {
             self.dispatch().map_err(Error::Spawn)?;
             if let Some(answer) = self.tasks[0].answer.take() {
@@ -117,7 +117,7 @@ impl Pool {
     }
 
     /// Runs one job on an idle pool.
-    pub(crate) fn run(&mut self, job: Job) -> Result<Answer, Error> {
+    pub(crate) fn run(&mut self, job: Job) -> Result<JobResult, Error> {
         self.submit(job);
         self.answer()
     }
@@ -251,7 +251,7 @@ fn parse(line: &str) -> Option<Event> {
     })
 }
 
-fn completed(output: JobOutput) -> Answer {
+fn completed(output: JobOutput) -> JobResult {
     match serde_json::from_str::<trial_reports::RunRecord>(&output.json) {
         Ok(record) => Ok(Box::new(Completed { record: record.with_typed_facts(&output.typed), output })),
         Err(error) => Err(Breakdown::Aborted(crate::Abort {

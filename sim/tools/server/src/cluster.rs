@@ -8,10 +8,10 @@ use trial_wire::message::MessageError;
 use crate::command::ControlCommand;
 use crate::listener::ListenerState;
 use crate::metrics::Scrape;
-use crate::session::Checkpoint;
+use crate::session::RecordedCheckpoint;
 
 /// A cluster that runs in virtual time and accepts external clients.
-pub trait Cluster {
+pub trait ServedCluster {
     /// A fatal simulation error.
     type Error;
 
@@ -59,7 +59,7 @@ pub trait Cluster {
     /// Cancels the manual faults, which would otherwise keep the run going until they heal.
     ///
     /// # Errors
-    /// As for [`Cluster::execute`].
+    /// As for [`ServedCluster::execute`].
     fn cancel_manual_faults(&mut self) -> Result<(), String> {
         self.execute(&ControlCommand::CancelManualFaults).map(drop)
     }
@@ -74,5 +74,5 @@ pub trait Cluster {
     fn scrape(&self, target: usize) -> Scrape;
 
     /// The trace hash checkpoint at a zero-based index, if the run has reached it.
-    fn checkpoint(&self, index: usize) -> Option<Checkpoint>;
+    fn checkpoint(&self, index: usize) -> Option<RecordedCheckpoint>;
 }

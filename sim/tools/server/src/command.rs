@@ -1,6 +1,6 @@
 //! Commands an operator can send to a running cluster.
 
-/// Identifies a manual or scheduled fault, as listed by [`crate::Cluster::state`].
+/// Identifies a manual or scheduled fault, as listed by [`crate::ServedCluster::state`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct FaultId(pub u64);
 

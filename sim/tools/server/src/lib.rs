@@ -1,6 +1,6 @@
 //! The server behind `trial serve`: connects real clients to a simulated cluster.
 //!
-//! Each broker of a [`Cluster`] gets a TCP listener. Call [`Server::bind`], then [`Server::run`].
+//! Each broker of a [`ServedCluster`] gets a TCP listener. Call [`Server::bind`], then [`Server::run`].
 //! [`ServedRun`] makes a cluster of a scenario's run.
 //!
 //! One thread owns the cluster and keeps its clock in step with the real one. Each socket has a reading and a
@@ -33,7 +33,7 @@ mod tls;
 pub mod session;
 
 pub use clock::TimeScale;
-pub use cluster::Cluster;
+pub use cluster::ServedCluster;
 pub use command::{ControlCommand, FaultId};
 pub use limits::Limits;
 pub use listener::ListenerState;

@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_wire::frame::encode_request_frame;
 
-use crate::cluster::Cluster;
+use crate::cluster::ServedCluster;
 use crate::listener::ListenerState;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
@@ -79,7 +79,7 @@ impl Peers {
         &mut self,
         event: Event,
         broker_listeners: &BrokerListeners,
-        cluster: &mut impl Cluster,
+        cluster: &mut impl ServedCluster,
     ) -> bool {
         match event {
             Event::Opened { peer, broker, subject, link } => {
@@ -140,7 +140,7 @@ impl Peers {
     }
 
     /// Tells the listeners whose broker has changed.
-    pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl Cluster) {
+    pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl ServedCluster) {
         for (port, broker) in self.ports.iter().zip(&broker_listeners.brokers) {
             let state = cluster.listener(broker);
             if *port.borrow() != state {
@@ -150,7 +150,7 @@ impl Peers {
     }
 
     /// Logs in on the client's behalf.
-    fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
+    fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl ServedCluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
             let correlation_id = request.correlation_id;
@@ -163,7 +163,14 @@ impl Peers {
         }
     }
 
-    fn request(&mut self, id: PeerId, request: Request, frame: Bytes, cost: u32, cluster: &mut impl Cluster) {
+    fn request(
+        &mut self,
+        id: PeerId,
+        request: Request,
+        frame: Bytes,
+        cost: u32,
+        cluster: &mut impl ServedCluster,
+    ) {
         // The cluster may have closed the connection since.
         let Some(peer) = self.peers.get_mut(&id) else { return };
         let answered = is_answered(&request);
@@ -183,7 +190,7 @@ impl Peers {
     }
 
     /// Forwards responses and disconnects to the sockets after the cluster has run.
-    pub(crate) fn deliver(&mut self, cluster: &mut impl Cluster) {
+    pub(crate) fn deliver(&mut self, cluster: &mut impl ServedCluster) {
         self.queued.clear();
         for input in cluster.arrivals() {
             match input {
@@ -223,14 +230,14 @@ impl Peers {
         });
     }
 
-    fn close(&mut self, id: PeerId, cluster: &mut impl Cluster) {
+    fn close(&mut self, id: PeerId, cluster: &mut impl ServedCluster) {
         if let Some(peer) = self.peers.remove(&id) {
             self.by_conn.remove(&peer.conn);
             cluster.close(peer.conn);
         }
     }
 
-    pub(crate) fn close_all(&mut self, cluster: &mut impl Cluster) {
+    pub(crate) fn close_all(&mut self, cluster: &mut impl ServedCluster) {
         while let Some((&id, _)) = self.peers.first_key_value() {
             self.close(id, cluster);
         }

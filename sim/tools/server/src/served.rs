@@ -7,10 +7,10 @@ use trial_runner::prometheus::Unanswered;
 use trial_runner::{PreparedRun, Run, RunError};
 use trial_wire::message::MessageError;
 
-use crate::session::Checkpoint;
-use crate::{Cluster, ControlCommand, FaultId, Limits, ListenerState, Scrape};
+use crate::session::RecordedCheckpoint;
+use crate::{ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster};
 
-/// A run as a [`Cluster`].
+/// A run as a [`ServedCluster`].
 pub struct ServedRun {
     /// The run.
     pub run: Run,
@@ -33,7 +33,7 @@ impl ServedRun {
     }
 }
 
-impl Cluster for ServedRun {
+impl ServedCluster for ServedRun {
     type Error = RunError;
 
     fn now(&self) -> Time {
@@ -111,8 +111,8 @@ impl Cluster for ServedRun {
         }
     }
 
-    fn checkpoint(&self, index: usize) -> Option<Checkpoint> {
+    fn checkpoint(&self, index: usize) -> Option<RecordedCheckpoint> {
         let (event, at, hash) = self.run.checkpoint(index)?;
-        Some(Checkpoint { event, at, hash })
+        Some(RecordedCheckpoint { event, at, hash })
     }
 }

@@ -14,7 +14,7 @@ use tokio::sync::watch;
 
 use crate::advertised::Advertised;
 use crate::clock::{Clock, TimeScale};
-use crate::cluster::Cluster;
+use crate::cluster::ServedCluster;
 use crate::control;
 use crate::limits::ConnectionLimiter;
 use crate::listener::{Listener, ListenerState};
@@ -180,7 +180,11 @@ impl Server {
     ///
     /// # Errors
     /// The simulation cannot continue.
-    pub fn run<C: Cluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<ServerStats, C::Error> {
+    pub fn run<C: ServedCluster>(
+        &mut self,
+        cluster: &mut C,
+        scale: TimeScale,
+    ) -> Result<ServerStats, C::Error> {
         let mut peers = Peers::default();
         peers.ports = self.accept(cluster);
         let end = self.serve(cluster, scale, &mut peers);
@@ -192,7 +196,7 @@ impl Server {
         Ok(peers.tally)
     }
 
-    fn serve<C: Cluster>(
+    fn serve<C: ServedCluster>(
         &mut self,
         cluster: &mut C,
         scale: TimeScale,
@@ -230,7 +234,7 @@ impl Server {
     }
 
     /// Spawns a task for each listener. It ends when the sender of its state is dropped.
-    fn accept(&mut self, cluster: &impl Cluster) -> Vec<watch::Sender<ListenerState>> {
+    fn accept(&mut self, cluster: &impl ServedCluster) -> Vec<watch::Sender<ListenerState>> {
         let advertised = Arc::new(Advertised::new(&self.broker_listeners, &self.addresses));
         let before_login = self.broker_listeners.before_login;
         let options = ListenerOptions { advertised, tls: self.tls.clone(), queue: queue(), before_login };

@@ -14,7 +14,7 @@ use super::alerts::RunAlerts;
 use super::plans::SeedPlan;
 use super::results::RunResults;
 use crate::error::{Error, at};
-use crate::{Answer, Failure};
+use crate::{Failure, JobResult};
 
 pub(super) const JOURNAL: &str = "runs.ndjson";
 
@@ -53,7 +53,7 @@ pub(super) struct Facts {
 }
 
 impl Entry {
-    pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: Answer) -> Entry {
+    pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: JobResult) -> Entry {
         let name = format!("seed {seed}");
         let failure = Failure::of(&answer).into_iter().next();
         let settings = failure.as_ref().map(|(failure, _)| failure.settings(&answer)).unwrap_or_default();

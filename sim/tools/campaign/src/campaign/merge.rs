@@ -8,14 +8,14 @@ use trial_runner::spec::Build;
 
 use super::journal::Reader;
 use super::plans::SeedPlan;
-use super::{Campaign, SETUP, SUMMARY, Setup, Shard, refuse_newer};
+use super::{Campaign, CampaignSetup, SETUP, SUMMARY, Shard, refuse_newer};
 use crate::Error;
 use crate::files::get_json;
 
 /// A folder to merge.
 struct Part<'a> {
     folder: &'a Path,
-    setup: Setup,
+    setup: CampaignSetup,
     /// The number of runs, if the shard finished.
     runs: Option<u64>,
 }
@@ -46,7 +46,7 @@ impl Campaign {
         folder: &Path,
         junit: Option<&Path>,
     ) -> Result<Campaign, Error> {
-        if get_json::<Setup>(&folder.join(SETUP)).is_some_and(|setup| setup.shard.is_some()) {
+        if get_json::<CampaignSetup>(&folder.join(SETUP)).is_some_and(|setup| setup.shard.is_some()) {
             return Err(Error::MergeOverCampaign(folder.to_owned()));
         }
 
@@ -65,7 +65,7 @@ impl Campaign {
             refuse_newer(part.folder, &part.setup.build, build)?;
         }
 
-        let setup = Setup { build: build.clone(), shard: None, ..first.setup.clone() };
+        let setup = CampaignSetup { build: build.clone(), shard: None, ..first.setup.clone() };
         let mut campaign = Campaign::open(folder, setup, junit, true)?;
         let read = campaign.interleave(&parts)?;
 

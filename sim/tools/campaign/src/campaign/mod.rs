@@ -27,8 +27,8 @@ pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
 use plans::{Planner, SeedPlan};
 pub use results::ResultTotals;
-pub use setup::{Setup, Shard, alerts_digest, with_random_faults};
-pub use summary::{Allowed, Area, BuildRuns, Group, Summary};
+pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
+pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup};
 use trial_runner::RunSpec;
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
@@ -52,10 +52,10 @@ pub struct Campaign {
     folder: PathBuf,
     /// The build that is running.
     build: Build,
-    setup: Setup,
+    setup: CampaignSetup,
     journal: Journal,
     planner: Planner,
-    summary: Summary,
+    summary: CampaignSummary,
     junit: Vec<JunitFile>,
 }
 
@@ -67,7 +67,7 @@ impl Campaign {
     /// [`Error`] if the folder is unusable, in use, or holds something else.
     pub fn open(
         folder: &Path,
-        mut setup: Setup,
+        mut setup: CampaignSetup,
         junit: Option<&Path>,
         fresh: bool,
     ) -> Result<Campaign, Error> {
@@ -82,7 +82,7 @@ impl Campaign {
             build,
             journal,
             junit: junit.map(|path| JunitFile::new(path, &scenario.name)).collect(),
-            summary: Summary::new(scenario.name.clone()),
+            summary: CampaignSummary::new(scenario.name.clone()),
             planner: Planner::new(scenario, setup.guided),
             setup,
         };
@@ -106,17 +106,17 @@ impl Campaign {
     }
 
     /// The choices that define the campaign.
-    pub fn setup(&self) -> &Setup {
+    pub fn setup(&self) -> &CampaignSetup {
         &self.setup
     }
 
     /// The results so far.
-    pub fn summary(&self) -> &Summary {
+    pub fn summary(&self) -> &CampaignSummary {
         &self.summary
     }
 
     /// The folder with a group's small case.
-    pub fn folder_of(&self, group: &Group) -> PathBuf {
+    pub fn folder_of(&self, group: &FailureGroup) -> PathBuf {
         self.folder.join(FAILURES).join(&group.name)
     }
 
@@ -130,7 +130,7 @@ impl Campaign {
         pool: &mut Pool,
         last_seed: u64,
         time: Duration,
-        progress: &mut dyn FnMut(&Summary),
+        progress: &mut dyn FnMut(&CampaignSummary),
     ) -> Result<(), Error> {
         let began = Instant::now();
         let mut submitted = VecDeque::new();
@@ -179,7 +179,11 @@ impl Campaign {
         Ok(())
     }
 
-    fn shrink_group(&self, group: &Group, shrinker: &mut Shrinker<'_>) -> Result<Option<Saved>, Error> {
+    fn shrink_group(
+        &self,
+        group: &FailureGroup,
+        shrinker: &mut Shrinker<'_>,
+    ) -> Result<Option<Saved>, Error> {
         let folder = self.folder_of(group);
         let plans: Vec<SeedPlan> = group.examples.iter().map(|(_, plan)| plan.clone()).collect();
         let inputs = (plans, shrinker.runs_max, crate::command::path_word(&folder));
@@ -195,7 +199,7 @@ impl Campaign {
         Ok(Some(saved))
     }
 
-    fn smallest(&self, group: &Group, shrinker: &mut Shrinker<'_>) -> Result<Option<Shrunk>, Error> {
+    fn smallest(&self, group: &FailureGroup, shrinker: &mut Shrinker<'_>) -> Result<Option<Shrunk>, Error> {
         let folder = self.folder_of(group);
         let mut results = Vec::new();
         for (_, plan) in &group.examples {
@@ -298,8 +302,8 @@ impl Campaign {
 
 /// Locks a folder for `setup`, and returns the build that began the campaign there. Only files of an earlier
 /// campaign are ever removed.
-fn claim(folder: &Path, setup: &Setup, fresh: bool) -> Result<(Journal, Build), Error> {
-    let earlier: Option<Setup> = get_json(&folder.join(SETUP));
+fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, Build), Error> {
+    let earlier: Option<CampaignSetup> = get_json(&folder.join(SETUP));
     let owned = [SUMMARY, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
     // A campaign that was killed at its very start leaves an empty journal.
     let filled_journal =

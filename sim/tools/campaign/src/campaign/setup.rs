@@ -21,7 +21,7 @@ const RECORD_LIMITS: [&str; 4] = ["lost_max", "duplicated_max", "out_of_order_ma
 /// Everything that decides a campaign's results. A folder can only be continued with the same setup, but
 /// for a later build.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Setup {
+pub struct CampaignSetup {
     /// The build that began the campaign. It made every run in the journal that names no other.
     #[serde(with = "stored::build")]
     pub build: Build,
@@ -99,7 +99,7 @@ fn pipeline_limits(expected: &Table) -> Option<Table> {
     (limits.len() > 1).then_some(limits)
 }
 
-impl Setup {
+impl CampaignSetup {
     /// Returns the seed of this shard's run number `position`, counted from 0.
     pub(super) fn seed_at(&self, position: u64) -> Option<u64> {
         let Shard { count, number } = self.shard?;
@@ -113,7 +113,7 @@ impl Setup {
     }
 
     /// Names a difference that keeps two campaigns from being merged.
-    pub(super) fn unlike(&self, other: &Setup) -> Option<&'static str> {
+    pub(super) fn unlike(&self, other: &CampaignSetup) -> Option<&'static str> {
         // Another build may lay out the same scenario in another way, and digest the lack of rules differently.
         let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok();
         let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
@@ -127,7 +127,7 @@ impl Setup {
     }
 
     /// Names a difference that keeps one campaign from continuing the other.
-    pub(super) fn cannot_continue(&self, other: &Setup) -> Option<&'static str> {
+    pub(super) fn cannot_continue(&self, other: &CampaignSetup) -> Option<&'static str> {
         let same_seeds = (self.first_seed, self.shard) == (other.first_seed, other.shard);
         self.unlike(other).or((!same_seeds).then_some("another first seed or shard"))
     }

@@ -21,7 +21,7 @@ const EXAMPLES: usize = 3;
 
 /// The totals of a campaign. Their size does not grow with the number of runs.
 #[derive(Debug, Default, Serialize)]
-pub struct Summary {
+pub struct CampaignSummary {
     schema: &'static str,
     /// The scenario's name.
     pub scenario: String,
@@ -38,11 +38,11 @@ pub struct Summary {
     /// The runs that lost acknowledged records and passed, because a setting or the scenario allows it.
     pub passed_with_loss: u64,
     /// The runs that passed with harm that a setting allows, such as records that expired unread.
-    pub allowed: Option<Allowed>,
+    pub allowed: Option<AllowedHarm>,
     /// The number of runs in which each known cause struck without failing the run.
     pub tolerated: BTreeMap<String, u64>,
     /// The failures by cause, in order of discovery.
-    pub groups: Vec<Group>,
+    pub groups: Vec<FailureGroup>,
     /// The coverage of each state machine, and of the trace events.
     pub coverage: Vec<Area>,
     /// The firings of the alert rules, if any were given.
@@ -78,7 +78,7 @@ pub struct BuildRuns {
 
 /// The runs in which clients missed or repeated records as a setting allows.
 #[derive(Debug, Serialize)]
-pub struct Allowed {
+pub struct AllowedHarm {
     /// The number of runs.
     pub runs: u64,
     /// The harm and the setting in the first run.
@@ -89,7 +89,7 @@ pub struct Allowed {
 
 /// The runs that fail for one reason.
 #[derive(Debug, Serialize)]
-pub struct Group {
+pub struct FailureGroup {
     /// The cause or the property, and the name of the group's folder.
     pub name: String,
     /// The failure of the first run.
@@ -125,14 +125,14 @@ pub struct Area {
     pub never_reached: Vec<String>,
 }
 
-impl Summary {
+impl CampaignSummary {
     /// Returns true if every run passed and none is missing.
     pub fn passed(&self) -> bool {
         self.finished && self.failed == 0
     }
 
-    pub(super) fn new(scenario: String) -> Summary {
-        Summary { schema: SCHEMA, scenario, ..Summary::default() }
+    pub(super) fn new(scenario: String) -> CampaignSummary {
+        CampaignSummary { schema: SCHEMA, scenario, ..CampaignSummary::default() }
     }
 
     /// Counts a run that `made_by` made. `current` is this build.
@@ -151,7 +151,7 @@ impl Summary {
         let Some((failure, evidence)) = &entry.failure else {
             self.passed_with_loss += u64::from(entry.facts.lost_records > 0);
             if let Some(example) = &entry.facts.allowed {
-                let first = || Allowed { runs: 0, example: example.clone(), repeat: repeat.to_owned() };
+                let first = || AllowedHarm { runs: 0, example: example.clone(), repeat: repeat.to_owned() };
                 self.allowed.get_or_insert_with(first).runs += 1;
             }
             return;
@@ -160,7 +160,7 @@ impl Summary {
         self.failed += 1;
         let name = failure.group_with(&entry.settings);
         let index = self.groups.iter().position(|group| group.name == name).unwrap_or_else(|| {
-            self.groups.push(Group {
+            self.groups.push(FailureGroup {
                 name,
                 failure: failure.clone(),
                 settings: entry.settings.clone(),
@@ -221,7 +221,7 @@ impl BuildRuns {
     }
 }
 
-impl Group {
+impl FailureGroup {
     fn add(&mut self, entry: &Entry) {
         self.runs += 1;
         self.seeds.extend((self.seeds.len() < SEEDS_LISTED).then_some(entry.seed));

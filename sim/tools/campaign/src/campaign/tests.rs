@@ -23,13 +23,13 @@ fn build(version: &str) -> Build {
 }
 
 /// The same campaign, as another version lays it out.
-fn setup_of(version: &str) -> Setup {
-    let old: Setup = serde_json::from_str(OLD_SETUP).unwrap();
-    Setup { build: build(version), scenario: format!("\n{}", old.scenario), alerts_digest: 1, ..old }
+fn setup_of(version: &str) -> CampaignSetup {
+    let old: CampaignSetup = serde_json::from_str(OLD_SETUP).unwrap();
+    CampaignSetup { build: build(version), scenario: format!("\n{}", old.scenario), alerts_digest: 1, ..old }
 }
 
 /// Continues with workers that give up on every run.
-fn run(folder: &Path, setup: Setup, last_seed: u64) -> Result<Campaign, Error> {
+fn run(folder: &Path, setup: CampaignSetup, last_seed: u64) -> Result<Campaign, Error> {
     let mut worker = Command::new("sh");
     worker.args(["-c", r#"read -r job; echo '{"Broke":{"Aborted":"no"}}'"#]);
     let mut pool = Pool::new(worker, NonZeroUsize::MIN, Duration::from_secs(600));
@@ -77,7 +77,7 @@ fn shards_of_different_versions_are_merged() {
     let old = old_folder();
     let [again, other, merged] = [(); 3].map(|()| tempfile::tempdir().unwrap());
     drop(run(again.path(), setup_of("0.3.0"), 1).unwrap());
-    drop(run(other.path(), Setup { shard: "2/2".parse().ok(), ..setup_of("0.3.0") }, 4).unwrap());
+    drop(run(other.path(), CampaignSetup { shard: "2/2".parse().ok(), ..setup_of("0.3.0") }, 4).unwrap());
 
     let sources = [&old, &again, &other, &old].map(|folder| folder.path().to_owned());
     let campaign = Campaign::merge(&sources, &build("0.3.0"), merged.path(), None).unwrap();
@@ -114,7 +114,7 @@ fn a_campaign_of_one_version_names_none() {
 #[test]
 fn stored_alert_flags_keep_their_bytes() {
     let flags = r#"["--alerts","/r.yml","--exporter","strimzi,0.20","--scrape-interval","5s","--metrics-label","a=b=c","--kubernetes=k/c"]"#;
-    let setup: Setup =
+    let setup: CampaignSetup =
         serde_json::from_str(&OLD_SETUP.replace("\"alerts\": []", &format!("\"alerts\": {flags}"))).unwrap();
 
     assert_eq!(setup.alerts.labels, [("a".to_owned(), "b=c".to_owned())]);

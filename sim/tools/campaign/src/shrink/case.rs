@@ -45,7 +45,7 @@ pub(super) struct CaseSession {
 
 /// The measures that shrinking reduces, the most important first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Size {
+pub struct CaseSize {
     /// True if a nemesis still draws the faults, which `faults` then does not count.
     #[serde(default)]
     pub random_faults: bool,
@@ -138,9 +138,9 @@ impl Case {
         hasher.finish()
     }
 
-    pub(super) fn size(&self) -> Result<Size, ScenarioError> {
+    pub(super) fn size(&self) -> Result<CaseSize, ScenarioError> {
         let scenario = self.scenario()?;
-        Ok(Size {
+        Ok(CaseSize {
             random_faults: scenario.nemesis.is_some(),
             faults: self.faults.iter().map(|fault| fault.repeats.map_or(1, |r| u64::from(r.times))).sum(),
             partitions: scenario.topics.iter().map(|topic| u64::from(topic.get_ref().partitions)).sum(),
@@ -297,14 +297,14 @@ fn step_time(step: &Table) -> Option<Span> {
     parse_span(step.get("at")?.as_str()?).ok()
 }
 
-impl Size {
+impl CaseSize {
     /// Returns true if the case is short enough to read aloud, so that no costly search for a smaller one pays.
     pub(crate) fn is_small(self) -> bool {
         !self.random_faults && self.faults <= 2 && self.partitions <= 2
     }
 }
 
-impl fmt::Display for Size {
+impl fmt::Display for CaseSize {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.random_faults {
             true => f.write_str("random faults, ")?,

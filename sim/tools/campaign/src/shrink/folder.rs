@@ -7,7 +7,7 @@ use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_scenarios::secret::Mask;
 
-use super::{Case, SCENARIO, SESSION, Shrunk, Size};
+use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
 use crate::command::{absolute, repeat_command, run_command};
 use crate::files::{put, remove};
 use crate::{Error, Failure, Job, Pool};
@@ -23,9 +23,9 @@ pub struct Saved {
     /// The reasons for it in sentences, as far as they are known.
     pub why: Vec<String>,
     /// The size of the original.
-    pub before: Size,
+    pub before: CaseSize,
     /// The size of the result.
-    pub after: Size,
+    pub after: CaseSize,
     /// The number of candidates tried.
     pub runs: u32,
     /// True if shrinking stopped at its limit of runs.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_node::Property;
 
 use super::Case;
-use crate::{Answer, Error, Failure};
+use crate::{Error, Failure, JobResult};
 
 /// The failures that shrinking preserves.
 pub(super) struct Goal {
@@ -23,7 +23,7 @@ pub(super) struct Goal {
 impl Goal {
     /// Keeps the named violation, or else the first failure. If its cause also cost acknowledged records, the
     /// small case must lose some too.
-    pub(super) fn new(answer: &Answer, violation: Option<&str>, case: &Case) -> Result<Goal, Error> {
+    pub(super) fn new(answer: &JobResult, violation: Option<&str>, case: &Case) -> Result<Goal, Error> {
         let failures = failures(answer);
         let first = failures.first().ok_or(Error::NothingToShrink(case.seed))?;
         let head = first.group();
@@ -46,14 +46,14 @@ impl Goal {
     }
 
     /// Returns true if the run fails in the same way, and for the same settings.
-    pub(super) fn is_met(&self, answer: &Answer) -> bool {
+    pub(super) fn is_met(&self, answer: &JobResult) -> bool {
         let blamed = self.kept.last().map(|chosen| chosen.settings(answer)).unwrap_or_default();
         self.is_shown(answer)
             && if self.may_blame_more { blamed.is_superset(&self.settings) } else { blamed == self.settings }
     }
 
     /// Returns true if the run fails in the same way. This needs no chain of causes.
-    pub(super) fn is_shown(&self, answer: &Answer) -> bool {
+    pub(super) fn is_shown(&self, answer: &JobResult) -> bool {
         let failures = failures(answer);
         self.kept.iter().all(|kept| failures.contains(kept))
             && [&self.head, &self.failure().group()].contains(&&failures[0].group())
@@ -69,6 +69,6 @@ fn named(failures: &[Failure], wanted: String) -> Result<&Failure, Error> {
     )
 }
 
-fn failures(answer: &Answer) -> Vec<Failure> {
+fn failures(answer: &JobResult) -> Vec<Failure> {
     Failure::of(answer).into_iter().map(|(failure, _)| failure).collect()
 }

@@ -12,13 +12,13 @@ mod search;
 
 use std::path::Path;
 
-pub use case::{Case, Size};
+pub use case::{Case, CaseSize};
 pub use folder::Saved;
 use goal::Goal;
 use search::Search;
 
 use crate::scenario_file::section;
-use crate::{Answer, Breakdown, Error, Failure, Pool};
+use crate::{Breakdown, Error, Failure, JobResult, Pool};
 
 /// The name of the scenario in a folder.
 pub const SCENARIO: &str = "scenario.toml";
@@ -32,7 +32,7 @@ pub struct Shrinker<'a> {
     /// The most candidates to try for one case.
     pub runs_max: u32,
     /// Receives the size after each improvement.
-    pub progress: &'a mut dyn FnMut(Size),
+    pub progress: &'a mut dyn FnMut(CaseSize),
 }
 
 /// A case that no edit makes smaller, or the best one when the runs were used up.
@@ -42,8 +42,8 @@ pub struct Shrunk {
     /// For a session: a scenario that fails in the same way with Trial's own clients.
     stand_in: Option<Case>,
     failure: Failure,
-    before: Size,
-    pub(crate) after: Size,
+    before: CaseSize,
+    pub(crate) after: CaseSize,
     runs: u32,
     exhausted: bool,
 }
@@ -103,7 +103,7 @@ impl Shrinker<'_> {
     }
 
     /// Runs the case. If it expects or allows the violation to keep, it stops doing so.
-    fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<Answer, Error> {
+    fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, Error> {
         let answer = self.pool.run(case.job())?;
         match &answer {
             Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => Err(Error::Refused(why.clone())),

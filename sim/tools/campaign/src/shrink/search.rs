@@ -8,7 +8,7 @@ use super::goal::Goal;
 use super::redraw::redraw;
 use super::{cluster, schedule};
 use crate::scenario_file::tables;
-use crate::{Answer, Error, Job, Pool};
+use crate::{Error, Job, JobResult, Pool};
 
 /// A change that makes a case simpler. The result may be invalid.
 pub(super) type Edit = Box<dyn Fn(&mut Case)>;
@@ -71,7 +71,7 @@ struct Hit {
     /// The index of its edit.
     index: usize,
     case: Case,
-    answer: Answer,
+    answer: JobResult,
 }
 
 pub(super) struct Search<'a> {

@@ -7,7 +7,7 @@ use crate::command::{ControlCommand, FaultId};
 
 /// An entry in a session file.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Entry {
+pub enum SessionEntry {
     /// The cluster description, supplied by the caller.
     Header(String),
     /// A client connected.
@@ -45,19 +45,19 @@ pub enum Entry {
         order: ControlCommand,
     },
     /// A trace hash checkpoint.
-    Checkpoint(Checkpoint),
+    Checkpoint(RecordedCheckpoint),
     /// The server stopped and disconnected all clients.
     End {
         /// The virtual time.
         at: Time,
     },
     /// The result of the run.
-    Outcome(Outcome),
+    Outcome(SessionOutcome),
 }
 
 /// The trace hash after a given number of events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Checkpoint {
+pub struct RecordedCheckpoint {
     /// Number of events hashed.
     pub event: u64,
     /// Time of the last event.
@@ -68,7 +68,7 @@ pub struct Checkpoint {
 
 /// The result of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Outcome {
+pub struct SessionOutcome {
     /// Number of events hashed.
     pub events: u64,
     /// The final trace hash.
@@ -91,16 +91,16 @@ const HEAL: u8 = 2;
 const HEAL_ALL: u8 = 3;
 const CANCEL_MANUAL_FAULTS: u8 = 4;
 
-impl Entry {
+impl SessionEntry {
     /// The time at which the entry applies to the cluster; `None` for bookkeeping entries.
     pub fn at(&self) -> Option<Time> {
         match self {
-            Entry::Connect { at, .. }
-            | Entry::Request { at, .. }
-            | Entry::Close { at, .. }
-            | Entry::ControlCommand { at, .. }
-            | Entry::End { at } => Some(*at),
-            Entry::Header(_) | Entry::Checkpoint(_) | Entry::Outcome(_) => None,
+            SessionEntry::Connect { at, .. }
+            | SessionEntry::Request { at, .. }
+            | SessionEntry::Close { at, .. }
+            | SessionEntry::ControlCommand { at, .. }
+            | SessionEntry::End { at } => Some(*at),
+            SessionEntry::Header(_) | SessionEntry::Checkpoint(_) | SessionEntry::Outcome(_) => None,
         }
     }
 
@@ -108,29 +108,29 @@ impl Entry {
     /// next.
     pub(super) fn encode(self, out: &mut Vec<u8>) -> Bytes {
         match self {
-            Entry::Header(text) => {
+            SessionEntry::Header(text) => {
                 out.put_u8(HEADER);
                 out.put_slice(text.as_bytes());
             }
-            Entry::Connect { at, conn, broker, port } => {
+            SessionEntry::Connect { at, conn, broker, port } => {
                 out.put_u8(CONNECT);
                 out.put_u64(at.0);
                 out.put_u64(conn.0);
                 out.put_u32(broker);
                 out.put_u16(port);
             }
-            Entry::Request { at, conn, frame } => {
+            SessionEntry::Request { at, conn, frame } => {
                 out.put_u8(REQUEST);
                 out.put_u64(at.0);
                 out.put_u64(conn.0);
                 return frame;
             }
-            Entry::Close { at, conn } => {
+            SessionEntry::Close { at, conn } => {
                 out.put_u8(CLOSE);
                 out.put_u64(at.0);
                 out.put_u64(conn.0);
             }
-            Entry::ControlCommand { at, order } => {
+            SessionEntry::ControlCommand { at, order } => {
                 out.put_u8(ORDER);
                 out.put_u64(at.0);
                 match order {
@@ -146,17 +146,17 @@ impl Entry {
                     ControlCommand::CancelManualFaults => out.put_u8(CANCEL_MANUAL_FAULTS),
                 }
             }
-            Entry::Checkpoint(Checkpoint { event, at, hash }) => {
+            SessionEntry::Checkpoint(RecordedCheckpoint { event, at, hash }) => {
                 out.put_u8(CHECKPOINT);
                 out.put_u64(event);
                 out.put_u64(at.0);
                 out.put_u128(hash);
             }
-            Entry::End { at } => {
+            SessionEntry::End { at } => {
                 out.put_u8(END);
                 out.put_u64(at.0);
             }
-            Entry::Outcome(Outcome { events, hash, passed }) => {
+            SessionEntry::Outcome(SessionOutcome { events, hash, passed }) => {
                 out.put_u8(OUTCOME);
                 out.put_u64(events);
                 out.put_u128(hash);
@@ -167,12 +167,12 @@ impl Entry {
     }
 
     /// Decodes a payload. Returns `None` if it is malformed.
-    pub(super) fn decode(mut payload: Bytes) -> Option<Entry> {
-        let entry = Entry::decode_fields(&mut payload).ok()??;
+    pub(super) fn decode(mut payload: Bytes) -> Option<SessionEntry> {
+        let entry = SessionEntry::decode_fields(&mut payload).ok()??;
         payload.is_empty().then_some(entry)
     }
 
-    fn decode_fields(payload: &mut Bytes) -> Result<Option<Entry>, bytes::TryGetError> {
+    fn decode_fields(payload: &mut Bytes) -> Result<Option<SessionEntry>, bytes::TryGetError> {
         let rest = |payload: &mut Bytes| payload.split_off(0);
         let text = |payload: &mut Bytes| String::from_utf8(payload.split_off(0).into()).ok();
         let conn = |payload: &mut Bytes| payload.try_get_u64().map(ConnId);
@@ -180,17 +180,17 @@ impl Entry {
 
         Ok(Some(match payload.try_get_u8()? {
             HEADER => match text(payload) {
-                Some(text) => Entry::Header(text),
+                Some(text) => SessionEntry::Header(text),
                 None => return Ok(None),
             },
-            CONNECT => Entry::Connect {
+            CONNECT => SessionEntry::Connect {
                 at: at(payload)?,
                 conn: conn(payload)?,
                 broker: payload.try_get_u32()?,
                 port: payload.try_get_u16()?,
             },
-            REQUEST => Entry::Request { at: at(payload)?, conn: conn(payload)?, frame: rest(payload) },
-            CLOSE => Entry::Close { at: at(payload)?, conn: conn(payload)? },
+            REQUEST => SessionEntry::Request { at: at(payload)?, conn: conn(payload)?, frame: rest(payload) },
+            CLOSE => SessionEntry::Close { at: at(payload)?, conn: conn(payload)? },
             ORDER => {
                 let at = at(payload)?;
                 let order = match payload.try_get_u8()? {
@@ -201,17 +201,17 @@ impl Entry {
                     _ => None,
                 };
                 match order {
-                    Some(order) => Entry::ControlCommand { at, order },
+                    Some(order) => SessionEntry::ControlCommand { at, order },
                     None => return Ok(None),
                 }
             }
-            CHECKPOINT => Entry::Checkpoint(Checkpoint {
+            CHECKPOINT => SessionEntry::Checkpoint(RecordedCheckpoint {
                 event: payload.try_get_u64()?,
                 at: at(payload)?,
                 hash: payload.try_get_u128()?,
             }),
-            END => Entry::End { at: at(payload)? },
-            OUTCOME => Entry::Outcome(Outcome {
+            END => SessionEntry::End { at: at(payload)? },
+            OUTCOME => SessionEntry::Outcome(SessionOutcome {
                 events: payload.try_get_u64()?,
                 hash: payload.try_get_u128()?,
                 passed: match payload.try_get_u8()? {

@@ -5,10 +5,10 @@ use std::io::Read;
 use serde::{Deserialize, Serialize};
 use trial_node::{Endpoint, Time};
 
-use super::entry::Entry;
+use super::entry::SessionEntry;
 use super::reader::SessionReader;
 use super::replay::RecordedClients;
-use crate::cluster::Cluster;
+use crate::cluster::ServedCluster;
 
 /// Refers to one input of a session file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,11 +23,11 @@ pub struct InputRef {
 
 /// Lists the inputs up to the end of the file or the first corrupt entry.
 pub fn list_inputs<R: Read>(session: SessionReader<R>) -> Vec<InputRef> {
-    let input = |(index, entry): (usize, Entry)| {
+    let input = |(index, entry): (usize, SessionEntry)| {
         let connection = match entry {
-            Entry::Connect { conn, .. } | Entry::Request { conn, .. } | Entry::Close { conn, .. } => {
-                Some(conn.0)
-            }
+            SessionEntry::Connect { conn, .. }
+            | SessionEntry::Request { conn, .. }
+            | SessionEntry::Close { conn, .. } => Some(conn.0),
             _ => None,
         };
         Some(InputRef { index, at: entry.at()?, connection })
@@ -40,7 +40,7 @@ pub fn list_inputs<R: Read>(session: SessionReader<R>) -> Vec<InputRef> {
 ///
 /// # Errors
 /// If the cluster fails.
-pub fn replay_excerpt<R: Read, C: Cluster>(
+pub fn replay_excerpt<R: Read, C: ServedCluster>(
     session: SessionReader<R>,
     inputs: &[InputRef],
     cluster: &mut C,
@@ -57,9 +57,14 @@ pub fn replay_excerpt<R: Read, C: Cluster>(
         progress();
 
         let has_meaning = match &entry {
-            Entry::Connect { .. } | Entry::ControlCommand { .. } => true,
-            Entry::Request { conn, .. } | Entry::Close { conn, .. } => clients.has_opened(*conn),
-            Entry::Header(_) | Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => false,
+            SessionEntry::Connect { .. } | SessionEntry::ControlCommand { .. } => true,
+            SessionEntry::Request { conn, .. } | SessionEntry::Close { conn, .. } => {
+                clients.has_opened(*conn)
+            }
+            SessionEntry::Header(_)
+            | SessionEntry::Checkpoint(_)
+            | SessionEntry::End { .. }
+            | SessionEntry::Outcome(_) => false,
         };
         if has_meaning {
             // A rejected input leaves the cluster unchanged.
@@ -69,6 +74,6 @@ pub fn replay_excerpt<R: Read, C: Cluster>(
     Ok(())
 }
 
-fn entries<R: Read>(mut session: SessionReader<R>) -> impl Iterator<Item = (usize, Entry)> {
+fn entries<R: Read>(mut session: SessionReader<R>) -> impl Iterator<Item = (usize, SessionEntry)> {
     std::iter::from_fn(move || session.next().ok().flatten()).enumerate()
 }

@@ -9,9 +9,9 @@ use trial_runner::{RunError, RunSpec};
 
 use super::MAGIC;
 use super::header::{HeaderError, SessionHeader};
-use super::reader::{SessionError, SessionReader};
-use super::replay::{Ending, OnMismatch, ReplayError, Replayed, replay};
-use crate::{Cluster, ServedRun};
+use super::reader::{SessionReadError, SessionReader};
+use super::replay::{OnMismatch, ReplayError, Replayed, SessionEnding, replay};
+use crate::{ServedCluster, ServedRun};
 
 /// A session file whose header has been read.
 #[derive(Debug)]
@@ -25,13 +25,13 @@ pub struct SessionFile {
 
 /// A file that cannot be used as a session. Print it with its sources.
 #[derive(Debug, thiserror::Error)]
-pub enum OpenError {
+pub enum SessionOpenError {
     /// The file cannot be opened.
     #[error("{0}: cannot be read")]
     Unreadable(PathBuf, #[source] io::Error),
     /// The file does not begin as a session does.
     #[error("{0}")]
-    Format(PathBuf, #[source] SessionError),
+    Format(PathBuf, #[source] SessionReadError),
     /// The header has other fields.
     #[error("{0}: this version of trial cannot read the session header")]
     Fields(PathBuf, #[source] serde_json::Error),
@@ -44,13 +44,13 @@ impl SessionFile {
     /// Opens a file and reads its header.
     ///
     /// # Errors
-    /// [`OpenError`].
-    pub fn open(path: &Path) -> Result<SessionFile, OpenError> {
-        let file = File::open(path).map_err(|error| OpenError::Unreadable(path.into(), error))?;
+    /// [`SessionOpenError`].
+    pub fn open(path: &Path) -> Result<SessionFile, SessionOpenError> {
+        let file = File::open(path).map_err(|error| SessionOpenError::Unreadable(path.into(), error))?;
         let entries = SessionReader::open(BufReader::new(file))
-            .map_err(|error| OpenError::Format(path.into(), error))?;
-        let header =
-            serde_json::from_str(entries.header()).map_err(|error| OpenError::Fields(path.into(), error))?;
+            .map_err(|error| SessionOpenError::Format(path.into(), error))?;
+        let header = serde_json::from_str(entries.header())
+            .map_err(|error| SessionOpenError::Fields(path.into(), error))?;
         Ok(SessionFile { path: path.to_owned(), header, entries })
     }
 
@@ -65,9 +65,9 @@ impl SessionFile {
     /// Describes the recorded run.
     ///
     /// # Errors
-    /// [`OpenError::Header`].
-    pub fn spec(&self) -> Result<RunSpec, OpenError> {
-        let spec = self.header.spec().map_err(|error| OpenError::Header(self.path.clone(), error))?;
+    /// [`SessionOpenError::Header`].
+    pub fn spec(&self) -> Result<RunSpec, SessionOpenError> {
+        let spec = self.header.spec().map_err(|error| SessionOpenError::Header(self.path.clone(), error))?;
         Ok(RunSpec { session: Some(self.path.clone()), ..spec })
     }
 
@@ -88,7 +88,7 @@ impl SessionFile {
         let brokers = served.run.bootstrap();
         let replayed = replay(&mut self.entries, served, &brokers, on_mismatch)?;
 
-        if !matches!(replayed.ending, Ending::Whole(_)) {
+        if !matches!(replayed.ending, SessionEnding::Whole(_)) {
             // The recording ended before the session cancelled its manual faults.
             served.cancel_manual_faults().map_err(ReplayError::Uncancelled)?;
         }
@@ -105,7 +105,7 @@ mod tests {
     use trial_scenarios::RemovedFaults;
 
     use super::*;
-    use crate::session::{Difference, Entry, Journal, Outcome};
+    use crate::session::{Journal, ReplayDifference, SessionEntry, SessionOutcome};
     use crate::{ControlCommand, FaultId};
 
     /// The clients' host is down when the recording has its first connection.
@@ -128,11 +128,14 @@ fault = [{ at = '1s', kill = 'outside', for = '1s' }]
         let client = |ms: u64, id| {
             let at = Time(ms * 1_000_000);
             let conn = ConnId(id);
-            [Entry::Connect { at, conn, broker: 0, port: 9092 }, Entry::Request { at, conn, frame: REQUEST }]
+            [
+                SessionEntry::Connect { at, conn, broker: 0, port: 9092 },
+                SessionEntry::Request { at, conn, frame: REQUEST },
+            ]
         };
         let end = [
-            Entry::ControlCommand { at: Time(3_000_000_000), order: ControlCommand::Heal(FaultId(7)) },
-            Entry::Outcome(Outcome { events: 1, hash: 1, passed: false }),
+            SessionEntry::ControlCommand { at: Time(3_000_000_000), order: ControlCommand::Heal(FaultId(7)) },
+            SessionEntry::Outcome(SessionOutcome { events: 1, hash: 1, passed: false }),
         ];
 
         let file = tempfile::NamedTempFile::new().unwrap();
@@ -153,7 +156,9 @@ fault = [{ at = '1s', kill = 'outside', for = '1s' }]
         let record = served.run.finish(&mut |_| ()).unwrap().record;
 
         assert_eq!((replayed.inputs, replayed.skipped), (5, 3));
-        assert!(matches!(replayed.difference(&record), Some(Difference::Input(first)) if first.input == 1));
+        assert!(
+            matches!(replayed.difference(&record), Some(ReplayDifference::Input(first)) if first.input == 1)
+        );
         assert_eq!(record.outside.unwrap().responses, 1, "the second client is served under its new id");
     }
 

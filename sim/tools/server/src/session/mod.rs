@@ -36,15 +36,15 @@ mod replay;
 mod tests;
 mod writer;
 
-pub use difference::Difference;
-pub use entry::{Checkpoint, Entry, Outcome};
+pub use difference::ReplayDifference;
+pub use entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
 pub use excerpt::{InputRef, list_inputs, replay_excerpt};
-pub use file::{OpenError, SessionFile};
+pub use file::{SessionFile, SessionOpenError};
 pub use header::{HeaderError, SessionHeader};
 pub use mask::Password;
-pub use reader::{SessionError, SessionReader};
-pub use recorded::{RecordError, Recorded};
-pub use replay::{Ending, Mismatch, OnMismatch, ReplayError, Replayed, replay};
+pub use reader::{SessionReadError, SessionReader};
+pub use recorded::{Recorded, RecordingError};
+pub use replay::{Mismatch, OnMismatch, ReplayError, Replayed, SessionEnding, replay};
 pub use writer::Journal;
 
 /// The first bytes of a session file.

@@ -4,7 +4,7 @@ use std::io::{self, Read};
 
 use bytes::Bytes;
 
-use super::entry::Entry;
+use super::entry::SessionEntry;
 use super::{MAGIC, VERSION};
 use crate::socket::REQUEST_MAX;
 
@@ -13,7 +13,7 @@ const PAYLOAD_MAX: usize = REQUEST_MAX + 64;
 
 /// A failure to read a session file.
 #[derive(Debug, thiserror::Error)]
-pub enum SessionError {
+pub enum SessionReadError {
     /// An I/O error.
     #[error(transparent)]
     Read(#[from] io::Error),
@@ -51,25 +51,32 @@ impl<R: Read> SessionReader<R> {
     /// Checks the format and reads the header.
     ///
     /// # Errors
-    /// [`SessionError`]; nothing can be replayed.
-    pub fn open(mut input: R) -> Result<SessionReader<R>, SessionError> {
+    /// [`SessionReadError`]; nothing can be replayed.
+    pub fn open(mut input: R) -> Result<SessionReader<R>, SessionReadError> {
         let mut start = Vec::new();
         (&mut input).take((MAGIC.len() + 4) as u64).read_to_end(&mut start)?;
-        let Some((MAGIC, version)) = start.split_first_chunk() else { return Err(SessionError::NoSession) };
+        let Some((MAGIC, version)) = start.split_first_chunk() else {
+            return Err(SessionReadError::NoSession);
+        };
         let Ok(version) = version.try_into().map(u32::from_be_bytes) else {
-            return Err(SessionError::Damaged { offset: MAGIC.len() as u64, what: "the file is truncated" });
+            return Err(SessionReadError::Damaged {
+                offset: MAGIC.len() as u64,
+                what: "the file is truncated",
+            });
         };
         if version != VERSION {
-            return Err(SessionError::Version { found: version });
+            return Err(SessionReadError::Version { found: version });
         }
         let mut session = SessionReader { input, offset: start.len() as u64, header: String::new() };
         let offset = session.offset;
         match session.next()? {
-            Some(Entry::Header(header)) => session.header = header,
+            Some(SessionEntry::Header(header)) => session.header = header,
             Some(_) => {
-                return Err(SessionError::Damaged { offset, what: "the header is not the first entry" });
+                return Err(SessionReadError::Damaged { offset, what: "the header is not the first entry" });
             }
-            None => return Err(SessionError::Damaged { offset, what: "the file ends before its header" }),
+            None => {
+                return Err(SessionReadError::Damaged { offset, what: "the file ends before its header" });
+            }
         }
         Ok(session)
     }
@@ -87,11 +94,11 @@ impl<R: Read> SessionReader<R> {
     /// Reads the next entry, or `None` at the end of the file.
     ///
     /// # Errors
-    /// [`SessionError::Damaged`] or [`SessionError::Read`]. The rest of the file is then unreadable.
+    /// [`SessionReadError::Damaged`] or [`SessionReadError::Read`]. The rest of the file is then unreadable.
     #[allow(clippy::should_implement_trait, reason = "fallible, and cannot continue after an error")]
-    pub fn next(&mut self) -> Result<Option<Entry>, SessionError> {
+    pub fn next(&mut self) -> Result<Option<SessionEntry>, SessionReadError> {
         let offset = self.offset;
-        let damaged = |what| Err(SessionError::Damaged { offset, what });
+        let damaged = |what| Err(SessionReadError::Damaged { offset, what });
         let prefix = self.take(8)?;
         if prefix.is_empty() {
             return Ok(None);
@@ -113,7 +120,7 @@ impl<R: Read> SessionReader<R> {
         if crc32c::crc32c(&payload) != crc {
             return damaged("the entry's checksum is wrong");
         }
-        match Entry::decode(Bytes::from(payload)) {
+        match SessionEntry::decode(Bytes::from(payload)) {
             Some(entry) => Ok(Some(entry)),
             None => damaged("the entry is malformed"),
         }

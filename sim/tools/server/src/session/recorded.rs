@@ -9,33 +9,33 @@ use trial_reports::live::Live;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::message::MessageError;
 
-use super::entry::{Checkpoint, Entry};
+use super::entry::{RecordedCheckpoint, SessionEntry};
 use super::mask::{Masker, Password};
 use super::writer::Journal;
-use crate::cluster::Cluster;
+use crate::cluster::ServedCluster;
 use crate::command::ControlCommand;
 use crate::listener::ListenerState;
 use crate::metrics::Scrape;
 
 /// A fatal error while recording.
 #[derive(Debug)]
-pub enum RecordError<E> {
+pub enum RecordingError<E> {
     /// The wrapped cluster failed.
     Cluster(E),
     /// A journal write failed; [`Journal::close`] returns the cause.
     Journal,
 }
 
-impl<E: fmt::Display> fmt::Display for RecordError<E> {
+impl<E: fmt::Display> fmt::Display for RecordingError<E> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            RecordError::Cluster(error) => error.fmt(f),
-            RecordError::Journal => f.write_str("cannot write the session recording"),
+            RecordingError::Cluster(error) => error.fmt(f),
+            RecordingError::Journal => f.write_str("cannot write the session recording"),
         }
     }
 }
 
-impl<E: std::error::Error> std::error::Error for RecordError<E> {}
+impl<E: std::error::Error> std::error::Error for RecordingError<E> {}
 
 /// Wraps a cluster and writes its external inputs to a journal.
 #[derive(Debug)]
@@ -45,13 +45,13 @@ pub struct Recorded<C> {
     /// Broker endpoints, in index order.
     brokers: Vec<Endpoint>,
     /// Entries buffered since the cluster last ran.
-    entries: Vec<Entry>,
+    entries: Vec<SessionEntry>,
     /// Number of checkpoints recorded so far.
     checkpoints: usize,
     masker: Masker,
 }
 
-impl<C: Cluster> Recorded<C> {
+impl<C: ServedCluster> Recorded<C> {
     /// Starts recording inputs to `cluster`, which has the stand-ins for the passwords of `users`.
     pub fn new(
         cluster: C,
@@ -72,7 +72,7 @@ impl<C: Cluster> Recorded<C> {
     /// Stops recording inputs. The caller must still write the outcome to the journal.
     pub fn end(mut self) -> (C, Journal) {
         self.note_checkpoints();
-        self.entries.push(Entry::End { at: self.cluster.now() });
+        self.entries.push(SessionEntry::End { at: self.cluster.now() });
         // A write error is reported when the journal is closed.
         let _written = self.journal.put(self.entries);
         (self.cluster, self.journal)
@@ -81,13 +81,13 @@ impl<C: Cluster> Recorded<C> {
     fn note_checkpoints(&mut self) {
         while let Some(checkpoint) = self.cluster.checkpoint(self.checkpoints) {
             self.checkpoints += 1;
-            self.entries.push(Entry::Checkpoint(checkpoint));
+            self.entries.push(SessionEntry::Checkpoint(checkpoint));
         }
     }
 }
 
-impl<C: Cluster> Cluster for Recorded<C> {
-    type Error = RecordError<C::Error>;
+impl<C: ServedCluster> ServedCluster for Recorded<C> {
+    type Error = RecordingError<C::Error>;
 
     fn now(&self) -> Time {
         self.cluster.now()
@@ -100,9 +100,9 @@ impl<C: Cluster> Cluster for Recorded<C> {
     fn run_until(&mut self, until: Time) -> Result<(), Self::Error> {
         self.note_checkpoints();
         if !self.entries.is_empty() && !self.journal.put(std::mem::take(&mut self.entries)) {
-            return Err(RecordError::Journal);
+            return Err(RecordingError::Journal);
         }
-        self.cluster.run_until(until).map_err(RecordError::Cluster)
+        self.cluster.run_until(until).map_err(RecordingError::Cluster)
     }
 
     fn listener(&self, broker: &Endpoint) -> ListenerState {
@@ -114,7 +114,7 @@ impl<C: Cluster> Cluster for Recorded<C> {
         let broker = self.brokers.iter().position(|broker| broker.host == to.host);
         let broker = broker.and_then(|index| u32::try_from(index).ok());
         let broker = broker.expect("outside clients connect to brokers");
-        self.entries.push(Entry::Connect { at: self.now(), conn, broker, port: to.port });
+        self.entries.push(SessionEntry::Connect { at: self.now(), conn, broker, port: to.port });
         Some(conn)
     }
 
@@ -127,14 +127,14 @@ impl<C: Cluster> Cluster for Recorded<C> {
         }
 
         self.cluster.request(conn, request, frame.clone())?;
-        self.entries.push(Entry::Request { at: self.now(), conn, frame });
+        self.entries.push(SessionEntry::Request { at: self.now(), conn, frame });
         Ok(())
     }
 
     fn close(&mut self, conn: ConnId) {
         self.masker.close(conn);
         self.cluster.close(conn);
-        self.entries.push(Entry::Close { at: self.now(), conn });
+        self.entries.push(SessionEntry::Close { at: self.now(), conn });
     }
 
     fn unread(&self, conn: ConnId) -> u64 {
@@ -151,7 +151,7 @@ impl<C: Cluster> Cluster for Recorded<C> {
 
     fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
         let done = self.cluster.execute(order)?;
-        self.entries.push(Entry::ControlCommand { at: self.now(), order: order.clone() });
+        self.entries.push(SessionEntry::ControlCommand { at: self.now(), order: order.clone() });
         Ok(done)
     }
 
@@ -167,7 +167,7 @@ impl<C: Cluster> Cluster for Recorded<C> {
         self.cluster.scrape(target)
     }
 
-    fn checkpoint(&self, index: usize) -> Option<Checkpoint> {
+    fn checkpoint(&self, index: usize) -> Option<RecordedCheckpoint> {
         self.cluster.checkpoint(index)
     }
 }

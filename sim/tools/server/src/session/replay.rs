@@ -6,9 +6,9 @@ use std::io::Read;
 use trial_net::edge;
 use trial_node::{ConnId, Endpoint, Time};
 
-use super::entry::{Checkpoint, Entry, Outcome};
-use super::reader::{SessionError, SessionReader};
-use crate::cluster::Cluster;
+use super::entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
+use super::reader::{SessionReadError, SessionReader};
+use crate::cluster::ServedCluster;
 
 /// The result of a replay.
 #[derive(Debug)]
@@ -20,20 +20,20 @@ pub struct Replayed {
     /// The first input that the cluster did not take as it did in the recording.
     pub mismatch: Option<Mismatch>,
     /// The way the file ended.
-    pub ending: Ending,
+    pub ending: SessionEnding,
     /// The checkpoints found in the file.
-    pub checkpoints: Vec<Checkpoint>,
+    pub checkpoints: Vec<RecordedCheckpoint>,
 }
 
 /// The way a session file ends.
 #[derive(Debug)]
-pub enum Ending {
+pub enum SessionEnding {
     /// The file is complete and includes the outcome.
-    Whole(Outcome),
+    Whole(SessionOutcome),
     /// The outcome is missing: the process died or the run could not finish.
     Early,
     /// The file has an unreadable entry.
-    Damaged(SessionError),
+    Damaged(SessionReadError),
 }
 
 /// The reaction to an input that the cluster does not take as it did in the recording.
@@ -50,7 +50,7 @@ pub enum OnMismatch {
 #[error(
     "the replay diverged at or before {at}, input {input}: {what}; {}",
     match checkpoint {
-        Some(Checkpoint { event, at, .. }) => {
+        Some(RecordedCheckpoint { event, at, .. }) => {
             format!("the first checkpoint that differs is after event {event} at {at}")
         }
         None => "all earlier checkpoints match".to_owned(),
@@ -64,7 +64,7 @@ pub struct Mismatch {
     /// The mismatch.
     pub what: String,
     /// The first recorded checkpoint that differs from the replay.
-    pub checkpoint: Option<Checkpoint>,
+    pub checkpoint: Option<RecordedCheckpoint>,
 }
 
 /// A failure to replay a session.
@@ -86,14 +86,19 @@ pub enum ReplayError<E> {
 ///
 /// # Errors
 /// [`ReplayError`].
-pub fn replay<R: Read, C: Cluster>(
+pub fn replay<R: Read, C: ServedCluster>(
     session: &mut SessionReader<R>,
     cluster: &mut C,
     brokers: &[Endpoint],
     on_mismatch: OnMismatch,
 ) -> Result<Replayed, ReplayError<C::Error>> {
-    let mut replayed =
-        Replayed { inputs: 0, skipped: 0, mismatch: None, ending: Ending::Early, checkpoints: Vec::new() };
+    let mut replayed = Replayed {
+        inputs: 0,
+        skipped: 0,
+        mismatch: None,
+        ending: SessionEnding::Early,
+        checkpoints: Vec::new(),
+    };
     let mut clients = RecordedClients::new(brokers);
 
     while let Some(entry) = replayed.next_entry(session, cluster.now()) {
@@ -104,9 +109,9 @@ pub fn replay<R: Read, C: Cluster>(
         cluster.arrivals();
 
         match entry {
-            Entry::Checkpoint(checkpoint) => replayed.checkpoints.push(checkpoint),
-            Entry::End { .. } => {}
-            Entry::Outcome(outcome) => replayed.ending = Ending::Whole(outcome),
+            SessionEntry::Checkpoint(checkpoint) => replayed.checkpoints.push(checkpoint),
+            SessionEntry::End { .. } => {}
+            SessionEntry::Outcome(outcome) => replayed.ending = SessionEnding::Whole(outcome),
             input => replayed.count(clients.apply(input, cluster), cluster),
         }
         if on_mismatch == OnMismatch::Stop
@@ -120,23 +125,23 @@ pub fn replay<R: Read, C: Cluster>(
 
 impl Replayed {
     /// Reads the next entry. Returns `None` at the end of the file, or at damage, which becomes the ending.
-    fn next_entry<R: Read>(&mut self, session: &mut SessionReader<R>, now: Time) -> Option<Entry> {
+    fn next_entry<R: Read>(&mut self, session: &mut SessionReader<R>, now: Time) -> Option<SessionEntry> {
         let offset = session.offset();
         let damage = match session.next().transpose()? {
             Err(error) => error,
-            Ok(_) if matches!(self.ending, Ending::Whole(_)) => {
-                SessionError::Damaged { offset, what: "an entry after the outcome" }
+            Ok(_) if matches!(self.ending, SessionEnding::Whole(_)) => {
+                SessionReadError::Damaged { offset, what: "an entry after the outcome" }
             }
             Ok(entry) if entry.at().is_some_and(|at| at < now) => {
-                SessionError::Damaged { offset, what: "an entry is older than the previous one" }
+                SessionReadError::Damaged { offset, what: "an entry is older than the previous one" }
             }
             Ok(entry) => return Some(entry),
         };
-        self.ending = Ending::Damaged(damage);
+        self.ending = SessionEnding::Damaged(damage);
         None
     }
 
-    fn count(&mut self, applied: Applied, cluster: &impl Cluster) {
+    fn count(&mut self, applied: Applied, cluster: &impl ServedCluster) {
         self.inputs += 1;
         let what = match applied {
             Applied::AsRecorded => return,
@@ -157,8 +162,11 @@ impl Replayed {
 }
 
 /// Finds the first recorded checkpoint that differs from the replay so far.
-fn first_difference(recorded: &[Checkpoint], cluster: &impl Cluster) -> Option<Checkpoint> {
-    let differs = |(index, recorded): &(usize, &Checkpoint)| {
+fn first_difference(
+    recorded: &[RecordedCheckpoint],
+    cluster: &impl ServedCluster,
+) -> Option<RecordedCheckpoint> {
+    let differs = |(index, recorded): &(usize, &RecordedCheckpoint)| {
         cluster.checkpoint(*index).is_some_and(|found| found != **recorded)
     };
     recorded.iter().enumerate().find(differs).map(|(_, recorded)| *recorded)
@@ -194,27 +202,37 @@ impl RecordedClients<'_> {
         self.opened.get(&conn).is_some_and(Option::is_some)
     }
 
-    pub(super) fn apply(&mut self, input: Entry, cluster: &mut impl Cluster) -> Applied {
+    pub(super) fn apply(&mut self, input: SessionEntry, cluster: &mut impl ServedCluster) -> Applied {
         let done = match input {
-            Entry::Connect { conn, broker, port, .. } => return self.connect(conn, broker, port, cluster),
-            Entry::Request { conn, frame, .. } => self.id_of(conn).and_then(|conn| {
+            SessionEntry::Connect { conn, broker, port, .. } => {
+                return self.connect(conn, broker, port, cluster);
+            }
+            SessionEntry::Request { conn, frame, .. } => self.id_of(conn).and_then(|conn| {
                 let refused =
                     |error: &dyn std::fmt::Display| format!("a recorded request was rejected: {error}");
                 let request = edge::request(frame.clone()).map_err(|error| refused(&error))?;
                 cluster.request(conn, request, frame).map_err(|error| refused(&error))
             }),
-            Entry::Close { conn, .. } => self.id_of(conn).map(|conn| cluster.close(conn)),
-            Entry::ControlCommand { order, .. } => cluster
+            SessionEntry::Close { conn, .. } => self.id_of(conn).map(|conn| cluster.close(conn)),
+            SessionEntry::ControlCommand { order, .. } => cluster
                 .execute(&order)
                 .map(drop)
                 .map_err(|why| format!("a recorded command was rejected: {why}")),
-            Entry::Header(_) => Err("a second header".to_owned()),
-            Entry::Checkpoint(_) | Entry::End { .. } | Entry::Outcome(_) => unreachable!("not an input"),
+            SessionEntry::Header(_) => Err("a second header".to_owned()),
+            SessionEntry::Checkpoint(_) | SessionEntry::End { .. } | SessionEntry::Outcome(_) => {
+                unreachable!("not an input")
+            }
         };
         done.map_or_else(Applied::Refused, |()| Applied::AsRecorded)
     }
 
-    fn connect(&mut self, recorded: ConnId, broker: u32, port: u16, cluster: &mut impl Cluster) -> Applied {
+    fn connect(
+        &mut self,
+        recorded: ConnId,
+        broker: u32,
+        port: u16,
+        cluster: &mut impl ServedCluster,
+    ) -> Applied {
         let to = self.brokers.get(broker as usize).map(|to| Endpoint { port, ..to.clone() });
         let made = to.as_ref().and_then(|to| cluster.connect(to));
         self.opened.insert(recorded, made);

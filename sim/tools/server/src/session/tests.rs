@@ -3,8 +3,8 @@ use proptest::collection::vec;
 use proptest::prelude::*;
 use trial_node::{ConnId, Time};
 
-use super::entry::{Checkpoint, Entry, Outcome};
-use super::reader::{SessionError, SessionReader};
+use super::entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
+use super::reader::{SessionReadError, SessionReader};
 use super::writer::put;
 use super::{Journal, MAGIC, VERSION};
 use crate::command::{ControlCommand, FaultId};
@@ -18,29 +18,34 @@ fn order() -> impl Strategy<Value = ControlCommand> {
     ]
 }
 
-fn entry() -> impl Strategy<Value = Entry> {
+fn entry() -> impl Strategy<Value = SessionEntry> {
     let at = any::<u64>().prop_map(Time);
     let conn = any::<u64>().prop_map(ConnId);
     let frame = vec(any::<u8>(), 0..300).prop_map(Bytes::from);
     prop_oneof![
         (at.clone(), conn.clone(), any::<u32>(), any::<u16>())
-            .prop_map(|(at, conn, broker, port)| Entry::Connect { at, conn, broker, port }),
-        (at.clone(), conn.clone(), frame).prop_map(|(at, conn, frame)| Entry::Request { at, conn, frame }),
-        (at.clone(), conn).prop_map(|(at, conn)| Entry::Close { at, conn }),
-        (at.clone(), order()).prop_map(|(at, order)| Entry::ControlCommand { at, order }),
+            .prop_map(|(at, conn, broker, port)| SessionEntry::Connect { at, conn, broker, port }),
+        (at.clone(), conn.clone(), frame).prop_map(|(at, conn, frame)| SessionEntry::Request {
+            at,
+            conn,
+            frame
+        }),
+        (at.clone(), conn).prop_map(|(at, conn)| SessionEntry::Close { at, conn }),
+        (at.clone(), order()).prop_map(|(at, order)| SessionEntry::ControlCommand { at, order }),
         (any::<u64>(), at.clone(), any::<u128>())
-            .prop_map(|(event, at, hash)| Entry::Checkpoint(Checkpoint { event, at, hash })),
-        at.prop_map(|at| Entry::End { at }),
-        (any::<u64>(), any::<u128>(), any::<bool>())
-            .prop_map(|(events, hash, passed)| Entry::Outcome(Outcome { events, hash, passed })),
+            .prop_map(|(event, at, hash)| SessionEntry::Checkpoint(RecordedCheckpoint { event, at, hash })),
+        at.prop_map(|at| SessionEntry::End { at }),
+        (any::<u64>(), any::<u128>(), any::<bool>()).prop_map(
+            |(events, hash, passed)| SessionEntry::Outcome(SessionOutcome { events, hash, passed })
+        ),
     ]
 }
 
 /// Builds a session file. Also returns each entry's offset.
-fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
+fn file(header: &str, entries: &[SessionEntry]) -> (Vec<u8>, Vec<usize>) {
     let mut out = [&MAGIC[..], &VERSION.to_be_bytes()].concat();
     let mut starts = Vec::new();
-    for entry in std::iter::once(&Entry::Header(header.to_owned())).chain(entries) {
+    for entry in std::iter::once(&SessionEntry::Header(header.to_owned())).chain(entries) {
         starts.push(out.len());
         put(entry.clone(), &mut Vec::new(), &mut out).expect("writing to memory succeeds");
     }
@@ -48,12 +53,12 @@ fn file(header: &str, entries: &[Entry]) -> (Vec<u8>, Vec<usize>) {
 }
 
 /// Returns the readable entries and the error that stopped reading, if any.
-fn read(bytes: &[u8]) -> (Vec<Entry>, Option<SessionError>) {
+fn read(bytes: &[u8]) -> (Vec<SessionEntry>, Option<SessionReadError>) {
     let mut session = match SessionReader::open(bytes) {
         Ok(session) => session,
         Err(error) => return (Vec::new(), Some(error)),
     };
-    let mut entries = vec![Entry::Header(session.header().to_owned())];
+    let mut entries = vec![SessionEntry::Header(session.header().to_owned())];
     loop {
         match session.next() {
             Ok(Some(entry)) => entries.push(entry),
@@ -68,7 +73,7 @@ proptest! {
     fn entries_round_trip(header in any::<String>(), entries in vec(entry(), 0..20)) {
         let (found, error) = read(&file(&header, &entries).0);
         prop_assert!(error.is_none(), "{error:?}");
-        prop_assert_eq!(&found[0], &Entry::Header(header));
+        prop_assert_eq!(&found[0], &SessionEntry::Header(header));
         prop_assert_eq!(&found[1..], &entries[..]);
     }
 
@@ -84,7 +89,7 @@ proptest! {
         prop_assert_eq!(found.len(), whole);
         let at_an_edge = whole > 0 && starts.contains(&cut);
         prop_assert_eq!(error.is_none(), at_an_edge);
-        if let Some(SessionError::Damaged { offset, .. }) = error {
+        if let Some(SessionReadError::Damaged { offset, .. }) = error {
             let expected = if whole > 0 { starts[whole] } else { offset as usize };
             prop_assert_eq!(offset as usize, expected);
         }
@@ -135,8 +140,8 @@ fn a_journal_is_a_file_that_can_be_read_as_it_grows() {
     let path = folder.path().join("session");
     let journal = Journal::create(&path, "{\"seed\":1}".to_owned()).expect("it can be made");
     let (found, error) = read(&std::fs::read(&path).expect("it is there"));
-    assert_eq!((found, error.is_none()), (vec![Entry::Header("{\"seed\":1}".to_owned())], true));
-    let close = Entry::Close { at: Time(5), conn: ConnId(7) };
+    assert_eq!((found, error.is_none()), (vec![SessionEntry::Header("{\"seed\":1}".to_owned())], true));
+    let close = SessionEntry::Close { at: Time(5), conn: ConnId(7) };
     assert!(journal.put(vec![close.clone(), close.clone()]));
     journal.close().expect("it is written");
     assert_eq!(read(&std::fs::read(&path).expect("it is there")).0[1..], [close.clone(), close]);

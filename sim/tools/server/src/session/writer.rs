@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::thread::JoinHandle;
 
-use super::entry::Entry;
+use super::entry::SessionEntry;
 use super::{MAGIC, VERSION};
 
 /// Maximum number of queued batches. The caller blocks if the disk falls further behind.
@@ -18,7 +18,7 @@ const BUFFER: usize = 256 << 10;
 #[derive(Debug)]
 pub struct Journal {
     /// `None` once closed.
-    entries: Option<SyncSender<Vec<Entry>>>,
+    entries: Option<SyncSender<Vec<SessionEntry>>>,
     writing: Option<JoinHandle<io::Result<()>>>,
 }
 
@@ -35,7 +35,7 @@ impl Journal {
         let mut out = BufWriter::with_capacity(BUFFER, File::create(file)?);
         out.write_all(MAGIC)?;
         out.write_all(&VERSION.to_be_bytes())?;
-        put(Entry::Header(header), &mut Vec::new(), &mut out)?;
+        put(SessionEntry::Header(header), &mut Vec::new(), &mut out)?;
         out.flush()?;
         let (entries, waiting) = sync_channel(WAITING_MAX);
         let writing = std::thread::Builder::new().name("journal".to_owned());
@@ -45,7 +45,7 @@ impl Journal {
 
     /// Queues entries for writing. Returns false after a write error; [`Journal::close`] returns the cause.
     #[must_use]
-    pub fn put(&self, entries: Vec<Entry>) -> bool {
+    pub fn put(&self, entries: Vec<SessionEntry>) -> bool {
         self.entries.as_ref().is_some_and(|journal| journal.send(entries).is_ok())
     }
 
@@ -71,7 +71,7 @@ impl Drop for Journal {
     }
 }
 
-fn write(waiting: &Receiver<Vec<Entry>>, out: &mut BufWriter<File>) -> io::Result<()> {
+fn write(waiting: &Receiver<Vec<SessionEntry>>, out: &mut BufWriter<File>) -> io::Result<()> {
     let mut scratch = Vec::new();
     loop {
         let entries = match waiting.try_recv() {
@@ -92,7 +92,7 @@ fn write(waiting: &Receiver<Vec<Entry>>, out: &mut BufWriter<File>) -> io::Resul
 }
 
 /// Writes one entry.
-pub(super) fn put(entry: Entry, scratch: &mut Vec<u8>, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn put(entry: SessionEntry, scratch: &mut Vec<u8>, out: &mut impl Write) -> io::Result<()> {
     scratch.clear();
     let frame = entry.encode(scratch);
     let length = u32::try_from(scratch.len() + frame.len()).map_err(io::Error::other)?;

@@ -18,10 +18,10 @@ use bytes::{Bytes, BytesMut};
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
 use trial_reports::live::Live;
-use trial_server::session::{Checkpoint, Entry, Journal, Outcome, Recorded};
+use trial_server::session::{Journal, Recorded, RecordedCheckpoint, SessionEntry, SessionOutcome};
 use trial_server::{
-    BrokerListeners, Cluster, ControlCommand, FaultId, Limits, ListenerState, Scrape, Server, ServerStats,
-    Stop, TimeScale,
+    BrokerListeners, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster, Server,
+    ServerStats, Stop, TimeScale,
 };
 use trial_wire::frame::{decode_response_frame, encode_request_frame, split};
 use trial_wire::message::{MessageError, request_api};
@@ -78,12 +78,12 @@ impl TestCluster {
 }
 
 impl TestCluster {
-    fn outcome(&self) -> Outcome {
-        Outcome { events: self.world.counters().events, hash: self.world.hash(), passed: true }
+    fn outcome(&self) -> SessionOutcome {
+        SessionOutcome { events: self.world.counters().events, hash: self.world.hash(), passed: true }
     }
 }
 
-impl Cluster for TestCluster {
+impl ServedCluster for TestCluster {
     type Error = trial_world::WorldError;
 
     fn now(&self) -> Time {
@@ -149,9 +149,9 @@ impl Cluster for TestCluster {
         Scrape::Refused
     }
 
-    fn checkpoint(&self, index: usize) -> Option<Checkpoint> {
+    fn checkpoint(&self, index: usize) -> Option<RecordedCheckpoint> {
         let trial_world::Checkpoint { event, at, hash } = *self.world.checkpoints().get(index)?;
-        Some(Checkpoint { event, at, hash })
+        Some(RecordedCheckpoint { event, at, hash })
     }
 }
 
@@ -181,7 +181,7 @@ impl TestServer {
             let mut recorded = Recorded::new(TestCluster::new(), journal, brokers(), Default::default());
             let tally = server.run(&mut recorded, TimeScale::default()).expect("the cluster keeps running");
             let (plain, journal) = recorded.end();
-            assert!(journal.put(vec![Entry::Outcome(plain.outcome())]));
+            assert!(journal.put(vec![SessionEntry::Outcome(plain.outcome())]));
             journal.close().expect("the file can be written");
             tally
         })

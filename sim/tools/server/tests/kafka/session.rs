@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use trial_server::session::{Ending, OnMismatch, ReplayError, Replayed, SessionError, SessionReader, replay};
+use trial_server::session::{
+    OnMismatch, ReplayError, Replayed, SessionEnding, SessionReadError, SessionReader, replay,
+};
 
 use super::control::ask;
 use super::{TestCluster, TestServer, brokers, fetch, produce, values, with_topic};
@@ -41,7 +43,7 @@ fn replay_gives_the_same_hash() {
     for _ in 0..3 {
         let (replayed, plain) = run(&bytes);
         let replayed = replayed.expect("it is the same cluster");
-        let Ending::Whole(outcome) = replayed.ending else { panic!("{:?}", replayed.ending) };
+        let SessionEnding::Whole(outcome) = replayed.ending else { panic!("{:?}", replayed.ending) };
         assert_eq!(outcome, plain.outcome());
     }
 }
@@ -53,12 +55,12 @@ fn a_session_that_was_cut_short_runs_as_far_as_it_goes() {
     // The outcome entry is 34 bytes; the end entry before it is 17.
     let (replayed, _) = run(&bytes[..bytes.len() - 34]);
     let replayed = replayed.expect("all inputs are there");
-    assert!(matches!(replayed.ending, Ending::Early), "{:?}", replayed.ending);
+    assert!(matches!(replayed.ending, SessionEnding::Early), "{:?}", replayed.ending);
     assert_eq!(replayed.inputs, whole.inputs);
     let (replayed, _) = run(&bytes[..bytes.len() - 60]);
     let replayed = replayed.expect("the remaining entries are intact");
     assert!(
-        matches!(replayed.ending, Ending::Damaged(SessionError::Damaged { .. })),
+        matches!(replayed.ending, SessionEnding::Damaged(SessionReadError::Damaged { .. })),
         "{:?}",
         replayed.ending
     );
@@ -80,7 +82,8 @@ fn out_of_order_entries_are_reported_as_damage() {
     for (kept, what) in [(&bytes[..], "an entry after"), (before_the_outcome, "an entry is older")] {
         let replayed = run(&[kept, &close(1)].concat()).0.expect("the remaining entries are intact");
         assert_eq!(replayed.inputs, whole);
-        let Ending::Damaged(SessionError::Damaged { offset, what: found }) = replayed.ending else {
+        let SessionEnding::Damaged(SessionReadError::Damaged { offset, what: found }) = replayed.ending
+        else {
             panic!("{:?}", replayed.ending)
         };
         assert_eq!(offset, kept.len() as u64);
