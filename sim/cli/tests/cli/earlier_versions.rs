@@ -32,7 +32,7 @@ fn a_session_that_meets_a_correction_gets_todays_verdict() {
 
     let said = trial(&folder, "replay s.trial", 1);
     for part in [
-        "DIVERGED: the replay diverged at or before 1.000s, input 1",
+        "DIVERGED: the replay diverged at or before 1.000000s, input 1",
         "recorded by trial 0.2.0 (86d774b60d51)",
         "today         the run passes with all 2 inputs, of which 1 could not be applied; the recorded run failed",
     ] {
