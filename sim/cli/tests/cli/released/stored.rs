@@ -7,6 +7,7 @@ use serde_json::Value;
 use trial_scenarios::Scenario;
 
 use super::{V0_2, answer, fields, printed};
+use crate::harness::trial_in;
 
 fn stored(folder: &Path, file: &str) -> String {
     read_to_string(folder.join("stored").join(file)).unwrap()
@@ -34,7 +35,12 @@ fn a_benchmark_is_compared_with_a_new_one() {
 #[test]
 fn an_interrupted_campaign_is_merged() {
     let folder = V0_2.unpack("merge");
-    assert_eq!(answer(&folder, "campaign merge stored/campaign --report merged")["runs"], 5);
+    let output = trial_in(&folder).args(["campaign", "merge", "stored/campaign", "--json"]).output().unwrap();
+    let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+
+    assert_eq!(output.status.code(), Some(1), "a merge with an unfinished part is red");
+    assert_eq!(summary["versions"][0]["version"], "0.2.0");
+    assert_eq!(summary["versions"][0]["runs"], 5);
 }
 
 #[test]
