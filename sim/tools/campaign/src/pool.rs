@@ -8,7 +8,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use crate::Error;
-use crate::job::{Answer, Breakdown, Completed, Job, JobOutput, OUT_OF_MEMORY, Reply};
+use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
 
 /// The number of jobs per worker that may run ahead of a slow one.
 const LOOKAHEAD: usize = 8;
@@ -46,22 +46,22 @@ struct Worker {
 struct Task {
     job: Job,
     worker: Option<WorkerId>,
-    answer: Option<Answer>,
+    answer: Option<JobResult>,
     /// The run's result without its causes, while the worker looks for those.
-    unexplained: Option<Answer>,
+    unexplained: Option<JobResult>,
     retried: bool,
 }
 
 enum Event {
     Progress,
-    Unexplained(Answer),
-    Answered(Answer),
+    Unexplained(JobResult),
+    Answered(JobResult),
     Gone,
 }
 
 impl Pool {
     /// Creates a pool whose workers run `command`. A run that makes no progress for `hang_after` is stopped.
-    fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
+    pub(crate) fn new(mut command: Command, size: NonZeroUsize, hang_after: Duration) -> Pool {
         command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let (sender, events) = mpsc::channel();
         let size = size.get().min(trial_memory::parallel_max(WORKER_BYTES_MIN));
@@ -105,7 +105,7 @@ impl Pool {
     ///
     /// # Panics
     /// If no job is outstanding.
-    pub fn answer(&mut self) -> Result<Answer, Error> {
+    pub fn answer(&mut self) -> Result<JobResult, Error> {
         loop {
             self.dispatch().map_err(Error::Spawn)?;
             if let Some(answer) = self.tasks[0].answer.take() {
@@ -117,7 +117,7 @@ impl Pool {
     }
 
     /// Runs one job on an idle pool.
-    pub(crate) fn run(&mut self, job: Job) -> Result<Answer, Error> {
+    pub(crate) fn run(&mut self, job: Job) -> Result<JobResult, Error> {
         self.submit(job);
         self.answer()
     }
@@ -158,7 +158,8 @@ impl Pool {
         let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
-        let (id, sender) = (self.started, self.sender.clone());
+        let id = self.started;
+        let sender = self.sender.clone();
         std::thread::Builder::new().spawn(move || {
             let events = output.lines().map_while(|line| parse(&line.ok()?));
             events.chain([Event::Gone]).try_for_each(|event| sender.send((id, event))).is_ok()
@@ -250,7 +251,7 @@ fn parse(line: &str) -> Option<Event> {
     })
 }
 
-fn completed(output: JobOutput) -> Answer {
+fn completed(output: JobOutput) -> JobResult {
     match serde_json::from_str::<trial_reports::RunRecord>(&output.json) {
         Ok(record) => Ok(Box::new(Completed { record: record.with_typed_facts(&output.typed), output })),
         Err(error) => Err(Breakdown::Aborted(crate::Abort {

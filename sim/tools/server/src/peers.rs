@@ -7,7 +7,7 @@ use tokio::sync::watch;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_wire::frame::encode_request_frame;
 
-use crate::cluster::Cluster;
+use crate::cluster::ServedCluster;
 use crate::listener::ListenerState;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
@@ -79,7 +79,7 @@ impl Peers {
         &mut self,
         event: Event,
         broker_listeners: &BrokerListeners,
-        cluster: &mut impl Cluster,
+        cluster: &mut impl ServedCluster,
     ) -> bool {
         match event {
             Event::Opened { peer, broker, subject, link } => {
@@ -93,9 +93,18 @@ impl Peers {
                     self.tally.ended += 1;
                     return true;
                 };
-                let (in_flight, silent) = Default::default();
+
                 self.by_conn.insert(conn, peer);
-                self.peers.insert(peer, Peer { conn, link, in_flight, silent, login_responses: 0 });
+                self.peers.insert(
+                    peer,
+                    Peer {
+                        conn,
+                        link,
+                        in_flight: VecDeque::new(),
+                        silent: VecDeque::new(),
+                        login_responses: 0,
+                    },
+                );
                 if let Some((subject, certificate_login)) = certified {
                     self.log_in(peer, (certificate_login.login)(&subject), cluster);
                 }
@@ -131,7 +140,7 @@ impl Peers {
     }
 
     /// Tells the listeners whose broker has changed.
-    pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl Cluster) {
+    pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl ServedCluster) {
         for (port, broker) in self.ports.iter().zip(&broker_listeners.brokers) {
             let state = cluster.listener(broker);
             if *port.borrow() != state {
@@ -141,10 +150,11 @@ impl Peers {
     }
 
     /// Logs in on the client's behalf.
-    fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl Cluster) {
+    fn log_in(&mut self, id: PeerId, requests: [Request; 2], cluster: &mut impl ServedCluster) {
         let Some(peer) = self.peers.get_mut(&id) else { return };
         for request in requests {
-            let (correlation_id, version) = (request.correlation_id, request.api_version);
+            let correlation_id = request.correlation_id;
+            let version = request.api_version;
             let mut frame = BytesMut::new();
             encode_request_frame(correlation_id, version, &request.client_id, &request.body, &mut frame)
                 .and_then(|()| cluster.request(peer.conn, request, frame.split_off(4).freeze()))
@@ -153,7 +163,14 @@ impl Peers {
         }
     }
 
-    fn request(&mut self, id: PeerId, request: Request, frame: Bytes, cost: u32, cluster: &mut impl Cluster) {
+    fn request(
+        &mut self,
+        id: PeerId,
+        request: Request,
+        frame: Bytes,
+        cost: u32,
+        cluster: &mut impl ServedCluster,
+    ) {
         // The cluster may have closed the connection since.
         let Some(peer) = self.peers.get_mut(&id) else { return };
         let answered = is_answered(&request);
@@ -173,7 +190,7 @@ impl Peers {
     }
 
     /// Forwards responses and disconnects to the sockets after the cluster has run.
-    pub(crate) fn deliver(&mut self, cluster: &mut impl Cluster) {
+    pub(crate) fn deliver(&mut self, cluster: &mut impl ServedCluster) {
         self.queued.clear();
         for input in cluster.arrivals() {
             match input {
@@ -184,6 +201,7 @@ impl Peers {
                         peer.login_responses -= 1;
                         continue;
                     }
+
                     self.tally.responses += 1;
                     let cost = peer.in_flight.pop_front().expect("a request is answered once");
                     peer.link.respond(response, cost);
@@ -197,25 +215,29 @@ impl Peers {
                 _ => {}
             }
         }
+
+        // A request without a response is done once the broker has caught up with its connection.
         let peers = &mut self.peers;
         self.silent.retain(|id| {
             let Some(peer) = peers.get_mut(id) else { return false };
             if cluster.unread(peer.conn) > UNREAD_MAX {
                 return true;
             }
-            peer.silent.drain(..).for_each(|cost| peer.link.done(cost));
+            for cost in peer.silent.drain(..) {
+                peer.link.done(cost);
+            }
             false
         });
     }
 
-    fn close(&mut self, id: PeerId, cluster: &mut impl Cluster) {
+    fn close(&mut self, id: PeerId, cluster: &mut impl ServedCluster) {
         if let Some(peer) = self.peers.remove(&id) {
             self.by_conn.remove(&peer.conn);
             cluster.close(peer.conn);
         }
     }
 
-    pub(crate) fn close_all(&mut self, cluster: &mut impl Cluster) {
+    pub(crate) fn close_all(&mut self, cluster: &mut impl ServedCluster) {
         while let Some((&id, _)) = self.peers.first_key_value() {
             self.close(id, cluster);
         }
