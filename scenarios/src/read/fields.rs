@@ -1,6 +1,5 @@
 //! Gives the entries of a table their documented names and forms.
 
-use serde::de::Error as _;
 use toml::Value;
 use trial_client::properties::ClientKind;
 use trial_metadata::config::ConfigScope;
@@ -8,9 +7,8 @@ use trial_text::{dashed, folded, nearest};
 
 use super::configs;
 use super::findings::Findings;
-use super::lenient::ReadError;
 use super::tree::{Content, Node};
-use crate::text::explain;
+use crate::text::meant;
 
 /// Documented names, and other words that people use for them.
 const SYNONYMS: &[(&str, &str)] = &[
@@ -53,7 +51,7 @@ pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static 
 /// Rewrites the entries of the struct `table`, whose fields are `known`. A second call changes nothing.
 pub(super) fn standardize(
     table: &str,
-    known: &'static [&'static str],
+    known: &[&'static str],
     entries: &mut Vec<Node>,
     findings: &mut Findings,
 ) {
@@ -69,7 +67,7 @@ pub(super) fn standardize(
                 standardize_value(table, entry, findings);
             }
             None => {
-                findings.reject(entry, explain(&ReadError::unknown_field(&entry.key, known).to_string()));
+                findings.reject(entry, unknown_key(&entry.key, known));
                 // The field that was meant is not reported as missing too.
                 entry.key = nearest(&entry.key, known.iter().copied()).unwrap_or_default().to_owned();
             }
@@ -78,6 +76,15 @@ pub(super) fn standardize(
     if known.contains(&"group") {
         configs::lift_group_id(entries);
     }
+}
+
+fn unknown_key(key: &str, known: &[&'static str]) -> String {
+    let expected = match known {
+        [only] => format!("`{only}`"),
+        [first, second] => format!("`{first}` or `{second}`"),
+        _ => format!("one of `{}`", known.join("`, `")),
+    };
+    format!("unknown field `{key}`, expected {expected}{}", meant(nearest(key, known.iter().copied())))
 }
 
 fn standardize_value(table: &str, entry: &mut Node, findings: &mut Findings) {

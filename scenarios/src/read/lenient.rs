@@ -11,6 +11,7 @@ use toml::Value;
 use trial_text::folded;
 use trial_text::quantity::parse_count;
 
+use super::client_set;
 use super::fields::{self, spelled};
 use super::findings::Findings;
 use super::tree::{Content, Node};
@@ -135,8 +136,17 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         let Content::Table(entries) = &mut self.node.content else {
             return Err(ReadError::custom("expected a table"));
         };
-        fields::standardize(name, known, entries, self.findings);
-        visitor.visit_map(Children::new(entries, self.findings))
+        if !client_set::is_part_of(name, known) {
+            fields::standardize(name, known, entries, self.findings);
+            return visitor.visit_map(Children::new(entries, self.findings));
+        }
+
+        // Serde's `flatten` would hide the fields' names and types from this reader, so it nests them itself.
+        fields::standardize(name, &client_set::keys_beside(known), entries, self.findings);
+        client_set::nest(entries);
+        let workload = visitor.visit_map(Children::new(entries, self.findings));
+        client_set::flatten(entries);
+        workload
     }
 
     fn deserialize_enum<V: Visitor<'de>>(

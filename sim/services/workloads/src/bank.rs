@@ -7,16 +7,15 @@ use serde::Deserialize;
 use trial_client::producer::{ProducerConfig, partition_for_key};
 use trial_client::properties::invalid;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Span, Time};
-use trial_text::quantity;
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Time};
 use trial_wire::TopicName;
 
 use super::app::App;
+use super::clients::ClientSet;
 use super::config::{ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, transactional};
-use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
 use super::schedule::{RateChange, Schedule, TransactionSchedule};
-use super::timing::Lifetime;
 use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
@@ -31,9 +30,9 @@ const TRANSACTIONAL_ID: &str = "bank";
 pub struct BankEntry {
     /// The topic to write to.
     pub topic: String,
-    /// The number of clients. Defaults to 1.
-    #[serde(default = "one")]
-    pub clients: u32,
+    /// The clients.
+    #[serde(default)]
+    pub clients: ClientSet,
     /// The number of accounts, at least 2. Defaults to 10.
     #[serde(default = "ten")]
     pub accounts: u32,
@@ -49,14 +48,6 @@ pub struct BankEntry {
     /// epochs first, with one InitProducerId each, as if it had been running for a while. Defaults to 0.
     #[serde(default)]
     pub first_epoch: i16,
-    /// The time at which the clients start. By default they run from the beginning.
-    #[serde(default, with = "quantity::span::option")]
-    pub start: Option<Span>,
-    /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
-    pub stop: Option<Span>,
-    /// The user to authenticate as, from `[cluster.users]`.
-    pub user: Option<String>,
     /// Kafka producer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
@@ -67,18 +58,6 @@ fn ten() -> u32 {
 }
 
 impl Kind for BankEntry {
-    fn clients(&self) -> u32 {
-        self.clients
-    }
-
-    fn lifetime(&self) -> Lifetime {
-        Lifetime { start: self.start, stop: self.stop }
-    }
-
-    fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
     fn topics(&self) -> Vec<&str> {
         vec![&self.topic]
     }
@@ -123,7 +102,7 @@ impl Kind for BankEntry {
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(BankWorkload {
             topic: topic_name(&self.topic),
-            share: Share::one(context.first_producer, context.client, self.clients),
+            share: Share::one(context.first_producer, context.client, self.clients.count),
             accounts: self.accounts,
             rate: self.rate.parse()?,
             rate_changes: self.rate_changes.clone(),

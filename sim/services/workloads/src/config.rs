@@ -109,6 +109,27 @@ impl Rate {
     pub fn per_second(records: u64) -> Rate {
         Rate { records, per: Span::from_secs(1) }
     }
+
+    /// `records` per 1,000 seconds, a period in which slow rates are whole numbers too.
+    pub const fn per_1000_s(records: u64) -> Rate {
+        Rate { records, per: Span::from_secs(1_000) }
+    }
+
+    /// The whole records in `length`, up to `u64::MAX`.
+    pub fn records_in(self, length: Span) -> u64 {
+        let records = u128::from(self.records) * u128::from(length.0) / u128::from(self.per.0.max(1));
+        u64::try_from(records).unwrap_or(u64::MAX)
+    }
+
+    /// The whole records in 1,000 seconds, which is the unit of reports.
+    pub fn records_per_1000_s(self) -> u64 {
+        self.records_in(Span::from_secs(1_000))
+    }
+
+    /// The records per second.
+    pub fn records_per_s(self) -> f64 {
+        self.records as f64 / (self.per.0 as f64 / 1e9)
+    }
 }
 
 /// A string that could not be parsed as a rate.

@@ -12,11 +12,11 @@ use trial_text::quantity;
 use trial_wire::{StrBytes, TopicName};
 
 use super::app::App;
+use super::clients::ClientSet;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
-use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, one, topic_name, yes};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, topic_name, yes};
 use super::namespace::Namespace;
 use super::source::{PollLoop, Signal, Source};
-use super::timing::Lifetime;
 use super::view::ClientView;
 
 /// Consumers that share a topic's partitions. Their hosts are `consume-0`, `consume-1`, and so on.
@@ -27,41 +27,21 @@ pub struct ConsumeEntry {
     pub topic: String,
     /// The `group.id` to subscribe with. Without it, each client gets a fixed share of the partitions.
     pub group: Option<String>,
-    /// The number of clients. Defaults to 1.
-    #[serde(default = "one")]
-    pub clients: u32,
+    /// The clients.
+    #[serde(default)]
+    pub clients: ClientSet,
     /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
     #[serde(default, with = "quantity::span")]
     pub processing_time: Span,
     /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
     #[serde(default = "yes")]
     pub rebalance_listener: bool,
-    /// The time at which the clients start. By default they run from the beginning.
-    #[serde(default, with = "quantity::span::option")]
-    pub start: Option<Span>,
-    /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
-    pub stop: Option<Span>,
-    /// The user to authenticate as, from `[cluster.users]`.
-    pub user: Option<String>,
     /// Kafka consumer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
 }
 
 impl Kind for ConsumeEntry {
-    fn clients(&self) -> u32 {
-        self.clients
-    }
-
-    fn lifetime(&self) -> Lifetime {
-        Lifetime { start: self.start, stop: self.stop }
-    }
-
-    fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
     fn topics(&self) -> Vec<&str> {
         vec![&self.topic]
     }
@@ -89,7 +69,7 @@ impl Kind for ConsumeEntry {
                 rebalance_listener: self.rebalance_listener,
                 processing_time: self.processing_time,
             },
-            share: Share::one(context.first_consumer, context.client, self.clients),
+            share: Share::one(context.first_consumer, context.client, self.clients.count),
             group: self.group.clone().map(StrBytes::from_string),
             config: match self.group {
                 Some(_) => context.member_properties(&self.config),

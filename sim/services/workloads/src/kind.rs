@@ -11,6 +11,7 @@ use trial_node::{Span, Time};
 use trial_wire::{StrBytes, TopicName};
 
 use super::bank::BankEntry;
+use super::clients::ClientSet;
 use super::config::{Corpus, RateError, WorkloadConfig};
 use super::consume::ConsumeEntry;
 use super::lists::ListsEntry;
@@ -40,6 +41,12 @@ macro_rules! kinds {
             pub fn name(&self) -> &'static str {
                 match self {
                     $(Workload::$kind(_) => $name,)*
+                }
+            }
+
+            fn client_set(&self) -> &ClientSet {
+                match self {
+                    $(Workload::$kind(entry) => &entry.clients,)*
                 }
             }
         }
@@ -73,6 +80,22 @@ kinds! {
 }
 
 impl Workload {
+    /// Returns the number of clients.
+    pub fn clients(&self) -> u32 {
+        self.client_set().count
+    }
+
+    /// Returns the part of the run in which the clients exist.
+    pub fn lifetime(&self) -> Lifetime {
+        let ClientSet { start, stop, .. } = *self.client_set();
+        Lifetime { start, stop }
+    }
+
+    /// Returns the user the clients authenticate as, from `[cluster.users]`.
+    pub fn user(&self) -> Option<&str> {
+        self.client_set().user.as_deref()
+    }
+
     /// Builds the configuration for one client, which keeps to the workload's [`Lifetime`].
     ///
     /// # Errors
@@ -93,17 +116,9 @@ impl Workload {
     }
 }
 
-/// A workload kind. Exposes the fields of its scenario entry to the rest of the run.
+/// A workload kind. Exposes the fields of its scenario entry to the rest of the run. The entry also has a
+/// [`ClientSet`] named `clients`.
 pub trait Kind: fmt::Debug {
-    /// Returns the number of clients.
-    fn clients(&self) -> u32;
-
-    /// Returns the part of the run in which the clients exist.
-    fn lifetime(&self) -> Lifetime;
-
-    /// Returns the user the clients authenticate as, from `[cluster.users]`.
-    fn user(&self) -> Option<&str>;
-
     /// Returns the topics the workload reads or writes.
     fn topics(&self) -> Vec<&str>;
 
@@ -286,11 +301,6 @@ impl ClientContext<'_> {
         }
         properties
     }
-}
-
-/// The serde default for `clients` fields.
-pub(super) fn one() -> u32 {
-    1
 }
 
 /// The serde default for `rebalance_listener` fields.

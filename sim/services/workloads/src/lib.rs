@@ -2,6 +2,7 @@
 
 mod app;
 mod bank;
+mod clients;
 mod config;
 mod consume;
 mod counter;
@@ -27,6 +28,7 @@ mod writer;
 
 pub use app::App;
 pub use bank::{BankEntry, BankWorkload};
+pub use clients::ClientSet;
 pub use config::{ClientConfig, Corpus, HostedClients, Keys, Rate, RateError, Share, WorkloadConfig};
 pub use consume::{ConsumeEntry, ConsumeWorkload};
 pub use drain::DrainWorkload;

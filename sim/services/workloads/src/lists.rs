@@ -8,20 +8,19 @@ use serde::Deserialize;
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::config::Value;
-use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Span, Time};
-use trial_text::quantity;
+use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Time};
 use trial_wire::TopicName;
 
 use super::app::App;
+use super::clients::ClientSet;
 use super::config::{
     ClientConfig, HostedClients, Rate, Share, WorkloadConfig, check_percent, consumer_config, transactional,
 };
-use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
 use super::node::conn_of;
 use super::schedule::{RateChange, Schedule, TransactionSchedule};
 use super::source::{PollLoop, Source};
-use super::timing::Lifetime;
 use super::transactor::Transactor;
 use super::view::ClientView;
 use super::writer::{Output, Writer};
@@ -35,9 +34,9 @@ const TRANSACTIONAL_ID: &str = "lists";
 pub struct ListsEntry {
     /// The topic; each partition is one list.
     pub topic: String,
-    /// The number of clients. Defaults to 1.
-    #[serde(default = "one")]
-    pub clients: u32,
+    /// The clients.
+    #[serde(default)]
+    pub clients: ClientSet,
     /// The total transaction rate across all clients, such as `"20/s"`.
     pub rate: String,
     /// Later rates, as in `[{ at = "20s", rate = "50/s" }]`. `"0/s"` is a pause.
@@ -46,14 +45,6 @@ pub struct ListsEntry {
     /// The percentage of transactions to abort on purpose. Defaults to 0.
     #[serde(default)]
     pub abort_percent: u8,
-    /// The time at which the clients start. By default they run from the beginning.
-    #[serde(default, with = "quantity::span::option")]
-    pub start: Option<Span>,
-    /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
-    pub stop: Option<Span>,
-    /// The user to authenticate as, from `[cluster.users]`.
-    pub user: Option<String>,
     /// Kafka consumer configs.
     #[serde(default)]
     pub consumer: BTreeMap<String, Value>,
@@ -63,18 +54,6 @@ pub struct ListsEntry {
 }
 
 impl Kind for ListsEntry {
-    fn clients(&self) -> u32 {
-        self.clients
-    }
-
-    fn lifetime(&self) -> Lifetime {
-        Lifetime { start: self.start, stop: self.stop }
-    }
-
-    fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
     fn topics(&self) -> Vec<&str> {
         vec![&self.topic]
     }
@@ -108,7 +87,7 @@ impl Kind for ListsEntry {
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ListsWorkload {
             topic: topic_name(&self.topic),
-            share: Share::one(context.first_producer, context.client, self.clients),
+            share: Share::one(context.first_producer, context.client, self.clients.count),
             first_consumer: context.first_consumer,
             rate: self.rate.parse()?,
             rate_changes: self.rate_changes.clone(),

@@ -11,19 +11,18 @@ use trial_client::properties::invalid;
 use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{
-    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Span, Time, TopicPartition,
+    ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Time, TopicPartition,
     TraceEvent,
 };
-use trial_text::quantity;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::app::App;
+use super::clients::ClientSet;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
-use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, one, topic_name};
+use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
 use super::records::{RecordGenerator, Records};
 use super::schedule::{RateChange, Schedule};
-use super::timing::Lifetime;
 use super::value_size::ValueSize;
 use super::view::{ClientView, ProducerView};
 
@@ -33,9 +32,9 @@ use super::view::{ClientView, ProducerView};
 pub struct ProduceEntry {
     /// The topic to write to.
     pub topic: String,
-    /// The number of clients. Defaults to 1.
-    #[serde(default = "one")]
-    pub clients: u32,
+    /// The clients.
+    #[serde(default)]
+    pub clients: ClientSet,
     /// The total record rate across all clients, such as `"1000/s"`.
     pub rate: String,
     /// Later rates, as in `[{ at = "20s", rate = "50/s" }]`. `"0/s"` is a pause.
@@ -50,14 +49,6 @@ pub struct ProduceEntry {
     pub value_bytes: ValueSize,
     /// Keys and values with fields, instead of `keys` and `value_bytes`; see [Structured records](records.md).
     pub records: Option<Box<Records>>,
-    /// The time at which the clients start. By default they run from the beginning.
-    #[serde(default, with = "quantity::span::option")]
-    pub start: Option<Span>,
-    /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
-    pub stop: Option<Span>,
-    /// The user to authenticate as, from `[cluster.users]`.
-    pub user: Option<String>,
     /// Kafka producer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
@@ -75,18 +66,6 @@ impl ProduceEntry {
 }
 
 impl Kind for ProduceEntry {
-    fn clients(&self) -> u32 {
-        self.clients
-    }
-
-    fn lifetime(&self) -> Lifetime {
-        Lifetime { start: self.start, stop: self.stop }
-    }
-
-    fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
     fn topics(&self) -> Vec<&str> {
         vec![&self.topic]
     }
@@ -140,7 +119,7 @@ impl Kind for ProduceEntry {
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ProduceWorkload {
             topic: topic_name(&self.topic),
-            share: Share::one(context.first_producer, context.client, self.clients),
+            share: Share::one(context.first_producer, context.client, self.clients.count),
             rate: self.rate.parse()?,
             rate_changes: self.rate_changes.clone(),
             start_at: context.start_at,

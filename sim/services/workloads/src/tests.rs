@@ -226,7 +226,7 @@ fn terminated_process_flushes_and_halts() {
 #[test]
 fn bad_config_is_refused_before_the_run() {
     let error = produce(Share::whole(0, 1), &[("linger", "1")]).check().unwrap_err();
-    let OpenError::Config { key, what } = error else { panic!("{error}") };
+    let OpenError::UnknownConfig { key, what } = error else { panic!("{error}") };
     assert_eq!(
         (key.as_str(), what.as_str()),
         ("linger", "this client has no such config; did you mean linger.ms?")

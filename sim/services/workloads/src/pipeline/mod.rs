@@ -16,16 +16,14 @@ use trial_text::quantity;
 use trial_wire::{RecordRef, StrBytes, TopicName};
 
 use super::app::App;
+use super::clients::ClientSet;
 use super::config::{
     ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number, transactional,
 };
 use super::counter::DurableCounter;
-use super::kind::{
-    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, one, topic_name, yes,
-};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, topic_name, yes};
 use super::namespace::Namespace;
 use super::source::{PollLoop, Source};
-use super::timing::Lifetime;
 use super::writer::{Output, Writer};
 
 use exactly_once::ExactlyOnce;
@@ -43,9 +41,9 @@ pub struct PipelineEntry {
     /// The `group.id`. Client `i` uses the `transactional.id` `<group>-<i>`, or `<transactional.id>-<i>` if
     /// the producer config sets one.
     pub group: String,
-    /// The number of clients. Defaults to 1.
-    #[serde(default = "one")]
-    pub clients: u32,
+    /// The clients.
+    #[serde(default)]
+    pub clients: ClientSet,
     /// The delivery guarantee. Defaults to `exactly-once`.
     #[serde(default)]
     pub semantics: Semantics,
@@ -58,14 +56,6 @@ pub struct PipelineEntry {
     /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
     #[serde(default = "yes")]
     pub rebalance_listener: bool,
-    /// The time at which the clients start. By default they run from the beginning.
-    #[serde(default, with = "quantity::span::option")]
-    pub start: Option<Span>,
-    /// The time at which the clients shut down cleanly. By default they run to the end.
-    #[serde(default, with = "quantity::span::option")]
-    pub stop: Option<Span>,
-    /// The user to authenticate as, from `[cluster.users]`.
-    pub user: Option<String>,
     /// Kafka consumer configs.
     #[serde(default)]
     pub consumer: BTreeMap<String, Value>,
@@ -79,18 +69,6 @@ fn hundred_millis() -> Span {
 }
 
 impl Kind for PipelineEntry {
-    fn clients(&self) -> u32 {
-        self.clients
-    }
-
-    fn lifetime(&self) -> Lifetime {
-        Lifetime { start: self.start, stop: self.stop }
-    }
-
-    fn user(&self) -> Option<&str> {
-        self.user.as_deref()
-    }
-
     fn topics(&self) -> Vec<&str> {
         vec![&self.from, &self.to]
     }
@@ -157,7 +135,7 @@ impl Kind for PipelineEntry {
                 rebalance_listener: self.rebalance_listener,
                 processing_time: self.processing_time,
             },
-            share: Share::one(context.first_producer, context.client, self.clients),
+            share: Share::one(context.first_producer, context.client, self.clients.count),
             first_consumer: context.first_consumer,
             consumer: context.member_properties(&self.consumer),
             producer: context.properties(&self.producer),

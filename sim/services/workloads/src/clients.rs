@@ -1,0 +1,37 @@
+//! The fields that every kind of workload has.
+
+use serde::Deserialize;
+use trial_node::Span;
+use trial_text::quantity;
+
+/// The clients of a workload. In a scenario file, these fields stand among those of the workload's kind.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct ClientSet {
+    /// The number of clients. Defaults to 1.
+    #[serde(default = "one", rename = "clients")]
+    pub count: u32,
+    /// The time at which the clients start. By default they run from the beginning.
+    #[serde(with = "quantity::span::option")]
+    pub start: Option<Span>,
+    /// The time at which the clients shut down cleanly. By default they run to the end.
+    #[serde(with = "quantity::span::option")]
+    pub stop: Option<Span>,
+    /// The user to authenticate as, from `[cluster.users]`.
+    pub user: Option<String>,
+}
+
+impl ClientSet {
+    /// The keys besides `clients`.
+    pub const OTHER_KEYS: [&str; 3] = ["start", "stop", "user"];
+}
+
+impl Default for ClientSet {
+    fn default() -> ClientSet {
+        ClientSet { count: one(), start: None, stop: None, user: None }
+    }
+}
+
+fn one() -> u32 {
+    1
+}
