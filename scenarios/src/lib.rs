@@ -5,6 +5,7 @@
 //! - [`corpus`]: record payloads.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
+//! - [`write`]: builds scenarios in code, and writes their files.
 
 mod causes;
 mod change;
@@ -22,6 +23,7 @@ pub mod machines;
 pub mod plan;
 pub mod secret;
 pub mod server_properties;
+pub mod write;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 use crate::Scenario;
+use crate::write::section;
 pub use set::Setting;
 
 /// A change that does not fit the scenario.
@@ -75,16 +76,17 @@ impl Scenario {
         let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
         let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
         let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
-        for (section, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
+        for (table, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
             if !names.is_empty() {
-                table(&mut file, section).insert(key.to_owned(), names.into());
+                section(&mut file, table).insert(key.to_owned(), names.into());
             }
         }
         if let Some(bug) = self.cluster.bug {
-            table(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
+            section(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
         }
         if let Some(path) = &self.machine.machines {
-            table(&mut file, "machine").insert("machines".to_owned(), path.to_string_lossy().as_ref().into());
+            section(&mut file, "machine")
+                .insert("machines".to_owned(), path.to_string_lossy().as_ref().into());
         }
         file
     }
@@ -168,12 +170,4 @@ impl Scenario {
         let variant = if read.all_variants().contains(&self.variant) { self.variant } else { read.variant };
         Ok(Scenario { variant, removed_faults: self.removed_faults.clone(), ..read })
     }
-}
-
-/// Returns the table at `key`, creating it if there is none.
-pub(crate) fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
-    if !parent.get(key).is_some_and(Value::is_table) {
-        parent.insert(key.to_owned(), Table::new().into());
-    }
-    parent[key].as_table_mut().expect("it was just made a table")
 }

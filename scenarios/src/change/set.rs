@@ -8,13 +8,15 @@ use toml::{Table, Value};
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
+use trial_node::OpenError;
 use trial_query::Settings;
 use trial_workloads::Workload;
 
-use super::{ChangeError, table};
+use super::ChangeError;
 use crate::Scenario;
 use crate::machines::is_inert;
 use crate::secret::{Mask, is_secret};
+use crate::write::section;
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];
@@ -143,7 +145,7 @@ impl Setting {
         let mut is_set = !clients.is_empty() && self.set_on_queries(file, &self.key);
         for (entry, workload) in entries(file, "workload").zip(&scenario.workloads) {
             for config in clients.iter().filter_map(|client| config_table(workload.get_ref(), client)) {
-                table(entry, config).insert(name.to_owned(), self.value());
+                section(entry, config).insert(name.to_owned(), self.value());
                 is_set = true;
             }
         }
@@ -151,8 +153,9 @@ impl Setting {
     }
 
     fn set_on_queries(&self, file: &mut Table, name: &str) -> bool {
-        entries(file, "query")
-            .for_each(|entry| _ = table(entry, "config").insert(Settings::standard_name(name), self.value()));
+        entries(file, "query").for_each(|entry| {
+            _ = section(entry, "config").insert(Settings::standard_name(name), self.value())
+        });
         entries(file, "query").next().is_some()
     }
 
@@ -163,16 +166,16 @@ impl Setting {
             .iter()
             .find(|def| def.name == key || matches!(def.link, ConfigLink::Broker(it) if it == key));
         let of_brokers =
-            broker_configs().iter().any(|def| def.name == key) || has_config(table(file, "cluster"), key);
+            broker_configs().iter().any(|def| def.name == key) || has_config(section(file, "cluster"), key);
         let (mut topics, mut changed) = (0, 0);
         for topic in entries(file, "topic") {
             topics += 1;
             if let Some(def) = of_topics.filter(|def| !of_brokers || has_config(topic, def.name)) {
-                table(topic, "config").insert(def.name.to_owned(), self.value());
+                section(topic, "config").insert(def.name.to_owned(), self.value());
                 changed += 1;
             }
         }
-        let cluster = table(file, "cluster");
+        let cluster = section(file, "cluster");
         let covers_topics = topics > 0 && changed == topics && of_topics.is_some_and(|def| def.name == key);
         let default = match of_topics.map(|def| def.link) {
             _ if covers_topics && !has_config(cluster, key) => return true,
@@ -180,7 +183,7 @@ impl Setting {
             Some(ConfigLink::Broker(default)) => default,
             _ => return false,
         };
-        table(cluster, "config").insert(default.to_owned(), self.value());
+        section(cluster, "config").insert(default.to_owned(), self.value());
         true
     }
 
@@ -199,7 +202,7 @@ impl Setting {
                 .find_map(|name| path.strip_prefix(&name)?.strip_prefix('.'));
             let Some(path) = own.or(is_for_all.then_some(path)) else { continue };
             if list == "query" && path.contains('.') {
-                table(entry, "config")
+                section(entry, "config")
                     .insert(Settings::standard_name(path.trim_start_matches("config.")), self.value());
                 is_set = true;
                 continue;
@@ -229,9 +232,9 @@ impl Setting {
     fn set_at(&self, parent: &mut Table, path: &str) {
         match path.split_once('.') {
             Some((name, key)) if PROPERTY_TABLES.contains(&name) => {
-                _ = table(parent, name).insert(key.to_owned(), self.value())
+                _ = section(parent, name).insert(key.to_owned(), self.value())
             }
-            Some((name, rest)) => self.set_at(table(parent, name), rest),
+            Some((name, rest)) => self.set_at(section(parent, name), rest),
             None => _ = parent.insert(path.to_owned(), self.value()),
         }
     }
@@ -255,7 +258,7 @@ fn is_client_config(client: &str, name: &str) -> bool {
         "producer" => ProducerConfig::from_properties(&given).err(),
         _ => ConsumerConfig::from_properties(&given).err(),
     };
-    error.is_none_or(|error| !error.to_string().contains("no such config"))
+    !matches!(error, Some(OpenError::UnknownConfig { .. }))
 }
 
 /// The key under which a workload keeps the configs of its producer or consumer, if it has one.

@@ -144,7 +144,11 @@ impl Compiler<'_> {
     }
 
     fn setting_error(&self, error: &OpenError) -> CheckError {
-        let needle = if let OpenError::Config { key, .. } = error { key.clone() } else { String::new() };
+        let needle = if let OpenError::Config { key, .. } | OpenError::UnknownConfig { key, .. } = error {
+            key.clone()
+        } else {
+            String::new()
+        };
         CheckError { from: self.from, needle, what: error.to_string() }
     }
 

@@ -1,5 +1,6 @@
 //! Reads a scenario file as people type it, and reports all of its problems at once.
 
+mod client_set;
 mod configs;
 mod doubts;
 mod fields;
@@ -15,7 +16,8 @@ use trial_streams::Plan;
 
 use crate::Scenario;
 use crate::check::CheckError;
-use crate::server_properties;
+use crate::server_properties::{self, LeftOut};
+use crate::write::Draft;
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
@@ -33,7 +35,7 @@ const NO_TOPIC: &str =
 pub struct ScenarioError {
     /// The path as the user typed it.
     pub file: String,
-    /// The 1-based line number of the first problem.
+    /// The 1-based line number of the first problem, or 0 for a [`Draft`].
     pub line: usize,
     /// The first problem and how to fix it.
     pub what: String,
@@ -43,8 +45,11 @@ pub struct ScenarioError {
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.file, self.line, self.what)?;
-        self.more.iter().try_for_each(|(line, what)| write!(f, "\n       {}:{line}: {what}", self.file))?;
+        let place = |line: usize| if line == 0 { self.file.clone() } else { format!("{}:{line}", self.file) };
+        write!(f, "{}: {}", place(self.line), self.what)?;
+        for (line, what) in &self.more {
+            write!(f, "\n       {}: {what}", place(*line))?;
+        }
         if self.more.len() + 1 >= PROBLEMS_MAX {
             write!(f, "\n       stopped after {PROBLEMS_MAX} problems")?;
         }
@@ -90,6 +95,19 @@ impl Scenario {
         read(file, text, Purpose::Run, plans)
     }
 
+    /// Validates a scenario that was built in code. `origin` stands for it in error messages.
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
+        let root = Node::of_value("", draft.to_table().into(), &mut 0);
+        let source = Source { file: origin, text: "", left_out: LeftOut::default() };
+        read_tree(source, root, Purpose::Run, &[]).map_err(|error| {
+            let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
+            ScenarioError { line: 0, more, ..error }
+        })
+    }
+
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
         read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.plans)
@@ -113,11 +131,30 @@ impl Scenario {
 }
 
 fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
-    let (text, left_out) = &server_properties::embed(text, file)?;
+    let (text, left_out) = server_properties::embed(text, file)?;
+    let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
+    read_tree(Source { file, text: &text, left_out }, root, purpose, plans)
+}
+
+/// The origin of a tree.
+struct Source<'a> {
+    file: &'a str,
+    /// The file's text. A draft has none.
+    text: &'a str,
+    left_out: LeftOut,
+}
+
+fn read_tree(
+    source: Source<'_>,
+    mut root: Node,
+    purpose: Purpose,
+    plans: &[Plan],
+) -> Result<Scenario, ScenarioError> {
+    let Source { file, text, left_out } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
-    let mut root = parse(text).map_err(failed)?;
     let as_written = root.to_value();
     name_after_file(&mut root, file);
+
     let mut findings = Findings { source: text.to_owned(), ..Findings::default() };
     let Some(mut scenario) = deserialize(&mut root, &mut findings) else {
         return Err(failed(findings.problems));
@@ -125,7 +162,8 @@ fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scen
     scenario.source = text.to_owned();
     scenario.plans = plans.to_vec();
     scenario.legacy = purpose == Purpose::LegacyReplay;
-    scenario.cluster.adopt_properties(scenario.behavior(), left_out.clone());
+    scenario.cluster.adopt_properties(scenario.behavior(), left_out);
+
     let nodes = root.descendants();
     if let Err(error) = scenario.machine.load(file) {
         let table = place(text, &nodes, 0, "machine");
@@ -136,6 +174,7 @@ fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scen
             findings.problems.push((place(text, &nodes, from, &needle), what));
         }
     }
+
     let doubts = Doubts::of(text, &root);
     if matches!(purpose, Purpose::Run | Purpose::Serve) {
         let is_new = |(at, _): &(usize, String)| !nodes.iter().any(|node| node.rejected && node.at == *at);
@@ -144,11 +183,13 @@ fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scen
     if !findings.problems.is_empty() {
         return Err(failed(findings.problems));
     }
+
     // Code that edits a scenario's text then needs to know only one spelling.
     let standard = root.to_value();
-    if let Some(table) = standard.as_table().filter(|_| standard != as_written) {
+    if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
         scenario.source = table.to_string();
     }
+
     findings.notes.extend(doubts.notes);
     findings.notes.sort();
     scenario.doubts = findings.notes.into_iter().map(|(_, note)| note).collect();

@@ -37,6 +37,22 @@ impl Node {
         (Node::convert("", 0, &DeValue::Table(root.into_inner())), errors)
     }
 
+    /// Builds the tree of a document that has no text. The nodes are numbered in order, from `next`.
+    pub fn of_value(key: &str, value: Value, next: &mut usize) -> Node {
+        let at = *next;
+        *next += 1;
+        let content = match value {
+            Value::Array(items) => {
+                Content::List(items.into_iter().map(|item| Node::of_value(key, item, next)).collect())
+            }
+            Value::Table(entries) => Content::Table(
+                entries.into_iter().map(|(key, value)| Node::of_value(&key, value, next)).collect(),
+            ),
+            scalar => Content::Scalar(scalar),
+        };
+        Node::new(key, at, content)
+    }
+
     fn convert(key: &str, at: usize, value: &DeValue<'_>) -> Node {
         let content = match value {
             DeValue::Array(items) => Content::List(

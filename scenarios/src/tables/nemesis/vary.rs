@@ -11,8 +11,8 @@ use trial_node::{Rng, Span};
 
 use super::Aspect;
 use crate::Scenario;
-use crate::change::table;
 use crate::plan::broker_names;
+use crate::write::section;
 
 /// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
 /// make a short run reach states that take hours with Kafka's defaults.
@@ -52,8 +52,8 @@ impl Scenario {
         self.edited(|file| {
             file.remove("fault");
             file.remove("settle");
-            table(file, "expect").retain(|key, _| key == "checkers" || key == "allow");
-            table(file, "nemesis");
+            section(file, "expect").retain(|key, _| key == "checkers" || key == "allow");
+            section(file, "nemesis");
         })
     }
 
@@ -67,8 +67,8 @@ impl Scenario {
             scenario.edited(|file| match aspect {
                 Aspect::Topology => vary_topology(&scenario, file, rng),
                 Aspect::Latency => vary_latency(file, models_costs, rng),
-                Aspect::Settings => vary_settings(&scenario, table(file, "cluster"), rng),
-                Aspect::Quorum => optional::vary_quorum(table(file, "cluster"), rng),
+                Aspect::Settings => vary_settings(&scenario, section(file, "cluster"), rng),
+                Aspect::Quorum => optional::vary_quorum(section(file, "cluster"), rng),
                 Aspect::Logs => optional::vary_logs(file, rng),
                 Aspect::Clients => optional::vary_clients(file, rng),
                 Aspect::Operations => optional::vary_operations(&scenario, file, rng),
@@ -91,7 +91,7 @@ impl Scenario {
         edit(&mut file);
         if self.machine.kind.is_some() {
             // A named machine stays as it is.
-            *table(&mut file, "machine") = self.machine.given();
+            *section(&mut file, "machine") = self.machine.given();
         }
         match self.read_edited(&file.to_string(), false) {
             Ok(edited) => Scenario { variant: self.variant, legacy: self.legacy, ..edited },
@@ -104,7 +104,7 @@ impl Scenario {
 fn vary_topology(scenario: &Scenario, file: &mut Table, rng: &mut Rng) {
     let mut grown = scenario.clone();
     grown.cluster.nodes += rng.pick(&[0, 0, 1, 2]);
-    let cluster = table(file, "cluster");
+    let cluster = section(file, "cluster");
     cluster.insert("nodes".to_owned(), grown.cluster.nodes.into());
     if let Some(racks) = cluster.get_mut("racks") {
         let in_turn = scenario.cluster.racks.iter().cycle().take(grown.cluster.nodes as usize);
@@ -136,25 +136,25 @@ fn step(
 ) -> Table {
     let at = rng.between(scenario.warmup.as_millis(), scenario.duration.as_millis());
     let mut step = Table::from_iter([("at".to_owned(), format!("{at}ms").into())]);
-    table(&mut step, operation).extend(targets);
+    section(&mut step, operation).extend(targets);
     step
 }
 
 fn vary_latency(file: &mut Table, models_costs: bool, rng: &mut Rng) {
-    let network = table(file, "network");
+    let network = section(file, "network");
     network.entry("latency").or_insert((*rng.pick(&["100us", "500us", "2ms", "10ms"])).into());
     network.entry("jitter").or_insert((*rng.pick(&["0s", "200us", "2ms", "10ms"])).into());
     if models_costs && rng.chance(1, 3) {
-        table(file, "machine").entry("fsync").or_insert((*rng.pick(&["50us", "200us", "1ms"])).into());
+        section(file, "machine").entry("fsync").or_insert((*rng.pick(&["50us", "200us", "1ms"])).into());
     }
 }
 
 fn vary_settings(scenario: &Scenario, cluster: &mut Table, rng: &mut Rng) {
-    let config = table(cluster, "config");
+    let config = section(cluster, "config");
     let is_quick = scenario.network.latency + scenario.network.jitter < SLOW_NETWORK;
     draw_configs(config, TIMEOUTS.iter().filter(|_| is_quick).chain(SETTINGS), rng);
     if rng.chance(1, 4) {
-        table(cluster, "features").entry("eligible.leader.replicas.version").or_insert(0.into());
+        section(cluster, "features").entry("eligible.leader.replicas.version").or_insert(0.into());
     }
 }
 

@@ -72,7 +72,11 @@ impl Scenario {
             Ok(_) if workload.check().is_err() || self.wrong_user(workload).is_some() => return None,
             Ok(client) => client.check().err()?,
         };
-        let key = if let OpenError::Config { key, .. } = &error { key.clone() } else { String::new() };
+        let key = if let OpenError::Config { key, .. } | OpenError::UnknownConfig { key, .. } = &error {
+            key.clone()
+        } else {
+            String::new()
+        };
         Some((key, error.to_string()))
     }
 

@@ -1,23 +1,27 @@
-//! Writes the scenario file, with a modest load and the chosen failure.
+//! Drafts the scenario file, with a modest load and the chosen failure.
 
 use std::collections::BTreeSet;
 
 use trial_net::remote::GroupInfo;
-use trial_scenarios::server_properties::{Configs, LeftOut, quoted};
+use trial_node::Span;
+use trial_scenarios::server_properties::{Configs, LeftOut};
+use trial_scenarios::write::{ClusterSpec, Draft, FaultTarget, Section};
 
-use crate::description::{Description, Machine, Node, Topic, counted, listed, number};
+use crate::description::{Description, Node, Topic, counted, listed, number};
 use crate::layout::Layout;
 use crate::topics::LOADED_MAX;
 use crate::{Failure, ImportError, Imported, Options};
 
 /// Records per second, over all topics.
-const RATE: usize = 200;
+const RATE: u32 = 200;
+/// Keys reach every partition, and compacted topics need them.
+const KEYS: u32 = 10_000;
 const GROUPS_PER_TOPIC_MAX: usize = 3;
 const MEMBERS_MAX: u32 = 3;
 /// The consumer's default `session.timeout.ms`.
 const SESSION_TIMEOUT_MS: u32 = 45_000;
 /// By then the groups have formed.
-const FAILURE_AT_S: u32 = 15;
+const FAILURE_AT: Span = Span::from_secs(15);
 /// The time that a failure lasts after the controller has noticed it. It exceeds the clients' timeouts.
 const DEGRADED_S: u32 = 51;
 
@@ -27,40 +31,41 @@ pub(crate) fn scenario(
     options: &Options,
     left_out: &LeftOut,
 ) -> Result<Imported, ImportError> {
+    let summary = summary(&cluster, layout);
+    let mut about = format!("Imported from {}: {summary}.", cluster.origin);
+    let mut duration = Span::from_secs(20);
     let mut tables = vec![cluster_table(&cluster, layout)];
+
+    if let Some(failure) = &options.failure {
+        let (target, subject) = target(failure, &cluster, layout)?;
+        let noticed_s = number(&layout.config, "broker.session.timeout.ms").unwrap_or(9_000) / 1_000;
+        let lasts_s = DEGRADED_S + noticed_s;
+        let lasts = Span::from_secs(lasts_s.into());
+        tables.push(Section::power_off(FAILURE_AT, target, lasts));
+        about += &format!(" {subject} loses power for {lasts_s} s.");
+        duration = FAILURE_AT + lasts + Span::from_secs(15);
+    }
+
     if !options.no_load {
         tables.extend(workloads(&mut cluster, layout));
     }
-    let summary = summary(&cluster, layout);
-    let (mut about, mut duration_s) = (format!("Imported from {}: {summary}.", cluster.origin), 20);
-    if let Some(failure) = &options.failure {
-        let (target, subject) = target(failure, &cluster, layout)?;
-        let lasts_s =
-            DEGRADED_S + number(&layout.config, "broker.session.timeout.ms").unwrap_or(9_000) / 1_000;
-        tables.insert(
-            1,
-            format!("[[fault]]\nat = \"{FAILURE_AT_S}s\"\npower_off = {target}\nfor = \"{lasts_s}s\"\n"),
-        );
-        about += &format!(" {subject} loses power for {lasts_s} s.");
-        duration_s = FAILURE_AT_S + lasts_s + 15;
-    }
     if !cluster.quotas.is_empty() {
-        let lines = cluster
-            .quotas
-            .iter()
-            .map(|(id, limits)| format!("client_quota.{} = {}\n", quoted(id), inline(limits)));
-        tables.push(format!("[[admin]]\nat = \"4s\"\n{}", lines.collect::<String>()));
+        tables.push(Section::client_quotas(Span::from_secs(4), cluster.quotas));
     }
-    tables.extend(cluster.machine.as_ref().map(machine_table));
+    if let Some(machine) = &cluster.machine {
+        tables.push(Section::machine(&machine.kind, machine.volume, machine.volume_gib));
+    }
     tables.extend(cluster.topics.iter().map(|topic| topic_table(topic, layout)));
+
     let mut seen = BTreeSet::new();
     let notes = cluster.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
-    let notes: Vec<String> = notes.map(|note| note.replace(char::is_control, " ")).collect();
-    let comments: String = notes.iter().map(|note| format!("# {note}\n")).collect();
-    let no_topics = if cluster.topics.is_empty() { "topic = []\n" } else { "" };
-    let head =
-        format!("name = \"imported\"\nabout = {}\nduration = \"{duration_s}s\"\n{no_topics}", quoted(&about));
-    Ok(Imported { toml: format!("{comments}\n{head}\n{}", tables.join("\n")), summary, notes })
+    let mut draft = Draft::new("imported", &about, duration);
+    draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
+    draft.sections = tables;
+    if cluster.topics.is_empty() {
+        draft.declare_no_topics();
+    }
+    Ok(Imported { toml: draft.to_string(), summary, notes: draft.notes })
 }
 
 fn summary(cluster: &Description, layout: &Layout) -> String {
@@ -75,66 +80,47 @@ fn summary(cluster: &Description, layout: &Layout) -> String {
     present.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
 }
 
-fn cluster_table(cluster: &Description, layout: &Layout) -> String {
+fn cluster_table(cluster: &Description, layout: &Layout) -> Section {
     let Layout { brokers, controllers, config } = layout;
-    let mut out = format!("[cluster]\nnodes = {}", brokers.len());
-    let ids: Option<Vec<i32>> = brokers.iter().map(|node| node.id).collect();
-    if let Some(ids) = ids.filter(|ids| ids.iter().zip(1..).any(|(id, own)| *id != own)) {
-        out += &format!("    # broker-1 and up stand for your ids {ids:?}");
-    }
-    out += "\n";
-    if !controllers.is_empty() {
-        out += &format!("controllers = {}\n", controllers.len());
-    }
+    let racks = |nodes: &[Node]| nodes.iter().filter_map(|node| node.rack.clone()).collect();
     let combined = brokers.iter().filter(|node| node.is_controller).count();
-    if combined != if controllers.is_empty() { brokers.len() } else { 0 } {
-        out += &format!("combined = {combined}\n");
+    let by_default = if controllers.is_empty() { brokers.len() } else { 0 };
+    let table = Section::cluster(&ClusterSpec {
+        nodes: brokers.len() as u32,
+        controllers: controllers.len() as u32,
+        combined: (combined != by_default).then_some(combined as u32),
+        racks: racks(brokers),
+        controller_racks: racks(controllers),
+        features: cluster.features.iter().map(|(name, level)| ((*name).to_owned(), *level)).collect(),
+        config: config.clone(),
+    });
+
+    let ids: Option<Vec<i32>> = brokers.iter().map(|node| node.id).collect();
+    match ids.filter(|ids| ids.iter().zip(1..).any(|(id, own)| *id != own)) {
+        Some(ids) => table.commented(&format!("broker-1 and up stand for your ids {ids:?}")),
+        None => table,
     }
-    for (key, nodes) in [("racks", brokers), ("controller_racks", controllers)] {
-        if nodes.iter().any(|node| node.rack.is_some()) {
-            out += &format!("{key} = {}\n", list(nodes.iter().filter_map(|node| node.rack.clone())));
-        }
-    }
-    if !cluster.features.is_empty() {
-        let levels = cluster.features.iter().map(|(name, level)| ((*name).to_owned(), level.to_string()));
-        out += &format!("features = {}\n", inline(&levels.collect()));
-    }
-    if !config.is_empty() {
-        out += &format!("\n[cluster.config]\n{}\n", pairs(config).join("\n"));
-    }
-    out
 }
 
-fn machine_table(machine: &Machine) -> String {
-    let size = machine.volume_gib.map_or(String::new(), |gib| format!("volume_size = \"{gib}GiB\"\n"));
-    format!("[machine]\ntype = {}\nvolume = {}\n{size}", quoted(&machine.kind), quoted(machine.volume))
-}
+fn topic_table(topic: &Topic, layout: &Layout) -> Section {
+    let partitions = topic.partitions.unwrap_or(1);
+    let table = Section::topic(&topic.name, partitions, topic.replicas.unwrap_or(1), &topic.config);
+    if topic.assignments.len() != partitions as usize {
+        return table;
+    }
 
-fn topic_table(topic: &Topic, layout: &Layout) -> String {
-    let (name, partitions, replicas) =
-        (quoted(&topic.name), topic.partitions.unwrap_or(1), topic.replicas.unwrap_or(1));
-    let mut out =
-        format!("[[topic]]\nname = {name}\npartitions = {partitions}\nreplication_factor = {replicas}\n");
-    if !topic.config.is_empty() {
-        out += &format!("config = {}\n", inline(&topic.config));
-    }
-    if topic.assignments.len() == partitions as usize {
-        let row = |ids: &Vec<i32>| format!("    {},\n", list(ids.iter().filter_map(|id| layout.host(*id))));
-        out += &format!("assignments = [\n{}]\n", topic.assignments.iter().map(row).collect::<String>());
-    }
-    out
+    let hosts = |ids: &Vec<i32>| ids.iter().filter_map(|id| layout.host(*id)).collect();
+    table.assigned(topic.assignments.iter().map(hosts).collect())
 }
 
 /// A producer for each of the first topics, and the groups that read it or else a new one.
-fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<String> {
+fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<Section> {
     let loaded = &cluster.topics[..cluster.topics.len().min(LOADED_MAX)];
-    let (mut tables, mut used) = (Vec::new(), BTreeSet::new());
+    let mut tables = Vec::new();
+    let mut used = BTreeSet::new();
     for topic in loaded {
-        let (name, rate) = (quoted(&topic.name), RATE / loaded.len());
-        // Keys reach every partition, and compacted topics need them.
-        tables.push(format!(
-            "[[workload]]\nkind = \"produce\"\ntopic = {name}\nrate = \"{rate}/s\"\nkeys = 10000\n"
-        ));
+        tables.push(Section::producer(&topic.name, RATE / loaded.len() as u32, KEYS));
+
         let stand_in = GroupInfo { id: format!("{}-readers", topic.name), ..GroupInfo::default() };
         let readers =
             cluster.groups.iter().filter(|group| group.topics.contains(&topic.name) && !group.id.is_empty());
@@ -144,6 +130,7 @@ fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<String> {
         used.extend(readers.iter().map(|group| group.id.clone()));
         tables.extend(readers.into_iter().map(|group| consumers(topic, group, &layout.config)));
     }
+
     cluster.notes.push(format!(
         "assumed a load of {RATE} records/s on {}, with Kafka's client defaults and at most {MEMBERS_MAX} consumers per group and topic",
         listed(&loaded.iter().map(|topic| topic.name.clone()).collect::<Vec<_>>())
@@ -154,34 +141,34 @@ fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<String> {
     tables
 }
 
-fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> String {
-    let (topic, id, clients) = (quoted(&topic.name), quoted(&group.id), group.members.clamp(1, MEMBERS_MAX));
+fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> Section {
     let session_ms = SESSION_TIMEOUT_MS
         .max(number(brokers, "group.min.session.timeout.ms").unwrap_or(0))
         .min(number(brokers, "group.max.session.timeout.ms").unwrap_or(u32::MAX));
+    let session = ("session.timeout.ms", session_ms.to_string());
     let config = match session_ms {
-        _ if group.consumer_protocol => "config = { \"group.protocol\" = \"consumer\" }\n".to_owned(),
-        SESSION_TIMEOUT_MS => String::new(),
-        ..6_000 => format!(
-            "config = {{ \"session.timeout.ms\" = {session_ms}, \"heartbeat.interval.ms\" = {} }}\n",
-            session_ms / 3
-        ),
-        _ => format!("config = {{ \"session.timeout.ms\" = {session_ms} }}\n"),
+        _ if group.consumer_protocol => vec![("group.protocol", "consumer".to_owned())],
+        SESSION_TIMEOUT_MS => Vec::new(),
+        // The default heartbeat, every 3 s, is too rare for such a session.
+        ..6_000 => vec![session, ("heartbeat.interval.ms", (session_ms / 3).to_string())],
+        _ => vec![session],
     };
-    format!("[[workload]]\nkind = \"consume\"\ntopic = {topic}\ngroup = {id}\nclients = {clients}\n{config}")
+
+    let config = config.into_iter().map(|(name, value)| (name.to_owned(), value));
+    Section::consumers(&topic.name, Some(&group.id), group.members.clamp(1, MEMBERS_MAX), config)
 }
 
-/// The fault's target, in TOML and in words.
+/// The fault's target, and its description.
 fn target(
     failure: &Failure,
     cluster: &Description,
     layout: &Layout,
-) -> Result<(String, String), ImportError> {
+) -> Result<(FaultTarget, String), ImportError> {
     Ok(match (failure, cluster.topics.first()) {
-        (Failure::Controller, _) => (quoted("controller"), "The active controller".to_owned()),
-        (Failure::Broker, None) => (quoted("broker-1"), "A broker".to_owned()),
+        (Failure::Controller, _) => (FaultTarget::Controller, "The active controller".to_owned()),
+        (Failure::Broker, None) => (FaultTarget::Host("broker-1".to_owned()), "A broker".to_owned()),
         (Failure::Broker, Some(Topic { name, .. })) => {
-            (format!("{{ leader_of = \"{name}-0\" }}"), format!("The leader of {name}-0"))
+            (FaultTarget::LeaderOf(format!("{name}-0")), format!("The leader of {name}-0"))
         }
         (Failure::Zone(wanted), _) => {
             let zones = Vec::from_iter(layout.zones());
@@ -195,26 +182,7 @@ fn target(
             let unknown =
                 || ImportError::new("--fail", format!("there is no such zone, only {}", listed(&zones)));
             let zone = candidates.max_by_key(weight).ok_or_else(unknown)?;
-            (format!("{{ rack = {} }}", quoted(zone)), format!("Zone {zone}"))
+            (FaultTarget::Rack(zone.clone()), format!("Zone {zone}"))
         }
     })
-}
-
-fn pairs(config: &Configs) -> Vec<String> {
-    let pair = |(name, value): (&String, &String)| {
-        let bare = value
-            .parse::<i64>()
-            .map(|n| n.to_string())
-            .or_else(|_| value.parse::<bool>().map(|b| b.to_string()));
-        format!("{} = {}", quoted(name), bare.unwrap_or_else(|_| quoted(value)))
-    };
-    config.iter().map(pair).collect()
-}
-
-fn inline(config: &Configs) -> String {
-    format!("{{ {} }}", pairs(config).join(", "))
-}
-
-fn list(items: impl Iterator<Item = String>) -> String {
-    format!("[{}]", items.map(|item| quoted(&item)).collect::<Vec<_>>().join(", "))
 }

@@ -3,9 +3,10 @@
 use toml::{Table, Value};
 use trial_node::Rng;
 
-use super::{ConfigRange, draw_configs, step, table};
+use super::{ConfigRange, draw_configs, step};
 use crate::Scenario;
 use crate::plan::broker_names;
+use crate::write::section;
 
 /// Broker configs that make a short run roll, clean and reload its logs; see [`super::SETTINGS`].
 const LOGS: &[(u64, &[ConfigRange])] = &[
@@ -38,7 +39,7 @@ pub(super) fn vary_quorum(cluster: &mut Table, rng: &mut Rng) {
 
 /// Draws log directories, rolling and cleaning intervals, and compacts or expires some topics.
 pub(super) fn vary_logs(file: &mut Table, rng: &mut Rng) {
-    let config = table(table(file, "cluster"), "config");
+    let config = section(section(file, "cluster"), "config");
     draw_configs(config, LOGS, rng);
     if rng.chance(1, 2) {
         config.entry("log.dirs").or_insert("/meta,/data".into());
@@ -51,7 +52,7 @@ pub(super) fn vary_logs(file: &mut Table, rng: &mut Rng) {
             2 => ("retention.ms", rng.between(3_000, 12_000).cast_signed().into()),
             _ => continue,
         };
-        table(topic, "config").entry(name).or_insert(value);
+        section(topic, "config").entry(name).or_insert(value);
     }
 }
 
@@ -69,7 +70,7 @@ pub(super) fn vary_clients(file: &mut Table, rng: &mut Rng) {
             _ => &[],
         };
         for (key, configs) in clients {
-            let config = table(workload, key);
+            let config = section(workload, key);
             draw_configs(config, *configs, rng);
             if may_give_up && *configs == PRODUCERS {
                 draw_patience(config, is_impatient, rng);
@@ -106,7 +107,7 @@ pub(super) fn vary_operations(scenario: &Scenario, file: &mut Table, rng: &mut R
         }
     }
     if scenario.admin.is_empty() && !scenario.topics.is_empty() && rng.chance(2, 3) {
-        table(table(file, "cluster"), "config")
+        section(section(file, "cluster"), "config")
             .entry("leader.imbalance.check.interval.seconds")
             .or_insert(1.into());
         steps.extend((0..REORDERINGS).map(|_| reordering(scenario, rng)));

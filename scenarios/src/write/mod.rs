@@ -1,0 +1,137 @@
+//! Writes scenario files as a person would: one header for each table, and one line for each key.
+//!
+//! A [`Draft`] is built from typed [`Section`]s, or taken from the edited tables of another scenario's file.
+
+mod edit;
+mod entry;
+mod sections;
+#[cfg(test)]
+mod tests;
+
+use std::fmt;
+
+use toml::{Table, Value};
+use trial_faults::FaultPlan;
+use trial_node::Span;
+
+use entry::{Entry, Item};
+
+pub use edit::{pin_variant, section, tables, tables_mut};
+pub use sections::{ClusterSpec, FaultTarget, Section};
+
+/// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
+const LEADING: [&str; 14] = [
+    "name",
+    "about",
+    "kind",
+    "at",
+    "warmup",
+    "duration",
+    "nodes",
+    "variants",
+    "cluster",
+    "topic",
+    "from",
+    "to",
+    "partitions",
+    "replication_factor",
+];
+
+/// A scenario that has not been checked. It displays as a file; [`crate::Scenario::from_draft`] checks it.
+#[derive(Clone, Debug)]
+pub struct Draft {
+    /// The comments that open the file, one line each.
+    pub notes: Vec<String>,
+    head: Vec<Entry>,
+    /// The tables, in the order in which they are written.
+    pub sections: Vec<Section>,
+}
+
+impl Draft {
+    /// Starts a scenario without any tables.
+    pub fn new(name: &str, about: &str, duration: Span) -> Draft {
+        let head =
+            vec![Entry::text("name", name), Entry::text("about", about), Entry::span("duration", duration)];
+        Draft { notes: Vec::new(), head, sections: Vec::new() }
+    }
+
+    /// Writes `topic = []`, which shows a reader that the file lacks topics on purpose.
+    pub fn declare_no_topics(&mut self) {
+        self.head.push(Entry::new("topic", Item::List(Vec::new())));
+    }
+
+    fn of_file(file: &Table) -> Draft {
+        let mut plain = Table::new();
+        let mut sections = Vec::new();
+        for (key, value) in ordered(file) {
+            if tables(file, key).next().is_none() {
+                plain.insert(key.clone(), value.clone());
+            }
+            for entries in tables(file, key).map(entries) {
+                // Only this table means something when it is empty.
+                if !entries.is_empty() || key == "nemesis" {
+                    sections.push(Section { name: key.clone(), repeats: value.is_array(), entries });
+                }
+            }
+        }
+        Draft { notes: Vec::new(), head: entries(&plain), sections }
+    }
+
+    /// Returns the tables that the file would be read as.
+    pub(crate) fn to_table(&self) -> Table {
+        let mut file = entry::table(&self.head);
+        for Section { name, repeats, entries } in &self.sections {
+            let table = Value::Table(entry::table(entries));
+            match file.get_mut(name) {
+                Some(Value::Array(earlier)) => earlier.push(table),
+                _ => _ = file.insert(name.clone(), if *repeats { vec![table].into() } else { table }),
+            }
+        }
+        file
+    }
+}
+
+impl fmt::Display for Draft {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for note in &self.notes {
+            writeln!(f, "# {}", note.replace(char::is_control, " "))?;
+        }
+        if !self.notes.is_empty() {
+            writeln!(f)?;
+        }
+
+        for entry in &self.head {
+            entry.write("", f)?;
+        }
+
+        for Section { name, repeats, entries } in &self.sections {
+            if *repeats {
+                writeln!(f, "\n[[{name}]]")?
+            } else {
+                writeln!(f, "\n[{name}]")?
+            }
+            for entry in entries {
+                entry.write(name, f)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Writes the edited tables of a scenario's file. `faults` come last.
+pub fn render(file: &Table, faults: &FaultPlan) -> String {
+    let draft = Draft::of_file(file);
+    if faults.entries.is_empty() { draft.to_string() } else { format!("{draft}\n{}", faults.to_toml()) }
+}
+
+fn entries(table: &Table) -> Vec<Entry> {
+    let filled = ordered(table).filter(|(_, value)| !value.as_table().is_some_and(Table::is_empty));
+    filled.map(|(key, value)| Entry::value(key, value.clone())).collect()
+}
+
+fn ordered(table: &Table) -> impl Iterator<Item = (&String, &Value)> {
+    let leading = LEADING.iter().filter_map(|key| table.get_key_value(*key));
+    let others = table.iter().filter(|(key, _)| !LEADING.contains(&key.as_str()));
+    let (nested, simple): (Vec<_>, Vec<_>) = others.partition(|(_, value)| value.is_table());
+    leading.chain(simple).chain(nested)
+}

@@ -1,0 +1,175 @@
+//! Typed constructors for the tables of a draft.
+
+use std::collections::BTreeMap;
+
+use toml::Table;
+use trial_node::Span;
+
+use super::entry::{self, Entry, Item};
+use crate::server_properties::Configs;
+
+/// One table of a [`super::Draft`].
+#[derive(Clone, Debug)]
+pub struct Section {
+    pub(super) name: String,
+    /// True for an item of a list, which has double brackets.
+    pub(super) repeats: bool,
+    pub(super) entries: Vec<Entry>,
+}
+
+/// The servers of a cluster that code describes. The fields are those of [`crate::Cluster`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ClusterSpec {
+    /// The number of brokers.
+    pub nodes: u32,
+    /// The number of controllers on machines of their own.
+    pub controllers: u32,
+    /// The number of brokers that are also controllers. By default all are, unless there are `controllers`.
+    pub combined: Option<u32>,
+    /// The rack of each broker, if they have any.
+    pub racks: Vec<String>,
+    /// The rack of each of the `controllers`, if they have any.
+    pub controller_racks: Vec<String>,
+    /// Feature levels.
+    pub features: BTreeMap<String, i16>,
+    /// Broker configs.
+    pub config: Configs,
+}
+
+/// The hosts that a fault strikes.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FaultTarget {
+    /// The active controller.
+    Controller,
+    /// The host of this name.
+    Host(String),
+    /// The leader of this partition, such as `orders-0`.
+    LeaderOf(String),
+    /// All servers in this rack.
+    Rack(String),
+}
+
+impl ClusterSpec {
+    /// A cluster whose brokers are all controllers too.
+    pub fn new(nodes: u32, config: Configs) -> ClusterSpec {
+        ClusterSpec { nodes, config, ..ClusterSpec::default() }
+    }
+
+    /// The keys of `[cluster]` that count servers.
+    pub fn servers(&self) -> Table {
+        entry::table(&self.counts())
+    }
+
+    fn counts(&self) -> Vec<Entry> {
+        let mut entries = vec![Entry::value("nodes", self.nodes)];
+        if self.controllers > 0 {
+            entries.push(Entry::value("controllers", self.controllers));
+        }
+        entries.extend(self.combined.map(|combined| Entry::value("combined", combined)));
+        entries
+    }
+}
+
+impl Section {
+    /// `[cluster]`.
+    pub fn cluster(cluster: &ClusterSpec) -> Section {
+        let mut entries = cluster.counts();
+        for (key, racks) in [("racks", &cluster.racks), ("controller_racks", &cluster.controller_racks)] {
+            if !racks.is_empty() {
+                entries.push(Entry::new(key, Item::List(racks.clone())));
+            }
+        }
+
+        let features = cluster.features.iter().map(|(name, level)| (name.clone(), level.to_string()));
+        entries.extend(Entry::configs("features", features));
+        if !cluster.config.is_empty() {
+            entries.push(Entry::new("config", Item::ConfigLines(cluster.config.clone())));
+        }
+        Section { name: "cluster".to_owned(), repeats: false, entries }
+    }
+
+    /// `[machine]`, for a machine type with a volume.
+    pub fn machine(kind: &str, volume: &str, volume_gib: Option<u32>) -> Section {
+        let mut entries = vec![Entry::text("type", kind), Entry::text("volume", volume)];
+        entries.extend(volume_gib.map(|gib| Entry::text("volume_size", &format!("{gib}GiB"))));
+        Section { name: "machine".to_owned(), repeats: false, entries }
+    }
+
+    /// A `[[topic]]`.
+    pub fn topic(name: &str, partitions: u32, replication_factor: u32, config: &Configs) -> Section {
+        let mut entries = vec![
+            Entry::text("name", name),
+            Entry::value("partitions", partitions),
+            Entry::value("replication_factor", replication_factor),
+        ];
+        entries.extend(Entry::configs("config", config.clone()));
+        Section::item("topic", entries)
+    }
+
+    /// Adds each partition's replicas to a topic.
+    #[must_use]
+    pub fn assigned(mut self, replicas: Vec<Vec<String>>) -> Section {
+        self.entries.push(Entry::new("assignments", Item::Rows(replicas)));
+        self
+    }
+
+    /// A `[[workload]]` of one producer, whose records have this many distinct `keys`.
+    pub fn producer(topic: &str, records_per_s: u32, keys: u32) -> Section {
+        let entries = vec![
+            Entry::text("kind", "produce"),
+            Entry::text("topic", topic),
+            Entry::text("rate", &format!("{records_per_s}/s")),
+            Entry::value("keys", keys),
+        ];
+        Section::item("workload", entries)
+    }
+
+    /// A `[[workload]]` of consumers. Their configs are written in the order given.
+    pub fn consumers(
+        topic: &str,
+        group: Option<&str>,
+        clients: u32,
+        config: impl IntoIterator<Item = (String, String)>,
+    ) -> Section {
+        let mut entries = vec![Entry::text("kind", "consume"), Entry::text("topic", topic)];
+        entries.extend(group.map(|group| Entry::text("group", group)));
+        entries.push(Entry::value("clients", clients));
+        entries.extend(Entry::configs("config", config));
+        Section::item("workload", entries)
+    }
+
+    /// A `[[fault]]` that cuts the power of `target`.
+    pub fn power_off(at: Span, target: FaultTarget, lasts: Span) -> Section {
+        let target = match target {
+            FaultTarget::Controller => Item::Text("controller".to_owned()),
+            FaultTarget::Host(name) => Item::Text(name),
+            FaultTarget::LeaderOf(partition) => Item::Role("leader_of", partition),
+            FaultTarget::Rack(rack) => Item::Role("rack", rack),
+        };
+        Section::item(
+            "fault",
+            vec![Entry::span("at", at), Entry::new("power_off", target), Entry::span("for", lasts)],
+        )
+    }
+
+    /// An `[[admin]]` step that sets quotas, by client id.
+    pub fn client_quotas(at: Span, quotas: BTreeMap<String, Configs>) -> Section {
+        Section::item(
+            "admin",
+            vec![Entry::span("at", at), Entry::new("client_quota", Item::ConfigsByName(quotas))],
+        )
+    }
+
+    /// Ends the table's first line with a comment.
+    #[must_use]
+    pub fn commented(mut self, comment: &str) -> Section {
+        if let Some(first) = self.entries.first_mut() {
+            first.comment = Some(comment.replace(char::is_control, " "));
+        }
+        self
+    }
+
+    fn item(list: &str, entries: Vec<Entry>) -> Section {
+        Section { name: list.to_owned(), repeats: true, entries }
+    }
+}

@@ -1,0 +1,74 @@
+use expect_test::expect;
+
+use super::*;
+use crate::server_properties::Configs;
+use crate::{Scenario, catalog};
+
+fn configs(name: &str, value: &str) -> Configs {
+    Configs::from([(name.to_owned(), value.to_owned())])
+}
+
+fn draft(broker_config: Configs) -> Draft {
+    let cluster = ClusterSpec {
+        controllers: 1,
+        racks: vec!["a".to_owned(), "b".to_owned()],
+        features: [("group.version".to_owned(), 0)].into(),
+        ..ClusterSpec::new(2, broker_config)
+    };
+    let replicas = vec![vec!["broker-2".to_owned(), "broker-1".to_owned()]];
+    let quotas = [("my app".to_owned(), configs("producer_byte_rate", "1000"))].into();
+
+    let mut draft = Draft::new("drafted", "Says \"hello\".", Span::from_secs(90));
+    draft.notes.push("two\nlines".to_owned());
+    draft.sections = vec![
+        Section::cluster(&cluster).commented("a pair"),
+        Section::machine("m6i.2xlarge", "gp3", Some(100)),
+        Section::topic("orders", 1, 2, &configs("cleanup.policy", "compact")).assigned(replicas),
+        Section::producer("orders", 200, 10),
+        Section::consumers("orders", Some("billing"), 2, configs("enable.auto.commit", "false")),
+        Section::power_off(Span::from_millis(7_500), FaultTarget::Rack("b".to_owned()), Span::from_secs(60)),
+        Section::client_quotas(Span::from_secs(4), quotas),
+    ];
+    draft
+}
+
+#[test]
+fn a_draft_means_what_its_file_means() {
+    let draft = draft(configs("min.insync.replicas", "2"));
+    let text = draft.to_string();
+    expect![[""]].assert_eq(&text);
+
+    let meaning = |scenario: Scenario| {
+        let workloads = scenario.workloads.iter().map(|workload| {
+            let config = workload.get_ref().consumer().map(|consumer| crate::properties(consumer.config));
+            (workload.get_ref().clients(), workload.get_ref().rate().map(str::to_owned), config)
+        });
+        let calls = crate::admin::calls(&scenario);
+        let topic = crate::admin::new_topic(&scenario, scenario.topics[0].get_ref());
+        let brokers =
+            (crate::plan::broker_properties(&scenario), &scenario.cluster.features, &scenario.machine);
+        format!(
+            "{:?}",
+            (Vec::from_iter(workloads), calls, topic, brokers, scenario.plan(), scenario.duration)
+        )
+    };
+    assert_eq!(
+        meaning(Scenario::from_draft("draft", &draft).unwrap()),
+        meaning(Scenario::from_toml("file", &text).unwrap())
+    );
+}
+
+#[test]
+fn the_problems_of_a_draft_have_no_line() {
+    let error =
+        Scenario::from_draft("the cluster", &draft(configs("min.insync.replicas", "many"))).unwrap_err();
+    expect![[""]].assert_eq(&error.to_string());
+}
+
+#[test]
+fn the_catalog_survives_rendering() {
+    for (name, text) in catalog::FILES {
+        let file = Scenario::from_toml(name, text).unwrap().file();
+        assert_eq!(render(&file, &FaultPlan::default()).parse(), Ok(file), "{name}");
+    }
+}
