@@ -2,13 +2,14 @@
 
 use trial_node::Span;
 use trial_text::quantity::{parse_bytes, parse_rate, parse_span};
+use trial_workloads::Rate;
 
 const RATE: &str = "a rate such as 50000/s, 200k/s, 1.5M/s or 3000/min";
 const SIZE: &str = "a size such as 100B, 1KiB, 64kB or 1.5MB (kB is 1,000 bytes, KiB is 1,024)";
 const SPAN: &str = "a duration such as 250ms, 30s, 1m30s or 2h";
 
-/// The highest rate of a load, in records per 1,000 seconds. Producers keep no faster timetable.
-pub const RATE_MAX: u64 = 1_000_000_000_000;
+/// The highest rate of a load. Producers keep no faster timetable.
+pub const RATE_MAX: Rate = Rate::per_1000_s(1_000_000_000_000);
 /// The message for a rate above [`RATE_MAX`].
 pub const TOO_FAST: &str = "the limit is 1,000M/s; --max finds the highest rate";
 /// The longest time that a benchmark plans with.
@@ -18,23 +19,28 @@ fn wrong(text: &str, wanted: &str) -> String {
     format!("{text:?} is not {wanted}")
 }
 
-/// Parses a rate into records per 1,000 seconds, so that slow rates are integers too. A bare number means per
-/// second.
+/// Parses a rate, and rounds it down to whole records per 1,000 seconds. A bare number means per second.
 ///
 /// # Errors
 /// A message that shows the accepted format.
-pub fn rate(text: &str) -> Result<u64, String> {
-    u64::try_from(any_rate(text)?).map_err(|_| wrong(text, RATE))
+pub fn rate(text: &str) -> Result<Rate, String> {
+    u64::try_from(any_rate(text)?).map(Rate::per_1000_s).map_err(|_| wrong(text, RATE))
 }
 
 /// Like [`rate`], for a rate that producers are to keep.
 ///
 /// # Errors
 /// A message that shows the accepted format or the limit.
-pub fn pace(text: &str) -> Result<u64, String> {
-    u64::try_from(any_rate(text)?).ok().filter(|rate| *rate <= RATE_MAX).ok_or_else(|| TOO_FAST.to_owned())
+pub fn pace(text: &str) -> Result<Rate, String> {
+    let rate = u64::try_from(any_rate(text)?).ok().map(Rate::per_1000_s);
+    rate.filter(|rate| !is_too_fast(*rate)).ok_or_else(|| TOO_FAST.to_owned())
 }
 
+pub(crate) fn is_too_fast(rate: Rate) -> bool {
+    rate.records_per_1000_s() > RATE_MAX.records
+}
+
+/// Returns the records per 1,000 seconds.
 fn any_rate(text: &str) -> Result<u128, String> {
     let (records, per) = parse_rate(text).map_err(|_| wrong(text, RATE))?;
     match u128::from(records) * u128::from(Span::from_secs(1_000).0) / u128::from(per.0) {
@@ -82,10 +88,10 @@ mod tests {
             "200k records/s",
             "200krps",
         ] {
-            assert_eq!(rate(text), Ok(200_000_000), "{text}");
+            assert_eq!(rate(text), Ok(Rate::per_1000_s(200_000_000)), "{text}");
         }
-        assert_eq!(rate("3/min"), Ok(50));
-        assert_eq!(rate("5/10ms"), Ok(500_000));
+        assert_eq!(rate("3/min"), Ok(Rate::per_1000_s(50)));
+        assert_eq!(rate("5/10ms"), Ok(Rate::per_1000_s(500_000)));
         for text in [
             "",
             "fast",

@@ -2,24 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use trial_reports::words::{self};
-use trial_reports::{BenchInterval, BenchRun, Histogram, RunState};
+use trial_node::Span;
+use trial_reports::words;
+use trial_reports::{BenchInterval, BenchRun, Histogram, LoadResult, RunState};
 use trial_text::format::span;
+use trial_workloads::Rate;
 
 use crate::limits;
 
 /// The words that an answer uses for its target.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Terms {
-    pub target: &'static str,
+pub struct Terms {
+    pub(crate) target: &'static str,
     items: &'static str,
     /// The event that ends produce latency.
     done: &'static str,
 }
 
 impl Terms {
-    pub const KAFKA: Terms = Terms { target: "The cluster", items: "records", done: "acknowledged" };
-    pub const NO_ACKS: Terms = Terms { done: "sent (acks=0)", ..Terms::KAFKA };
+    pub(crate) const KAFKA: Terms = Terms { target: "The cluster", items: "records", done: "acknowledged" };
+    pub(crate) const NO_ACKS: Terms = Terms { done: "sent (acks=0)", ..Terms::KAFKA };
+    /// The words for RabbitMQ.
     pub const RABBITMQ: Terms = Terms { target: "RabbitMQ", items: "messages", done: "confirmed" };
 }
 
@@ -48,12 +51,24 @@ pub(crate) fn was_reached(run: &BenchRun) -> bool {
     matches!(run.state, RunState::Sustained | RunState::Unsteady)
 }
 
-pub(crate) fn acked_per_1000_s(run: &BenchRun, acked: u64) -> u64 {
-    (u128::from(acked) * 1_000_000_000_000 / u128::from(run.measured_ns.max(1))) as u64
+/// The rate at which a load's records were acknowledged.
+pub(crate) fn acked_rate(run: &BenchRun, load: &LoadResult) -> Rate {
+    let exact = Rate { records: load.acked_records, per: Span(run.measured_ns) };
+    Rate::per_1000_s(exact.records_per_1000_s())
 }
 
-pub(crate) fn rate_name(per_1000_s: u64) -> String {
-    words::rate(per_1000_s as f64 / 1e3)
+/// The sum of all loads' [`acked_rate`].
+pub(crate) fn throughput(run: &BenchRun) -> Rate {
+    Rate::per_1000_s(run.loads.iter().map(|load| acked_rate(run, load).records).sum())
+}
+
+/// Scales bytes of the measurement to 1,000 seconds.
+pub(crate) fn bytes_per_1000_s(run: &BenchRun, bytes: u64) -> u64 {
+    (u128::from(bytes) * 1_000_000_000_000 / u128::from(run.measured_ns.max(1))) as u64
+}
+
+pub(crate) fn rate_name(rate: Rate) -> String {
+    words::rate(rate.records_per_s())
 }
 
 pub(crate) fn bytes_rate(per_s: u64) -> String {
@@ -67,14 +82,18 @@ pub(crate) fn merged(run: &BenchRun) -> Histogram {
     all
 }
 
-pub(crate) fn latencies(run: &BenchRun, terms: Terms) -> String {
-    let acked: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records)).sum();
+/// Describes the throughput and latency of a run, or why it was overloaded.
+pub fn latencies(run: &BenchRun, terms: Terms) -> String {
+    let acked = throughput(run);
     match run.state {
         RunState::Overloaded => {
             let limit =
                 limits::describe(run).map_or(String::new(), |limit| format!(" The limit is {limit}."));
             let offered: u64 = run.loads.iter().filter_map(|load| load.offered_per_1000_s).sum();
-            let how = match offered > 0 && acked >= offered / 100 * 99 && limits::lives_on_credits(run) {
+            let how = match offered > 0
+                && acked.records_per_1000_s() >= offered / 100 * 99
+                && limits::lives_on_credits(run)
+            {
                 true => "only on burst credits",
                 false => "and the backlog grew",
             };
@@ -108,7 +127,7 @@ pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String
     let candidates: BTreeMap<usize, &BenchRun> =
         runs.iter().enumerate().filter(|(_, run)| kept_up(run)).collect();
     let acked = |run: &BenchRun| -> u64 {
-        run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes) / 1_000).sum()
+        run.loads.iter().map(|load| bytes_per_1000_s(run, load.acked_bytes) / 1_000).sum()
     };
     let best = if at_a_rate {
         let p99 = |run: &BenchRun| merged(run).percentile(990_000).or(merged(run).max()).unwrap_or(u64::MAX);
@@ -138,7 +157,7 @@ pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
     let at_a_rate = runs.iter().flat_map(|run| &run.loads).all(|load| load.offered_per_1000_s.is_some());
     let bytes = |run: &BenchRun| run.loads.iter().map(|load| load.acked_bytes).sum::<u64>();
     let sent = |run: &BenchRun| run.loads.iter().map(|load| load.batch_bytes).sum::<u64>();
-    let per_s = |run: &BenchRun| acked_per_1000_s(run, bytes(run)) / 1_000;
+    let per_s = |run: &BenchRun| bytes_per_1000_s(run, bytes(run)) / 1_000;
     let percent = |run: &BenchRun| (u128::from(sent(run)) * 100 / u128::from(bytes(run).max(1))) as u64;
     // On a fast network no codec keeps up with `none`, so the bar is set by those that shrink the data.
     let shrinks = |run: &&BenchRun| sent(run) < bytes(run);

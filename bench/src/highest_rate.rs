@@ -5,7 +5,9 @@ use trial_reports::BenchRun;
 use trial_text::format::span;
 use trial_workloads::{Pace, Rate};
 
-use crate::answer::{Terms, acked_per_1000_s, bytes_rate, latencies_of, merged, rate_name, was_reached};
+use crate::answer::{
+    Terms, acked_rate, bytes_per_1000_s, bytes_rate, latencies_of, merged, rate_name, throughput, was_reached,
+};
 use crate::limits;
 use crate::question::Answer;
 use crate::search::Search;
@@ -15,7 +17,7 @@ use crate::session::Stage;
 ///
 /// Run [`HighestRate::next_stage`] and pass the result to [`HighestRate::record`] until there is no next
 /// stage, then call [`HighestRate::answer`].
-pub(crate) struct HighestRate {
+pub struct HighestRate {
     base: Stage,
     p99: Option<Span>,
     search: Search,
@@ -32,23 +34,33 @@ impl HighestRate {
         Stage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
     }
 
+    /// Starts a search below the throughput of the `unthrottled` run.
     pub fn new(base: Stage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
-        let search = Search::below(rates(&unthrottled).sum());
+        let search = Search::below(throughput(&unthrottled));
         HighestRate { base, p99, search, runs: vec![unthrottled], best: None, half: None }
     }
 
+    /// Returns the stage to run next, or `None` at the end.
     pub fn next_stage(&self) -> Option<Stage> {
-        let half = self.search.found().filter(|_| self.half.is_none()).map(|found| found / 2);
+        let half = self
+            .search
+            .found()
+            .filter(|_| self.half.is_none())
+            .map(|found| Rate::per_1000_s(found.records_per_1000_s() / 2));
         let rate = self.search.next().or(half)?;
+
         // Each load keeps its share of the unthrottled throughput.
-        let total: u64 = rates(&self.runs[0]).sum();
-        let paces = rates(&self.runs[0]).map(|share| {
-            let records = u128::from(rate) * u128::from(share) / u128::from(total.max(1));
-            Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
+        let unthrottled = &self.runs[0];
+        let total = throughput(unthrottled).records_per_1000_s().max(1);
+        let paces = unthrottled.loads.iter().map(|load| {
+            let share = acked_rate(unthrottled, load).records_per_1000_s();
+            let records = u128::from(rate.records_per_1000_s()) * u128::from(share) / u128::from(total);
+            Pace::Steady(Rate::per_1000_s(records.max(1) as u64))
         });
         Some(Stage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
     }
 
+    /// Takes the result of [`HighestRate::next_stage`].
     pub fn record(&mut self, run: BenchRun) {
         let Some(rate) = self.search.next() else {
             self.half = Some(run);
@@ -65,6 +77,7 @@ impl HighestRate {
         self.runs.push(run);
     }
 
+    /// Sums up the runs so far.
     pub fn answer(mut self, terms: Terms, interrupted: bool) -> Answer {
         let bound = self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", span(p99.0)));
         let answer = match self.search.found().zip(self.best) {
@@ -74,8 +87,9 @@ impl HighestRate {
             }
             Some((found, best)) => {
                 let run = &self.runs[best];
-                let bytes: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes)).sum();
-                let (rate, bytes) = (rate_name(found), bytes_rate(bytes / 1_000));
+                let bytes: u64 = run.loads.iter().map(|load| bytes_per_1000_s(run, load.acked_bytes)).sum();
+                let rate = rate_name(found);
+                let bytes = bytes_rate(bytes / 1_000);
                 let at_least = if interrupted { "at least " } else { "" };
                 let mut answer = format!("{} sustains {at_least}{rate} ({bytes}){bound}", terms.target);
                 answer.extend(
@@ -94,11 +108,6 @@ impl HighestRate {
             best: self.best,
         }
     }
-}
-
-/// The throughput of each load, in records per 1,000 seconds.
-fn rates(run: &BenchRun) -> impl Iterator<Item = u64> {
-    run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records))
 }
 
 #[cfg(test)]

@@ -1,29 +1,28 @@
 //! Measures a simulated or real cluster under load.
 //!
 //! - [`Load`](load::Load) describes the topics, producers and consumers.
+//! - [`plan`] takes the loads and the question from flags, a scenario or OpenMessaging files.
 //! - [`Session`](session::Session) runs the clients on any engine, one stage at a time.
 //! - [`question`] plans the stages needed to answer a question.
 //! - [`calibrate`] fits a simulated machine to a real cluster.
-//! - [`openmessaging`] reads and writes OpenMessaging Benchmark files.
-//! - [`rabbitmq`] runs the same load on RabbitMQ.
-//! - [`size`] searches for the cheapest cluster that carries a load.
+//!
+//! Sizing, RabbitMQ and the files of the OpenMessaging Benchmark have crates of their own, in the folders beside
+//! this one.
 
 pub mod amounts;
-mod answer;
+pub mod answer;
 pub mod calibrate;
-mod highest_rate;
+pub mod highest_rate;
 pub mod limits;
 pub mod load;
 mod memory;
 pub mod meter;
-mod miniature;
-pub mod openmessaging;
+pub mod miniature;
+pub mod plan;
 pub mod question;
-pub mod rabbitmq;
 pub mod scenario;
 pub mod search;
 pub mod session;
 pub mod settings;
 pub mod simulated;
-pub mod size;
 pub mod steady;

@@ -12,7 +12,7 @@ pub const SATURATED_PERMILLE: u64 = 850;
 /// The most that a network card can be seen to carry of its baseline without using up credits.
 const BASELINE_PERMILLE_MAX: u64 = 1_010;
 /// The network cards of brokers and clients.
-pub(crate) const CARDS: [Resource; 3] = [Resource::NetworkIn, Resource::NetworkOut, Resource::ClientNetwork];
+pub const CARDS: [Resource; 3] = [Resource::NetworkIn, Resource::NetworkOut, Resource::ClientNetwork];
 
 /// A resource, on the host where it is busiest.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +44,7 @@ pub fn ranked(run: &BenchRun) -> Vec<Limit> {
 }
 
 /// The highest utilization of any of these resources on any host.
-pub(crate) fn highest_permille(run: &BenchRun, resources: &[Resource]) -> u64 {
+pub fn highest_permille(run: &BenchRun, resources: &[Resource]) -> u64 {
     ranked(run).iter().filter(|at| resources.contains(&at.resource)).map(|at| at.permille).max().unwrap_or(0)
 }
 

@@ -10,10 +10,10 @@ use trial_runner::Member;
 use trial_runner::footprint::{Flow, Footprint, sample_of};
 use trial_scenarios::Scenario;
 use trial_wire::RequestKind;
-use trial_workloads::{Keys, Pace};
+use trial_workloads::{Keys, Pace, Rate};
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
-use crate::answer::{acked_per_1000_s, rate_name};
+use crate::answer::{rate_name, throughput};
 use crate::load::Load;
 use crate::meter::Meter;
 use crate::miniature::Miniature;
@@ -105,7 +105,7 @@ fn log_bytes(scenario: &Scenario, load: &Load, length: Span, miniature: bool) ->
     if miniature { stand_ins.min(written.kept_bytes) } else { written.kept_bytes }
 }
 
-fn per_ns(rate: trial_workloads::Rate) -> f64 {
+fn per_ns(rate: Rate) -> f64 {
     rate.records as f64 / rate.per.0.max(1) as f64
 }
 
@@ -138,11 +138,10 @@ impl Excess {
     /// Describes a stage that the bound has ended.
     pub fn answer(&self, run: &BenchRun) -> Option<String> {
         self.ends_stage().then(|| {
-            let sent = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records)).sum();
             format!(
                 "The load is too high: the producers sent {} with acks=0, and the run ended when {} were waiting for \
                  the brokers. Use --acks 1 to find the highest rate.",
-                rate_name(sent),
+                rate_name(throughput(run)),
                 trial_text::format::bytes(self.bytes)
             )
         })

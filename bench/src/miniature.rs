@@ -30,8 +30,8 @@ const BROKER_LIMITS: [(&str, u64); 5] = [
 
 /// The sizes of a load's real records, and of those that stand in for them.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Miniature {
-    pub stand_in: StandIn,
+pub struct Miniature {
+    pub(crate) stand_in: StandIn,
     key: Option<&'static [u8]>,
     value_bytes: usize,
     /// The mean size of a real record in its batch, after compression.
@@ -68,16 +68,16 @@ impl Miniature {
         })
     }
 
-    pub fn values() -> Corpus {
+    pub(crate) fn values() -> Corpus {
         Corpus::new(vec![Bytes::from_static(&VALUE)])
     }
 
     /// The bytes that a stand-in lacks of the real value, and of the real record as sent.
-    pub fn omitted_bytes(&self) -> (u64, u64) {
+    pub(crate) fn omitted_bytes(&self) -> (u64, u64) {
         ((self.value_bytes - VALUE.len()) as u64, self.stand_in.omitted_bytes.into())
     }
 
-    pub fn shrink_producer(&self, properties: &mut Properties) {
+    pub(crate) fn shrink_producer(&self, properties: &mut Properties) {
         // The producer itself reports an invalid config.
         let Ok(real) = ProducerConfig::from_properties(properties) else { return };
         let records = records_per_batch(&real, self.value_bytes, self.stored_bytes);
@@ -100,11 +100,11 @@ impl Miniature {
         properties.retain(|name, _| !name.starts_with("compression."));
     }
 
-    pub fn shrink_consumer(&self, properties: &mut Properties) {
+    pub(crate) fn shrink_consumer(&self, properties: &mut Properties) {
         self.shrink(properties, &CONSUMER_LIMITS);
     }
 
-    pub fn shrink_broker(&self, properties: &mut Properties) {
+    pub(crate) fn shrink_broker(&self, properties: &mut Properties) {
         self.shrink(properties, &BROKER_LIMITS);
     }
 

@@ -1,11 +1,13 @@
 //! Searches for the highest rate that a cluster can sustain.
 
+use trial_workloads::Rate;
+
 /// The search stops once it has narrowed the rate down to one part in this many.
 const PRECISION: u64 = 20;
 /// The lowest rate worth trying, in records per 1,000 seconds.
 const LOWEST: u64 = 1_000;
 
-/// A binary search over rates, in records per 1,000 seconds.
+/// A binary search over rates, in steps of one record per 1,000 seconds.
 ///
 /// Call [`Search::next`], run at that rate, and pass the result to [`Search::tried`]. Repeat until `next`
 /// returns `None`.
@@ -18,25 +20,28 @@ pub struct Search {
 
 impl Search {
     /// Starts a search below `ceiling`, the throughput of unthrottled producers.
-    pub fn below(ceiling: u64) -> Search {
+    pub fn below(ceiling: Rate) -> Search {
+        let ceiling = ceiling.records_per_1000_s();
         // The ceiling itself may be sustainable.
         Search { holds: None, fails: ceiling + ceiling / PRECISION, tried: false }
     }
 
     /// Returns the next rate to try; `None` once the search has converged or no rate is sustainable.
-    pub fn next(&self) -> Option<u64> {
-        match self.holds {
+    pub fn next(&self) -> Option<Rate> {
+        let records = match self.holds {
             None if self.fails <= LOWEST => None,
             // Most clusters sustain nearly their peak throughput. If not, keep halving.
             None if self.tried => Some((self.fails / 2).max(LOWEST)),
             None => Some((self.fails / 10 * 9).max(LOWEST)),
             Some(holds) if self.fails - holds <= (self.fails / PRECISION).max(1) => None,
             Some(holds) => Some(holds + (self.fails - holds) / 2),
-        }
+        };
+        records.map(Rate::per_1000_s)
     }
 
     /// Records whether `rate` was sustained.
-    pub fn tried(&mut self, rate: u64, held: bool) {
+    pub fn tried(&mut self, rate: Rate, held: bool) {
+        let rate = rate.records_per_1000_s();
         self.tried = true;
         if held {
             self.holds = self.holds.max(Some(rate));
@@ -47,13 +52,13 @@ impl Search {
     }
 
     /// Returns the lowest rate known to be too high.
-    pub fn fails(&self) -> u64 {
-        self.fails
+    pub fn fails(&self) -> Rate {
+        Rate::per_1000_s(self.fails)
     }
 
     /// Returns the highest rate sustained so far.
-    pub fn found(&self) -> Option<u64> {
-        self.holds
+    pub fn found(&self) -> Option<Rate> {
+        self.holds.map(Rate::per_1000_s)
     }
 }
 
@@ -64,12 +69,13 @@ mod tests {
     use super::*;
 
     fn search(ceiling: u64, limit: u64) -> (Option<u64>, usize) {
-        let (mut search, mut tries) = (Search::below(ceiling), 0);
+        let mut search = Search::below(Rate::per_1000_s(ceiling));
+        let mut tries = 0;
         while let Some(rate) = search.next() {
-            search.tried(rate, rate <= limit);
+            search.tried(rate, rate.records <= limit);
             tries += 1;
         }
-        (search.found(), tries)
+        (search.found().map(Rate::records_per_1000_s), tries)
     }
 
     #[test]

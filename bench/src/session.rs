@@ -2,12 +2,13 @@
 
 mod clients;
 mod join;
+mod stepwise;
 
 use trial_faults::ResolvedFault;
 use trial_node::{Endpoint, Span, Time};
 use trial_reports::{BenchInterval, BenchRun, MachineUse, RunState};
 use trial_runner::Member;
-use trial_workloads::{ClientView, Pace, topic_name};
+use trial_workloads::{ClientView, Pace, Rate, topic_name};
 use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 
 use crate::load::{Load, Properties};
@@ -245,33 +246,8 @@ impl<E: Engine<Member>> Session<E> {
         self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
     }
 
-    /// Measures the stage that [`Session::begin`] started, for `length`. Its clients keep running.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn measure(
-        &mut self,
-        stage: &Stage,
-        length: Span,
-        progress: &mut dyn ProgressListener,
-    ) -> Result<BenchRun, SessionError> {
-        self.observe(stage, Span::ZERO, End::After(length), progress)
-    }
-
-    /// Injects a fault.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn apply(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
+    fn apply(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
         Ok(self.engine.apply(fault, &mut self.meter)?)
-    }
-
-    /// Heals a fault.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn heal(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
-        Ok(self.engine.heal(fault, &mut self.meter)?)
     }
 
     /// Returns true if the stage has had no acknowledgement yet, and fails once that has lasted too long.
@@ -478,12 +454,12 @@ fn has_caught_up(series: &[BenchInterval]) -> bool {
 /// Returns the number of records offered in `within`; `None` unless the rate is constant.
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
-    Some((u128::from(within.0) * u128::from(rate.records) / u128::from(rate.per.0.max(1))) as u64)
+    Some(rate.records_in(within))
 }
 
 /// Divides a pace's rate by `parts`.
 fn part(pace: &Pace, parts: u64) -> Pace {
-    let slower = |rate: trial_workloads::Rate| trial_workloads::Rate { per: rate.per.times(parts), ..rate };
+    let slower = |rate: Rate| Rate { per: rate.per.times(parts), ..rate };
     let stages = |stages: &[trial_workloads::Stage]| {
         let slower = |stage: &trial_workloads::Stage| trial_workloads::Stage {
             from: slower(stage.from),

@@ -4,14 +4,14 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_node::Span;
 use trial_runner::{Member, cluster};
 use trial_scenarios::machines::Fleet;
+use trial_scenarios::write::{ClusterSpec, Draft, Section};
 use trial_scenarios::{Scenario, ScenarioError};
 use trial_world::{Credits, Hardware, Latency, MachineProfile, World, WorldConfig, WorldError};
 
-use crate::load::{Load, Properties};
+use crate::load::{Group, Load, Properties, Topic};
 use crate::memory;
 use crate::miniature::Miniature;
 use crate::question::Question;
-use crate::scenario::{self, Cluster};
 use crate::session::{Session, Timing};
 
 /// A cluster that cannot be simulated.
@@ -57,7 +57,7 @@ const SETTLE: Span = Span::from_millis(1_600);
 #[derive(Clone, Debug)]
 pub struct Setup {
     /// The number of brokers and their configs.
-    pub cluster: Cluster,
+    pub cluster: ClusterSpec,
     /// The number of zones, 1 to 9. Brokers and clients take turns in `zone-1` and up.
     pub zones: u32,
     /// The extra one-way latency between zones.
@@ -74,13 +74,13 @@ pub struct Setup {
 
 impl Setup {
     /// A cluster in one zone, without TLS.
-    pub fn new(cluster: Cluster, brokers: Hardware) -> Setup {
+    pub fn new(cluster: ClusterSpec, brokers: Hardware) -> Setup {
         let (clients, zone_latency) = (Fleet::default_clients(brokers), Fleet::ZONE_LATENCY);
         Setup { cluster, zones: 1, zone_latency, brokers, clients, tls: false, miniature: false }
     }
 
     /// A cluster in one zone, on the machines of `fleet`.
-    pub fn on(cluster: Cluster, fleet: &Fleet) -> Setup {
+    pub fn on(cluster: ClusterSpec, fleet: &Fleet) -> Setup {
         let Fleet { brokers, clients, tls, zone_latency, .. } = *fleet;
         Setup { zone_latency, clients, tls, ..Setup::new(cluster, brokers) }
     }
@@ -176,7 +176,7 @@ fn site(setup: &Setup, loads: &[Load]) -> Site {
     }
 }
 
-fn describe(mut cluster: Cluster, loads: &[Load], site: &Site) -> Result<Scenario, ScenarioError> {
+fn describe(mut cluster: ClusterSpec, loads: &[Load], site: &Site) -> Result<Scenario, ScenarioError> {
     for (name, value) in EAGER_RETENTION {
         cluster.config.entry(name.to_owned()).or_insert_with(|| value.to_owned());
     }
@@ -187,13 +187,29 @@ fn describe(mut cluster: Cluster, loads: &[Load], site: &Site) -> Result<Scenari
         }
     }
     site.miniature.iter().for_each(|miniature| miniature.shrink_broker(&mut cluster.config));
-    let text = scenario::text(&cluster, loads, &vec![None; loads.len()]);
-    let mut scenario = Scenario::from_toml("the benchmark's cluster", &text)?;
+
+    let mut scenario = Scenario::from_draft("the benchmark's cluster", &draft(&cluster, loads))?;
     scenario.machine.fleet = Some(site.fleet.clone());
     if site.zones > 1 {
         scenario.cluster.racks = (0..cluster.nodes).map(|broker| rack(broker % site.zones)).collect();
     }
     Ok(scenario)
+}
+
+/// Drafts the cluster and its topics. A session starts the clients itself, but the consumers are listed so that
+/// their configs are checked against the brokers' limits.
+fn draft(cluster: &ClusterSpec, loads: &[Load]) -> Draft {
+    let mut draft = Draft::new("bench", "The load of a benchmark.", Span::from_secs(30));
+    draft.sections.push(Section::cluster(cluster));
+    for load in loads {
+        for Topic { name, partitions, replication_factor, config } in &load.topics {
+            draft.sections.push(Section::topic(name, *partitions, *replication_factor, config));
+            for Group { id, consumers, config } in &load.groups {
+                draft.sections.push(Section::consumers(name, id.as_deref(), *consumers, config.clone()));
+            }
+        }
+    }
+    draft
 }
 
 fn rack(zone: u32) -> String {

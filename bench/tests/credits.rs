@@ -1,13 +1,13 @@
 //! Tests that burst credits do not hide an overload from a benchmark.
 
 use trial_bench::load::{Load, Properties, Topic};
-use trial_bench::scenario::Cluster;
 use trial_bench::session::{Stage, Timing, Unattended};
 use trial_bench::simulated::{self, Setup};
 use trial_node::Span;
 use trial_reports::{BenchRun, RunState};
 use trial_scenarios::corpus::Contents;
 use trial_scenarios::machines::Catalog;
+use trial_scenarios::write::ClusterSpec;
 use trial_workloads::{Keys, Pace, Rate};
 use trial_world::{Credits, Hardware};
 
@@ -36,7 +36,7 @@ fn run(credits: Credits, quiet: Span) -> BenchRun {
         transaction: None,
         groups: Vec::new(),
     };
-    let setup = Setup { miniature: true, ..Setup::new(Cluster::new(1, Properties::new()), hardware) };
+    let setup = Setup { miniature: true, ..Setup::new(ClusterSpec::new(1, Properties::new()), hardware) };
     let timing = Timing { interval: SECOND, warmup_max: Span::ZERO, measured: SECOND };
     let mut session = simulated::form(&setup, &[load], timing, 1).unwrap();
     let stage = |pace| Stage { paces: vec![pace], ..Stage::default() };

@@ -58,13 +58,8 @@ impl Client {
 
     /// Returns true if Trial's client supports the config.
     pub fn has_in_trial(self, name: &str) -> bool {
-        // A config is unsupported if it causes the same error as a made-up name.
-        let error = |name: &str| match self.check(&Configs::from([(name.to_owned(), "\0".to_owned())])) {
-            Err(OpenError::Config { what, .. }) => Some(what),
-            _ => None,
-        };
-        let beginning = |what: String| what.split(';').next().map(str::to_owned);
-        error(name).and_then(beginning) != error("no such config").and_then(beginning)
+        let checked = self.check(&Configs::from([(name.to_owned(), String::new())]));
+        !matches!(checked, Err(OpenError::UnknownConfig { .. }))
     }
 
     /// Returns true if the config takes effect. A partitioner that Trial lacks is left out, not refused.

@@ -216,7 +216,7 @@ impl Driver {
         consumer.insert("group.id".to_owned(), "a subscription".to_owned());
         for (client, configs) in [(Client::Producer, &self.producer), (Client::Consumer, &consumer)] {
             let Err(error) = client.check(configs) else { continue };
-            let OpenError::Config { key, what } = &error else {
+            let (OpenError::Config { key, what } | OpenError::UnknownConfig { key, what }) = &error else {
                 return Err(OpenmessagingError::new(file, None, error));
             };
             let what = format!("{key}: {what}");

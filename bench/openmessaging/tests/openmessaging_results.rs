@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use expect_test::expect;
 use serde_json::Value;
-use trial_bench::openmessaging::results;
+use trial_openmessaging::results;
 use trial_reports::*;
 
 const MS: u64 = 1_000_000;

@@ -6,13 +6,13 @@ use lapin::options::{
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Connection, ConnectionProperties, ExchangeKind};
 use tokio::time::timeout;
+use trial_bench::session::ProgressListener;
 use trial_node::Span;
 
 use super::address::Address;
 use super::error::RabbitError;
 use super::probe::RESPONSE_TIMEOUT;
 use super::topology::{Queue, Topology};
-use crate::session::ProgressListener;
 
 /// Opens a connection that RabbitMQ lists under `name`.
 pub(super) async fn connect(address: &Address, name: &str) -> Result<Connection, RabbitError> {

@@ -20,6 +20,9 @@ mod topology;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use trial_bench::load::Load;
+use trial_bench::question::{Answer, Question};
+use trial_bench::session::{ProgressListener, Timing};
 use trial_reports::Setting as Shown;
 
 pub use address::{Address, AddressError, Setting};
@@ -27,10 +30,6 @@ pub use error::RabbitError;
 pub use probe::Software;
 pub use question::UnsupportedQuestion;
 pub use topology::{Exchange, Queue, Reader, Topology, UnsupportedLoad};
-
-use crate::load::Load;
-use crate::question::{Answer, Question};
-use crate::session::{ProgressListener, Timing};
 
 /// Upper bound on the number of runs in a benchmark.
 const RUNS_MAX: u64 = 24;

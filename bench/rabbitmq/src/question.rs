@@ -1,11 +1,12 @@
-//! Answers the questions from [`crate::question`] that also apply to RabbitMQ.
+//! Answers the questions from [`trial_bench::question`] that also apply to RabbitMQ.
+
+use trial_bench::answer::{Terms, latencies};
+use trial_bench::highest_rate::HighestRate;
+use trial_bench::question::{Answer, Question};
+use trial_bench::session::{ProgressListener, Stage};
 
 use super::error::RabbitError;
 use super::session::Session;
-use crate::answer::{Terms, latencies};
-use crate::highest_rate::HighestRate;
-use crate::question::{Answer, Question};
-use crate::session::{ProgressListener, Stage};
 
 /// A question that Trial cannot answer for RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

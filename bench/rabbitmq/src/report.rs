@@ -1,12 +1,12 @@
 //! Report content for a RabbitMQ benchmark: its settings, and caveats for comparing it with Kafka.
 
+use trial_bench::load::Load;
+use trial_bench::question::Answer;
 use trial_reports::{BenchRun, Setting};
 use trial_workloads::Keys;
 
 use super::address::Address;
 use super::topology::{Topology, kafka_only_settings};
-use crate::load::Load;
-use crate::question::Answer;
 
 /// Lists the effective settings, explicit ones first.
 pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<Setting> {

@@ -9,6 +9,9 @@ use lapin::types::ShortString;
 use lapin::{Channel, Connection};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use trial_bench::load::Load;
+use trial_bench::session::{Phase, ProgressListener, Stage, Timing};
+use trial_bench::steady;
 use trial_node::{Span, Time};
 use trial_reports::{BenchInterval, BenchRun, RunState};
 use trial_workloads::Pace;
@@ -19,9 +22,6 @@ use super::clients::{Consumer, Producer, Shared};
 use super::error::RabbitError;
 use super::schedule::{Clock, Schedule};
 use super::topology::Topology;
-use crate::load::Load;
-use crate::session::{Phase, ProgressListener, Stage, Timing};
-use crate::steady;
 
 /// Each client gets its own connection up to this limit; beyond it, clients share.
 const CONNECTIONS_MAX: usize = 32;

@@ -4,9 +4,8 @@
 //! queue delivers each message to one consumer and then deletes it, so each consumer group needs its own
 //! queues. The exchange copies a message to one queue per group.
 
+use trial_bench::load::Load;
 use trial_node::Span;
-
-use crate::load::Load;
 
 /// Limited because each quorum queue is a Raft group with its own log.
 const QUEUES_MAX: u64 = 1_000;
@@ -188,7 +187,7 @@ mod tests {
     use trial_workloads::{Corpus, Keys, Pace};
 
     use super::*;
-    use crate::load::{Group, Properties, Topic};
+    use trial_bench::load::{Group, Properties, Topic};
 
     fn load(partitions: u32, groups: &[u32]) -> Load {
         let config = Properties::new();

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use trial_bench::load::Properties;
 use trial_reports::size::{Run, SCHEMA, SizeRecord, State, Verdict};
 
 use super::candidate::Candidate;
@@ -11,7 +12,6 @@ use super::question::{Configs, Question, set};
 use super::search::{Search, any_that_holds};
 use super::slice::{require_whole_load, simulated_brokers};
 use super::{alternatives, basis, capacity, conclusion, interruption, limits, price, restore};
-use crate::load::Properties;
 
 /// The number of further seeds that show how much p99 varies.
 const REPEATS: u64 = 2;

@@ -1,5 +1,7 @@
 //! One cluster with its clients' settings.
 
+use trial_bench::load::Load;
+use trial_bench::miniature::Miniature;
 use trial_client::producer::ProducerConfig;
 use trial_reports::size::Cluster;
 use trial_reports::words::bytes_rate;
@@ -12,8 +14,6 @@ use trial_world::{Allowance, Device, Hardware};
 use super::error::Result;
 use super::question::{Configs, HardwareChanges, Pins, Question, set};
 use super::{price, slice};
-use crate::load::Load;
-use crate::miniature::Miniature;
 
 /// Enough for a failed broker's leaders to spread over the others.
 const PARTITIONS_PER_BROKER: u32 = 12;

@@ -1,7 +1,7 @@
 //! The reasons why a sizing question gets no answer.
 
-use crate::session::SessionError;
-use crate::simulated::SimulatedError;
+use trial_bench::session::SessionError;
+use trial_bench::simulated::SimulatedError;
 
 /// A question that cannot be answered.
 #[derive(Debug, thiserror::Error)]

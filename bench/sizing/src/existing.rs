@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_bench::load::Properties;
 use trial_net::remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_node::Span;
 use trial_reports::size::State;
@@ -10,7 +11,6 @@ use trial_text::format::{bytes, counted, listed, span};
 
 use super::candidate::{RECORD_FRAMING, REPLICA_SELECTOR, SOCKET_BUFFERS};
 use super::question::{Pins, Question, RETENTION, seconds};
-use crate::load::Properties;
 
 /// The broker configs that bear on capacity, besides socket buffers.
 const BROKER_CONFIGS: [&str; 7] = [

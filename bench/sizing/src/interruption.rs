@@ -48,7 +48,7 @@ fn longest_wait(lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<u64>> {
     let mut rig = Rig::idle(lab, &experiment)?;
     rig.start_load()?;
     rig.advance(INTERRUPTION_STEP)?;
-    rig.session.apply(&Fault::PowerOff(rig.casualties()))?;
+    rig.session.inject(&Fault::PowerOff(rig.casualties()))?;
     let mut longest = None;
     for _ in 0..INTERRUPTION_STEPS_MAX {
         let load = rig.sample(INTERRUPTION_STEP, 7)?.loads.swap_remove(0);

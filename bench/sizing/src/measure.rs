@@ -1,5 +1,6 @@
 //! Measures a running cluster and holds it against the goal.
 
+use trial_bench::limits;
 use trial_node::Span;
 use trial_reports::size::{Run, Verdict};
 use trial_reports::{BenchInterval, BenchRun};
@@ -11,7 +12,6 @@ use super::lab::{Experiment, Outcome};
 use super::question::seconds;
 use super::rig::Rig;
 use super::stalls::Latencies;
-use crate::limits;
 
 /// The number of times per window that queues are looked at.
 const SAMPLES: u64 = 8;

@@ -1,5 +1,6 @@
 //! A sizing question: the load, the goal, and the choices that are already made.
 
+use trial_bench::load::{Load, Properties, Topic};
 use trial_node::Span;
 use trial_reports::size::State;
 use trial_scenarios::corpus::Contents;
@@ -7,7 +8,6 @@ use trial_scenarios::machines::{MachineType, VolumeType};
 use trial_workloads::{Keys, Pace, Rate};
 
 use super::existing::{Existing, Lasting};
-use crate::load::{Load, Properties, Topic};
 
 /// The load of one client, unless their number is given: about a sixth of what a Java client can do.
 const CLIENT_BYTES_PER_S: f64 = 50e6;

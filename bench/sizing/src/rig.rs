@@ -3,22 +3,22 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use trial_bench::session::{Phase, ProgressListener, Session, Stage, Timing};
+use trial_bench::simulated::{self, Setup};
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time, TopicIdPartition};
 use trial_reports::size::State;
 use trial_reports::{BenchInterval, BenchRun};
 use trial_runner::Member;
+use trial_scenarios::write::ClusterSpec;
 use trial_workloads::Pace;
-use trial_world::{Engine, HostId, Ignore, World};
+use trial_world::{Engine, HostId, World};
 
 use super::error::{Result, SizeError, require};
 use super::lab::{Experiment, Lab};
 use super::question::{CONTROLLERS, per_second};
 use super::slice::Slice;
-use crate::scenario::Cluster;
-use crate::session::{Phase, ProgressListener, Session, SessionError, Stage, Timing};
-use crate::simulated::{self, Setup};
 
 /// Clients connect under a trickle of records, so that no backlog builds up meanwhile.
 const LEAD_IN: Span = Span::from_secs(2);
@@ -50,9 +50,9 @@ impl<'a> Rig<'a> {
         }
         let (question, candidate) = (&lab.question, &experiment.candidate);
         let Slice { brokers, load, rate, window, .. } = Slice::of(question, experiment);
-        let cluster = Cluster {
+        let cluster = ClusterSpec {
             combined: Some(CONTROLLERS.min(brokers)),
-            ..Cluster::new(brokers, candidate.tuning.configs.broker.clone())
+            ..ClusterSpec::new(brokers, candidate.tuning.configs.broker.clone())
         };
         let setup = Setup {
             zones: question.demand.zones.min(brokers),
@@ -77,7 +77,7 @@ impl<'a> Rig<'a> {
     pub fn steady(lab: &'a Lab<'a>, experiment: &'a Experiment) -> Result<Rig<'a>> {
         let mut rig = Rig::idle(lab, experiment)?;
         if experiment.state != State::Healthy {
-            rig.session.apply(&Fault::Kill(rig.casualties()))?;
+            rig.session.inject(&Fault::Kill(rig.casualties()))?;
             rig.await_new_leaders()?;
         }
         rig.start_load()?;
@@ -86,7 +86,7 @@ impl<'a> Rig<'a> {
     }
 
     pub fn start_load(&mut self) -> Result<()> {
-        self.session.begin(&self.stage)?;
+        self.session.start_stage(&self.stage)?;
         self.advance(LEAD_IN)?;
         self.session.engine.spend_credits();
         Ok(())
@@ -120,8 +120,7 @@ impl<'a> Rig<'a> {
     fn await_new_leaders(&mut self) -> Result<()> {
         let mut waited = 0;
         while self.relies_on_casualties() {
-            let engine = &mut self.session.engine;
-            engine.run_until(engine.now() + Span::from_secs(1), &mut Ignore).map_err(SessionError::from)?;
+            self.session.skip(Span::from_secs(1))?;
             waited += 1;
             require(waited < FAILOVER_S_MAX, "no new leaders within 10 minutes", "check --broker-config")?;
         }
@@ -175,8 +174,7 @@ impl<'a> Rig<'a> {
 
     /// Lets the load run for `length`, in this many intervals.
     pub fn sample(&mut self, length: Span, intervals: u64) -> Result<BenchRun> {
-        self.session.timing.interval = Span(length.0.div_ceil(intervals));
-        let run = self.session.measure(&self.stage, length, &mut self.lab)?;
+        let run = self.session.measure(&self.stage, length, intervals, &mut self.lab)?;
         if self.lab.supervisor.is_interrupted() { Err(SizeError::Interrupted) } else { Ok(run) }
     }
 }

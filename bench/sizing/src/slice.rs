@@ -1,5 +1,6 @@
 //! Decides how much of a cluster is simulated, and for how long.
 
+use trial_bench::load::{Group, Load};
 use trial_node::Span;
 use trial_workloads::Keys;
 
@@ -7,7 +8,6 @@ use super::candidate::{Candidate, Tuning};
 use super::error::{Result, require};
 use super::lab::Experiment;
 use super::question::{Question, seconds};
-use crate::load::{Group, Load};
 
 /// A slice grows up to this many brokers if the given clients and partitions cannot be divided otherwise.
 const GROWN_BROKERS_MAX: u32 = 30;

@@ -157,12 +157,12 @@ mod tests {
 
     use super::*;
     use crate::load::Properties;
-    use crate::scenario::Cluster;
+    use trial_scenarios::write::ClusterSpec;
 
     #[test]
     fn the_fit_recovers_a_machine_from_its_throughputs() {
         let usual = Catalog::built_in().machine(DEFAULT).unwrap().hardware(None);
-        let assumed = Setup::new(Cluster::new(1, Properties::new()), usual);
+        let assumed = Setup::new(ClusterSpec::new(1, Properties::new()), usual);
         let mut actual = Hardware { cpu_percent: 300, ..usual };
         actual.disk.latency = Span::from_millis(4);
         let measured = Probe::ALL.map(|probe| Measurement {

@@ -1,18 +1,20 @@
 //! Follows up on what a load's file asks for: its rate and its length.
 
-use trial_bench::question::{Answer, Question};
 use trial_node::Span;
 use trial_reports::words::rate;
 use trial_reports::{BenchRun, RunState};
 use trial_text::format::span;
 use trial_text::quantity::format_span;
 
-use super::plan::Plan;
+use super::BenchPlan;
+use crate::question::{Answer, Question};
 
 /// The parts of a file that a benchmark may depart from.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Wishes {
+    /// The warm-up time.
     pub warmup: Option<Span>,
+    /// The measurement time.
     pub measured: Option<Span>,
     /// True if the rate only holds producers back, as an OpenMessaging file's does.
     pub rate_is_ceiling: bool,
@@ -36,20 +38,25 @@ impl Wishes {
     }
 }
 
-/// Answers the plan's question. If its rate is a ceiling far out of reach, that means "as fast as possible".
-pub fn answer<E>(plan: &Plan, mut ask: impl FnMut(&Question) -> Result<Answer, E>) -> Result<Answer, E> {
-    let first = ask(&plan.question)?;
+impl BenchPlan {
+    /// Answers the plan's question. If its rate is a ceiling far out of reach, that means "as fast as possible".
+    ///
+    /// # Errors
+    /// Those of `ask`.
+    pub fn answer<E>(&self, mut ask: impl FnMut(&Question) -> Result<Answer, E>) -> Result<Answer, E> {
+        let first = ask(&self.question)?;
 
-    // Without acknowledgements nothing shows when the cluster is full.
-    let has_acks = plan.loads.iter().all(|load| load.producer.get("acks").is_none_or(|acks| acks != "0"));
-    let may_search = plan.wishes.rate_is_ceiling && plan.question == Question::Latency && has_acks;
-    let Some(offered) = first.runs.first().and_then(unreachable_rate).filter(|_| may_search) else {
-        return Ok(first);
-    };
+        // Without acknowledgements nothing shows when the cluster is full.
+        let has_acks = self.loads.iter().all(|load| load.producer.get("acks").is_none_or(|acks| acks != "0"));
+        let may_search = self.wishes.rate_is_ceiling && self.question == Question::Latency && has_acks;
+        let Some(offered) = first.runs.first().and_then(unreachable_rate).filter(|_| may_search) else {
+            return Ok(first);
+        };
 
-    let highest = ask(&Question::HighestRate { p99: None })?;
-    let answer = format!("The file's {} is out of reach. {}", rate(offered), highest.answer);
-    Ok(Answer { answer, ..highest })
+        let highest = ask(&Question::HighestRate { p99: None })?;
+        let answer = format!("The file's {} is out of reach. {}", rate(offered), highest.answer);
+        Ok(Answer { answer, ..highest })
+    }
 }
 
 /// Returns the offered records per second, if less than half got through. A nearer miss is a failed goal.

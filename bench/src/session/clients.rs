@@ -18,10 +18,7 @@ const STOP_TIMEOUT: Span = Span::from_secs(20);
 
 impl<E: Engine<Member>> Session<E> {
     /// Starts a stage's clients. Producers that are still running are killed.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn begin(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub(super) fn begin(&mut self, stage: &Stage) -> Result<(), SessionError> {
         let earlier = std::mem::take(&mut self.producers);
         if !earlier.is_empty() {
             self.apply(&Fault::Kill(self.hosts(&earlier)))?;

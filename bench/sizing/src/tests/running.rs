@@ -1,5 +1,6 @@
 //! Tests of questions about a running cluster.
 
+use trial_bench::load::Properties;
 use trial_net::remote::{
     BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo,
 };
@@ -7,7 +8,6 @@ use trial_node::{Endpoint, Offset, TopicPartition};
 use trial_workloads::topic_name;
 
 use super::*;
-use crate::load::Properties;
 
 const GB: u64 = 1_000_000_000;
 

@@ -3,33 +3,32 @@
 mod args;
 mod calibrate;
 mod machine;
-mod plan;
 mod progress;
 mod rabbitmq;
 mod real;
+mod request;
 mod unheeded;
-mod wishes;
 
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
+use trial_bench::plan::BenchPlan;
 use trial_bench::question::{Answer, Question};
 use trial_bench::session::{Session, Timing};
 use trial_bench::simulated::Setup;
-use trial_bench::{openmessaging, settings, simulated};
+use trial_bench::{settings, simulated};
 use trial_node::Span;
 use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, TargetKind, words};
 
 use crate::input;
 use crate::out::{complain, say};
-use plan::Plan;
 use real::{RemoteCluster, Served};
 
 pub use args::{Bench, setting, sweep};
 pub use calibrate::{Calibrate, calibrate};
-pub use plan::producer_properties;
 pub use progress::TerminalProgress;
+pub use request::producer_properties;
 pub use unheeded::repeated;
 
 /// The sampling interval and default measurement time for each kind of target.
@@ -55,7 +54,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         "--machines, --machine-config, --zones and --miniature only apply to a simulated cluster; remove them"
     );
     bench.report.iter().for_each(|folder| crate::stale::remove_report(folder, "bench.json"));
-    let mut plan = Plan::new(bench)?;
+    let mut plan = request::plan(bench)?;
     unheeded::notes(bench, &plan).iter().for_each(|note| complain!("note: {note}"));
     if let Some(folder) = report_folder(bench) {
         // Find out now that the report cannot be written, but leave no empty folder if the run fails.
@@ -87,7 +86,7 @@ fn merge(parts: &[PathBuf]) -> Result<BenchRecord> {
     })
 }
 
-fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Timing {
+fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -> Timing {
     Timing {
         interval,
         warmup_max: bench.warmup.unwrap_or(Span::from_secs(60)),
@@ -96,14 +95,17 @@ fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Tim
 }
 
 /// Measures a cluster over real sockets.
-fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
+fn load_real(bench: &Bench, plan: &mut BenchPlan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
     let mut cluster = RemoteCluster::connect(bench.command_config.as_deref(), at)?;
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
-    plan.connect(&cluster.properties, &cluster.login())?;
+    let unsupported = plan.connect(&cluster.properties, &cluster.login())?;
+    if !unsupported.is_empty() {
+        complain!("note: --command-config: ignoring unsupported configs: {}", unsupported.join(", "));
+    }
     if bench.replication_factor.is_none() {
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
         topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
@@ -115,7 +117,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
     let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
-    let answer = wishes::answer(plan, |question| session.ask(question, !bench.no_reuse, &mut progress));
+    let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress));
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
         (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
@@ -166,7 +168,7 @@ fn client_notes(answer: &Answer) -> Vec<String> {
 }
 
 /// Measures a simulated cluster.
-fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
+fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     ensure!(
         plan.question != Question::Codecs,
         "--codecs: compression levels are not simulated; use a real cluster (--bootstrap) or Trial's own brokers (--serve)"
@@ -184,7 +186,7 @@ fn simulate(bench: &Bench, plan: &Plan) -> Result<BenchRecord> {
     let mut progress = TerminalProgress::new(bench.json, false)?;
     progress.say("starting the cluster");
     let mut session = simulated::form(&setup, &plan.loads, timing(bench, plan, SIMULATED), bench.seed)?;
-    let answer = wishes::answer(plan, |question| session.ask(question, !bench.no_reuse, &mut progress))?;
+    let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress))?;
     progress.done();
     let target = Target {
         kind: TargetKind::Simulated,
@@ -206,7 +208,13 @@ fn zone_note(answer: &Answer) -> Option<String> {
     (bytes > 0).then(|| format!("Traffic between zones is {rate}."))
 }
 
-fn record(bench: &Bench, plan: &Plan, target: Target, answer: Answer, mut notes: Vec<String>) -> BenchRecord {
+fn record(
+    bench: &Bench,
+    plan: &BenchPlan,
+    target: Target,
+    answer: Answer,
+    mut notes: Vec<String>,
+) -> BenchRecord {
     let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);
     notes.splice(..0, trial_memory::spent().map(|reason| format!("{reason}.")));
     if state(RunState::Interrupted) {
@@ -251,7 +259,7 @@ fn finish(bench: &Bench, record: &BenchRecord, driver: Option<&str>) -> Result<b
             // The OpenMessaging scripts expect a folder that holds only result files.
             let results = folder.join("openmessaging");
             std::fs::create_dir_all(&results).with_context(|| results.display().to_string())?;
-            for (name, text) in openmessaging::results(record, driver.unwrap_or("Kafka")) {
+            for (name, text) in trial_openmessaging::results(record, driver.unwrap_or("Kafka")) {
                 input::write("--report", &results.join(&name), &text)?;
             }
             Some(page)

@@ -3,22 +3,22 @@
 use std::time::SystemTime;
 
 use anyhow::{Context, Result};
-use trial_bench::rabbitmq::{self, Address};
+use trial_bench::plan::BenchPlan;
+use trial_rabbitmq::Address;
 use trial_reports::{BenchRecord, Target, TargetKind};
 
 use super::args::Bench;
-use super::plan::Plan;
 use super::progress::TerminalProgress;
 use super::{REAL, record, timing};
 
 /// Measures the RabbitMQ server at `address`.
-pub fn measure(bench: &Bench, plan: &Plan, address: &str) -> Result<BenchRecord> {
+pub fn measure(bench: &Bench, plan: &BenchPlan, address: &str) -> Result<BenchRecord> {
     let address = Address::parse(address).context("--rabbitmq")?;
     let timing = timing(bench, plan, REAL);
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut progress = TerminalProgress::new(bench.json, true)?;
     progress.say("creating queues");
-    let outcome = rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut progress);
+    let outcome = trial_rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut progress);
     progress.done();
     let outcome = outcome.context("--rabbitmq")?;
     let target = Target {

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
+use trial_bench::plan::BenchPlan;
 use trial_bench::question::Question;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::machines::is_inert;
 use trial_workloads::Pace;
 
 use super::args::{BROKERS, Bench};
-use super::plan::{Plan, producer_properties};
+use super::request::producer_properties;
 
 /// Returns one sentence for each flag or config that the plan does not follow. Values may be secret, so they
 /// are left out.
-pub fn notes(bench: &Bench, plan: &Plan) -> Vec<String> {
+pub fn notes(bench: &Bench, plan: &BenchPlan) -> Vec<String> {
     let of_flags =
         producer_properties(bench.acks.as_deref(), bench.codec.as_deref(), &[]).unwrap_or_default();
     let producer: Vec<_> = of_flags.into_iter().chain(bench.producer_config.iter().cloned()).collect();
@@ -56,7 +57,7 @@ pub fn repeated(flag: &str, given: &[(String, String)]) -> Vec<String> {
 }
 
 /// Lists flags, each with true if it is given in vain, and with the reason.
-fn unused_flags(bench: &Bench, plan: &Plan) -> [(&'static str, bool, &'static str); 8] {
+fn unused_flags(bench: &Bench, plan: &BenchPlan) -> [(&'static str, bool, &'static str); 8] {
     let reads = plan.loads.iter().flat_map(|load| &load.groups).any(|group| group.consumers > 0);
     let swept = bench.sweep.iter().map(|(name, _)| name);
     let names_group =

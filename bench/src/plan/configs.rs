@@ -1,0 +1,50 @@
+//! Asks the clients which configs they know and accept.
+
+use trial_node::{OpenError, Span, Time};
+use trial_workloads::{Corpus, DrainWorkload, Keys, Pace, Share, StreamWorkload, WorkloadConfig, topic_name};
+
+use super::PlanError;
+use crate::load::{Load, Properties};
+
+/// Returns true if the client recognizes all its config names, even if the values are invalid.
+pub(super) fn is_known(client: &dyn WorkloadConfig) -> bool {
+    !matches!(client.check(), Err(OpenError::UnknownConfig { .. }))
+}
+
+/// Rejects configs that the clients would reject at startup.
+pub(super) fn check(load: &Load) -> Result<(), PlanError> {
+    stream(load.producer.clone(), load.transaction).check().map_err(PlanError::Producers)?;
+    load.groups.iter().try_for_each(|group| {
+        // Some configs, such as enable.auto.commit, are valid only in a group.
+        let workload =
+            DrainWorkload { group: group.id.clone().map(Into::into), ..drain(group.config.clone()) };
+        workload.check().map_err(PlanError::Consumers)
+    })
+}
+
+pub(super) fn drain(config: Properties) -> DrainWorkload {
+    DrainWorkload {
+        topic: topic_name("bench"),
+        share: Share::whole(0, 1),
+        group: None,
+        start_at: Time::ZERO,
+        stop_at: None,
+        decode: false,
+        config,
+    }
+}
+
+pub(super) fn stream(config: Properties, transaction: Option<Span>) -> StreamWorkload {
+    StreamWorkload {
+        topic: topic_name("bench"),
+        share: Share::whole(0, 1),
+        pace: Pace::Unlimited,
+        start_at: Time::ZERO,
+        stop_at: None,
+        keys: Keys::None,
+        corpus: Corpus::new(vec![bytes::Bytes::from_static(b"x")]),
+        config,
+        transaction,
+        reuse: false,
+    }
+}

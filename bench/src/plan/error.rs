@@ -1,0 +1,50 @@
+//! The reasons why a benchmark cannot be planned.
+
+use trial_node::OpenError;
+use trial_openmessaging::OpenmessagingError;
+use trial_scenarios::CorpusError;
+
+use crate::amounts::TOO_FAST;
+use crate::scenario::LoadError;
+
+/// A request that makes no benchmark. Where there is a source, the message only names the place.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanError {
+    /// The size of a value is out of range.
+    #[error("--size: must be from 1 byte to 1 MB")]
+    Size,
+    /// The payload cannot be read.
+    #[error("--payload")]
+    Payload(#[source] CorpusError),
+    /// The named scenario has no load that can be measured.
+    #[error("{0}")]
+    Scenario(String, #[source] LoadError),
+    /// A scenario's rate is above [`crate::amounts::RATE_MAX`].
+    #[error("{scenario}: the rate of {load}: {TOO_FAST}")]
+    TooFast {
+        /// The scenario as the user named it.
+        scenario: String,
+        /// The load's name.
+        load: String,
+    },
+    /// A file of the OpenMessaging Benchmark is invalid.
+    #[error(transparent)]
+    Openmessaging(#[from] OpenmessagingError),
+    /// A producer config is invalid.
+    #[error("producers")]
+    Producers(#[source] OpenError),
+    /// A consumer config is invalid.
+    #[error("consumers")]
+    Consumers(#[source] OpenError),
+    /// No client knows the config to sweep.
+    #[error("--sweep: not a producer or consumer config")]
+    Sweep(#[source] OpenError),
+    /// The named property of a real cluster's clients is invalid.
+    #[error("--command-config: {0}")]
+    Property(String, #[source] OpenError),
+    /// Only acknowledgements hold a producer back, so the run would queue requests until memory runs out.
+    #[error(
+        "acks=0 needs a fixed --rate, and no --max or --p99: without acknowledgements nothing shows when the cluster is full; use --acks 1 to find the highest rate"
+    )]
+    NoBackPressure,
+}

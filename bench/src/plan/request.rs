@@ -1,0 +1,163 @@
+//! The choices of a user, and the load and question that they describe.
+
+use std::path::PathBuf;
+
+use trial_node::Span;
+use trial_scenarios::corpus::{self, Contents};
+use trial_workloads::{Keys, Pace, Rate, Stage};
+
+use super::PlanError;
+use super::configs::{is_known, stream};
+use crate::load::{Group, Load, Properties, Topic};
+use crate::question::{Question, Side};
+use crate::simulated::short_retention;
+
+/// The default value size.
+const VALUE_BYTES: u32 = 1_024;
+const BURST_EVERY: Span = Span::from_secs(10);
+const BURST_LASTS: Span = Span::from_secs(1);
+
+/// The choices that a plan is made from. Most fields have the names of their flags.
+#[derive(Clone, Debug, Default)]
+pub struct BenchRequest {
+    /// True if the target is somebody's own cluster.
+    pub is_real: bool,
+    /// The number of simulated or served brokers.
+    pub brokers: u32,
+    /// Their configs.
+    pub broker_config: Properties,
+    /// The total rate of all producers.
+    pub rate: Option<Rate>,
+    /// The first and last rate of a linear change.
+    pub ramp: Option<(Rate, Rate)>,
+    /// The rate during bursts.
+    pub burst: Option<Rate>,
+    /// The bytes of each value.
+    pub size: Option<u64>,
+    /// A file or folder with values.
+    pub payload: Option<PathBuf>,
+    /// The percentage of random bytes in generated values.
+    pub random: Option<u8>,
+    /// The number of distinct keys.
+    pub keys: Option<u64>,
+    /// The number of topics.
+    pub topics: Option<u32>,
+    /// Partitions per topic.
+    pub partitions: Option<u32>,
+    /// Producers per topic.
+    pub producers: Option<u32>,
+    /// Consumers per group and topic.
+    pub consumers: Option<u32>,
+    /// The number of consumer groups.
+    pub groups: Option<u32>,
+    /// The length of a transaction.
+    pub transactions: Option<Span>,
+    /// True to search for the highest rate.
+    pub max: bool,
+    /// The latency that this rate must keep.
+    pub p99: Option<Span>,
+    /// A client config, and the values to compare.
+    pub sweep: Option<(String, Vec<String>)>,
+    /// True to compare all codecs.
+    pub codecs: bool,
+    /// The time for which a backlog builds up.
+    pub backlog: Option<Span>,
+    /// The measurement time of each run.
+    pub duration: Option<Span>,
+}
+
+/// Settings that apply however the load was described.
+#[derive(Clone, Debug, Default)]
+pub struct Overrides {
+    /// Replicas per partition.
+    pub replication_factor: Option<u32>,
+    /// Topic configs.
+    pub topic: Properties,
+    /// Producer configs.
+    pub producer: Properties,
+    /// Consumer configs.
+    pub consumer: Properties,
+}
+
+impl BenchRequest {
+    /// Reads or generates the record payloads.
+    pub(super) fn contents(&self) -> Result<Contents, PlanError> {
+        let size = match self.size {
+            None => None,
+            Some(size) => {
+                let size = u32::try_from(size).ok().filter(|size| (1..=1_000_000).contains(size));
+                Some(size.ok_or(PlanError::Size)?)
+            }
+        };
+        Ok(match (&self.payload, self.random) {
+            (Some(path), _) => corpus::read(path, size).map_err(PlanError::Payload)?,
+            (None, Some(percent)) => corpus::random(size.unwrap_or(VALUE_BYTES), percent, None),
+            (None, None) => Contents::built_in(size.unwrap_or(VALUE_BYTES)),
+        })
+    }
+
+    /// Builds a load from the flags.
+    pub(super) fn load(&self, contents: &Contents) -> Load {
+        const NAME: &str = "bench";
+        let numbered = |count: u32, n: u32| if count == 1 { NAME.to_owned() } else { format!("{NAME}-{n}") };
+
+        // Retention must not delete a backlog before it is read.
+        let keeps = self.is_real || self.backlog.is_some();
+        let topic_config = if keeps { Properties::new() } else { short_retention() };
+        let topics = self.topics.unwrap_or(1);
+        let topics = (0..topics).map(|n| Topic {
+            name: numbered(topics, n),
+            partitions: self.partitions.unwrap_or(12),
+            // Lowered after connecting if a real cluster has fewer brokers.
+            replication_factor: 3.min(self.brokers),
+            config: topic_config.clone(),
+        });
+
+        let groups = self.groups.unwrap_or(1);
+        let consumers = self.consumers.unwrap_or(4);
+        let group = |n: u32| Group { id: Some(numbered(groups, n)), consumers, config: Properties::new() };
+
+        Load {
+            name: NAME.to_owned(),
+            topics: topics.collect(),
+            producers: self.producers.unwrap_or(4),
+            pace: self.pace(),
+            keys: self.keys.map_or(Keys::None, Keys::Uniform),
+            values: contents.corpus.clone(),
+            producer: Properties::new(),
+            transaction: self.transactions,
+            groups: if consumers == 0 { Vec::new() } else { (0..groups).map(group).collect() },
+        }
+    }
+
+    /// Picks the measurement from the flags, falling back to `described` and then to the highest rate.
+    pub(super) fn question(&self, described: Option<Question>) -> Question {
+        if let Some((setting, values)) = &self.sweep {
+            let of = Properties::from([(setting.clone(), String::new())]);
+            let of = if is_known(&stream(of, None)) { Side::Producer } else { Side::Consumer };
+            return Question::Sweep { of, setting: setting.clone(), values: values.clone() };
+        }
+        match (self.codecs, self.backlog) {
+            (true, _) => Question::Codecs,
+            (false, Some(after)) => Question::Backlog { after },
+            _ if self.max || self.p99.is_some() => Question::HighestRate { p99: self.p99 },
+            _ if self.rate.is_some() || self.ramp.is_some() => Question::Latency,
+            _ => described.unwrap_or(Question::HighestRate { p99: None }),
+        }
+    }
+
+    fn pace(&self) -> Pace {
+        match (self.rate, self.burst, self.ramp) {
+            (Some(rate), Some(peak), _) => {
+                let calm = Stage::steady(rate, BURST_EVERY - BURST_LASTS);
+                Pace::Cycle(vec![calm, Stage::steady(peak, BURST_LASTS)])
+            }
+            (Some(rate), None, _) => Pace::Steady(rate),
+            (None, _, Some((from, to))) => {
+                let length = self.duration.unwrap_or(Span::from_secs(30));
+                Pace::Stages(vec![Stage { from: from, to: to, length }])
+            }
+            (None, _, None) => Pace::Unlimited,
+        }
+    }
+}

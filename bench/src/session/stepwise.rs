@@ -1,0 +1,62 @@
+//! Drives a simulated session step by step, with faults in between.
+//!
+//! These functions are not generic, so the world's loop is compiled in this crate and not again in each caller's.
+
+use trial_faults::ResolvedFault;
+use trial_node::Span;
+use trial_reports::BenchRun;
+use trial_runner::Member;
+use trial_world::{Engine, Ignore, World};
+
+use super::{End, ProgressListener, Session, SessionError, Stage};
+
+impl Session<World<Member>> {
+    /// Starts a stage's clients. Producers that are still running are killed.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn start_stage(&mut self, stage: &Stage) -> Result<(), SessionError> {
+        self.begin(stage)
+    }
+
+    /// Measures the stage that was started last, for `length` and in this many `intervals`. Its clients keep
+    /// running.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn measure(
+        &mut self,
+        stage: &Stage,
+        length: Span,
+        intervals: u64,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError> {
+        self.timing.interval = Span(length.0.div_ceil(intervals));
+        self.observe(stage, Span::ZERO, End::After(length), progress)
+    }
+
+    /// Lets time pass without counting anything.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn skip(&mut self, length: Span) -> Result<(), SessionError> {
+        self.engine.run_until(self.engine.now() + length, &mut Ignore)?;
+        Ok(())
+    }
+
+    /// Injects a fault.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn inject(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
+        self.apply(fault)
+    }
+
+    /// Heals a fault.
+    ///
+    /// # Errors
+    /// [`SessionError`].
+    pub fn heal(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
+        Ok(self.engine.heal(fault, &mut self.meter)?)
+    }
+}
