@@ -45,6 +45,13 @@ def scenario_tables() -> str:
 
 def workload_tables() -> str:
     source = sources("sim/services/workloads/src")
+    # A file has the fields of `ClientSet` among those of the entry: the count in its place, the others before the configs.
+    count, others = structs(source)["ClientSet"][1].split("u32,\n")
+    source = re.sub(
+        r"    /// The clients\.\n.*\n.*: ClientSet,\n((?: .*\n)*?)(?=    /// Kafka \w+ configs)",
+        lambda entry: f"{count}u32,\n{entry[1]}{others}",
+        source,
+    )
     kinds = re.findall(r'"(.*)" => \w+\((?:\w+::)*(\w+)\)', source.split("\nkinds! {")[1].split("}")[0])
     known = {name: struct for name, struct in structs(source).items() if name.endswith("Entry")}
     return "".join(tables(known, entry, f'`kind = "{kind}"`') for kind, entry in kinds)

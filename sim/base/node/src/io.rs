@@ -207,6 +207,14 @@ pub enum OpenError {
         /// The problem with the value and how to fix it.
         what: String,
     },
+    /// A client has no config of this name.
+    #[error("config {key}: {what}")]
+    UnknownConfig {
+        /// The name as it was given.
+        key: String,
+        /// The problem, with the names that come close.
+        what: String,
+    },
 }
 
 /// A node's access to the outside world during one call.

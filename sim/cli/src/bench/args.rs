@@ -6,6 +6,7 @@ use clap::Args;
 use trial_bench::amounts;
 use trial_node::Span;
 use trial_node::config::plain_value;
+use trial_workloads::Rate;
 
 /// The default of `--brokers`.
 pub const BROKERS: u32 = 3;
@@ -69,13 +70,13 @@ pub struct Bench {
 
     /// Total record rate across all producers. If omitted, Trial searches for the highest sustainable rate.
     #[arg(long, value_name = "RATE", value_parser = amounts::pace, help_heading = "Load")]
-    pub rate: Option<u64>,
+    pub rate: Option<Rate>,
     /// Change the rate linearly during the measurement: `--ramp 10k/s..100k/s`.
     #[arg(long, value_name = "RATE..RATE", value_parser = ramp, conflicts_with = "rate", help_heading = "Load")]
-    pub ramp: Option<(u64, u64)>,
+    pub ramp: Option<(Rate, Rate)>,
     /// With --rate: every ten seconds, send at this rate for one second.
     #[arg(long, value_name = "RATE", value_parser = amounts::pace, requires = "rate", help_heading = "Load")]
-    pub burst: Option<u64>,
+    pub burst: Option<Rate>,
     /// Size of each record value. [default: 1KiB, or the size of each record in --payload]
     #[arg(long, value_name = "SIZE", value_parser = amounts::size, help_heading = "Load")]
     pub size: Option<u64>,
@@ -203,7 +204,7 @@ pub fn sweep(text: &str) -> Result<(String, Vec<String>), String> {
     Ok((name, values))
 }
 
-fn ramp(text: &str) -> Result<(u64, u64), String> {
+fn ramp(text: &str) -> Result<(Rate, Rate), String> {
     let (from, to) = text.split_once("..").ok_or("expected two rates, as in 10k/s..100k/s")?;
     Ok((amounts::pace(from)?, amounts::pace(to.trim_start_matches('='))?))
 }

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum, value_parser};
 use trial_bench::amounts;
-use trial_bench::size::Sweep;
 use trial_node::Span;
+use trial_sizing::Sweep;
 use trial_text::quantity;
 
 use crate::bench::{setting, sweep};
@@ -222,8 +222,7 @@ fn flow(text: &str) -> Result<Flow, &'static str> {
         return Err("add a unit: MB/s for bytes, or /s for records");
     }
     let bytes = quantity::parse_bandwidth(text).map(|bytes| Flow::Bytes(bytes as f64));
-    let flow =
-        bytes.or_else(|_| amounts::rate(text).map(|per_1000_s| Flow::Records(per_1000_s as f64 / 1e3)));
+    let flow = bytes.or_else(|_| amounts::rate(text).map(|rate| Flow::Records(rate.records_per_s())));
     flow.map_err(|_| "expected bytes or records per time, above zero, such as 200MB/s, 5TB/day or 60k/s")
 }
 

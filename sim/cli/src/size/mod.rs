@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
-use trial_bench::size::{Existing, Supervisor, answer};
 use trial_net::remote::{ClientProperties, ClusterAdmin, bootstrap};
 use trial_node::Span;
 use trial_reports::size::{to_text, write};
 use trial_scenarios::machines::Catalog;
+use trial_sizing::{Existing, Supervisor, answer};
 
 use crate::bench::{TerminalProgress, free_folder};
 use crate::input;

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
 use trial_bench::load::mean_bytes;
-use trial_bench::size::{Configs, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, Question};
 use trial_node::Span;
 use trial_reports::size::State;
 use trial_scenarios::corpus::{self, Contents, RECORD_BYTES_MAX};
 use trial_scenarios::machines::{Catalog, MachineType};
 use trial_scenarios::secret::Mask;
+use trial_sizing::{Configs, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, Question};
 
 use super::args::{ClusterFlags, Failure, Flow, Replica, Size};
 use crate::bench::producer_properties;

@@ -110,7 +110,7 @@ impl<'a> Properties<'a> {
     /// Rejects keys that were never looked up.
     ///
     /// # Errors
-    /// [`OpenError::Config`] suggesting the closest valid key, or listing them all.
+    /// [`OpenError::UnknownConfig`] suggesting the closest valid key, or listing them all.
     pub fn finish(self) -> Result<(), OpenError> {
         match self.given.keys().find(|name| !self.known.contains(&name.as_str())) {
             None => Ok(()),
@@ -119,7 +119,8 @@ impl<'a> Properties<'a> {
                     Some(near) => format!("; did you mean {near}?"),
                     None => format!("; valid configs are {}", self.known.join(", ")),
                 };
-                Err(invalid(name, format!("this client has no such config{near}")))
+                let what = format!("this client has no such config{near}");
+                Err(OpenError::UnknownConfig { key: name.clone(), what })
             }
         }
     }

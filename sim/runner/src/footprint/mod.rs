@@ -168,7 +168,7 @@ impl Footprint {
         let flow = Flow {
             topic,
             producer: &producer,
-            producers: entry.clients,
+            producers: entry.clients.count,
             records: records as f64 * sendable,
             length,
             keys: entry.key_distribution(),

@@ -70,7 +70,9 @@ pub(crate) fn as_disk_error(error: OpenError) -> DiskError {
     match error {
         OpenError::Disk(error) => error,
         OpenError::Corrupt { path, what } => DiskError::Corrupt { path, what },
-        OpenError::Config { key: path, what } => DiskError::Failed { path, what },
+        OpenError::Config { key: path, what } | OpenError::UnknownConfig { key: path, what } => {
+            DiskError::Failed { path, what }
+        }
     }
 }
 

@@ -130,7 +130,9 @@ impl Translation {
                 ClientKind::Producer => ProducerConfig::from_properties(&given).err(),
                 ClientKind::Consumer => ConsumerConfig::from_properties(&given).err(),
             };
-            let Some(OpenError::Config { key, what }) = error else { return };
+            let Some(OpenError::Config { key, what } | OpenError::UnknownConfig { key, what }) = error else {
+                return;
+            };
             let Some((index, _)) = self.properties.remove(&key) else { return };
             self.refused.push((index, what));
         }
