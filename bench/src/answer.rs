@@ -126,6 +126,7 @@ pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String
     let kept_up = |run: &&BenchRun| comparable(run) && (!at_a_rate || was_reached(run));
     let candidates: BTreeMap<usize, &BenchRun> =
         runs.iter().enumerate().filter(|(_, run)| kept_up(run)).collect();
+
     let acked = |run: &BenchRun| -> u64 {
         run.loads.iter().map(|load| bytes_per_1000_s(run, load.acked_bytes) / 1_000).sum()
     };
@@ -138,6 +139,7 @@ pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String
     let Some((place, run)) = best else {
         return (None, "The load was too high for every value that waits for acknowledgements.".to_owned());
     };
+
     let what = if at_a_rate {
         latencies_of(run, terms)
     } else {
@@ -159,6 +161,7 @@ pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
     let sent = |run: &BenchRun| run.loads.iter().map(|load| load.batch_bytes).sum::<u64>();
     let per_s = |run: &BenchRun| bytes_per_1000_s(run, bytes(run)) / 1_000;
     let percent = |run: &BenchRun| (u128::from(sent(run)) * 100 / u128::from(bytes(run).max(1))) as u64;
+
     // On a fast network no codec keeps up with `none`, so the bar is set by those that shrink the data.
     let shrinks = |run: &&BenchRun| sent(run) < bytes(run);
     let fastest = runs.iter().filter(shrinks).map(per_s).max().or(runs.iter().map(per_s).max()).unwrap_or(0);
@@ -168,6 +171,7 @@ pub(crate) fn best_codec(runs: &[BenchRun]) -> (Option<usize>, String) {
     let Some((place, best)) = fast_enough.min_by_key(|(_, run)| percent(run)) else {
         return (None, "The load was too high for every codec.".to_owned());
     };
+
     let smallest = runs.iter().filter(|run| bytes(run) > 0).min_by_key(|run| percent(run)).unwrap_or(best);
     let mut answer = format!(
         "{} is the best choice: {} % of the original size at {}",

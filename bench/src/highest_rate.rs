@@ -92,6 +92,7 @@ impl HighestRate {
                 let bytes = bytes_rate(bytes / 1_000);
                 let at_least = if interrupted { "at least " } else { "" };
                 let mut answer = format!("{} sustains {at_least}{rate} ({bytes}){bound}", terms.target);
+
                 answer.extend(
                     limits::describe(&self.runs[0]).map(|resource| format!("; the limit is {resource}")),
                 );
@@ -100,6 +101,7 @@ impl HighestRate {
                 answer + "."
             }
         };
+
         self.runs.extend(self.half);
         Answer {
             question: format!("the highest sustained rate{bound}"),

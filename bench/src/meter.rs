@@ -10,6 +10,8 @@ use trial_runner::Member;
 use trial_wire::TopicName;
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
+use crate::miniature::OmittedBytes;
+
 /// Absolute resolution of latencies within a batch.
 const FINEST_NS: u64 = 10_000;
 /// Relative resolution (one part in this many), used when coarser than [`FINEST_NS`]. A batch can hold
@@ -47,7 +49,7 @@ pub struct Meter {
     /// The first client that halted, with the reason.
     halted: Option<(HostId, String)>,
     /// The bytes that each record of a miniature load lacks: of its value, and as sent.
-    pub(crate) omitted_bytes: (u64, u64),
+    pub(crate) omitted_bytes: OmittedBytes,
     /// The refusals and throttles of this stage. Set only for a real cluster, since a simulated one has neither.
     pub(crate) pushback: Option<Pushback>,
 }
@@ -128,7 +130,7 @@ impl Meter {
             measuring: false,
             client_errors: VecDeque::new(),
             halted: None,
-            omitted_bytes: (0, 0),
+            omitted_bytes: OmittedBytes::default(),
             pushback: None,
         }
     }
@@ -182,6 +184,7 @@ impl Meter {
         let result = |(load, status): (&mut Load, &LoadStatus)| {
             let total = std::mem::replace(&mut load.total, Totals::new(load.groups.len()));
             let groups = load.groups.iter().zip(total.groups).zip(&status.lags);
+
             LoadResult {
                 name: load.name.clone(),
                 offered_per_1000_s: status.offered_per_1000_s,
@@ -205,6 +208,7 @@ impl Meter {
                 series: Vec::new(),
             }
         };
+
         self.loads.iter_mut().zip(status).map(result).collect()
     }
 
@@ -217,6 +221,7 @@ impl Meter {
             for partition in load.partitions.iter_mut().flatten() {
                 partition.early.retain(|_, reads| reads.iter().any(|(_, at)| *at >= forgotten));
             }
+
             let at = |histogram: &Histogram, quantile| {
                 (histogram.count() > 0).then(|| histogram.hdr().value_at_quantile(quantile))
             };
@@ -239,6 +244,7 @@ impl Meter {
                 end_to_end: packed(&latest.end_to_end),
             }
         };
+
         self.loads.iter_mut().zip(status).map(close).collect()
     }
 
@@ -262,7 +268,8 @@ impl Meter {
     fn partition(&mut self, tp: &TopicPartition) -> Option<(&mut Load, usize)> {
         let (load, topic) = *self.topics.get(&tp.topic)?;
         let load = &mut self.loads[load];
-        let (partitions, index) = (&mut load.partitions[topic], usize::try_from(tp.partition).ok()?);
+        let partitions = &mut load.partitions[topic];
+        let index = usize::try_from(tp.partition).ok()?;
         if partitions.len() <= index {
             let groups = load.groups.len();
             partitions
@@ -272,13 +279,15 @@ impl Meter {
     }
 
     fn measure(&mut self, at: Time, measure: &Measure) {
-        let (measuring, (omitted_value, omitted_sent)) = (self.measuring, self.omitted_bytes);
+        let measuring = self.measuring;
+        let omitted = self.omitted_bytes;
         match measure {
             Measure::Acked { tp, base_offset, intended, sent, payload, size, .. } => {
                 let Some((load, topic)) = self.partition(tp) else { return };
                 let records = count(intended);
-                let (payload, size) =
-                    (payload + records * omitted_value, u64::from(*size) + records * omitted_sent);
+                let payload = payload + records * omitted.value;
+                let size = u64::from(*size) + records * omitted.sent;
+
                 load.latest.acked_records += records;
                 load.latest.acked_bytes += payload;
                 load.latest.batch_bytes += size;
@@ -292,17 +301,18 @@ impl Meter {
                     record(&mut total.produce, at, intended);
                     record(&mut total.waiting, *sent, intended);
                 }
+
                 if base_offset.0 < 0 || load.groups.is_empty() {
                     return;
                 }
                 let partition = &mut load.partitions[topic][tp.partition as usize];
                 if partition.end == 0 && partition.acked.is_empty() && partition.early.is_empty() {
                     // Records that predate the load do not count as lag.
-                    partition
-                        .positions
-                        .iter_mut()
-                        .for_each(|position| *position = (*position).max(base_offset.0));
+                    for position in &mut partition.positions {
+                        *position = (*position).max(base_offset.0);
+                    }
                 }
+
                 partition.end = partition.end.max(base_offset.0 + records as i64);
                 let early = partition.early.remove(&base_offset.0).unwrap_or_default();
                 if partition.positions.iter().any(|position| *position <= base_offset.0) {
@@ -323,12 +333,14 @@ impl Meter {
                     return;
                 };
                 let Some((load, topic)) = self.partition(tp) else { return };
+
                 load.latest.read_records += u64::from(*records);
                 if measuring {
                     let total = &mut load.total.groups[group];
                     total.read_records += u64::from(*records);
-                    total.batch_bytes += u64::from(*size) + u64::from(*records) * omitted_sent;
+                    total.batch_bytes += u64::from(*size) + u64::from(*records) * omitted.sent;
                 }
+
                 let partition = &mut load.partitions[topic][tp.partition as usize];
                 partition.positions[group] = base_offset.0 + i64::from(*records);
                 let read_by_all = partition.positions.iter().copied().min().unwrap_or(0);
@@ -385,7 +397,8 @@ fn count(intended: &[Intended]) -> u64 {
 /// Records each record's latency from its intended send time to `at`, in bulk where latencies barely differ.
 fn record(histogram: &mut Histogram, at: Time, intended: &[Intended]) {
     for run in intended {
-        let (longest, shortest) = (at.since(run.first).0, at.since(run.last).0);
+        let longest = at.since(run.first).0;
+        let shortest = at.since(run.last).0;
         let finest = FINEST_NS.max(longest / FINEST_PART);
         let steps = (longest - shortest) / finest + 1;
         if steps >= u64::from(run.records) {
@@ -395,10 +408,12 @@ fn record(histogram: &mut Histogram, at: Time, intended: &[Intended]) {
             continue;
         }
         // Split the batch into equal parts and use the latency of each part's middle record.
-        let (steps, records) = (steps as u32, run.records);
+        let steps = steps as u32;
+        let records = run.records;
         for step in 0..steps {
             let share = |step: u32| (u64::from(records) * u64::from(step) / u64::from(steps)) as u32;
-            let (from, to) = (share(step), share(step + 1));
+            let from = share(step);
+            let to = share(step + 1);
             histogram.record_n(at.since(run.nth((from + to - 1) / 2)).0, u64::from(to - from));
         }
     }
@@ -515,7 +530,8 @@ mod tests {
         let mut each = Histogram::default();
         (0..10_000).for_each(|n| each.record(25_000_000 - run.nth(n).0));
         for ppm in [10_000, 500_000, 990_000] {
-            let (a, b) = (whole.percentile(ppm).expect("enough"), each.percentile(ppm).expect("enough"));
+            let a = whole.percentile(ppm).expect("enough");
+            let b = each.percentile(ppm).expect("enough");
             assert!(a.abs_diff(b) <= 50_000, "{ppm}: {a} {b}");
         }
     }

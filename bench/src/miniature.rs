@@ -36,8 +36,19 @@ pub struct Miniature {
     value_bytes: usize,
     /// The mean size of a real record in its batch, after compression.
     pub stored_bytes: usize,
-    /// The size of a typical batch of stand-ins, and that of the real batch.
-    scale: (usize, usize),
+    /// The size of a typical batch of stand-ins.
+    short_batch_bytes: usize,
+    /// The size of the real batch that it stands for.
+    real_batch_bytes: usize,
+}
+
+/// The bytes that a stand-in lacks.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct OmittedBytes {
+    /// Of the real value.
+    pub value: u64,
+    /// Of the real record as it is sent.
+    pub sent: u64,
 }
 
 impl Miniature {
@@ -56,7 +67,7 @@ impl Miniature {
         let omitted = stored_bytes.checked_sub((short - HEADER_LEN + records / 2) / records)?;
         let codec = config.compression.codec;
         let stand_in = StandIn { omitted_bytes: omitted as u32, plain_bytes: value_bytes as u32, codec };
-        let scale = (short, short + records * omitted);
+
         let fits = HEADER_LEN + RECORD_OVERHEAD_MAX + value_bytes
             <= config.max_request_size.min(config.buffer_memory);
         (fits && value_bytes > VALUE.len()).then_some(Miniature {
@@ -64,7 +75,8 @@ impl Miniature {
             key,
             value_bytes,
             stored_bytes,
-            scale,
+            short_batch_bytes: short,
+            real_batch_bytes: short + records * omitted,
         })
     }
 
@@ -72,9 +84,11 @@ impl Miniature {
         Corpus::new(vec![Bytes::from_static(&VALUE)])
     }
 
-    /// The bytes that a stand-in lacks of the real value, and of the real record as sent.
-    pub(crate) fn omitted_bytes(&self) -> (u64, u64) {
-        ((self.value_bytes - VALUE.len()) as u64, self.stand_in.omitted_bytes.into())
+    pub(crate) fn omitted_bytes(&self) -> OmittedBytes {
+        OmittedBytes {
+            value: (self.value_bytes - VALUE.len()) as u64,
+            sent: self.stand_in.omitted_bytes.into(),
+        }
     }
 
     pub(crate) fn shrink_producer(&self, properties: &mut Properties) {
@@ -117,7 +131,7 @@ impl Miniature {
     }
 
     fn shrunk(&self, bytes: u64) -> u64 {
-        (u128::from(bytes) * self.scale.0 as u128).div_ceil(self.scale.1 as u128) as u64
+        (u128::from(bytes) * self.short_batch_bytes as u128).div_ceil(self.real_batch_bytes as u128) as u64
     }
 }
 
@@ -140,7 +154,9 @@ fn records_per_batch(config: &ProducerConfig, value_bytes: usize, stored_bytes: 
 
 /// The mean size of a real record in batches of `records`.
 fn stored_bytes(load: &Load, config: &ProducerConfig, key: Option<&[u8]>, records: usize) -> usize {
-    let (mut count, mut plain, mut stored) = (0, 0, 0);
+    let mut count = 0;
+    let mut plain = 0;
+    let mut stored = 0;
     while plain < SAMPLE_BYTES {
         let mut batch = BatchBuilder::new(config.compression);
         for number in count..count + records {

@@ -141,6 +141,7 @@ fn ask<E: Engine<Member>>(
     let no_acks =
         session.loads().iter().any(|load| load.producer.get("acks").is_some_and(|acks| acks == "0"));
     let terms = if no_acks { Terms::NO_ACKS } else { Terms::KAFKA };
+
     match question {
         Question::Latency => {
             let cycle = base_stage.paces.iter().filter_map(cycle).max();
@@ -156,6 +157,7 @@ fn ask<E: Engine<Member>>(
                     session.run_for(&base_stage, cycle, progress)?
                 }
             };
+
             let mut answer = session.excess.answer(&run).unwrap_or_else(|| latencies(&run, terms));
             answer.extend(cycle.and_then(|_| peak(&run)).map(|peak| format!(" {peak}")));
             Ok(Answer { question: "record latency".to_owned(), answer, runs: vec![run], best: Some(0) })
@@ -178,6 +180,7 @@ fn ask<E: Engine<Member>>(
                 }
             };
             let stages = values.iter().map(with).collect();
+
             let runs = all(session, stages, progress)?;
             let (best, answer) = best_of(&runs, if setting == "acks" { Terms::KAFKA } else { terms });
             Ok(Answer { question: format!("the effect of {setting}"), answer, runs, best })
@@ -190,6 +193,7 @@ fn ask<E: Engine<Member>>(
                 // Compress every batch, as a real application would.
                 Stage { name, producer, reuse: false, ..base_stage.clone() }
             };
+
             let runs = all(session, CODECS.iter().map(with).collect(), progress)?;
             let (best, answer) = best_codec(&runs);
             Ok(Answer { question: "the best codec for these records".to_owned(), answer, runs, best })
@@ -237,9 +241,11 @@ fn backlog<E: Engine<Member>>(
 ) -> Result<Answer, SessionError> {
     let alone = Stage { name: "nobody reads".to_owned(), consumes: false, ..base_stage.clone() };
     let before = session.run_for(&alone, after, progress)?;
+
     let together = Stage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
     let most = after.times(10).max(Span::from_secs(60));
     let run = session.run_until_read(&together, most, progress)?;
+
     let lag: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.lag).sum();
     let piled: u64 = before.loads.iter().map(|load| load.acked_records).sum();
     // Joining a group takes seconds, so time the catch-up from the first record read.
@@ -248,8 +254,10 @@ fn backlog<E: Engine<Member>>(
         intervals().filter(|interval| interval.read_records > 0).map(|interval| interval.from_ns).min();
     let ended = intervals().map(|interval| interval.from_ns + interval.length_ns).max();
     let took = began.zip(ended).map(|(began, ended)| Span(ended - began)).filter(|_| lag < piled / 10);
+
     let read: u64 = run.loads.iter().flat_map(|load| &load.groups).map(|group| group.read_records).sum();
-    let (calm, busy) = (merged(&before).percentile(990_000), merged(&run).percentile(990_000));
+    let calm = merged(&before).percentile(990_000);
+    let busy = merged(&run).percentile(990_000);
     let question = format!("how fast consumers catch up on a backlog of {}", span(after.0));
     let answer = match took {
         _ if progress.is_interrupted() => "Interrupted before consumers caught up.".to_owned(),

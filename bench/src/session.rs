@@ -150,23 +150,25 @@ pub struct Session<E> {
     /// Config overrides of the running consumers, if any are running.
     consuming: Option<Properties>,
     join: Join,
-    /// Next producer number, next consumer number, and number of hosts started.
-    next: (u32, u32, u32),
-    /// This process runs part `share.0` of `share.1` of every load.
-    share: (u32, u32),
+    next_producer: u32,
+    next_consumer: u32,
+    hosts_started: u32,
+    /// This process runs this part of every load, counted from 0.
+    part: u32,
+    parts: u32,
     /// The clients' machines, if they are simulated.
     site: Option<Site>,
 }
 
 impl<E: Engine<Member>> Session<E> {
-    /// Creates a session with no clients yet. `share` is `(0, 1)` unless several client machines share the
+    /// Creates a session with no clients yet. The last argument is `(0, 1)` unless several client machines share the
     /// load.
     pub fn new(
         engine: E,
         bootstrap: Vec<Endpoint>,
         loads: Vec<Load>,
         timing: Timing,
-        share: (u32, u32),
+        (part, parts): (u32, u32),
     ) -> Session<E> {
         let measured = |load: &Load| LoadNames {
             name: load.name.clone(),
@@ -185,15 +187,19 @@ impl<E: Engine<Member>> Session<E> {
             consumers: Vec::new(),
             consuming: None,
             join: Join::Over,
-            next: (0, 0, 0),
-            share,
+            next_producer: 0,
+            next_consumer: 0,
+            hosts_started: 0,
+            part,
+            parts,
             site: None,
         }
     }
 
     /// Puts the clients on simulated machines.
     pub(crate) fn at(mut self, site: Site) -> Session<E> {
-        self.meter.omitted_bytes = site.miniature.map_or((0, 0), |miniature| miniature.omitted_bytes());
+        self.meter.omitted_bytes =
+            site.miniature.map(|miniature| miniature.omitted_bytes()).unwrap_or_default();
         Session { site: Some(site), ..self }
     }
 
@@ -312,7 +318,9 @@ impl<E: Engine<Member>> Session<E> {
                     warm_at.max(self.engine.now() + self.timing.interval.times(steady::COMPARED as u64));
             }
         }
-        let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
+
+        let from = self.engine.now();
+        let first = series.first().map_or(0, Vec::len);
         let cpu_before = progress.cpu_ns();
         let brokers = self.usage(|member| matches!(member, Member::Broker(_)));
         let clients = self.usage(|member| matches!(member, Member::Client(_)));
@@ -329,13 +337,14 @@ impl<E: Engine<Member>> Session<E> {
                 break;
             }
         }
+
         let measured = self.engine.now().since(from);
         let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let status = self.status(stage);
         let mut loads = self.meter.end(&status);
         let mut state = RunState::Sustained;
         for ((load, series), pace) in loads.iter_mut().zip(series).zip(&stage.paces) {
-            let offered = offered(&part(pace, u64::from(self.share.1)), measured);
+            let offered = offered(&part(pace, u64::from(self.parts)), measured);
             let paced = *pace != Pace::Unlimited;
             state = worse(state, steady::judge(&series[first..], offered, paced, steady));
             load.series = series;
@@ -346,6 +355,7 @@ impl<E: Engine<Member>> Session<E> {
         if progress.is_interrupted() {
             state = RunState::Interrupted;
         }
+
         let mut run = BenchRun {
             name: stage.name.clone(),
             state,
@@ -357,6 +367,7 @@ impl<E: Engine<Member>> Session<E> {
             machines: self.utilization(&brokers, measured),
             clients: self.utilization(&clients, measured),
         };
+
         // Credits that were gathered during the warm-up can hide an overload for longer than the measurement.
         let is_constant = stage.paces.iter().all(|pace| matches!(pace, Pace::Steady(_)));
         if is_constant
@@ -390,11 +401,15 @@ impl<E: Engine<Member>> Session<E> {
         series: &mut [Vec<BenchInterval>],
         progress: &mut dyn ProgressListener,
     ) -> Result<(), SessionError> {
-        let (from, cpu_before) = (self.engine.now(), progress.cpu_ns());
+        let from = self.engine.now();
+        let cpu_before = progress.cpu_ns();
         let is_warming_up = phase == Phase::WarmUp;
         let mut guarded = Guarded { meter: &mut self.meter, excess: &mut self.excess, is_warming_up };
         self.engine.run_until(from + self.timing.interval, &mut guarded)?;
-        trial_memory::spent().filter(|_| !progress.is_interrupted()).map_or(Ok(()), Err)?;
+
+        if let Some(spent) = trial_memory::spent().filter(|_| !progress.is_interrupted()) {
+            return Err(spent.into());
+        }
         if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
             return Err(refusal.into());
         }
@@ -404,6 +419,7 @@ impl<E: Engine<Member>> Session<E> {
                 why: why.clone(),
             });
         }
+
         let now = self.engine.now();
         let status = self.status(stage);
         let mut latest = self.meter.interval((from, now), &status);
@@ -411,8 +427,11 @@ impl<E: Engine<Member>> Session<E> {
         for interval in &mut latest {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
         }
+
         progress.interval(stage, phase, &latest);
-        series.iter_mut().zip(latest).for_each(|(series, interval)| series.push(interval));
+        for (series, interval) in series.iter_mut().zip(latest) {
+            series.push(interval);
+        }
         Ok(())
     }
 
@@ -424,7 +443,7 @@ impl<E: Engine<Member>> Session<E> {
             .zip(&stage.paces)
             .enumerate()
             .map(|(index, (load, pace))| LoadStatus {
-                offered_per_1000_s: offered(&part(pace, u64::from(self.share.1)), Span::from_secs(1_000)),
+                offered_per_1000_s: offered(&part(pace, u64::from(self.parts)), Span::from_secs(1_000)),
                 backlog: 0,
                 // Unread records are not lag if the stage has no consumers.
                 lags: if stage.consumes { self.meter.lags(index) } else { vec![0; load.groups.len()] },

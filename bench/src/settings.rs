@@ -47,6 +47,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
     let many = loads.len() > 1;
     let named =
         |what: &str, load: &Load| if many { format!("{what} of {}", load.name) } else { what.to_owned() };
+
     add(&mut settings, "broker", broker, &[]);
     for load in loads {
         if let Some(topic) = load.topics.first() {
@@ -59,6 +60,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
             about.extend(topic.config.clone());
             add(&mut settings, &whose, &about, &[]);
         }
+
         add(&mut settings, &named("producer", load), &load.producer, &PRODUCER);
         for group in &load.groups {
             let whose = match &group.id {
@@ -67,19 +69,16 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
             };
             add(&mut settings, &named(&whose, load), &group.config, &CONSUMER);
         }
+
+        let topics = load.topics.len() as u32;
+        let consumers: u32 = load.groups.iter().map(|group| group.consumers).sum();
         let clients = BTreeMap::from([
-            ("producers".to_owned(), (load.producers * load.topics.len() as u32).to_string()),
-            (
-                "consumers".to_owned(),
-                load.groups
-                    .iter()
-                    .map(|group| group.consumers * load.topics.len() as u32)
-                    .sum::<u32>()
-                    .to_string(),
-            ),
+            ("producers".to_owned(), (load.producers * topics).to_string()),
+            ("consumers".to_owned(), (consumers * topics).to_string()),
         ]);
         add(&mut settings, &named("load", load), &clients, &[]);
     }
+
     if let Some((part, of)) = share {
         let share = Properties::from([(SHARE.to_owned(), format!("{part}/{of}"))]);
         add(&mut settings, "load", &share, &[]);

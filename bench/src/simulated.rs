@@ -75,7 +75,8 @@ pub struct Setup {
 impl Setup {
     /// A cluster in one zone, without TLS.
     pub fn new(cluster: ClusterSpec, brokers: Hardware) -> Setup {
-        let (clients, zone_latency) = (Fleet::default_clients(brokers), Fleet::ZONE_LATENCY);
+        let clients = Fleet::default_clients(brokers);
+        let zone_latency = Fleet::ZONE_LATENCY;
         Setup { cluster, zones: 1, zone_latency, brokers, clients, tls: false, miniature: false }
     }
 

@@ -22,7 +22,8 @@ pub fn is_steady(intervals: &[BenchInterval], read: bool) -> bool {
     let (earlier, later) = latest.split_at(COMPARED / 2);
     let alike = |of: fn(&BenchInterval) -> u64, part: u64, least: u64| {
         let sum = |half: &[BenchInterval]| half.iter().map(of).sum::<u64>() / half.len() as u64;
-        let (before, after) = (sum(earlier), sum(later));
+        let before = sum(earlier);
+        let after = sum(later);
         before.abs_diff(after) <= (before.max(after) / part).max(least)
     };
     latest.iter().all(|interval| interval.acked_records > 0 && (interval.read_records > 0 || !read))

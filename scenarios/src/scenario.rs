@@ -137,7 +137,8 @@ impl Scenario {
         }
         if self.duration <= self.warmup {
             let shown = |span: Span| if span == Span::ZERO { "0s".to_owned() } else { span.to_string() };
-            let (duration, warmup) = (shown(self.duration), shown(self.warmup));
+            let duration = shown(self.duration);
+            let warmup = shown(self.warmup);
             let what = format!("duration {duration} must be longer than warmup {warmup}");
             problems.add("duration", what);
         }

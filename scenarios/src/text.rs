@@ -26,6 +26,7 @@ pub fn explain(message: &str) -> String {
         let near = quoted.split_first().and_then(|(unknown, valid)| nearest(unknown, valid.iter().copied()));
         return format!("{message}{}", meant(near));
     }
+
     let mismatch = ["invalid type: ", "invalid value: "].iter().find_map(|kind| message.strip_prefix(kind));
     let Some((found, expected)) = mismatch.and_then(|mismatch| mismatch.split_once(", expected ")) else {
         return message.to_owned();
@@ -39,6 +40,7 @@ pub fn explain(message: &str) -> String {
             other => other.to_owned(),
         },
     };
+
     let expected = match expected {
         "u8" => "a whole number from 0 to 255",
         "i16" => "a whole number from -32768 to 32767",

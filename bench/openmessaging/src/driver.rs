@@ -174,6 +174,7 @@ impl Driver {
             }
             return Ok(());
         }
+
         match name.as_str() {
             "bootstrap.servers" => {
                 let servers = value.split(',').map(str::trim).filter(|server| !server.is_empty());
@@ -191,9 +192,11 @@ impl Driver {
             }
             _ => {}
         }
+
         if ![Client::Producer, Client::Consumer].iter().any(|client| client.has_in_kafka(name)) {
             return Err(setting.unknown(file, suggestion(name)));
         }
+
         let mut is_used = false;
         for client in clients.iter().filter(|client| client.applies(name, value)) {
             let configs = match client {

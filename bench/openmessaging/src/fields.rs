@@ -55,6 +55,7 @@ impl<'a> Fields<'a> {
                 return Err(wrong(Some(second.line), what));
             }
         };
+
         let mut given: Vec<(String, Value)> = Vec::new();
         for (key, value) in root.fields() {
             if let Some((_, before)) = given.iter().find(|(given, _)| given == key) {

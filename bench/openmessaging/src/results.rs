@@ -151,10 +151,13 @@ fn latencies(
 ) {
     let of_entry = |entry: &Entry<'_>| {
         let mut histogram = Histogram::default();
-        entry.iter().filter_map(|at| kept(at)).for_each(|packed| histogram.merge(&packed.unpack()));
+        for packed in entry.iter().filter_map(|at| kept(at)) {
+            histogram.merge(&packed.unpack());
+        }
         if entry.iter().all(|at| kept(at).is_some()) { histogram } else { all.clone() }
     };
     let histograms: Vec<Histogram> = entries.iter().map(of_entry).collect();
+
     let total = format!("aggregated{}{}", name[..1].to_uppercase(), &name[1..]);
     let mut add = |end: &str, value: &dyn Fn(&Histogram) -> Value| {
         result.insert(format!("{name}{end}"), histograms.iter().map(value).collect());
@@ -169,6 +172,7 @@ fn latencies(
         add(end, &|histogram| unit.of(histogram.hdr().value_at_quantile(quantile)));
     }
     add("Max", &|histogram| unit.of(histogram.max().unwrap_or(0)));
+
     let steps = all.hdr().iter_quantiles(100);
     // Round away floating-point noise.
     let percentile = |quantile: f64| (quantile * 1e11).round() / 1e9;

@@ -94,12 +94,14 @@ impl Address {
             Some(_) => text.to_owned(),
             None => format!("amqp://{text}"),
         };
+
         // Check only the host: the credentials may contain an unescaped comma.
         let authority = text.split_once("://").map_or("", |(_, rest)| rest).split(['/', '?']).next();
         if authority.and_then(|authority| authority.rsplit('@').next()).is_some_and(|host| host.contains(','))
         {
             return Err(AddressError::Several);
         }
+
         let mut uri: AMQPUri = text.parse().map_err(|what| AddressError::Form { what })?;
         if uri.scheme != AMQPScheme::AMQP {
             return Err(AddressError::Tls);
@@ -108,6 +110,7 @@ impl Address {
         if uri.vhost.is_empty() {
             uri.vhost = "/".to_owned();
         }
+
         let mut ours = CLIENT_SETTINGS.map(|(_, value, _)| Setting { value, given: false });
         let query = text.split_once('?').map_or("", |(_, query)| query);
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
@@ -119,12 +122,14 @@ impl Address {
                 }
                 return Err(AddressError::Unknown { name });
             };
+
             let (name, _, most) = CLIENT_SETTINGS[place];
             let number = value.trim().replace([',', '_'], "").parse().ok();
             let number = number.filter(|number| (1..=most).contains(number));
             let value = number.ok_or_else(|| AddressError::Value { name, most, value: value.to_owned() })?;
             ours[place] = Setting { value, given: true };
         }
+
         let [prefetch, unconfirmed] = ours;
         Ok(Address { uri, prefetch, unconfirmed })
     }

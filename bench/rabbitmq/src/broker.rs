@@ -33,6 +33,7 @@ pub(super) async fn declare(
 ) -> Result<(), RabbitError> {
     let of = |error| RabbitError::of(address, error);
     let channel = connection.create_channel().await.map_err(of)?;
+
     for exchange in &topology.exchanges {
         // The exchange is deleted with its last queue.
         let options = ExchangeDeclareOptions { auto_delete: true, ..ExchangeDeclareOptions::default() };
@@ -41,15 +42,19 @@ pub(super) async fn declare(
             channel.exchange_declare(name, ExchangeKind::Direct, options, FieldTable::default()).await;
         declared.map_err(of)?;
     }
+
     for queue in &topology.queues {
         if progress.is_interrupted() {
             return Err(RabbitError::Interrupted);
         }
+
         let options = QueueDeclareOptions { durable: true, ..QueueDeclareOptions::default() };
         let arguments = arguments(queue, planned);
         channel.queue_declare(queue.name.as_str().into(), options, arguments).await.map_err(of)?;
+
         let exchange = topology.exchanges[queue.exchange].name.as_str().into();
-        let (name, key) = (queue.name.as_str().into(), queue.partition.to_string().into());
+        let name = queue.name.as_str().into();
+        let key = queue.partition.to_string().into();
         let bound =
             channel.queue_bind(name, exchange, key, QueueBindOptions::default(), FieldTable::default()).await;
         bound.map_err(of)?;

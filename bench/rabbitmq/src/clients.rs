@@ -59,6 +59,7 @@ impl Producer {
         let mut rng = Rng::named(self.index, "keys");
         let mut unconfirmed = FuturesUnordered::new();
         let mut answers: Vec<Option<Confirmed>> = Vec::new();
+
         loop {
             while unconfirmed.len() < self.unconfirmed_max
                 && let Some(intended) = schedule.take(next)
@@ -70,8 +71,10 @@ impl Producer {
                 };
                 let value = load.values.value(next).clone();
                 unconfirmed.push(self.publish(load.clock, partition, key, value, intended));
-                (next, turn) = (next + schedule.producers(), turn + 1);
+                next = next + schedule.producers();
+                turn = turn + 1;
             }
+
             let mut wake = pin!(schedule.wait(self.index));
             if unconfirmed.is_empty() {
                 if schedule.is_stopped() {
@@ -83,9 +86,11 @@ impl Producer {
             if let Either::Left((Some(answer), _)) = select(unconfirmed.next(), &mut wake).await {
                 answers.push(answer?);
             }
+
             while let Some(Some(answer)) = unconfirmed.next().now_or_never() {
                 answers.push(answer?);
             }
+
             let mut tally = load.tally();
             for answer in answers.drain(..) {
                 match answer {
@@ -112,7 +117,8 @@ impl Producer {
             headers.insert("key".into(), AMQPValue::LongString(key.to_vec().into()));
             properties = properties.with_headers(headers);
         }
-        let (exchange, routing_key) = (self.exchange.clone(), self.partitions[partition].clone());
+        let exchange = self.exchange.clone();
+        let routing_key = self.partitions[partition].clone();
         let options = BasicPublishOptions::default();
         let sending = self.channel.basic_publish(exchange, routing_key, options, &value, properties);
         let confirm = sending.await?;

@@ -140,7 +140,8 @@ impl RabbitError {
         let lapin::ErrorKind::ProtocolError(refusal) = error.kind() else {
             return RabbitError::Broken(error);
         };
-        let (user, vhost) = (address.user().to_owned(), address.vhost().to_owned());
+        let user = address.user().to_owned();
+        let vhost = address.vhost().to_owned();
         let server_message = refusal.get_message().to_string();
         match refusal.get_id() {
             ACCESS_REFUSED if server_message.contains("Login was refused") => RabbitError::Login { user },

@@ -56,7 +56,8 @@ impl fmt::Display for Software {
 pub async fn probe(address: &Address) -> Result<Software, RabbitError> {
     let at = address.endpoint();
     let silent = || RabbitError::TimedOut { at: at.clone() };
-    let (host, port) = (address.uri.authority.host.as_str(), address.uri.authority.port);
+    let host = address.uri.authority.host.as_str();
+    let port = address.uri.authority.port;
     let found = timeout(RESPONSE_TIMEOUT, lookup_host((host, port))).await.map_err(|_| silent())?;
     let found: Vec<_> = found.map_err(|_| RabbitError::NoSuchHost { host: host.to_owned() })?.collect();
     let stream = timeout(RESPONSE_TIMEOUT, TcpStream::connect(&found[..])).await.map_err(|_| silent())?;

@@ -130,7 +130,8 @@ mod tests {
         let schedule = Schedule::new(Clock::start(), &pace, 2);
         assert_eq!(schedule.take(0), None);
         schedule.advance(2);
-        let (first, second) = (schedule.take(0).unwrap(), schedule.take(1).unwrap());
+        let first = schedule.take(0).unwrap();
+        let second = schedule.take(1).unwrap();
         assert_eq!(second.since(first), Span::from_millis(1));
         assert_eq!((schedule.take(2), schedule.intended()), (None, 2));
         schedule.advance(5);
@@ -142,7 +143,8 @@ mod tests {
     #[test]
     fn without_a_rate_a_message_is_due_whenever_there_is_room() {
         let schedule = Schedule::new(Clock::start(), &Pace::Unlimited, 1);
-        let (first, second) = (schedule.take(0).unwrap(), schedule.take(1).unwrap());
+        let first = schedule.take(0).unwrap();
+        let second = schedule.take(1).unwrap();
         assert!(first <= second);
         assert_eq!(schedule.intended(), 2);
     }

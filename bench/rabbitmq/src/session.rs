@@ -73,6 +73,7 @@ impl<'a> Session<'a> {
         let shared =
             |load: &Load| Arc::new(Shared::new(clock, load.keys, load.values.clone(), load.groups.len()));
         let shared: Vec<Arc<Shared>> = loads.iter().map(shared).collect();
+
         let consuming = connections(address, "consumer", topology.consumers()).await?;
         let mut consumers = JoinSet::new();
         for queue in &topology.queues {
@@ -88,6 +89,7 @@ impl<'a> Session<'a> {
             };
             consumers.spawn(consumer.run(shared[topology.exchanges[queue.exchange].load].clone()));
         }
+
         let count = |load: &Load| load.producers as usize * load.topics.len();
         let producing = connections(address, "producer", loads.iter().map(count).sum()).await?;
         let mut producers = Vec::new();
@@ -111,6 +113,7 @@ impl<'a> Session<'a> {
             }
             producers.push(of_load);
         }
+
         let channel = connection.create_channel().await.map_err(of)?;
         Ok(Session {
             address,
@@ -144,6 +147,7 @@ impl<'a> Session<'a> {
         let mut work = self.produce(stage);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
         let mut steady = self.timing.warmup_max == Span::ZERO;
+
         while !steady && self.clock.now().since(begun) < self.timing.warmup_max && !progress.is_interrupted()
         {
             self.interval(stage, begun, Phase::WarmUp, &mut work, &mut series, progress).await?;
@@ -158,9 +162,13 @@ impl<'a> Session<'a> {
         if !steady && is_silent(&series) && !progress.is_interrupted() {
             return Err(RabbitError::Unconfirmed { waited: self.timing.warmup_max });
         }
-        let (from, first) = (self.clock.now(), series.first().map_or(0, Vec::len));
+
+        let from = self.clock.now();
+        let first = series.first().map_or(0, Vec::len);
         let cpu_before = progress.cpu_ns();
-        self.shared.iter().for_each(|load| load.tally().begin());
+        for load in &self.shared {
+            load.tally().begin();
+        }
         let until = from + self.timing.measured;
         while self.clock.now() < until && !progress.is_interrupted() {
             let left = until.since(self.clock.now());
@@ -168,6 +176,7 @@ impl<'a> Session<'a> {
         }
         let measured = self.clock.now().since(from);
         let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+
         let mut state = RunState::Sustained;
         let mut results = Vec::new();
         for (index, (load, series)) in self.loads.iter().zip(series).enumerate() {
@@ -189,6 +198,7 @@ impl<'a> Session<'a> {
         if progress.is_interrupted() {
             state = RunState::Interrupted;
         }
+
         self.stop(work, progress).await?;
         Ok(BenchRun {
             name: stage.name.clone(),
@@ -231,7 +241,8 @@ impl<'a> Session<'a> {
         series: &mut [Vec<BenchInterval>],
         progress: &mut dyn ProgressListener,
     ) -> Result<(), RabbitError> {
-        let (from, cpu_before) = (self.clock.now(), progress.cpu_ns());
+        let from = self.clock.now();
+        let cpu_before = progress.cpu_ns();
         sleep(Duration::from_nanos(self.timing.interval.0)).await;
         self.check(&mut work.producers)?;
         let since = |at: Time| Time(at.since(begun).0);

@@ -102,6 +102,7 @@ impl Topology {
     /// [`UnsupportedLoad`].
     pub fn of(loads: &[Load], prefix: &str) -> Result<Topology, UnsupportedLoad> {
         check(loads)?;
+
         let mut topology = Topology { exchanges: Vec::new(), queues: Vec::new() };
         let mut consumers = 0;
         for (index, load) in loads.iter().enumerate() {
@@ -126,6 +127,7 @@ impl Topology {
                     // As in Kafka, a consumer without a partition has nothing to do.
                     consumers += readers.min(topic.partitions as usize);
                 };
+
                 for (number, group) in load.groups.iter().enumerate() {
                     queues_of(Some(number), group.consumers.max(1) as usize);
                 }

@@ -31,6 +31,7 @@ pub(super) fn find(
         .retain(|(_, other)| other.space_capacity(question).is_none_or(|fits| fits >= question.demand.rate));
     variations.retain(|(_, other)| require_whole_load(question, other).is_ok());
     found.extend(lab.in_parallel(&variations, |(change, candidate)| at_peak(lab, change, candidate))?);
+
     let cheaper = search
         .failed
         .iter()
@@ -41,8 +42,10 @@ pub(super) fn find(
         cluster: candidate.describe(question),
         run: run.clone(),
     }));
+
     for (change, neighbour) in neighbours(question, chosen) {
-        let (lab, mut search) = (Lab::new(neighbour, lab.supervisor), Search::default());
+        let lab = Lab::new(neighbour, lab.supervisor);
+        let mut search = Search::default();
         search.run(&lab)?;
         let best = search.best.filter(|best| require_whole_load(&lab.question, best).is_ok());
         found.extend(best.map(|best| at_peak(&lab, change, &best)).transpose()?);
@@ -57,17 +60,20 @@ fn at_peak(lab: &Lab<'_>, change: &str, candidate: &Candidate) -> Result<Alterna
 
 /// The same brokers with the swept settings, and with those that usually save money.
 fn other_settings(question: &Question, chosen: &Candidate) -> Result<Vec<(String, Candidate)>> {
-    let (demand, mut list) = (&question.demand, Vec::new());
+    let demand = &question.demand;
+    let mut list = Vec::new();
     let mut add = |change: &str, edit: &dyn Fn(&mut Configs)| -> Result<()> {
         let refitted = chosen.with_configs(question, edit)?.with_brokers(question, chosen.brokers);
         list.push((change.to_owned(), Candidate { partitions: chosen.partitions, ..refitted }));
         Ok(())
     };
+
     for (name, values) in &question.sweeps {
         for value in values {
             add(&format!("{name}={value}"), &|configs| set(&mut configs.producer, name, value))?;
         }
     }
+
     let zstd = |configs: &mut Configs| set(&mut configs.producer, "compression.type", "zstd");
     let can_compress = !demand.compressed && chosen.tuning.codec() != Compression::Zstd;
     let can_read_nearer = demand.zones > 1 && demand.groups > 0 && !chosen.tuning.reads_nearest();
@@ -83,9 +89,11 @@ fn other_settings(question: &Question, chosen: &Candidate) -> Result<Vec<(String
             configs.read_nearest();
         })?;
     }
+
     let thrifty = Tuning::thrifty(question, chosen.tuning.codec())?.producer;
     if question.pins.is_one_cluster() && thrifty.batch_size > chosen.tuning.producer.batch_size {
-        let (size, linger) = (thrifty.batch_size, thrifty.linger.as_millis());
+        let size = thrifty.batch_size;
+        let linger = thrifty.linger.as_millis();
         add(&format!("batch.size={size}, linger.ms={linger}"), &|configs| {
             set(&mut configs.producer, "batch.size", size);
             set(&mut configs.producer, "linger.ms", linger);
@@ -100,7 +108,8 @@ fn other_sizes(question: &Question, chosen: &Candidate) -> Vec<(String, Candidat
     let mut list =
         vec![("safer: more brokers".to_owned(), chosen.with_brokers(question, chosen.brokers + step))];
     if question.pins.is_one_cluster() {
-        let (mut smaller, brokers) = (question.clone(), chosen.brokers.saturating_sub(step));
+        let mut smaller = question.clone();
+        let brokers = chosen.brokers.saturating_sub(step);
         smaller.pins.brokers = Some(brokers);
         let fewer = smaller.check().is_ok().then(|| chosen.with_brokers(question, brokers));
         list.extend(fewer.map(|fewer| ("cheaper: fewer brokers".to_owned(), fewer)));
@@ -112,17 +121,20 @@ fn other_sizes(question: &Question, chosen: &Candidate) -> Vec<(String, Candidat
 
 /// Questions that differ in one point, each for a short search of its own.
 fn neighbours(question: &Question, chosen: &Candidate) -> Vec<(&'static str, Question)> {
-    let (Question { goal, pins, .. }, mut list) = (question, Vec::new());
+    let Question { goal, pins, .. } = question;
+    let mut list = Vec::new();
     let mut add = |applies: bool, change, edit: &dyn Fn(&mut Question)| {
         let mut neighbour = question.clone();
         neighbour.candidates_max = question.candidates_max.min(CANDIDATES_MAX);
         edit(&mut neighbour);
         list.extend((applies && neighbour.check().is_ok()).then_some((change, neighbour)));
     };
+
     let use_codec = |of: &mut Question, codec: Compression| {
         set(&mut of.pins.configs.producer, "compression.type", codec.name());
     };
-    let (searched, codec) = (!pins.is_one_cluster(), chosen.tuning.codec());
+    let searched = !pins.is_one_cluster();
+    let codec = chosen.tuning.codec();
     let others: Vec<_> = question.market.iter().filter(|at| at.provider == chosen.machine.provider).collect();
     let priced = chosen.machine.usd_per_hour.is_some();
     let pinned = pins.brokers.is_some() || pins.disk_bytes.is_some() || pins.machines.len() < others.len();
@@ -132,6 +144,7 @@ fn neighbours(question: &Question, chosen: &Candidate) -> Vec<(&'static str, Que
         it.goal.headroom = if searched { goal.headroom } else { goal.headroom.max(HEADROOM) };
         use_codec(it, codec);
     };
+
     // Without a retention, the default week would set the number of machines with local disks.
     add(
         !searched && (chosen.volume.is_some() || question.demand.retention.is_some()),
@@ -148,8 +161,10 @@ fn neighbours(question: &Question, chosen: &Candidate) -> Vec<(&'static str, Que
         it.pins.machines = others.iter().copied().cloned().collect();
         (it.pins.disk_bytes, it.pins.hardware) = Default::default();
     });
+
     add(searched && goal.survive != State::Healthy, "cheaper: survives no failure, no headroom", &|it| {
-        (it.goal.survive, it.goal.headroom) = (State::Healthy, 0.0);
+        it.goal.survive = State::Healthy;
+        it.goal.headroom = 0.0;
     });
     add(searched && goal.survive != State::ZoneDown, "safer: survives a zone", &|it| {
         it.goal.survive = State::ZoneDown;

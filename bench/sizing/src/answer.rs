@@ -25,7 +25,8 @@ const WHOLE_BROKERS_MAX: u32 = 45;
 /// [`SizeError`]. A goal that cannot be met is no error: the record then describes the nearest one that can.
 pub fn answer(asked: &Question, supervisor: &dyn Supervisor) -> Result<SizeRecord> {
     asked.check()?;
-    let (mut lab, mut search) = (Lab::new(asked.clone(), supervisor), Search::default());
+    let mut lab = Lab::new(asked.clone(), supervisor);
+    let mut search = Search::default();
     supervisor.say("running a first cluster");
     let chosen = choose(&mut lab, &mut search)?;
     let question = &lab.question;
@@ -62,7 +63,8 @@ fn choose(lab: &mut Lab<'_>, search: &mut Search) -> Result<Candidate> {
 
 /// Runs the peak load in each state. After an interruption, returns the runs that had finished, if any.
 fn at_peak(lab: &Lab<'_>, chosen: &Candidate) -> Result<Vec<Run>> {
-    let (states, at) = (lab.question.states(), |state: &State| chosen.at(*state, lab.question.demand.rate));
+    let states = lab.question.states();
+    let at = |state: &State| chosen.at(*state, lab.question.demand.rate);
     let ran = lab.in_parallel(&states, |state| {
         lab.supervisor.say(&format!("running the peak load with {}", state.describe()));
         lab.run(&at(state))
@@ -81,7 +83,9 @@ fn was_interrupted(result: Result<()>) -> Result<bool> {
 
 /// Fills in the parts of the record that need more runs, the most useful first.
 fn study(lab: &Lab<'_>, chosen: &Candidate, search: &Search, record: &mut SizeRecord) -> Result<()> {
-    let (question, survive, peak) = (&lab.question, lab.question.goal.survive, record.rate);
+    let question = &lab.question;
+    let survive = lab.question.goal.survive;
+    let peak = record.rate;
     lab.supervisor.say("raising the load");
     let mut states = vec![State::Healthy, survive];
     states.dedup();

@@ -29,6 +29,7 @@ pub(super) fn rests_on(
          The largest errors come at a cluster's limit. \
          docs/accuracy.md has the runs, and `trial calibrate` fits the model to your machines."
     );
+
     let notes = [
         Some(method),
         (!question.pins.is_one_cluster()).then(|| effort(search)),
@@ -57,7 +58,8 @@ fn effort(search: &Search) -> String {
 }
 
 fn slice(question: &Question, chosen: &Candidate, simulated: u32) -> Option<String> {
-    let (brokers, rate) = (chosen.brokers, question.demand.rate);
+    let brokers = chosen.brokers;
+    let rate = question.demand.rate;
     let clients =
         chosen.producers(question, rate).max(chosen.consumers(question, rate) * question.demand.groups);
     let scaled =
@@ -95,7 +97,8 @@ fn producer_speed(question: &Question, chosen: &Candidate) -> Option<String> {
 }
 
 fn compression(question: &Question, Candidate { tuning, .. }: &Candidate) -> Option<String> {
-    let (demand, percent) = (&question.demand, tuning.stored_percent(question));
+    let demand = &question.demand;
+    let percent = tuning.stored_percent(question);
     if demand.compressed
         && question.pins.configs.producer.get("compression.type").is_some_and(|codec| codec != "none")
     {
@@ -105,7 +108,8 @@ fn compression(question: &Question, Candidate { tuning, .. }: &Candidate) -> Opt
     }
     let doubt =
         if demand.contents.made_up { " Yours will differ: give --payload, or --codec none." } else { "" };
-    let (codec, records) = (tuning.codec(), &demand.contents.about);
+    let codec = tuning.codec();
+    let records = &demand.contents.about;
     (codec != Compression::None)
         .then(|| format!("{} shrinks the records ({records}) to {percent:.0} %.{doubt}", codec.name()))
 }
@@ -157,9 +161,11 @@ pub(super) fn rules(question: &Question, chosen: &Candidate) -> Vec<Rule> {
         true => Some(format!("This sets the number of brokers. {why}")),
         false => broken.then(|| format!("Broken. {why}")),
     };
+
     let replicas = (partitions * question.demand.replication_factor).div_ceil(brokers);
     let retained = chosen.tuning.retained_bytes(question) * f64::from(question.demand.replication_factor);
-    let (retained, retention_s) = (bytes(retained as u64), question.demand.retention_s());
+    let retained = bytes(retained as u64);
+    let retention_s = question.demand.retention_s();
     let fill = chosen.fullest_bytes(question) / chosen.disk_bytes as f64;
     let (kept, room) = match question.lasting().bytes {
         0 => (
@@ -171,6 +177,7 @@ pub(super) fn rules(question: &Question, chosen: &Candidate) -> Vec<Rule> {
         ),
         _ => (format!("the logs take {retained}"), "add disks or limit retention".to_owned()),
     };
+
     let from_zookeeper = "Broken. The rule dates from ZooKeeper; KRaft copes, given dedicated controllers.";
     let mut rules = vec![
         Rule {
@@ -197,6 +204,7 @@ pub(super) fn rules(question: &Question, chosen: &Candidate) -> Vec<Rule> {
             ),
         },
     ];
+
     let slow_to_replace = "A replacement must copy it all; --disk-size allows more.";
     rules.extend(explain(Bound::VolumeSize, false, slow_to_replace).map(|binds| Rule {
         rule: format!("at most {} of volumes per broker", bytes(VOLUME_BYTES_MAX)),

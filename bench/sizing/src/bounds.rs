@@ -85,7 +85,8 @@ pub(super) fn broker_counts(Question { demand, goal, pins, .. }: &Question) -> V
 
 /// Returns the first bound that `candidate` breaks.
 pub(super) fn broken(question: &Question, candidate: &Candidate) -> Option<Bound> {
-    let (Question { demand, pins, .. }, target) = (question, question.target_rate());
+    let Question { demand, pins, .. } = question;
+    let target = question.target_rate();
     let can_grow = pins.brokers.is_none();
     let buys_space = candidate.volume.is_some() && pins.disk_bytes.is_none();
     let replicas = candidate.partitions * demand.replication_factor;

@@ -64,7 +64,8 @@ impl Tuning {
             configs.producer.retain(|name, _| !name.starts_with("compression."));
         }
         let producer = ProducerConfig::from_properties(&configs.producer)?;
-        let (demand, sample) = (&question.demand, Miniature::of(&question.typical_load(&configs)));
+        let demand = &question.demand;
+        let sample = Miniature::of(&question.typical_load(&configs));
         let stored_bytes =
             sample.map_or((demand.record_bytes + RECORD_FRAMING) as f64, |of| of.stored_bytes as f64);
         Ok(Tuning { configs, producer, stored_bytes })
@@ -81,7 +82,8 @@ impl Tuning {
 
     /// The given configs, and for all others the values that make a cluster cheap.
     pub fn thrifty(question: &Question, codec: Compression) -> Result<Tuning> {
-        let (Question { demand, goal, pins, .. }, mut configs) = (question, question.pins.configs.clone());
+        let Question { demand, goal, pins, .. } = question;
+        let mut configs = question.pins.configs.clone();
         let linger = goal.p99.map_or(LINGER_MS_MAX, |p99| (p99.as_millis() / 5).min(LINGER_MS_MAX));
         set(&mut configs.producer, "compression.type", codec.name());
         set(&mut configs.producer, "linger.ms", linger);
@@ -121,7 +123,8 @@ impl Tuning {
 
     /// The size of the logs, in one replica.
     pub fn retained_bytes(&self, question: &Question) -> f64 {
-        let (demand, lasting) = (&question.demand, question.lasting());
+        let demand = &question.demand;
+        let lasting = question.lasting();
         let records = demand.rate * demand.average_share * (1.0 - lasting.share) * demand.retention_s();
         records * self.stored_bytes + lasting.bytes as f64
     }
@@ -155,6 +158,7 @@ impl Candidate {
         let Question { demand, goal, pins, .. } = question;
         let readers = demand.consumers.unwrap_or(0).next_multiple_of(brokers);
         let partitions = pins.partitions.unwrap_or((brokers * PARTITIONS_PER_BROKER).max(readers));
+
         let share = question.fullest_share(brokers, partitions);
         let space = (tuning.retained_bytes(question) * share / goal.disk_fill).ceil() as u64;
         let speed = (question.target_rate() * tuning.stored_bytes * share * VOLUME_SPEED_MARGIN) as u64;
@@ -163,6 +167,7 @@ impl Candidate {
         let speed = speed.max(p99.map_or(0, Device::speed_for_stalls_within));
         let volume = volume_type.map(|kind| buy_volume(pins, machine, kind, space, speed));
         let local = machine.local.as_ref().map(|disks| u64::from(disks.count) * disks.bytes_each);
+
         Candidate {
             machine: machine.clone(),
             volume_type: volume_type.cloned(),
@@ -206,7 +211,8 @@ impl Candidate {
         let Question { demand, goal, pins, .. } = question;
         let fixed = pins.disk_bytes.is_some() || self.machine.local.is_some();
         let is_known = demand.retention.is_some() || question.lasting().bytes > 0 || !pins.is_one_cluster();
-        let (room, needed) = (self.disk_bytes as f64 * goal.disk_fill, self.fullest_bytes(question));
+        let room = self.disk_bytes as f64 * goal.disk_fill;
+        let needed = self.fullest_bytes(question);
         (fixed && is_known && needed > 0.0).then(|| demand.rate * room / needed)
     }
 
@@ -269,7 +275,8 @@ pub(super) fn buy_volume(
     space: u64,
     speed: u64,
 ) -> Volume {
-    let (link, HardwareChanges { disk_bytes_per_s, disk_iops, .. }) = (machine.device, pins.hardware);
+    let link = machine.device;
+    let HardwareChanges { disk_bytes_per_s, disk_iops, .. } = pins.hardware;
     let speed = disk_bytes_per_s.or(machine.measured_bytes_per_s()).unwrap_or(speed).min(link.bytes.per_s);
     let iops = disk_iops.unwrap_or(0).min(link.operations.per_s);
     let bytes = pins.disk_bytes.unwrap_or(space.max(kind.bytes_for(speed, iops)).max(VOLUME_BYTES_MIN));

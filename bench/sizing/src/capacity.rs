@@ -17,7 +17,8 @@ const FAILURES_MAX: usize = 4;
 /// Runs `candidate` at the `first` rates, then at rates that close in on its capacity.
 pub(super) fn curve(lab: &Lab<'_>, candidate: &Candidate, state: State, first: &[f64]) -> Result<LoadCurve> {
     let ceiling = ceiling(&lab.question, candidate, state);
-    let (mut runs, mut first) = (Vec::<Run>::new(), first.iter().copied());
+    let mut runs = Vec::<Run>::new();
+    let mut first = first.iter().copied();
     while let Some(rate) = first.next().or_else(|| next_rate(&runs, ceiling)) {
         runs.push(lab.run(&candidate.at(state, rate))?.run);
         runs.sort_by(|a, b| a.rate.total_cmp(&b.rate));
@@ -36,7 +37,8 @@ pub(super) fn bracket(runs: &[Run]) -> (Option<&Run>, Option<&Run>) {
 
 fn next_rate(runs: &[Run], ceiling: f64) -> Option<f64> {
     // The load that an overloaded cluster carries is a good guess at its capacity.
-    let (below, above) = (|guess: f64| guess * 0.94, |guess: f64| guess * 1.05);
+    let below = |guess: f64| guess * 0.94;
+    let above = |guess: f64| guess * 1.05;
     let rate = match bracket(runs) {
         (Some(holds), None) if holds.rate * PRECISION >= ceiling => above(ceiling),
         (Some(holds), None) => below(ceiling).min((holds.rate * STEP_MAX).max(ceiling / 64.0)),

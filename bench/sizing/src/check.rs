@@ -66,7 +66,8 @@ impl Question {
 
     /// Checks the configs that runs cannot show, because their records are stand-ins and their logs short.
     fn check_logs(&self) -> Result<()> {
-        let (Configs { topic, broker, .. }, tuning) = (&self.pins.configs, Tuning::given(self)?);
+        let Configs { topic, broker, .. } = &self.pins.configs;
+        let tuning = Tuning::given(self)?;
         for name in topic.keys().chain(broker.keys()) {
             let unit = name.trim_start_matches("log.").strip_prefix("retention.");
             require(
@@ -95,13 +96,16 @@ impl Question {
     }
 
     fn check_replicas(&self) -> Result<()> {
-        let (copies, survive) = (self.demand.replication_factor, self.goal.survive);
+        let copies = self.demand.replication_factor;
+        let survive = self.goal.survive;
         require(
             survive != State::ZoneDown || self.demand.zones >= 3,
             "with fewer than 3 zones, losing one can take the majority of the controllers with it",
             "use --zones 3 or --survive broker",
         )?;
-        let (left, needed) = (copies - self.lost(survive, copies), self.min_insync_replicas());
+
+        let left = copies - self.lost(survive, copies);
+        let needed = self.min_insync_replicas();
         let with = survive.describe();
         require(
             left >= needed,
@@ -115,6 +119,7 @@ impl Question {
                 _ => "raise --replication-factor, or ask for less with --survive",
             },
         )?;
+
         let Some(brokers) = self.pins.brokers else { return Ok(()) };
         require(
             brokers >= copies,
@@ -146,6 +151,7 @@ impl Question {
             "the sizes read from the cluster are already compressed, so codecs cannot be compared",
             "give the records before compression with --payload or --size",
         )?;
+
         let swept = self.sweeps.iter().flat_map(|(name, values)| {
             values
                 .iter()

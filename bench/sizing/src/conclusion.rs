@@ -99,14 +99,17 @@ fn sentence(
         }
     }
     text.extend(cluster.usd_per_month.map(|usd| format!(" for {} a month", dollars(usd))));
+
     if let Some(shortfall) = shortfall {
         return format!("{text} misses the goal: {shortfall}.");
     }
     let was_run = |state: &State| record.runs.iter().any(|run| run.state == *state);
     if let Some(open) = question.states().into_iter().find(|state| !was_run(state)) {
-        let (load, state) = (record.load(record.rate), record.runs[0].state.describe());
+        let load = record.load(record.rate);
+        let state = record.runs[0].state.describe();
         return format!("{text} carries {load} with {state}, but was not run with {}.", open.describe());
     }
+
     text += &format!(" carries {}{}", record.load(record.rate), conditions(question));
     text.extend(record.headroom.map(|headroom| match headroom {
         ..0.005 => ", but has no headroom".to_owned(),
@@ -133,6 +136,7 @@ fn next_step(record: &SizeRecord) -> Option<String> {
     } else {
         format!("What to do next: use {}.", needed.join(", then "))
     };
+
     let resized = record
         .alternatives
         .iter()
@@ -141,6 +145,7 @@ fn next_step(record: &SizeRecord) -> Option<String> {
     if !resized.is_empty() {
         text += &format!(" With tuned settings, the goal is met with headroom by {}.", resized.join(" or "));
     }
+
     let holding = record.alternatives.iter().filter(|other| other.run.verdict == Verdict::Holds);
     let priced = holding.filter_map(|other| Some((other.cluster.usd_per_month?, &other.change)));
     let cheapest = priced.min_by(|a, b| a.0.total_cmp(&b.0));
@@ -157,7 +162,8 @@ fn conditions(Question { goal, .. }: &Question) -> String {
 }
 
 fn restate(question: &Question, record: &SizeRecord) -> String {
-    let (demand, lasting) = (&question.demand, question.lasting());
+    let demand = &question.demand;
+    let lasting = question.lasting();
     let kept = match (lasting.bytes, duration(demand.retention_s())) {
         (0, time) => format!("for {time}"),
         _ if demand.retention.is_none() => "without a limit".to_owned(),

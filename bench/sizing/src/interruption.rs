@@ -24,7 +24,9 @@ const INTERRUPTION_STEPS_MAX: u32 = 26;
 pub(super) fn measure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Interruption> {
     let mut question = lab.question.clone();
     // Keys make the few records reach every broker.
-    (question.demand.keyed, question.demand.groups, question.demand.producers) = (true, 0, Some(1));
+    question.demand.keyed = true;
+    question.demand.groups = 0;
+    question.demand.producers = Some(1);
     let usual = candidate.with_configs(&question, &|configs| set(&mut configs.producer, "linger.ms", 0))?;
     let faster = usual.with_configs(&question, &|configs| {
         FASTER_BROKERS.iter().for_each(|(name, value)| set(&mut configs.broker, name, value));

@@ -31,12 +31,15 @@ pub(super) fn find(
     found: &mut Vec<Limit>,
 ) -> Result<()> {
     let peak = lab.question.target_rate();
-    let (mut candidate, mut loads) = (candidate.clone(), first.clone());
+    let mut candidate = candidate.clone();
+    let mut loads = first.clone();
     found.extend(disk_space(lab, &candidate, first)?);
+
     for _ in 0..STEPS_MAX {
         let Some(failing) = failing_experiment(lab, &candidate, &loads)? else { break };
         let (limit, remedy) = confirm(lab, &failing, loads.capacity)?;
         note(found, limit, peak);
+
         let Some((remedy, run)) = remedy else { break };
         candidate = remedy.candidate.clone();
         if loads.capacity >= peak || run.verdict == Verdict::Holds {
@@ -50,6 +53,7 @@ pub(super) fn find(
                 break;
             }
         }
+
         loads = curve(lab, &candidate, first.state, &[failing.rate])?;
     }
     Ok(())
@@ -60,7 +64,8 @@ fn note(found: &mut Vec<Limit>, limit: Limit, peak: f64) {
     match found.last_mut().filter(|last| last.key == limit.key) {
         None => found.push(limit),
         Some(last) if limit.capacity < peak && limit.raised.is_some() => {
-            (last.remedy, last.raised) = (limit.remedy, limit.raised);
+            last.remedy = limit.remedy;
+            last.raised = limit.raised;
         }
         Some(_) => {}
     }
@@ -89,8 +94,11 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
         suspects.sort_by_key(|remedy| ceiling(&lab.question, &remedy.candidate, failing.state) <= highest);
     }
     suspects.truncate(SUSPECTS_MAX);
+
     let repeat = |remedy: &Remedy| remedy.candidate.at(failing.state, failing.rate);
-    let (mut best, mut best_gain, mut ruled_out) = (None, 0.0, Vec::new());
+    let mut best = None;
+    let mut best_gain = 0.0;
+    let mut ruled_out = Vec::new();
     for (n, remedy) in suspects.iter().enumerate() {
         let run = lab.run_ahead(repeat(remedy), suspects[n + 1..].iter().map(repeat))?.run;
         let gain = improvement(&before.run, &run);
@@ -100,18 +108,22 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
         } else if gain < GAIN_MIN {
             ruled_out.push(remedy.change.clone());
         } else if gain > best_gain {
-            (best, best_gain) = (Some((remedy.clone(), run)), gain);
+            best = Some((remedy.clone(), run));
+            best_gain = gain;
         }
+
         // Two limits may lie so close together that raising one alone gains nothing.
         if n == 1 && best.is_none() {
             let both = suspects[0].and(remedy.bottleneck, &lab.question, &before.run)?;
             let run = lab.run(&repeat(&both))?.run;
             if run.verdict == Verdict::Holds || improvement(&before.run, &run) >= GAIN_MIN {
-                (best, ruled_out) = (Some((both, run)), Vec::new());
+                best = Some((both, run));
+                ruled_out = Vec::new();
                 break;
             }
         }
     }
+
     let named = best.as_ref().map_or(&suspects[0], |(remedy, _)| remedy);
     let limit = Limit {
         before: Some(before.run),

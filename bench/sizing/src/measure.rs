@@ -24,7 +24,8 @@ const REPEATS_MAX: u32 = 2;
 impl Rig<'_> {
     /// Measures whether the cluster carries the load and, if so, its latency.
     pub fn measure(&mut self) -> Result<Outcome> {
-        let (question, Experiment { candidate, state, rate }) = (&self.lab.question, self.experiment);
+        let question = &self.lab.question;
+        let Experiment { candidate, state, rate } = self.experiment;
         // Buffers can hide a slight overload for longer than a window.
         let possible = ceiling(question, candidate, *state) / rate;
         let (mut measured, mut carried) = self.measure_window()?;

@@ -44,7 +44,8 @@ pub(super) fn rank(question: &Question, candidate: &Candidate) -> (u64, u32) {
 
 /// Prices the bytes that cross zones when clients, leaders and replicas are spread evenly.
 fn traffic(Question { demand, .. }: &Question, candidate: &Candidate) -> Vec<Cost> {
-    let (zones, copies) = (demand.zones, demand.replication_factor);
+    let zones = demand.zones;
+    let copies = demand.replication_factor;
     let outside = |served: u32| f64::from(zones.saturating_sub(served)) / f64::from(zones);
     let readable = if candidate.tuning.reads_nearest() { copies } else { 1 };
     let crossings = [

@@ -153,7 +153,8 @@ impl Demand {
 
     /// The producing side of the load, on one topic.
     pub(super) fn load(&self, configs: &Configs, partitions: u32, producers: u32, rate: f64) -> Load {
-        let (name, replication_factor) = ("load".to_owned(), self.replication_factor);
+        let name = "load".to_owned();
+        let replication_factor = self.replication_factor;
         Load {
             name: name.clone(),
             topics: vec![Topic { name, partitions, replication_factor, config: configs.topic.clone() }],

@@ -118,6 +118,7 @@ impl Bottleneck {
             set(&mut tuning.configs.producer, name, value);
             format!("{name}={value}")
         };
+
         match self {
             Self::Cores | Self::Collections => {
                 hardware.cores *= FACTOR;
@@ -127,7 +128,9 @@ impl Bottleneck {
             Self::RequestHandlers => more_threads("num.io.threads", 8),
             Self::Replication => {
                 let fetchers = more_threads("num.replica.fetchers", 1);
-                SOCKET_BUFFERS.iter().for_each(|name| set(&mut tuning.configs.broker, name, -1));
+                for name in SOCKET_BUFFERS {
+                    set(&mut tuning.configs.broker, name, -1);
+                }
                 format!("{fetchers} (with socket buffers of -1)")
             }
             Self::Network => format!("a network of {:.1} Gbit/s", faster(&mut hardware.network) / 125e6),

@@ -43,7 +43,8 @@ pub(super) fn unthrottled(lab: &Lab<'_>, candidate: &Candidate, state: State) ->
 
 /// Repeats a restore with a replication throttle (KIP-73).
 pub(super) fn throttled(lab: &Lab<'_>, candidate: &Candidate, unthrottled: &Restore) -> Result<Restore> {
-    let (inflow, gain) = (inflow(lab, candidate), unthrottled.gain_bytes_per_s * THROTTLED_SHARE);
+    let inflow = inflow(lab, candidate);
+    let gain = unthrottled.gain_bytes_per_s * THROTTLED_SHARE;
     let mut throttle = Configs::default();
     // The throttle also counts the records that keep arriving.
     let rate = ((inflow + gain) as u64).next_multiple_of(100_000);
@@ -80,7 +81,8 @@ fn bring_back(rig: &mut Rig<'_>, outage: Span) -> Result<()> {
     rig.session.heal(&Fault::Kill(rig.casualties()))?;
     for _ in 0..RETURN_MAX.0 / INTERVAL.0 {
         // A small backlog is gone within one interval, so that interval is run again as the measurement.
-        let (before, missing) = (rig.session.clone(), rig.unreplicated());
+        let before = rig.session.clone();
+        let missing = rig.unreplicated();
         rig.advance(INTERVAL)?;
         if rig.unreplicated() < missing {
             rig.session = before;
@@ -99,7 +101,9 @@ pub(super) fn gain(before: f64, after: f64, length: Span, max: f64) -> f64 {
 
 /// Measures for `length`.
 fn watch(rig: &mut Rig<'_>, length: Span, gain_max: f64) -> Result<Restore> {
-    let (lab, candidate, missing) = (rig.lab, &rig.experiment.candidate, backlog(rig));
+    let lab = rig.lab;
+    let candidate = &rig.experiment.candidate;
+    let missing = backlog(rig);
     let measured = rig.advance(length)?;
     let gain = gain(missing, backlog(rig), length, gain_max);
     let time_for = |bytes: f64| (gain > 0.0).then(|| bytes.min(candidate.log_bytes(&lab.question)) / gain);

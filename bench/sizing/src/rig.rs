@@ -48,7 +48,8 @@ impl<'a> Rig<'a> {
         if lab.supervisor.is_interrupted() {
             return Err(SizeError::Interrupted);
         }
-        let (question, candidate) = (&lab.question, &experiment.candidate);
+        let question = &lab.question;
+        let candidate = &experiment.candidate;
         let Slice { brokers, load, rate, window, .. } = Slice::of(question, experiment);
         let cluster = ClusterSpec {
             combined: Some(CONTROLLERS.min(brokers)),
@@ -160,7 +161,8 @@ impl<'a> Rig<'a> {
                 if partition.replicas.contains(&broker.node_id()) {
                     let end = broker.replica(partition.id).map_or(0, |replica| replica.log_end_offset.0);
                     let (lowest, highest) = ends.entry(partition.id).or_insert((end, end));
-                    (*lowest, *highest) = (end.min(*lowest), end.max(*highest));
+                    *lowest = end.min(*lowest);
+                    *highest = end.max(*highest);
                 }
             });
         }

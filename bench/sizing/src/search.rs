@@ -60,6 +60,7 @@ impl Search {
         for candidate in list.candidates {
             self.enqueue(question, Queued { candidate, retunings: 0, skipped: 0..0 });
         }
+
         let mut passed = None;
         while let Some(((rank, _), Queued { candidate, retunings, .. })) = self.queue.pop_first() {
             if passed.is_some_and(|passed| rank >= passed) {
@@ -73,6 +74,7 @@ impl Search {
                 self.enqueue_successors(question, &candidate, retunings, &failed)?;
                 continue;
             }
+
             let name = candidate.describe(question).name;
             lab.supervisor.say(&format!("candidate {}: {name}", self.failed.len() + 1));
             let Some(failed) = self.examine(lab, &candidate)? else {
@@ -84,6 +86,7 @@ impl Search {
             self.enqueue_successors(question, &candidate, retunings, &failed)?;
             self.failed.push((candidate, failed));
         }
+
         self.complete = true;
         Ok(())
     }
@@ -91,7 +94,8 @@ impl Search {
     /// Returns the failure of a candidate that had at least as much of whatever limited it.
     fn foregone(&self, candidate: &Candidate) -> Option<&Outcome> {
         let stronger = self.failed.iter().rfind(|(other, failed)| {
-            let (ours, its) = (&candidate.hardware, &other.hardware);
+            let ours = &candidate.hardware;
+            let its = &other.hardware;
             let disks_decide = failed.stalled_by == Some(StallKind::Journal);
             (&candidate.tuning, candidate.brokers, candidate.partitions)
                 == (&other.tuning, other.brokers, other.partitions)
@@ -165,8 +169,8 @@ impl Search {
         if retunings == 0
             && let Some(brokers) = broker_counts(question).into_iter().find(|brokers| *brokers >= wanted)
         {
-            let (larger, skipped) =
-                (candidate.with_brokers(question, brokers), candidate.brokers + 1..brokers);
+            let larger = candidate.with_brokers(question, brokers);
+            let skipped = candidate.brokers + 1..brokers;
             self.enqueue(question, Queued { candidate: larger, retunings: 0, skipped });
         }
         Ok(())
@@ -185,7 +189,8 @@ impl Search {
                 broker_counts(question).into_iter().rev().filter(|count| next.skipped.contains(count));
             let mut smaller = sizes.map(|count| next.candidate.with_brokers(question, count));
             let Some(cheaper) = smaller.find(|smaller| rank(smaller) < best) else { return };
-            (next.skipped.end, next.candidate) = (cheaper.brokers, cheaper);
+            next.skipped.end = cheaper.brokers;
+            next.candidate = cheaper;
         }
         self.arrivals += 1;
         self.queue.insert((rank(&next.candidate), self.arrivals), next);

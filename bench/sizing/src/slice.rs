@@ -42,7 +42,8 @@ impl Slice {
         let candidate = &experiment.candidate;
         let brokers = simulated_brokers(question, candidate);
         let share = f64::from(brokers) / f64::from(candidate.brokers);
-        let (load, rate) = (load(question, experiment, share), experiment.rate * share);
+        let load = load(question, experiment, share);
+        let rate = experiment.rate * share;
         let (open_s, per_batch) = batching(&candidate.tuning, &load, rate);
         // A window holds enough batches for a p99, and is long against the time that one stays open.
         let records = (WINDOW_BATCHES * per_batch).min(WINDOW_RECORDS_MAX);
@@ -59,7 +60,8 @@ impl Slice {
 
 /// The number of brokers that stand in for the candidate's.
 pub(super) fn simulated_brokers(question: &Question, candidate: &Candidate) -> u32 {
-    let (Question { demand, pins, .. }, all) = (question, candidate.brokers);
+    let Question { demand, pins, .. } = question;
+    let all = candidate.brokers;
     let whole_zones = |brokers: u32| {
         brokers.max(2 * demand.replication_factor).max(3).next_multiple_of(demand.zones).min(all)
     };
@@ -80,7 +82,8 @@ pub(super) fn simulated_brokers(question: &Question, candidate: &Candidate) -> u
 
 /// Fails if even the smallest slice would have to leave out partitions or given clients, which cost CPU.
 pub(super) fn require_whole_load(question: &Question, candidate: &Candidate) -> Result<()> {
-    let (demand, brokers) = (&question.demand, simulated_brokers(question, candidate));
+    let demand = &question.demand;
+    let brokers = simulated_brokers(question, candidate);
     let part = |all: u32| (f64::from(all) * f64::from(brokers) / f64::from(candidate.brokers)).round() as u32;
     let producers = demand.producers.unwrap_or(0);
     let consumers = demand.consumers.unwrap_or(0).min(candidate.partitions) * demand.groups;
@@ -100,7 +103,8 @@ pub(super) fn require_whole_load(question: &Question, candidate: &Candidate) -> 
 
 /// The load on `share` of the brokers.
 fn load(question: &Question, Experiment { candidate, rate, .. }: &Experiment, share: f64) -> Load {
-    let (demand, configs) = (&question.demand, &candidate.tuning.configs);
+    let demand = &question.demand;
+    let configs = &candidate.tuning.configs;
     let part = |all: u32| ((f64::from(all) * share).round() as u32).max(1);
     let partitions = part(candidate.partitions).min(PARTITIONS_MAX);
     // Batches keep their size: with keys it follows a producer's rate per partition, without them its whole rate.

@@ -37,7 +37,8 @@ impl Latencies {
 
     /// Runs the stalls that go with the `calm` measurement, which the rig has just made.
     pub fn with_stalls(rig: &mut Rig<'_>, calm: &BenchRun) -> Result<Latencies> {
-        let (mut latencies, hosts) = (Latencies::of(calm), rig.running_hosts());
+        let mut latencies = Latencies::of(calm);
+        let hosts = rig.running_hosts();
         let usual = Span(latencies.quantile(0.99));
         let per_s = |stall: &Stall| hosts.len() as f64 / seconds(stall.every);
         let busy = calm.machines.iter().map(|at| at.disk_permille).sum::<u64>() / hosts.len() as u64;
@@ -46,8 +47,9 @@ impl Latencies {
 
         let backlog = calm.loads[0].series.iter().map(|at| at.backlog).max().unwrap_or(0);
         for stall in stalls {
-            let (end, mut during, mut rounds) =
-                (rig.now() + Span(rig.window.0 / WINDOW_PARTS), Histogram::default(), 0);
+            let end = rig.now() + Span(rig.window.0 / WINDOW_PARTS);
+            let mut during = Histogram::default();
+            let mut rounds = 0;
             while rounds < ROUNDS_MAX && rig.now() < end {
                 during.merge(&ride_out(rig, hosts[rounds % hosts.len()], stall, backlog)?);
                 rounds += 1;
@@ -80,8 +82,8 @@ impl Latencies {
 
     /// The share of the records that take longer than `ns` only because of this kind of stall.
     fn share_stalled(&self, kind: StallKind, ns: u64) -> f64 {
-        let (usual, stalled) =
-            (share_above(&self.calm, ns), self.stalled.iter().filter(|(of, ..)| *of == kind));
+        let usual = share_above(&self.calm, ns);
+        let stalled = self.stalled.iter().filter(|(of, ..)| *of == kind);
         stalled
             .map(|(_, during, weight)| (share_above(during, ns) - usual) * during.count() as f64 * weight)
             .sum()
@@ -102,7 +104,9 @@ fn share_above(latencies: &Histogram, ns: u64) -> f64 {
 /// Stalls a broker, and returns the latencies until the producers' backlog is as `usual` again.
 fn ride_out(rig: &mut Rig<'_>, host: HostId, stall: Stall, usual: u64) -> Result<Histogram> {
     rig.session.engine.stall(host, stall);
-    let (length, over, mut latencies) = (stall.length, rig.now() + stall.length, Histogram::default());
+    let length = stall.length;
+    let over = rig.now() + stall.length;
+    let mut latencies = Histogram::default();
     while rig.now() < over + length.times(RECOVERY_MAX) {
         let step = over.max(rig.now()).since(rig.now()) + Span(length.0 / 3);
         let load = rig.advance(step.min(STEP_MAX))?.loads.swap_remove(0);

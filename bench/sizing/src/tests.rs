@@ -112,7 +112,8 @@ fn fewest_brokers(question: &Question) -> u32 {
 #[test]
 fn small_disks_set_the_number_of_brokers_and_only_a_slice_is_run() {
     let mut question = question(200.0);
-    (question.demand.retention, question.pins.disk_bytes) = (None, Some(2_000_000_000_000));
+    question.demand.retention = None;
+    question.pins.disk_bytes = Some(2_000_000_000_000);
     // 363 TB on 1.4 TB each, rounded up to three equal zones.
     assert_eq!(fewest_brokers(&question), 261);
     let chosen = cluster(&question, 261);
@@ -136,7 +137,8 @@ fn the_brokers_that_survive_a_zone_must_serve_all_readers() {
 fn nearest_replica_reads_save_the_consumers_traffic() {
     let traffic = |groups, nearest| {
         let mut question = question(1_073.741_824);
-        (question.demand.groups, question.pins.nearest_replica) = (groups, Some(nearest));
+        question.demand.groups = groups;
+        question.pins.nearest_replica = Some(nearest);
         let bill = price::bill(&question, &cluster(&question, 48));
         let usd: f64 = bill.iter().filter(|at| at.item.ends_with("zones")).map(|at| at.usd_per_month).sum();
         usd as u64 / 100 * 100
@@ -216,7 +218,8 @@ fn an_outage_ends_as_timeouts_and_spare_bandwidth_allow() {
     let mut question = question(1.0);
     question.goal.survive = State::ZoneDown;
     question.pins.hardware.network_bytes_per_s = Some(11_000_000);
-    let (candidate, script) = (cluster(&question, 3), until("the end"));
+    let candidate = cluster(&question, 3);
+    let script = until("the end");
     let lab = Lab::new(question, &script);
     let waits = interruption::measure(&lab, &candidate).unwrap();
     assert!(waits.wait_ns.unwrap() > 2 * waits.shortened_ns.unwrap(), "{waits:?}");
@@ -229,7 +232,8 @@ fn an_outage_ends_as_timeouts_and_spare_bandwidth_allow() {
 fn a_throttle_trades_time_for_latency() {
     let mut question = question(4.0);
     question.pins.hardware.disk_bytes_per_s = Some(20_000_000);
-    let (candidate, script) = (cluster(&question, 3), until("the end"));
+    let candidate = cluster(&question, 3);
+    let script = until("the end");
     let lab = Lab::new(question, &script);
     let fast = restore::unthrottled(&lab, &candidate, State::BrokerDown).unwrap();
     let slow = restore::throttled(&lab, &candidate, &fast).unwrap();
@@ -241,7 +245,8 @@ fn a_throttle_trades_time_for_latency() {
 fn rare_stalls_give_about_the_same_p99_with_every_seed() {
     let mut question = question(10.0);
     question.pins.hardware.disk_bytes_per_s = Some(25_000_000);
-    let (experiment, script) = (cluster(&question, 3).at(State::Healthy, 100.0), until("the end"));
+    let experiment = cluster(&question, 3).at(State::Healthy, 100.0);
+    let script = until("the end");
     for seed in 1..=3 {
         let run = Lab::new(Question { seed, ..question.clone() }, &script).run(&experiment).unwrap().run;
         // The longest stall takes 335 ms, and most records meet none.
@@ -263,7 +268,8 @@ fn a_slice_keeps_the_load_of_each_given_producer() {
 #[test]
 fn a_limit_that_must_be_raised_twice_is_named_once() {
     let mut question = question(6.0);
-    (question.pins.brokers, question.pins.hardware.network_bytes_per_s) = (Some(3), Some(1_000_000));
+    question.pins.brokers = Some(3);
+    question.pins.hardware.network_bytes_per_s = Some(1_000_000);
     question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
     let limits = answer(&question, &until("failing")).unwrap().limits;
     assert_eq!(limits.iter().map(|limit| &limit.key).collect::<Vec<_>>(), ["network", "disk"]);
@@ -274,7 +280,8 @@ fn a_limit_that_must_be_raised_twice_is_named_once() {
 fn a_dearer_machine_is_not_run_with_disks_that_have_failed() {
     let mut question = question(5.0);
     question.pins.machines.push(Catalog::built_in().machine("r6i.large").unwrap().clone());
-    (question.pins.brokers, question.pins.hardware.disk_bytes_per_s) = (Some(3), Some(10_000_000));
+    question.pins.brokers = Some(3);
+    question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
     question.goal.p99 = Some(Span::from_millis(200));
     let mut search = Search::default();
     search.run(&Lab::new(question, &until("the end"))).unwrap();
@@ -285,7 +292,8 @@ fn a_dearer_machine_is_not_run_with_disks_that_have_failed() {
 #[test]
 fn pauses_of_the_collector_are_told_from_stalls_of_the_disks() {
     let mut question = question(30.0);
-    (question.pins.hardware.cores, question.pins.hardware.disk_bytes_per_s) = (Some(1), Some(2_000_000_000));
+    question.pins.hardware.cores = Some(1);
+    question.pins.hardware.disk_bytes_per_s = Some(2_000_000_000);
     question.pins.volumes.clear();
     question.goal.p99 = Some(Span::from_millis(18));
     let experiment = cluster(&question, 3).at(State::Healthy, 300.0);
@@ -307,9 +315,11 @@ fn a_budget_leaves_out_machines_without_a_price() {
 #[test]
 fn a_load_that_no_slice_can_hold_is_refused() {
     let mut question = question(1.0);
-    (question.pins.brokers, question.pins.partitions) = (Some(3), Some(2_000_000));
+    question.pins.brokers = Some(3);
+    question.pins.partitions = Some(2_000_000);
     assert!(refusal(&question).contains("need 2000000 partitions, but can have 10000"));
-    (question.pins.brokers, question.pins.partitions) = (Some(30), Some(40_000));
+    question.pins.brokers = Some(30);
+    question.pins.partitions = Some(40_000);
     question.check().unwrap();
     question.demand.producers = Some(2_000);
     assert!(refusal(&question).contains("6 of the 30 brokers would need 400 producers"));
@@ -319,7 +329,8 @@ fn a_load_that_no_slice_can_hold_is_refused() {
 fn the_broker_that_fails_holds_replicas() {
     let mut question = question(0.5);
     question.pins.partitions = Some(1);
-    let (experiment, script) = (cluster(&question, 6).at(State::BrokerDown, 5.0), until("the end"));
+    let experiment = cluster(&question, 6).at(State::BrokerDown, 5.0);
+    let script = until("the end");
     for seed in 1..=3 {
         let lab = Lab::new(Question { seed, ..question.clone() }, &script);
         let mut rig = Rig::steady(&lab, &experiment).unwrap();
@@ -350,7 +361,8 @@ fn an_interruption_keeps_the_nearest_goal_that_was_met() {
 #[test]
 fn an_interruption_keeps_the_runs_of_a_given_cluster() {
     let mut question = question(0.5);
-    (question.pins.brokers, question.goal.survive) = (Some(3), State::BrokerDown);
+    question.pins.brokers = Some(3);
+    question.goal.survive = State::BrokerDown;
     let record = answer(&question, &until("running the peak load with a broker down")).unwrap();
     assert!(
         !record.met && record.answer.ends_with("but was not run with a broker down."),
@@ -361,8 +373,10 @@ fn an_interruption_keeps_the_runs_of_a_given_cluster() {
 
 #[test]
 fn the_busiest_disk_or_card_decides_whether_a_load_is_carried() {
-    let (question, script) = (question(0.5), until("the end"));
-    let (experiment, lab) = (cluster(&question, 3).at(State::Healthy, 5.0), Lab::new(question, &script));
+    let question = question(0.5);
+    let script = until("the end");
+    let experiment = cluster(&question, 3).at(State::Healthy, 5.0);
+    let lab = Lab::new(question, &script);
     let calm = Rig::idle(&lab, &experiment).unwrap().advance(Span::from_millis(100)).unwrap();
     for resource in [Resource::DiskBytes, Resource::NetworkOut] {
         let mut run = calm.clone();
@@ -374,8 +388,9 @@ fn the_busiest_disk_or_card_decides_whether_a_load_is_carried() {
 #[test]
 fn a_card_that_can_burst_is_never_slower_than_a_steady_one() {
     let mut question = question(1.0);
-    (question.demand.rate, question.demand.record_bytes, question.demand.contents) =
-        (1.0, 900_000, Contents::built_in(900_000));
+    question.demand.rate = 1.0;
+    question.demand.record_bytes = 900_000;
+    question.demand.contents = Contents::built_in(900_000);
     question
         .pins
         .configs
@@ -387,8 +402,9 @@ fn a_card_that_can_burst_is_never_slower_than_a_steady_one() {
         let outcome = Lab::new(question.clone(), &until("the end")).run(&candidate.at(State::Healthy, 1.0));
         outcome.unwrap().run.p50_ns.unwrap()
     };
-    let (steady, brief, lasting) =
-        (p50(0, Span::ZERO), p50(1 << 30, Span::ZERO), p50(1 << 30, Span::from_secs(60)));
+    let steady = p50(0, Span::ZERO);
+    let brief = p50(1 << 30, Span::ZERO);
+    let lasting = p50(1 << 30, Span::from_secs(60));
     assert!(brief <= steady && lasting < steady / 4, "{steady} {brief} {lasting}");
 }
 

@@ -72,17 +72,20 @@ impl Calibration {
 /// [`FitError`].
 pub fn fit(assumed: &Setup, measured: [Measurement; 4]) -> Result<Calibration, FitError> {
     let [cpu, fsync, disk, check] = measured;
-    let (mut hardware, mut notes) = (assumed.brokers, Vec::new());
+    let mut hardware = assumed.brokers;
+    let mut notes = Vec::new();
+
     let brokers = assumed.cluster.nodes;
     let mut written = disk.bytes_per_s * u64::from(Probe::Disk.replicas(brokers)) / u64::from(brokers);
     if disk.client_bound || written * 10 >= hardware.network.peak_per_s() * 9 {
         notes.push("The client or the network limited the disk probe, so the disks may be faster.");
         written = written.max(hardware.disk.bytes.per_s);
     }
+
     // The disk must not limit the small requests in the simulation, since it did not in the cluster.
     let mut unbounded = hardware;
-    (unbounded.disk.bytes, unbounded.disk.operations) =
-        (Allowance::steady(1 << 40), Allowance::steady(1 << 30));
+    unbounded.disk.bytes = Allowance::steady(1 << 40);
+    unbounded.disk.operations = Allowance::steady(1 << 30);
     let percent = solve(CPU_PERCENTS, cpu.bytes_per_s, |percent| {
         predict(assumed, Hardware { cpu_percent: percent as u32, ..unbounded }, Probe::Cpu)
     })?;
@@ -92,12 +95,14 @@ pub fn fit(assumed: &Setup, measured: [Measurement; 4]) -> Result<Calibration, F
         );
     }
     hardware.cpu_percent = percent as u32;
+
     hardware.disk.bytes = Allowance::steady(written.max(fsync.bytes_per_s).max(1_000));
     hardware.disk.latency = Span::from_micros(solve(FSYNC_MICROS, fsync.bytes_per_s, |micros| {
         let mut tried = hardware;
         tried.disk.latency = Span::from_micros(micros);
         predict(assumed, tried, Probe::Fsync)
     })?);
+
     let check_before = predict(assumed, assumed.brokers, Probe::Check)?;
     let check_after = predict(assumed, hardware, Probe::Check)?;
     notes.extend(doubts(&hardware, check_after, check.bytes_per_s));

@@ -100,10 +100,12 @@ impl Probe {
             }
             Probe::Check => (1, 1, 1_024, &[("buffer.memory", "1048576")]),
         };
+
         let mut config = properties(&[("min.insync.replicas", "1"), ("compression.type", "producer")]);
         if matches!(self, Probe::Fsync | Probe::Disk) {
             config.extend(properties(&[("flush.messages", "1")]));
         }
+
         let name = format!("{prefix}-{}", self.name());
         Load {
             name: self.name().to_owned(),
@@ -141,7 +143,8 @@ pub(super) fn run<E: Engine<Member>>(
     let stage = Stage { name, paces: vec![Pace::Unlimited], reuse: true, ..Stage::default() };
     session.begin(&stage)?;
     let began = session.engine.now();
-    let (mut total, mut history) = (Totals::default(), vec![Totals::default()]);
+    let mut total = Totals::default();
+    let mut history = vec![Totals::default()];
     while total.ns < budget.time.0 && total.bytes < budget.bytes && !progress.is_interrupted() {
         total.add(&session.measure(&stage, SLICE, progress)?);
         if total.bytes > 0 {

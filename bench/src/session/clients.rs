@@ -32,8 +32,8 @@ impl<E: Engine<Member>> Session<E> {
 
     /// Starts a client process with a single workload.
     fn start(&mut self, kind: &str, profile: MachineProfile, workload: Arc<dyn WorkloadConfig>) -> HostId {
-        self.next.2 += 1;
-        let name = format!("trial-bench-{kind}-{}", self.next.2);
+        self.hosts_started += 1;
+        let name = format!("trial-bench-{kind}-{}", self.hosts_started);
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
             behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
@@ -55,8 +55,9 @@ impl<E: Engine<Member>> Session<E> {
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             let of = load.producers * load.topics.len() as u32;
-            let pace = part(&stage.paces[index], u64::from(self.share.1));
-            let first_number = self.next.0;
+            let pace = part(&stage.paces[index], u64::from(self.parts));
+            let first_number = self.next_producer;
+
             for client in 0..of {
                 let topic = &load.topics[(client % load.topics.len() as u32) as usize];
                 let mut config = merged(&load.producer, &stage.producer);
@@ -77,8 +78,9 @@ impl<E: Engine<Member>> Session<E> {
                 let host = self.start("producer", profile.unwrap_or_default(), workload);
                 self.producers.push(Client { host, load: index });
             }
+
             self.meter.producers(of, index);
-            self.next.0 += of;
+            self.next_producer += of;
         }
     }
 
@@ -87,6 +89,7 @@ impl<E: Engine<Member>> Session<E> {
         if self.consuming == wanted {
             return Ok(());
         }
+
         let stopping = std::mem::take(&mut self.consumers);
         self.stop(&stopping)?;
         self.consuming = wanted;
@@ -94,12 +97,15 @@ impl<E: Engine<Member>> Session<E> {
         if !stage.consumes {
             return Ok(());
         }
+
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             for (number, group) in load.groups.iter().enumerate() {
                 for topic in &load.topics {
-                    let (first_number, of) = (self.next.1, group.consumers * self.share.1);
+                    let first_number = self.next_consumer;
+                    let of = group.consumers * self.parts;
                     self.meter.consumers(first_number, of, index, number);
+
                     for client in 0..group.consumers {
                         let mut config = merged(&group.config, &stage.consumer);
                         let profile =
@@ -108,7 +114,7 @@ impl<E: Engine<Member>> Session<E> {
                             topic: topic_name(&topic.name),
                             share: Share {
                                 first_number,
-                                index: self.share.0 * group.consumers + client,
+                                index: self.part * group.consumers + client,
                                 count: 1,
                                 of,
                             },
@@ -122,7 +128,8 @@ impl<E: Engine<Member>> Session<E> {
                         self.consumers.push(Client { host, load: index });
                         self.join = Join::Assigning;
                     }
-                    self.next.1 += of;
+
+                    self.next_consumer += of;
                 }
             }
         }

@@ -68,7 +68,7 @@ impl<E: Engine<Member>> Session<E> {
             partitions * load.groups.iter().filter(|group| group.consumers > 0).count() as u64
         });
         // The other parts of a split load own partitions too.
-        self.share.1 > 1 || owned >= wanted.sum()
+        self.parts > 1 || owned >= wanted.sum()
     }
 }
 

@@ -113,7 +113,8 @@ impl Scenario {
         for (index, setting) in settings.iter().enumerate() {
             notes.extend(setting.overridden_default(self));
             notes.extend(setting.needs_machine(&changed));
-            let (earlier, later) = (&settings[..index], &settings[index + 1..]);
+            let earlier = &settings[..index];
+            let later = &settings[index + 1..];
             let so_far = self.with_settings(&settings[..=index]).map(|scenario| scenario.file());
             let mattered = !so_far.is_ok_and(|file| gives(earlier, &file));
             if mattered && !later.contains(setting) && gives(&[earlier, later].concat(), &changed.file()) {
@@ -128,7 +129,8 @@ impl Scenario {
     /// # Errors
     /// [`ChangeError::Invalid`].
     pub fn without_faults(&self, numbers: &[usize]) -> Result<Scenario, ChangeError> {
-        let (mut file, mut removed) = (self.file(), self.removed_faults.clone());
+        let mut file = self.file();
+        let mut removed = self.removed_faults.clone();
         removed.awaited.extend(numbers.iter().filter(|number| !removed.taken.contains(number)));
         if let Some(Value::Array(faults)) = file.get_mut("fault") {
             for fault in std::mem::take(faults) {
@@ -153,7 +155,8 @@ impl Scenario {
 
     /// Lists the values that the file gives in these tables, by their key for `--set`.
     pub fn values_in(&self, tables: &[&str]) -> BTreeMap<String, String> {
-        let (file, mut values) = (self.file(), BTreeMap::new());
+        let file = self.file();
+        let mut values = BTreeMap::new();
         for name in tables {
             for (key, value) in file.get(*name).and_then(Value::as_table).unwrap_or(&Table::new()) {
                 values.insert(

@@ -95,6 +95,7 @@ impl Setting {
         {
             return Ok(());
         }
+
         let is_set_on_servers = scenario.cluster.config.contains_key(key)
             || scenario.topics.iter().any(|topic| topic.get_ref().config.contains_key(key));
         let clients: Vec<&str> = CLIENTS.into_iter().filter(|client| is_client_config(client, key)).collect();
@@ -103,6 +104,7 @@ impl Setting {
         {
             return Ok(());
         }
+
         let found =
             |is_found: bool, part: String| if is_found { Ok(()) } else { Err(ChangeError::NoSuchPart(part)) };
         match key.split_once('.').unwrap_or((key, "")) {
@@ -167,7 +169,8 @@ impl Setting {
             .find(|def| def.name == key || matches!(def.link, ConfigLink::Broker(it) if it == key));
         let of_brokers =
             broker_configs().iter().any(|def| def.name == key) || has_config(section(file, "cluster"), key);
-        let (mut topics, mut changed) = (0, 0);
+        let mut topics = 0;
+        let mut changed = 0;
         for topic in entries(file, "topic") {
             topics += 1;
             if let Some(def) = of_topics.filter(|def| !of_brokers || has_config(topic, def.name)) {
@@ -224,7 +227,8 @@ impl Setting {
         });
         let mut is_set = false;
         for value in parts.filter_map(|part| part.get_mut(&key)) {
-            (*value, is_set) = (self.value(), true);
+            *value = self.value();
+            is_set = true;
         }
         is_set
     }

@@ -139,6 +139,7 @@ impl KnownNames {
             let absent = !known.iter().any(|known| known == name);
             absent.then(|| (name.to_owned(), format!("there is no {what} {name:?}{}", meant(near))))
         };
+
         match target {
             Target::Host(name) if !self.hosts.contains(name) => {
                 let roles = ["controller", "all_controllers", "all_brokers", "all_clients"];
@@ -169,7 +170,8 @@ impl KnownNames {
 
     /// Returns the partition's name and an error message if the partition does not exist.
     pub fn unknown_partition(&self, tp: &TopicPartition) -> Option<(String, String)> {
-        let (needle, name) = (tp.to_string(), tp.topic.as_str());
+        let needle = tp.to_string();
+        let name = tp.topic.as_str();
         if name == "__cluster_metadata" {
             return Some((
                 needle,

@@ -47,7 +47,8 @@ pub fn read(path: &Path, value_bytes: Option<u32>) -> Result<Contents, CorpusErr
 /// [`CorpusError`] if there are no records, or more than fit in memory.
 pub fn records(file: &str, contents: &Bytes, binary_bytes: u32) -> Result<Corpus, CorpusError> {
     const BYTES_MAX: u64 = 1 << 30;
-    let (path, mut text) = (Path::new(file), Vec::new());
+    let path = Path::new(file);
+    let mut text = Vec::new();
     let source = decompressed(Box::new(io::Cursor::new(contents.clone()))).and_then(decoded);
     let read = source.and_then(|source| source.take(BYTES_MAX + 1).read_to_end(&mut text));
     if read.map_err(|error| unreadable(path, &error))? as u64 > BYTES_MAX {
@@ -146,11 +147,15 @@ impl Values {
 
     /// Builds the contents. Their description calls each record a `noun`.
     fn finish(self, path: &Path, noun: &str) -> Result<Contents, CorpusError> {
-        let (seen, kept, bytes) = (self.sample.seen(), self.sample.kept(), self.sample.bytes());
-        let (name, records) = (name(path), counted(self.records, noun));
+        let seen = self.sample.seen();
+        let kept = self.sample.kept();
+        let bytes = self.sample.bytes();
+        let name = name(path);
+        let records = counted(self.records, noun);
         let Some(corpus) = self.sample.into_corpus() else {
             let bytes = |n: usize| counted(n as u64, "byte");
-            let (size, found) = (bytes(self.size.unwrap_or_default()), bytes(self.rest.len()));
+            let size = bytes(self.size.unwrap_or_default());
+            let found = bytes(self.rest.len());
             let what = format!("has {found}, too few for one value of {size}; choose a smaller size");
             return Err(wrong(path, what));
         };
@@ -158,7 +163,8 @@ impl Values {
         let evenly = if kept < seen { ", sampled evenly" } else { "" };
         let about = match self.size {
             Some(size) => {
-                let (values, size) = (counted(seen, "value"), counted(size as u64, "byte"));
+                let values = counted(seen, "value");
+                let size = counted(size as u64, "byte");
                 format!("{sampled}{values} of {size}{evenly}, cut from {records} of {name}")
             }
             None => {
@@ -182,8 +188,11 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         let what = "contains NUL bytes; use a text file, or a folder with one file per record";
         return Err(wrong(path, what));
     }
+
     let line_end = line_end(&head);
-    let (mut line, mut number, mut json) = (Vec::new(), 0, JsonDetector::default());
+    let mut line = Vec::new();
+    let mut number = 0;
+    let mut json = JsonDetector::default();
     loop {
         line.clear();
         // Room for a record and its line break. Longer lines arrive in pieces.
@@ -192,6 +201,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         if read == 0 {
             break;
         }
+
         let has_end = line.pop_if(|last| *last == line_end).is_some();
         if has_end {
             line.pop_if(|last| *last == b'\r');
@@ -200,6 +210,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
         if line.trim_ascii().is_empty() {
             continue;
         }
+
         json.inspect(&line);
         values.records += u64::from(has_end || (read as u64) < limit);
         if let Some(size) = values.size {
@@ -207,6 +218,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
             values.cut(&line, size);
             continue;
         }
+
         if line.len() as u64 > RECORD_BYTES_MAX {
             if number == 1 && matches!(line[0], b'[' | b'{') {
                 return Err(one_document(path));
@@ -217,6 +229,7 @@ fn lines(path: &Path, values: &mut Values) -> Result<&'static str, CorpusError> 
             values.sample.keep(&line);
         }
     }
+
     if values.records == 0 {
         return Err(wrong(path, "has only empty lines; expected one record per line"));
     }

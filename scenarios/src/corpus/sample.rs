@@ -98,7 +98,9 @@ impl Sample {
     fn halve(&mut self) {
         // The last value may have completed its stride.
         let passed = if self.passed == 0 { self.stride } else { self.passed };
-        let (count, mut kept, mut end) = (self.ends.len(), 0, 0);
+        let count = self.ends.len();
+        let mut kept = 0;
+        let mut end = 0;
         for first in (0..count).step_by(2) {
             let stays = first + self.rng.below(2) as usize;
             if stays == count {

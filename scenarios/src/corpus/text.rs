@@ -30,7 +30,8 @@ pub fn generate(value_bytes: u32) -> Corpus {
     while text.len() < wanted {
         order(&mut rng, &mut text);
     }
-    let (text, size) = (Bytes::from(text), value_bytes as usize);
+    let text = Bytes::from(text);
+    let size = value_bytes as usize;
     let count = text.len().checked_div(size).unwrap_or(1).min(VALUES_MAX);
     Corpus::new((0..count).map(|i| text.slice(i * size..(i + 1) * size)).collect())
 }

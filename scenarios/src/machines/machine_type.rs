@@ -91,7 +91,8 @@ impl MachineType {
             latency: if self.is_measured { self.device.latency } else { volume.device.latency },
             ..volume.device
         };
-        let (per_s, burst_per_s) = (self.network_bytes_per_s, self.burst_bytes_per_s);
+        let per_s = self.network_bytes_per_s;
+        let burst_per_s = self.burst_bytes_per_s;
         Hardware {
             cores: self.vcpu,
             cpu_percent: self.cpu_percent,
@@ -145,6 +146,7 @@ impl MachineType {
         ]
         .into_iter()
         .unzip();
+
         let mut writer = csv::Writer::from_writer(Vec::new());
         writer
             .write_record(header)

@@ -34,7 +34,8 @@ pub(super) fn read(file: &str, text: &str) -> Result<Vec<Row>, MachineError> {
 
     let mut builder = csv::ReaderBuilder::new();
     builder.delimiter(delimiter).comment(Some(b'#')).flexible(true).has_headers(false);
-    let (mut columns, mut rows) = (Vec::new(), Vec::new());
+    let mut columns = Vec::new();
+    let mut rows = Vec::new();
     for record in builder.from_reader(text.as_bytes()).records() {
         let record = record.map_err(|error| wrong(1, error.to_string()))?;
         let line = record.position().map_or(1, csv::Position::line) + skipped as u64;

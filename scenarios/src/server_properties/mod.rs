@@ -33,16 +33,19 @@ pub fn parse(bytes: &[u8]) -> Result<Configs, Malformed> {
 /// # Errors
 /// [`ScenarioError`] if the properties cannot be read.
 pub(crate) fn embed(text: &str, file: &str) -> Result<(String, LeftOut), ScenarioError> {
-    let (mut text, mut left_out) = (quote_pasted(text), LeftOut::default());
+    let mut text = quote_pasted(text);
+    let mut left_out = LeftOut::default();
     if !text.contains("properties") {
         return Ok((text, left_out));
     }
+
     let root = DeTable::parse_recoverable(&text).0.into_inner();
     let cluster = root.iter().find(|(key, _)| spelled(key.get_ref(), &["cluster"]).is_some());
     let field = cluster.and_then(|(_, cluster)| cluster.get_ref().get("properties"));
     let field = field.and_then(|field| Some((field.span(), field.get_ref().as_str()?.to_owned())));
     drop(root);
     let Some((span, given)) = field else { return Ok((text, left_out)) };
+
     let line = 1 + text[..span.start].matches('\n').count();
     let usable = if given.contains('\n') {
         usable(given.as_bytes(), &mut left_out)
@@ -57,7 +60,9 @@ pub(crate) fn embed(text: &str, file: &str) -> Result<(String, LeftOut), Scenari
         more: Vec::new(),
         what: format!("cluster.properties: {what}"),
     })?;
+
     let lines: String = usable.iter().map(|(name, value)| format!("{name}={value}\n")).collect();
+    // The padding keeps the line numbers of the rest of the file.
     let padding = "\n".repeat(text[span.clone()].matches('\n').count());
     let escaped = quoted(&format!("\n{lines}"));
     text.replace_range(span, &format!("\"\"\"{padding}{}\"\"", &escaped[1..]));
@@ -94,7 +99,8 @@ fn quote_pasted(text: &str) -> String {
     if !text.contains("[cluster.config]") || DeTable::parse(text).is_ok() {
         return text.to_owned();
     }
-    let (mut out, mut in_config) = (String::new(), false);
+    let mut out = String::new();
+    let mut in_config = false;
     let mut lines = text.split_inclusive('\n');
     while let Some(line) = lines.next() {
         let start = line.trim_start();

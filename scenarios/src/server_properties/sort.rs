@@ -100,7 +100,8 @@ impl LeftOut {
         if let Some(dirs) = configs.remove("log.dirs").or(single) {
             configs.insert("log.dirs".to_owned(), flat_log_dirs(&dirs));
         }
-        let (mut kept, mut errors) = (Configs::new(), Vec::new());
+        let mut kept = Configs::new();
+        let mut errors = Vec::new();
         for (name, value) in configs {
             match judge(scope, &name, value.trim()) {
                 Ok(None) => drop(kept.insert(name, value.trim().to_owned())),

@@ -50,6 +50,7 @@ impl AclEntry {
             let needle = if permission == AclPermission::Allow { "allow" } else { "deny" };
             return Err((needle, format!("{needle} = {user:?}: drop the prefix and write {name:?}")));
         }
+
         let cluster = self.cluster.then(|| CLUSTER_NAME.to_owned());
         let given = [
             (ResourceType::Topic, &self.topic),
@@ -64,6 +65,7 @@ impl AclEntry {
                 "set exactly one of topic, group, transactional_id or cluster = true".to_owned(),
             ));
         };
+
         if self.operations.is_empty() {
             return Err(("operations", "operations is empty; list at least one".to_owned()));
         }

@@ -149,6 +149,7 @@ impl Scenario {
                 problems.add(&format!("\"{name}\""), what);
             }
         }
+
         for pipeline in &expect.pipelines {
             let groups = || self.workloads.iter().filter_map(|w| Some(w.get_ref().pipeline()?.group));
             let group = &pipeline.group;
@@ -157,6 +158,7 @@ impl Scenario {
                 problems.add("pipelines", what);
             }
         }
+
         for error in expect.failed_min.keys() {
             if !errors::names().any(|name| name == error) {
                 let what =
@@ -164,6 +166,7 @@ impl Scenario {
                 problems.add(error, what);
             }
         }
+
         for kind in &expect.reached {
             if !TraceEvent::KINDS.contains(&kind.as_str()) {
                 let meant = match nearest(kind, TraceEvent::KINDS) {

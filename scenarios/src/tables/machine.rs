@@ -152,7 +152,8 @@ impl Machine {
             Some(name) => Hardware { credits: brokers.credits, ..catalog.machine(name)?.hardware(None) },
             None => Fleet::default_clients(brokers),
         };
-        let (tls, zone_latency) = (self.tls == Some(true), self.zone_latency.unwrap_or(Fleet::ZONE_LATENCY));
+        let tls = self.tls == Some(true);
+        let zone_latency = self.zone_latency.unwrap_or(Fleet::ZONE_LATENCY);
         Ok(Some(Fleet { name: machine.name.clone(), brokers, clients, tls, zone_latency, stand_in: None }))
     }
 

@@ -64,7 +64,8 @@ impl Scenario {
         if topic.assignments.is_empty() {
             return;
         }
-        let (rows, places) = (topic.partitions as usize, topic.replication_factor as usize);
+        let rows = topic.partitions as usize;
+        let places = topic.replication_factor as usize;
         let assigned = &topic.assignments;
         if assigned.len() != rows || assigned.iter().any(|replicas| replicas.len() != places) {
             let what = format!("assignments must name {places} brokers for each of {rows} partitions");

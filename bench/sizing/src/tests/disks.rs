@@ -45,8 +45,8 @@ fn a_calibrated_disk_keeps_its_speed_and_latency() {
     let mut question = question(1.0);
     let mut calibrated = MachineType { is_measured: true, ..machine("m6i.2xlarge") };
     calibrated.device.latency = Span::from_millis(7);
-    (question.pins.machines, question.pins.volumes) =
-        (vec![calibrated], Catalog::built_in().volumes().to_vec());
+    question.pins.machines = vec![calibrated];
+    question.pins.volumes = Catalog::built_in().volumes().to_vec();
     let [only] = &bounds::shortlist(&question).unwrap().candidates[..] else {
         panic!("one volume is measured")
     };
@@ -56,8 +56,10 @@ fn a_calibrated_disk_keeps_its_speed_and_latency() {
 #[test]
 fn the_fullest_broker_must_have_room() {
     let mut question = question(5.0);
-    (question.pins.machines, question.pins.volumes) = (vec![machine("i4i.large")], Vec::new());
-    (question.demand.retention, question.goal.disk_fill) = (Some(Span::from_secs(27 * 3_600)), 0.8);
+    question.pins.machines = vec![machine("i4i.large")];
+    question.pins.volumes = Vec::new();
+    question.demand.retention = Some(Span::from_secs(27 * 3_600));
+    question.goal.disk_fill = 0.8;
     let fits =
         |question: &Question, brokers| cluster(question, brokers).space_capacity(question).unwrap() >= 50.0;
     // A copy takes 486 GB, and a disk has 470 GB. A broker that is alone in its zone holds a whole copy.
@@ -70,7 +72,8 @@ fn the_fullest_broker_must_have_room() {
 fn a_limit_on_space_is_confirmed_by_a_run_with_larger_disks() {
     let mut question = question(0.5);
     question.pins.disk_bytes = Some(1_000_000_000);
-    let (candidate, script) = (cluster(&question, 3), until("the end"));
+    let candidate = cluster(&question, 3);
+    let script = until("the end");
     let loads = LoadCurve { capacity: 100.0, ..LoadCurve::default() };
     let limit = limits::disk_space(&Lab::new(question, &script), &candidate, &loads).unwrap().unwrap();
     // An hour takes 1.8 GB, and 70 % of a disk may be used.
@@ -84,7 +87,8 @@ fn a_machine_without_disks_needs_their_size_and_the_answer_says_what_is_not_pric
     assert!(basis::prices(&question, &cluster(&question, 3)).ends_with("prices not verified)."));
     question.pins.machines[0].provider.clear();
     assert!(refusal(&question).starts_with("m6i.large has no local disks"));
-    (question.pins.brokers, question.pins.disk_bytes) = (Some(3), Some(1 << 40));
+    question.pins.brokers = Some(3);
+    question.pins.disk_bytes = Some(1 << 40);
     question.check().unwrap();
     let prices = basis::prices(&question, &question.given_cluster().unwrap().unwrap());
     assert!(prices.ends_with("Disks are not priced. Traffic between zones is not priced."), "{prices}");

@@ -64,7 +64,8 @@ fn read(broker_config: &str, topics: &[(&str, i32, &str)], used: u64) -> Existin
 fn about(existing: &Existing) -> Question {
     let mut question = question(existing.rate.unwrap() / 10.0);
     existing.fill_in(&mut question.pins);
-    (question.demand.retention, question.goal.survive) = (existing.retention, State::BrokerDown);
+    question.demand.retention = existing.retention;
+    question.goal.survive = State::BrokerDown;
     Question { existing: Some(existing.clone()), ..question }
 }
 

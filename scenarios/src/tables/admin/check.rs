@@ -73,6 +73,7 @@ impl AdminEntry {
             };
             errors.push(("create_topics".to_owned(), what));
         }
+
         for (name, total) in &self.add_partitions {
             let least = declared(scenario, name).map_or(1, |topic| topic.partitions).saturating_add(1);
             if let Some(error) = no_such_topic(scenario, name) {
@@ -84,6 +85,7 @@ impl AdminEntry {
                 errors.push(("add_partitions".to_owned(), what));
             }
         }
+
         for name in self.delete_records.keys() {
             if partitions_at(scenario, name, self.at).iter().any(|tp| is_coordinator_topic(&tp.topic)) {
                 let what = format!("Kafka refuses to delete records of an internal topic; remove {name}");

@@ -97,6 +97,7 @@ impl AdminEntry {
     fn calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
         let brokers = &broker_names(scenario);
         let mut calls = self.topic_calls(scenario);
+
         let moves = self.reassign.iter().map(|(name, target)| (name, Some(node_ids(brokers, target))));
         let cancelled = self.cancel_reassignment.iter().map(|name| (name, None));
         let partitions: Vec<_> = moves
@@ -106,6 +107,7 @@ impl AdminEntry {
         if !partitions.is_empty() {
             calls.push(AdminCall::Reassign(partitions));
         }
+
         let mut resources = Vec::new();
         if !self.broker_config.is_empty() {
             resources.push((ConfigResource::Broker(StrBytes::new()), changes(&self.broker_config)));
@@ -116,6 +118,7 @@ impl AdminEntry {
         if !resources.is_empty() {
             calls.push(AdminCall::AlterConfigs(resources));
         }
+
         let quotas = self.client_quota.iter().flat_map(|(client_id, quotas)| {
             quotas.iter().map(move |(key, value)| AlterQuota {
                 client_id: (client_id != DEFAULT_CLIENT).then(|| StrBytes::from_string(client_id.clone())),
@@ -127,6 +130,7 @@ impl AdminEntry {
         if !quotas.is_empty() {
             calls.push(AdminCall::AlterQuotas(quotas));
         }
+
         calls.extend(self.delete_records.iter().flat_map(|(name, before)| {
             partitions_at(scenario, name, self.at)
                 .into_iter()
@@ -289,9 +293,11 @@ pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
             timeout: None,
         })
         .collect();
+
     let brokers = broker_names(scenario);
     for entry in scenario.admin.iter().map(|entry| entry.get_ref()) {
-        let (at, timeout) = (Time::ZERO + entry.at, entry.timeout);
+        let at = Time::ZERO + entry.at;
+        let timeout = entry.timeout;
         let via = node_ids(&brokers, entry.via.as_slice()).pop();
         calls.extend(entry.operations(scenario).into_iter().map(|call| ScheduledCall {
             at,

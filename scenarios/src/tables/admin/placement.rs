@@ -23,6 +23,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
             );
         }
     }
+
     let mut entries: Vec<&AdminEntry> = scenario.admin.iter().map(|entry| entry.get_ref()).collect();
     entries.sort_by_key(|entry| entry.at);
     let tp = |name: &str| parse_partition(name).expect("partition names were validated");
@@ -43,6 +44,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
             }
         }
     }
+
     let moved = placed.into_iter().filter(|(_, placed)| placed.moved);
     moved.map(|(tp, placed)| (tp, placed.now)).collect()
 }

@@ -33,7 +33,8 @@ impl Cluster {
 
 impl Scenario {
     pub(crate) fn check_cluster(&self, problems: &mut Problems) {
-        let (nodes, racks) = (self.cluster.nodes, self.cluster.racks.len());
+        let nodes = self.cluster.nodes;
+        let racks = self.cluster.racks.len();
         if !(1..=NODES_MAX).contains(&nodes) {
             problems.add("nodes", format!("nodes = {nodes}: must be from 1 to {NODES_MAX}"));
         } else if racks != 0 && racks != nodes as usize {

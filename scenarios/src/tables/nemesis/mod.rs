@@ -97,6 +97,7 @@ impl Scenario {
         let entry = self.nemesis.as_ref()?;
         let mut brokers = host_names(self);
         let clients = self.without_query_feeds(brokers.split_off(self.cluster.servers() as usize));
+
         let partitions = |replicas_min| {
             let topics =
                 self.topics.iter().map(|t| t.get_ref()).filter(move |t| t.replication_factor >= replicas_min);
@@ -108,6 +109,7 @@ impl Scenario {
             .map(Target::LeaderOf)
             .chain(self.groups().map(|group| Target::GroupCoordinatorOf(group.to_owned())))
             .chain(self.transactional_ids().map(Target::TransactionCoordinatorOf));
+
         let has_effect =
             |attack: &Attack| *attack != Attack::Fault(FaultKind::SlowDisk) || self.machine.has_disk();
         let load = self.duration - self.warmup;

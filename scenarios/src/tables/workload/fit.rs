@@ -60,7 +60,8 @@ impl Scenario {
     }
 
     fn wrong_timing(&self, workload: &Workload) -> Option<InvalidField> {
-        let (lifetime, duration) = (workload.lifetime(), self.duration);
+        let lifetime = workload.lifetime();
+        let duration = self.duration;
         if lifetime.start >= Some(duration) {
             return misfit("start", format!("start: must be before the load ends (duration {duration})"));
         }
@@ -85,7 +86,8 @@ impl Scenario {
     }
 
     fn excessive_load(&self, workload: &Workload) -> Option<InvalidField> {
-        let (planned, text) = (workload.scheduled(self.warmup, self.duration), workload.rate()?);
+        let planned = workload.scheduled(self.warmup, self.duration);
+        let text = workload.rate()?;
         (planned > MOST_PLANNED).then(|| InvalidField {
             needle: "rate",
             what: format!("rate {text:?}: {planned} in total exceeds the limit of {MOST_PLANNED}"),
@@ -119,10 +121,8 @@ impl Scenario {
         let transactional = workload.producer().filter(|producer| producer.transactional_id.is_some());
         if let Some(ProducerRole { config, .. }) = transactional {
             const TIMEOUT: &str = "transaction.timeout.ms";
-            let (asked, most) = (
-                number(config, TIMEOUT).unwrap_or(TRANSACTION_TIMEOUT_MS),
-                self.limit("transaction.max.timeout.ms"),
-            );
+            let asked = number(config, TIMEOUT).unwrap_or(TRANSACTION_TIMEOUT_MS);
+            let most = self.limit("transaction.max.timeout.ms");
             if asked > most {
                 let what = format!(
                     "config {TIMEOUT}: {asked} is above the brokers' transaction.max.timeout.ms, {most}"
@@ -130,12 +130,13 @@ impl Scenario {
                 return misfit(place(config, TIMEOUT), what);
             }
         }
+
         let member = workload.consumer().filter(|consumer| consumer.group.is_some());
         let config = member.map(|member| member.config).filter(|config| self.may_be_classic(config))?;
         const TIMEOUT: &str = "session.timeout.ms";
         let asked = number(config, TIMEOUT).unwrap_or(SESSION_TIMEOUT_MS);
-        let (least, most) =
-            (self.limit("group.min.session.timeout.ms"), self.limit("group.max.session.timeout.ms"));
+        let least = self.limit("group.min.session.timeout.ms");
+        let most = self.limit("group.max.session.timeout.ms");
         if (least..=most).contains(&asked) {
             return None;
         }

@@ -44,6 +44,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     {
         return finish(bench, &merge(parts)?, None);
     }
+
     ensure!(
         bench.broker_config.is_empty() || bench.serve || !bench.is_real(),
         "--broker-config only applies to Trial's own brokers; use --topic-config, or reconfigure the cluster"
@@ -53,14 +54,20 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         !((changes_machines || bench.zones.is_some() || bench.miniature) && (bench.serve || bench.is_real())),
         "--machines, --machine-config, --zones and --miniature only apply to a simulated cluster; remove them"
     );
-    bench.report.iter().for_each(|folder| crate::stale::remove_report(folder, "bench.json"));
+
+    if let Some(folder) = &bench.report {
+        crate::stale::remove_report(folder, "bench.json");
+    }
     let mut plan = request::plan(bench)?;
-    unheeded::notes(bench, &plan).iter().for_each(|note| complain!("note: {note}"));
+    for note in unheeded::notes(bench, &plan) {
+        complain!("note: {note}");
+    }
     if let Some(folder) = report_folder(bench) {
         // Find out now that the report cannot be written, but leave no empty folder if the run fails.
         let mut existing = folder.ancestors().filter(|folder| folder.exists());
         input::report_folder(existing.next().unwrap_or(Path::new(".")))?;
     }
+
     let record = if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?
     } else if bench.serve {
@@ -178,16 +185,19 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
         !bench.miniature || (plan.loads.len() == 1 && !sweeps_codec),
         "--miniature needs a single load and a single codec; remove the flag"
     );
+
     let (mut table, racks) = plan.machine.clone().unwrap_or_default();
     let fleet = bench.hardware.apply(&mut table)?;
     let zones = bench.zones.unwrap_or(racks.clamp(1, 9));
     let setup = Setup { zones, miniature: bench.miniature, ..Setup::on(plan.cluster.clone(), &fleet) };
     simulated::admit(&setup, &plan.loads, &plan.question, timing(bench, plan, SIMULATED))?;
+
     let mut progress = TerminalProgress::new(bench.json, false)?;
     progress.say("starting the cluster");
     let mut session = simulated::form(&setup, &plan.loads, timing(bench, plan, SIMULATED), bench.seed)?;
     let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress))?;
     progress.done();
+
     let target = Target {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {}", plan.cluster.nodes, fleet.name),
@@ -223,6 +233,7 @@ fn record(
     if answer.best.is_some_and(|best| answer.runs[best].state == RunState::Unsteady) {
         notes.insert(0, "The results never stabilized and may differ on another run.".to_owned());
     }
+
     notes.extend(plan.wishes.shortfall(&answer));
     for contents in &plan.contents {
         let made_up =
@@ -231,6 +242,7 @@ fn record(
     }
     notes.dedup();
     notes.extend(plan.notes.iter().cloned());
+
     BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: env!("TRIAL_COMMIT").to_owned(),

@@ -67,6 +67,7 @@ fn unused_flags(bench: &Bench, plan: &BenchPlan) -> [(&'static str, bool, &'stat
         && plan.loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let has_own_length = is_backlog || (varies && bench.burst.is_some());
     let other_brokers = bench.is_real() || plan.cluster.nodes != bench.brokers;
+
     [
         ("--consumer-config", !reads && !bench.consumer_config.is_empty(), "the load has no consumers"),
         ("--groups", !reads && bench.groups.is_some(), "the load has no consumers"),

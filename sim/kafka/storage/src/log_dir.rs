@@ -292,7 +292,10 @@ pub fn delete_partition(disk: &mut dyn Disk, folder: &str) -> Result<(), DiskErr
     // The topic id keeps the name unique if the topic is recreated and deleted again before the next start.
     let id = match read_partition_metadata(disk, folder) {
         Ok(Some(topic_id)) => topic_id,
-        Ok(None) | Err(OpenError::Corrupt { .. } | OpenError::Config { .. } | OpenError::UnknownConfig { .. }) => Uuid::nil(),
+        Ok(None)
+        | Err(OpenError::Corrupt { .. } | OpenError::Config { .. } | OpenError::UnknownConfig { .. }) => {
+            Uuid::nil()
+        }
         Err(OpenError::Disk(error)) => return Err(error),
     };
     // File names are limited to 255 bytes, and a topic name can take 249.

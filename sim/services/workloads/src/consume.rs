@@ -175,7 +175,8 @@ impl Committer {
         if source.has_listener() {
             self.at.get_or_insert(now.mono + self.config.auto_commit_interval);
         } else {
-            (self.at, self.polled) = (Some(now.mono), Some(source.positions()));
+            self.at = Some(now.mono);
+            self.polled = Some(source.positions());
         }
     }
 }
@@ -300,7 +301,8 @@ impl Reader {
                 (Signal::Committed(commit, _), Role::Member { manual: Some(committer) })
                     if committer.under_way == Some(commit) =>
                 {
-                    (committer.under_way, committer.polled) = (None, None);
+                    committer.under_way = None;
+                    committer.polled = None;
                 }
                 (Signal::Failed(_), Role::Member { manual: Some(committer) })
                     if self.source.awaits_restart() =>
@@ -310,6 +312,7 @@ impl Reader {
                 (Signal::Lost(_) | Signal::Committed(..) | Signal::Failed(_), _) => {}
             }
         }
+
         if let Role::Member { manual: Some(committer) } = &mut self.role
             && committer.revoking
             && committer.under_way.is_none()

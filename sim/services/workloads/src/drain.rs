@@ -82,7 +82,8 @@ impl Drain {
     pub fn new(process: &ClientConfig, plan: &DrainWorkload, client: (u32, u32)) -> Result<Drain, OpenError> {
         let mut reader = Reader::new(process, &plan.consume(), client)?;
         reader.measure(plan.decode);
-        let (start_at, stop_at) = (plan.start_at, plan.stop_at);
+        let start_at = plan.start_at;
+        let stop_at = plan.stop_at;
         Ok(Drain { reader, start_at, started: false, stop_at, stopped: false })
     }
 }

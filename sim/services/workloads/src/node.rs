@@ -87,6 +87,7 @@ impl Node for ClientNode {
             | Input::Request { .. }
             | Input::Signal(Signal::ResignQuorumLeadership) => {}
         }
+
         self.stop_passed |= self.stop_at.is_some_and(|at| at <= now.mono);
         if self.terminating && self.apps.iter().all(|app| app.is_stopped()) {
             io.halt(HaltReason::Shutdown);
@@ -150,7 +151,8 @@ fn open_workload(
     let HostedClients { share, first_producer, first_consumer } = workload.clients();
     for (consumers, first) in [(false, first_producer), (true, first_consumer)] {
         if let Some(first) = first {
-            let (first, count) = (first + share.index, share.count);
+            let first = first + share.index;
+            let count = share.count;
             io.history(ClientEvent::ClientStarted { consumers, first, count });
         }
     }

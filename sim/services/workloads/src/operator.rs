@@ -130,8 +130,10 @@ impl App for Operator {
                 }
                 Operation::ResetOffsets(reset) => Some(Resetter::start(now, reset, &mut admin)),
             };
-            (self.asking, self.asking_due) = (Some(admin), Some(at));
+            self.asking = Some(admin);
+            self.asking_due = Some(at);
         }
+
         let Some(admin) = &mut self.asking else { return };
         match input {
             Some(input) => admin.handle(now, input, io),
@@ -146,11 +148,13 @@ impl App for Operator {
                 None => return,
             },
         };
+
         if let Some(what) = refused {
             io.trace(TraceEvent::ClientError { what: format!("{}{what}", OperateWorkload::FAILED) });
         }
         admin.close(io);
-        (self.asking, self.asking_due) = (None, None);
+        self.asking = None;
+        self.asking_due = None;
     }
 
     fn is_done(&self, _after_stop: bool) -> bool {
@@ -206,6 +210,7 @@ fn refusal(response: &ResponseKind) -> Option<String> {
         ResponseKind::UnregisterBroker(response) => (response.error_code, &response.error_message),
         _ => return None,
     };
+
     let error = ErrorCode::try_from_code(code)?;
     let message = message.as_ref().map_or("", |message| message.as_str());
     Some(format!("{} {message}", errors::name(error)))

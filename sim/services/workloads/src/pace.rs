@@ -124,7 +124,8 @@ impl Run {
 
 /// Reduces a rate to lowest terms.
 fn lowest_terms(rate: Rate) -> Rate {
-    let (mut a, mut b) = (rate.records, rate.per.0);
+    let mut a = rate.records;
+    let mut b = rate.per.0;
     while b > 0 {
         (a, b) = (b, a % b);
     }
@@ -236,7 +237,8 @@ impl Timetable {
         let Runs { records, length, .. } = *self.runs;
         let (after, end) = match self.then {
             Tail::Repeat => {
-                let (cycle, nth) = (global / records, global % records);
+                let cycle = global / records;
+                let nth = global % records;
                 let (run, end) = self.runs.find(nth);
                 (length.times(cycle) + run.intended(nth), global.saturating_add(end - nth))
             }

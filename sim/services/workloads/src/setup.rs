@@ -129,47 +129,43 @@ impl Setup {
                     self.refresh_metadata(now, io);
                 }
             }
-            Stage::Creating => {
-                let answer = self.admin.answers().next();
-                match answer {
-                    None => {}
-                    Some((_, Ok(ResponseKind::CreateTopics(response)))) => {
-                        let failed = response.topics.iter().find_map(|topic| {
-                            let error = ErrorCode::try_from_code(topic.error_code)?;
-                            (error != ErrorCode::TopicAlreadyExists).then_some((topic, error))
-                        });
-                        match failed {
-                            Some((topic, error)) => {
-                                let why = topic.error_message.as_ref().map_or("", |message| message.as_str());
-                                let name = topic.name.as_str();
-                                let what =
-                                    format!("cannot create topic {name}: {} {why}", errors::name(error));
-                                io.halt(HaltReason::Fatal(what));
-                            }
-                            None => self.grow(now, io),
-                        }
-                    }
-                    Some((_, Ok(ResponseKind::CreatePartitions(response)))) => {
-                        match response
-                            .results
-                            .iter()
-                            .find_map(|topic| ErrorCode::try_from_code(topic.error_code))
-                        {
-                            // An earlier attempt may have added the partitions.
-                            None | Some(ErrorCode::InvalidPartitions) => self.batch_created(now, io),
-                            Some(error) => io.halt(HaltReason::Fatal(format!(
-                                "cannot add partitions: {}",
-                                errors::name(error)
-                            ))),
-                        }
-                    }
-                    // The cluster may still be starting.
-                    Some((_, _)) => self.create(now),
-                }
-            }
+            Stage::Creating => self.take_answer(now, io),
             Stage::AwaitLeaders if self.all_led() => self.stage = Stage::Done,
             Stage::AwaitLeaders => self.refresh_metadata(now, io),
             Stage::Done => {}
+        }
+    }
+
+    /// Handles the answer to the call that creates topics or adds partitions, if it has come.
+    fn take_answer(&mut self, now: Now, io: &mut Io<'_>) {
+        let Some((_, answer)) = self.admin.answers().next() else { return };
+        match answer {
+            Ok(ResponseKind::CreateTopics(response)) => {
+                let failed = response.topics.iter().find_map(|topic| {
+                    let error = ErrorCode::try_from_code(topic.error_code)?;
+                    (error != ErrorCode::TopicAlreadyExists).then_some((topic, error))
+                });
+                match failed {
+                    Some((topic, error)) => {
+                        let why = topic.error_message.as_ref().map_or("", |message| message.as_str());
+                        let name = topic.name.as_str();
+                        let what = format!("cannot create topic {name}: {} {why}", errors::name(error));
+                        io.halt(HaltReason::Fatal(what));
+                    }
+                    None => self.grow(now, io),
+                }
+            }
+            Ok(ResponseKind::CreatePartitions(response)) => {
+                match response.results.iter().find_map(|topic| ErrorCode::try_from_code(topic.error_code)) {
+                    // An earlier attempt may have added the partitions.
+                    None | Some(ErrorCode::InvalidPartitions) => self.batch_created(now, io),
+                    Some(error) => {
+                        io.halt(HaltReason::Fatal(format!("cannot add partitions: {}", errors::name(error))))
+                    }
+                }
+            }
+            // The cluster may still be starting.
+            _ => self.create(now),
         }
     }
 
@@ -194,7 +190,8 @@ impl Setup {
 
     /// The next topics whose metadata records fit in one request.
     fn batch(&self) -> &[NewTopic] {
-        let (rest, mut records) = (&self.plan.topics[self.created..], 0);
+        let rest = &self.plan.topics[self.created..];
+        let mut records = 0;
         let fitting = rest.iter().take_while(|topic| {
             records += 1 + topic.partitions.unsigned_abs() as usize + topic.configs.len();
             records <= RECORDS_MAX

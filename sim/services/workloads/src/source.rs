@@ -92,6 +92,7 @@ impl Source {
         if let Some(group) = &mut config.group {
             group.rebalance_listener = poll_loop.rebalance_listener;
         }
+
         let client_id = StrBytes::from_string(format!("{}-consumer-{number}", process.client_id.as_str()));
         let group = config.group.as_ref().map(|group| group.group_id.clone());
         let mut consumer = Consumer::new(config, client_id, process.bootstrap.clone())?;
@@ -99,6 +100,7 @@ impl Source {
         if group.is_some() {
             consumer.subscribe(std::slice::from_ref(topic));
         }
+
         Ok(Source {
             number,
             mark: process.mark,
@@ -156,7 +158,9 @@ impl Source {
         self.consumer = (*self.fresh).clone();
         self.partitions.clear();
         self.revoking.clear();
-        (self.epoch, self.settled, self.processing) = (None, false, None);
+        self.epoch = None;
+        self.settled = false;
+        self.processing = None;
         io.history(ClientEvent::ClientStarted { consumers: true, first: self.number, count: 1 });
         true
     }
@@ -261,18 +265,23 @@ impl Source {
         if self.is_processing() {
             return 0;
         }
+
         self.learn_partitions();
-        let (number, mark, topic, partitions) = (self.number, self.mark, &self.topic_name, &self.partitions);
+        let number = self.number;
+        let mark = self.mark;
+        let topic = &self.topic_name;
+        let partitions = &self.partitions;
         // Records arrive grouped by partition. Log one event per group, ahead of any events that `each`
         // causes.
-        let mut current: Option<(usize, usize, TopicPartition)> = None;
+        let mut current: Option<OpenEvent> = None;
         let mut hand = |index: usize, record: &RecordRef<'_>| {
-            if current.as_ref().is_none_or(|(other, ..)| *other != index) {
+            if current.as_ref().is_none_or(|open| open.partition != index) {
                 let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
-                current = Some((index, io.effects.len(), tp.clone()));
+                current = Some(OpenEvent { partition: index, at: io.effects.len(), tp: tp.clone() });
                 io.history(ClientEvent::Polled { consumer: number, tp, records: Vec::new() });
             }
-            let (_, at, tp) = current.as_ref().expect("set above");
+
+            let OpenEvent { at, tp, .. } = current.as_ref().expect("set above");
             let Effect::History(ClientEvent::Polled { records, .. }) = &mut io.effects[*at] else {
                 unreachable!("the Polled event was pushed at this index")
             };
@@ -281,6 +290,7 @@ impl Source {
             records.push(PolledRecord { offset: Offset(record.offset), id });
             each(io, index, tp, record);
         };
+
         let records = self.consumer.take(now, &mut hand);
         self.process(now, records);
         records
@@ -296,7 +306,9 @@ impl Source {
     pub fn read_all(&mut self, now: Now, io: &mut Io<'_>) -> usize {
         let Some(decode) = self.measured else { return self.read(now, io, &mut |_, _, _, _| {}) };
         self.learn_partitions();
-        let (consumer, topic, partitions) = (self.number, &self.topic_name, &self.partitions);
+        let consumer = self.number;
+        let topic = &self.topic_name;
+        let partitions = &self.partitions;
         self.consumer.take_batches(now, decode, &mut |index, batch| {
             let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
             let FetchedBatch { base_offset, records, size } = batch;
@@ -320,7 +332,8 @@ impl Source {
         }
         let from = self.consumer.position(index).unwrap_or(Offset::UNKNOWN);
         self.consumer.seek(index, offset);
-        let (consumer, tp) = (self.number, self.tp(index));
+        let consumer = self.number;
+        let tp = self.tp(index);
         io.history(ClientEvent::PositionReset { consumer, tp, from, to: offset });
     }
 
@@ -351,6 +364,7 @@ impl Source {
         if !self.consumer.has_events() {
             return Vec::new();
         }
+
         let events: Vec<ConsumerEvent> = self.consumer.events().collect();
         let mut signals = Vec::new();
         let consumer = self.number;
@@ -374,8 +388,10 @@ impl Source {
                 }
                 ConsumerEvent::Refused { index, error } => self.trace_error(io, index, errors::name(error)),
                 ConsumerEvent::Assigned { epoch, partitions } => {
-                    (self.epoch, self.settled) = (Some(epoch), true);
-                    let (group, partitions) = (self.group_id(), self.tps(&partitions));
+                    self.epoch = Some(epoch);
+                    self.settled = true;
+                    let group = self.group_id();
+                    let partitions = self.tps(&partitions);
                     io.history(ClientEvent::Group(GroupEvent::Assigned {
                         consumer,
                         group,
@@ -393,7 +409,8 @@ impl Source {
                     }
                 }
                 ConsumerEvent::Lost { partitions } => {
-                    (self.epoch, self.settled) = (None, false);
+                    self.epoch = None;
+                    self.settled = false;
                     let tps = self.tps(&partitions);
                     io.history(ClientEvent::Group(GroupEvent::Lost { consumer, partitions: tps }));
                     if self.has_listener() {
@@ -429,7 +446,8 @@ impl Source {
                     let what = format!("consumer {consumer}: {}", errors::name(error));
                     io.trace(TraceEvent::ClientError { what });
                     if self.supervised {
-                        (self.epoch, self.settled) = (None, false);
+                        self.epoch = None;
+                        self.settled = false;
                         self.restart_at = Some(now.mono + RESTART_DELAY);
                         self.close(now);
                     }
@@ -448,4 +466,13 @@ impl Source {
         let what = format!("consumer {}: {}: {what}", self.number, self.tp(index));
         io.trace(TraceEvent::ClientError { what });
     }
+}
+
+/// The `Polled` event that the records of one partition are being added to.
+struct OpenEvent {
+    /// The consumer's index of the partition.
+    partition: usize,
+    /// The event's index among the effects.
+    at: usize,
+    tp: TopicPartition,
 }

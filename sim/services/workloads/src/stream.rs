@@ -280,6 +280,7 @@ impl Stream {
         let bootstrap = process.bootstrap.clone();
         let mut producer = Producer::new(config.clone(), client_id.clone(), bootstrap.clone())?;
         let topic = producer.topic(&workload.topic);
+
         let timetable = Timetable::new(&workload.pace, workload.start_at, index, workload.share.of);
         Ok(Stream {
             number,
@@ -433,6 +434,7 @@ impl Stream {
         if self.stopped {
             return;
         }
+
         let mut refused: Option<(ErrorCode, Tokens)> = None;
         let free_since = self.caught_up.take().unwrap_or(now.mono);
         while self.takes_records() {
@@ -446,9 +448,11 @@ impl Stream {
                 self.caught_up = Some(now.mono);
                 break;
             }
+
             self.begin_transaction(now);
             let (sent, refusal) = self.send(now, free_since, end, io);
-            (self.next, self.outstanding) = (self.next + sent, self.outstanding + sent);
+            self.next = self.next + sent;
+            self.outstanding = self.outstanding + sent;
             let error = match refusal {
                 None => {
                     if send {
@@ -465,6 +469,7 @@ impl Stream {
                     ErrorCode::RequestTimedOut
                 }
             };
+
             let since = self.blocked.take().map_or(now.mono, |blocked| blocked.since);
             let token = if self.plan.timetable.is_some() { self.next } else { since.0 };
             self.next += 1;
@@ -480,6 +485,7 @@ impl Stream {
                 }
             }
         }
+
         if let Some((error, tokens)) = refused {
             self.refused(io, error, &tokens);
         }
@@ -500,6 +506,7 @@ impl Stream {
             }
             return (after - *next, refusal);
         }
+
         let global = plan.global(*next);
         let key = blocked.map_or_else(|| plan.workload.keys.key(global, io.rng), |blocked| blocked.key);
         let since = blocked.map_or(now.mono, |blocked| blocked.since);
@@ -522,7 +529,9 @@ impl Stream {
 
     /// Reports records that the producer never accepted.
     fn refused(&self, io: &mut Io<'_>, error: ErrorCode, tokens: &Tokens) {
-        let (producer, count, topic) = (self.number, tokens.len(), &self.plan.workload.topic);
+        let producer = self.number;
+        let count = tokens.len();
+        let topic = &self.plan.workload.topic;
         let error = errors::name(error);
         let what = format!("producer {producer}: {count} records for {}: {error}", topic.as_str());
         io.trace(TraceEvent::ClientError { what });
@@ -543,7 +552,8 @@ impl Stream {
                     io.measure(Measure::Acked { producer, tp, base_offset, intended, sent, payload, size });
                 }
                 Err(error) => {
-                    let (count, error) = (tokens.len(), error.name());
+                    let count = tokens.len();
+                    let error = error.name();
                     let what = format!("producer {producer}: {count} records for {tp}: {error}");
                     io.trace(TraceEvent::ClientError { what });
                     io.measure(Measure::Failed { producer, tp: Some(tp), intended, error });
@@ -578,6 +588,7 @@ impl Stream {
     /// Initializes the producer, ends the transaction when due, and recovers from errors.
     fn drive_transaction(&mut self, now: Now, io: &mut Io<'_>) {
         let Some(mut open) = self.transaction else { return };
+
         let until = now.mono + self.config.max_block;
         match self.producer.transaction_state().expect("the producer is transactional") {
             TransactionState::Uninitialized if open.initialize_at <= now.mono => {
@@ -586,7 +597,8 @@ impl Stream {
             TransactionState::Uninitialized | TransactionState::Initializing => {}
             TransactionState::Ready => {
                 if open.since.take().is_some() {
-                    (open.ending, open.number) = (None, open.number + 1);
+                    open.ending = None;
+                    open.number = open.number + 1;
                 }
                 self.transaction = Some(open);
                 return;
@@ -612,6 +624,7 @@ impl Stream {
             }
             TransactionState::FatalError(error) => return self.replace_producer(now, io, error),
         }
+
         self.transaction = Some(open);
         self.producer.poll(now, io);
         self.report(io);

@@ -51,7 +51,8 @@ impl Transactor {
             since: open.since,
             ending: open.ending.map(|ending| ending.commit),
         });
-        let (number, outstanding) = (self.writer.number(), self.writer.outstanding());
+        let number = self.writer.number();
+        let outstanding = self.writer.outstanding();
         ProducerView {
             number,
             outstanding,

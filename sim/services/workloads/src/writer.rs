@@ -134,6 +134,7 @@ impl Writer {
             acks: self.config.acks,
             content,
         });
+
         let header = id.to_header(self.mark);
         let record = ProducerRecord {
             timestamp: now.wall_ms,
@@ -151,6 +152,7 @@ impl Writer {
             Err(SendError::Failed(error)) => error,
             Err(SendError::NoMetadata | SendError::BufferFull) => ErrorCode::RequestTimedOut,
         };
+
         self.failed = true;
         io.history(ClientEvent::SendFailed {
             producer: self.number,
@@ -185,7 +187,8 @@ impl Writer {
                 Ok(base_offset) => ClientEvent::SendAcked { producer, sequences, tp, base_offset },
                 Err(error) => {
                     self.failed = true;
-                    let (count, name) = (sequences.len(), error.name());
+                    let count = sequences.len();
+                    let name = error.name();
                     let what = format!("producer {producer}: {count} records for {tp}: {name}");
                     io.trace(TraceEvent::ClientError { what });
                     let (error, ambiguous) = (name, error.ambiguous);

@@ -300,7 +300,8 @@ pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
         true => Box::new(std::io::stdin()),
         false => Box::new(File::open(path).map_err(|error| unreadable(path, error))?),
     };
-    let (mut source, mut bytes) = (source.take(FILE_MIB_MAX << 20), Vec::new());
+    let mut source = source.take(FILE_MIB_MAX << 20);
+    let mut bytes = Vec::new();
     source.read_to_end(&mut bytes).map_err(|error| unreadable(path, error))?;
     if source.limit() == 0 {
         return Err(ImportError::new(

@@ -114,10 +114,12 @@ impl Layout {
         if unknown == 0 || !(is_rack_aware || is_asked) {
             return;
         }
+
         let all_known = self.brokers.iter().all(|node| node.rack.is_some());
         let wanted = options.zones.unwrap_or(if all_known { 1 } else { 3 }).max(1) as usize;
         let invented = (1..).map(|zone| format!("zone-{zone}")).filter(|zone| !zones.contains(zone));
         zones.extend(invented.take(wanted.saturating_sub(zones.len())).collect::<Vec<_>>());
+
         for nodes in [&mut self.brokers, &mut self.controllers] {
             while let Some(index) = nodes.iter().position(|node| node.rack.is_none()) {
                 // Spreading the voters comes first.
@@ -131,7 +133,9 @@ impl Layout {
                 nodes[index].rack = zones.iter().min_by_key(population).cloned();
             }
         }
-        let (nodes, zones) = (counted(unknown, "node"), counted(self.zones().len(), "zone"));
+
+        let nodes = counted(unknown, "node");
+        let zones = counted(self.zones().len(), "zone");
         let caveat =
             if is_rack_aware { "" } else { "; without broker.rack, your replicas may be spread worse" };
         cluster.notes.push(format!(
@@ -154,6 +158,7 @@ fn shared_config(
         config.retain(|name, value| name != "log.dirs" || value.contains(','));
         usable.push((node, config));
     }
+
     let mut shared = Configs::new();
     for name in usable.iter().flat_map(|(_, config)| config.keys()).collect::<BTreeSet<_>>() {
         let of_controllers = OF_CONTROLLERS.iter().any(|prefix| name.starts_with(prefix));
@@ -163,6 +168,7 @@ fn shared_config(
         let values: Vec<Option<&String>> = deciding.map(|(_, config)| config.get(name)).collect();
         let votes = |value: &Option<&String>| values.iter().filter(|other| *other == value).count();
         let winner = values.iter().copied().rev().max_by_key(votes).flatten();
+
         if winner.is_none() || votes(&winner) < values.len() {
             let value = winner.map_or("the default", String::as_str);
             notes.push(format!("{name} differs between the nodes; all get {value}"));
@@ -173,6 +179,7 @@ fn shared_config(
                 "took {name} from the brokers, but the controllers differ; a cluster created with Kafka 4.1 or later uses theirs"
             ));
         }
+
         shared.extend(winner.map(|value| (name.clone(), value.clone())));
     }
     Ok(shared)

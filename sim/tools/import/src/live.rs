@@ -65,19 +65,22 @@ fn add_nodes(survey: &Survey, cluster: &mut Description) {
         Node { id: Some(broker.id), rack: broker.rack.clone(), ..node }
     });
     let mut nodes: Vec<Node> = brokers.collect();
+
     let holders: BTreeSet<i32> = survey.assignments.values().flatten().flatten().copied().collect();
     for id in holders.iter().chain(&survey.voters) {
         if !nodes.iter().any(|node| node.id == Some(*id)) {
             let is_broker = holders.contains(id);
             nodes.push(Node { id: Some(*id), is_broker, ..Node::default() });
-            cluster
-                .notes
-                .extend(is_broker.then(|| format!("broker {id} is down now, but runs in the scenario")));
+            if is_broker {
+                cluster.notes.push(format!("broker {id} is down now, but runs in the scenario"));
+            }
         }
     }
+
     for node in nodes.iter_mut().filter(|_| !survey.voters.is_empty()) {
         node.is_controller = node.id.is_some_and(|id| survey.voters.contains(&id));
     }
+
     properties::add_nodes(nodes, cluster);
     if cluster.nodes.iter().any(|node| !node.is_broker) {
         cluster.leave_out("brokers do not show them", &["the dedicated controllers' own configs".to_owned()]);

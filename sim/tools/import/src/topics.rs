@@ -23,27 +23,15 @@ pub(crate) fn fit(
 ) -> Result<(), ImportError> {
     select(cluster, &options.topics)?;
     if cluster.topics.is_empty() && !options.no_load {
-        let partitions = number(&layout.config, "num.partitions").max(Some(layout.brokers.len() as u32));
-        let replicas = number(&layout.config, "default.replication.factor")
-            .unwrap_or(layout.brokers.len().min(3) as u32);
-        cluster.topics.push(Topic {
-            name: "sample".to_owned(),
-            partitions,
-            replicas: Some(replicas),
-            ..Topic::default()
-        });
-        cluster.notes.push(format!(
-            "added the topic sample with replication factor {replicas}, since the source has no topics"
-        ));
-        if replicas > 1 && !layout.config.contains_key("default.replication.factor") {
-            cluster.notes.push("default.replication.factor is not set, so your own topics have one copy unless they ask for more".to_owned());
-        }
+        add_sample(cluster, layout);
     }
+
     let mut lowered = Vec::new();
     let mut unplaced = Vec::new();
     for topic in &mut cluster.topics {
         let sorted = left_out.sort(ConfigScope::Topic, std::mem::take(&mut topic.config));
         topic.config = sorted.map_err(|what| ImportError::new(format!("topic {}", topic.name), what))?;
+
         let or_default =
             |count: Option<u32>, name| count.or(number(&layout.config, name)).unwrap_or(1).max(1);
         let replicas = or_default(topic.replicas, "default.replication.factor");
@@ -52,7 +40,10 @@ pub(crate) fn fit(
         if topic.replicas != Some(replicas) {
             lowered.push(topic.name.clone());
         }
-        topic.assignments.iter_mut().for_each(|nodes| nodes.truncate(replicas as usize));
+
+        for nodes in &mut topic.assignments {
+            nodes.truncate(replicas as usize);
+        }
         if topic.assignments.iter().flatten().any(|id| layout.host(*id).is_none()) {
             topic.assignments.clear();
             unplaced.push(topic.name.clone());
@@ -60,9 +51,30 @@ pub(crate) fn fit(
     }
     cluster.leave_out("replica placement on ids that no broker is known to have", &unplaced);
     cluster.leave_out("replicas beyond the number of brokers", &lowered);
+
     rank(cluster);
     limit(cluster, options.partitions_max.unwrap_or(PARTITIONS_DEFAULT));
     Ok(())
+}
+
+/// Gives the load a topic.
+fn add_sample(cluster: &mut Description, layout: &Layout) {
+    let partitions = number(&layout.config, "num.partitions").max(Some(layout.brokers.len() as u32));
+    let replicas =
+        number(&layout.config, "default.replication.factor").unwrap_or(layout.brokers.len().min(3) as u32);
+    cluster.topics.push(Topic {
+        name: "sample".to_owned(),
+        partitions,
+        replicas: Some(replicas),
+        ..Topic::default()
+    });
+
+    cluster.notes.push(format!(
+        "added the topic sample with replication factor {replicas}, since the source has no topics"
+    ));
+    if replicas > 1 && !layout.config.contains_key("default.replication.factor") {
+        cluster.notes.push("default.replication.factor is not set, so your own topics have one copy unless they ask for more".to_owned());
+    }
 }
 
 fn select(cluster: &mut Description, patterns: &[String]) -> Result<(), ImportError> {

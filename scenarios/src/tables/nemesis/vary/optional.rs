@@ -159,8 +159,8 @@ mod tests {
     #[test]
     fn optional_aspects_vary_only_on_request() {
         let load = |name| crate::catalog::load(name).unwrap().unwrap();
-        let (all, usual) =
-            (drawn(&load("random-faults")), drawn(&load("exactly-once-pipeline").under_nemesis()));
+        let all = drawn(&load("random-faults"));
+        let usual = drawn(&load("exactly-once-pipeline").under_nemesis());
         for key in
             ["controllers = 1", "cleanup.policy", "max.poll.records", "delivery.timeout.ms", "delete_records"]
         {

@@ -182,9 +182,13 @@ impl ExactlyOnce {
             && ready(&self.transactor)
             && self.transactor.writer.outstanding() < MAX_OUTSTANDING
         {
-            let (transactor, work, commit_at) = (&mut self.transactor, &mut self.work, &mut self.commit_at);
-            let (records, transactions) = (&mut self.records, &mut self.transactions);
-            let (consumer, interval) = (self.source.number(), self.plan.commit_interval);
+            let transactor = &mut self.transactor;
+            let work = &mut self.work;
+            let commit_at = &mut self.commit_at;
+            let records = &mut self.records;
+            let transactions = &mut self.transactions;
+            let consumer = self.source.number();
+            let interval = self.plan.commit_interval;
             let polled = self.source.read(now, io, &mut |io, index, tp, record| {
                 if !transactor.is_active() {
                     let number = transactions.next(io);

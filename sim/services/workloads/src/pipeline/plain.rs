@@ -243,7 +243,9 @@ impl Plain {
             && self.writer.partitions().is_some()
             && self.writer.outstanding() + (self.held.len() as u64) < MAX_OUTSTANDING
         {
-            let (writer, records, work) = (&mut self.writer, &mut self.records, &mut self.work);
+            let writer = &mut self.writer;
+            let records = &mut self.records;
+            let work = &mut self.work;
             let mut held = self.at_most_once.then_some(&mut self.held);
             let polled = self.source.read(now, io, &mut |io, index, tp, record| {
                 work.add(index, record.offset);

@@ -42,7 +42,8 @@ fn copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
 
 /// Like `copies`, but counts only committed transactions.
 fn committed_copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
-    let (mut committed, mut open) = (Vec::new(), Vec::new());
+    let mut committed = Vec::new();
+    let mut open = Vec::new();
     for event in history {
         match event {
             ClientEvent::SendInvoked { content: Content::Copy { .. }, .. } => open.push(event.clone()),
@@ -180,7 +181,10 @@ fn non_transactional_pipelines_commit_before_or_after_writing() {
         let copies = copies(&history);
         assert_eq!((copies.len(), copies.values().max()), (2_000, Some(&1)));
         assert_eq!((total_committed(&bench), outcomes(&history).len()), (2_000, 0));
-        let (mut polled, mut sent, mut acked, mut committed) = (0, 0, 0, 0);
+        let mut polled = 0;
+        let mut sent = 0;
+        let mut acked = 0;
+        let mut committed = 0;
         for event in &history {
             match event {
                 ClientEvent::Polled { consumer: 30, records, .. } => polled += records.len(),

@@ -171,7 +171,8 @@ fn drain_reads_every_batch_once() {
         let mut bench = bench(cluster, vec![Arc::new(plan), drain(group, decode)]);
         bench.run_until(seconds(5));
         let mut next: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
-        let (mut read, mut sizes) = (0, [0, 0]);
+        let mut read = 0;
+        let mut sizes = [0, 0];
         for measure in &bench.world.measures {
             match measure {
                 Measure::Read { tp, base_offset, records, size, .. } => {

@@ -118,7 +118,10 @@ fn lists_are_read_and_appended_to_within_transactions() {
     bench.run_until(seconds(4));
     assert!(bench.machine.is_done());
     let history = bench.history();
-    let (mut open, mut appended, mut polled, mut polled_again) = (BTreeMap::new(), 0, 0, 0);
+    let mut open = BTreeMap::new();
+    let mut appended = 0;
+    let mut polled = 0;
+    let mut polled_again = 0;
     let mut last_append = BTreeMap::new();
     let begun =
         |event: &ClientEvent| matches!(event, ClientEvent::Transaction(TransactionEvent::Begun { .. }));

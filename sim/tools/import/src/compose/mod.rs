@@ -254,7 +254,8 @@ fn share_quorum(a: &Node, b: &Node) -> bool {
         let entries = lists.flat_map(|list| list.split(',')).filter_map(|server| server.rsplit('@').next());
         entries.map(|server| server.trim().to_owned()).collect()
     };
-    let (ours, theirs) = (servers(a), servers(b));
+    let ours = servers(a);
+    let theirs = servers(b);
     let are_single = ours.len() == 1 && a.is_controller && b.is_controller && a.id == b.id;
     ours.is_empty() || theirs.is_empty() || (!are_single && ours.iter().any(|server| theirs.contains(server)))
 }

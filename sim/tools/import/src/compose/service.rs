@@ -60,6 +60,7 @@ impl Service {
     pub fn apply(&mut self, definition: &Yaml, context: &Context) {
         let mut unset = std::mem::take(&mut self.unset);
         let scope = &mut Scope { layers: &[&context.variables], unset: &mut unset };
+
         for (field, value) in definition.fields() {
             match field {
                 "image" => merge_text(&mut self.image, value, scope),
@@ -96,6 +97,7 @@ impl Service {
                 _ => {}
             }
         }
+
         self.unset = unset;
     }
 

@@ -111,6 +111,7 @@ fn flattened(list: &Value) -> Option<Vec<Value>> {
 fn compute(name: &str, arguments: &[Value]) -> Option<Value> {
     let text = |index: usize| arguments.get(index)?.text();
     let numbers = || arguments.iter().map(Value::number).collect::<Option<Vec<f64>>>().map(Vec::into_iter);
+
     Some(match (name, arguments) {
         ("join", [_, Value::List(items)]) if items.len() == 1 => items[0].clone(),
         ("join", [separator, list]) => {

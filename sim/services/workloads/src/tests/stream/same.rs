@@ -228,7 +228,8 @@ proptest! {
         let plain = OneByOne::new(&plan, case.rate, values, &cluster);
         let mut plain = Bench::new(cluster, |_, _| plain);
         plain.run_until(seconds(4));
-        let (mut plain, mut quick) = (sent(&plain), sent(&quick));
+        let mut plain = sent(&plain);
+        let mut quick = sent(&quick);
         if reuse {
             // Template records share the batch's first timestamp, even after a split.
             for (_, _, _, batches) in plain.iter_mut().chain(&mut quick) {
