@@ -26,6 +26,8 @@ pub(crate) struct Description {
     pub is_partial: bool,
     /// True if the nodes get their racks at run time.
     pub has_zones: bool,
+    /// True if a service runs the brokers, and may set configs that neither the source nor its manual shows.
+    pub has_hidden_defaults: bool,
     /// The features that are below their highest level.
     pub features: BTreeMap<&'static str, i16>,
     pub topics: Vec<Topic>,

@@ -6,7 +6,7 @@ use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 
 use crate::description::{BROKERS_MAX, Description, Node, counted, listed, number};
-use crate::{Failure, ImportError, Options};
+use crate::{FailingPart, ImportError, Options};
 
 /// The configs that need as many brokers as they say, with Kafka's defaults.
 const REPLICA_COUNTS: [(&str, u32); 4] = [
@@ -41,7 +41,7 @@ impl Layout {
         let mut layout = Layout { brokers, controllers, config };
         layout.count_brokers(cluster, options)?;
         layout.ensure_quorum(&mut cluster.notes);
-        layout.fit_replica_counts(&mut cluster.notes);
+        layout.fit_replica_counts(cluster);
         layout.fill_racks(cluster, options);
         Ok(layout)
     }
@@ -76,7 +76,9 @@ impl Layout {
             ));
         }
         if count != known {
-            cluster.topics.iter_mut().for_each(|topic| topic.assignments.clear());
+            for topic in &mut cluster.topics {
+                topic.assignments.clear();
+            }
         }
         self.brokers.resize(count as usize, Node { is_broker: true, ..Node::default() });
         Ok(())
@@ -84,32 +86,42 @@ impl Layout {
 
     fn ensure_quorum(&mut self, notes: &mut Vec<String>) {
         if !self.nodes().any(|node| node.is_controller) {
-            self.brokers.iter_mut().take(3).for_each(|node| node.is_controller = true);
+            for node in self.brokers.iter_mut().take(3) {
+                node.is_controller = true;
+            }
             let count = counted(self.brokers.len().min(3), "broker");
             notes.push(format!("assumed that the controllers run on {count}, since the source names none"));
         }
     }
 
-    fn fit_replica_counts(&mut self, notes: &mut Vec<String>) {
+    fn fit_replica_counts(&mut self, cluster: &mut Description) {
         let brokers = self.brokers.len() as u32;
-        let excessive = REPLICA_COUNTS
-            .iter()
-            .filter(|(name, default)| number(&self.config, name).unwrap_or(*default) > brokers);
-        let names: Vec<String> = excessive.map(|(name, _)| (*name).to_owned()).collect();
-        if !names.is_empty() {
-            notes.push(format!(
-                "lowered to {brokers} (a real cluster of this size could not use the topics): {}",
-                listed(&names)
-            ));
+        let mut unusable = Vec::new();
+        let mut unknown = Vec::new();
+        for (name, default) in REPLICA_COUNTS {
+            let given = number(&self.config, name);
+            if given.unwrap_or(default) > brokers {
+                let names =
+                    if given.is_none() && cluster.has_hidden_defaults { &mut unknown } else { &mut unusable };
+                names.push(name.to_owned());
+                self.config.insert(name.to_owned(), brokers.to_string());
+            }
         }
-        self.config.extend(names.into_iter().map(|name| (name, brokers.to_string())));
+
+        let reasons = [
+            (unusable, "a real cluster of this size could not use the topics"),
+            (unknown, "Kafka's defaults need more brokers; `trial import --bootstrap` shows your service's"),
+        ];
+        for (names, why) in reasons.iter().filter(|(names, _)| !names.is_empty()) {
+            cluster.notes.push(format!("lowered to {brokers} ({why}): {}", listed(names)));
+        }
     }
 
     /// Gives every node a rack if any needs one, always choosing the emptiest.
     fn fill_racks(&mut self, cluster: &mut Description, options: &Options) {
         let mut zones = self.zones();
         let is_rack_aware = cluster.has_zones || !zones.is_empty();
-        let is_asked = options.zones.is_some() || matches!(options.failure, Some(Failure::Zone(_)));
+        let is_asked = options.zones.is_some() || matches!(options.failure, Some(FailingPart::Zone(_)));
         let unknown = self.nodes().filter(|node| node.rack.is_none()).count();
         if unknown == 0 || !(is_rack_aware || is_asked) {
             return;

@@ -38,7 +38,7 @@ use trial_scenarios::server_properties::LeftOut;
 use description::Description;
 use layout::Layout;
 
-pub use options::{Failure, Options, PARTITIONS_DEFAULT};
+pub use options::{FailingPart, Options, PARTITIONS_DEFAULT};
 
 /// A scenario that has been checked.
 #[derive(Clone, Debug)]

@@ -20,7 +20,7 @@ pub struct Options {
     /// The limit on all topics' partitions together. Defaults to [`PARTITIONS_DEFAULT`].
     pub partitions_max: Option<u32>,
     /// The fault to add.
-    pub failure: Option<Failure>,
+    pub failure: Option<FailingPart>,
     /// Leaves out the producers and consumers if true.
     pub no_load: bool,
     /// The active profiles of compose files. Defaults to `COMPOSE_PROFILES`.
@@ -31,7 +31,7 @@ pub struct Options {
 
 /// The part of the cluster that loses power.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Failure {
+pub enum FailingPart {
     /// The named zone, or else the one with the most controllers and brokers.
     Zone(Option<String>),
     /// The leader of the first topic's first partition.
@@ -40,16 +40,16 @@ pub enum Failure {
     Controller,
 }
 
-impl FromStr for Failure {
+impl FromStr for FailingPart {
     type Err = &'static str;
 
-    fn from_str(text: &str) -> Result<Failure, Self::Err> {
+    fn from_str(text: &str) -> Result<FailingPart, Self::Err> {
         let (kind, name) =
             text.split_once(['=', ':']).map_or((text, None), |(kind, name)| (kind, Some(name)));
         match (kind.to_ascii_lowercase().as_str(), name) {
-            ("zone" | "rack" | "az", name) => Ok(Failure::Zone(name.map(str::to_owned))),
-            ("broker", None) => Ok(Failure::Broker),
-            ("controller", None) => Ok(Failure::Controller),
+            ("zone" | "rack" | "az", name) => Ok(FailingPart::Zone(name.map(str::to_owned))),
+            ("broker", None) => Ok(FailingPart::Broker),
+            ("controller", None) => Ok(FailingPart::Controller),
             _ => Err("expected zone, zone=NAME, broker or controller"),
         }
     }

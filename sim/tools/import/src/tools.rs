@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_scenarios::server_properties::Configs;
 
 use crate::description::{Description, Topic, listed};
-use crate::shell::{Call, Trace, is_known, name_length};
+use crate::shell::{Invocation, Trace, is_known, name_length};
 
 /// Parts of the names of the tools.
 pub(crate) const TOOLS: [&str; 2] = ["kafka-topics", "kafka-configs"];
@@ -30,7 +30,7 @@ struct Arguments {
 }
 
 impl Arguments {
-    fn of(call: &Call) -> Arguments {
+    fn of(call: &Invocation) -> Arguments {
         let [with_value, flags] = if call.words[0].contains("kafka-topics") { OF_TOPICS } else { OF_CONFIGS };
         let names = || with_value.split(' ').chain(flags.split(' '));
 

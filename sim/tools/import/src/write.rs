@@ -10,7 +10,7 @@ use trial_scenarios::write::{ClusterSpec, Draft, FaultTarget, Section};
 use crate::description::{Description, Node, Topic, counted, listed, number};
 use crate::layout::Layout;
 use crate::topics::LOADED_MAX;
-use crate::{Failure, ImportError, Imported, Options};
+use crate::{FailingPart, ImportError, Imported, Options};
 
 /// Records per second, over all topics.
 const RATE: u32 = 200;
@@ -160,17 +160,17 @@ fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> Section {
 
 /// The fault's target, and its description.
 fn target(
-    failure: &Failure,
+    failure: &FailingPart,
     cluster: &Description,
     layout: &Layout,
 ) -> Result<(FaultTarget, String), ImportError> {
     Ok(match (failure, cluster.topics.first()) {
-        (Failure::Controller, _) => (FaultTarget::Controller, "The active controller".to_owned()),
-        (Failure::Broker, None) => (FaultTarget::Host("broker-1".to_owned()), "A broker".to_owned()),
-        (Failure::Broker, Some(Topic { name, .. })) => {
+        (FailingPart::Controller, _) => (FaultTarget::Controller, "The active controller".to_owned()),
+        (FailingPart::Broker, None) => (FaultTarget::Host("broker-1".to_owned()), "A broker".to_owned()),
+        (FailingPart::Broker, Some(Topic { name, .. })) => {
             (FaultTarget::LeaderOf(format!("{name}-0")), format!("The leader of {name}-0"))
         }
-        (Failure::Zone(wanted), _) => {
+        (FailingPart::Zone(wanted), _) => {
             let zones = Vec::from_iter(layout.zones());
             let weight = |zone: &&String| {
                 let nodes: Vec<&Node> =

@@ -6,7 +6,7 @@ use super::project::{Content, Mounts, Project};
 use super::service::Service;
 use crate::description::{Description, Topic};
 use crate::images::{Image, Maker};
-use crate::shell::{self, Call, Trace};
+use crate::shell::{self, Invocation, Trace};
 use crate::tools::TOOLS;
 use crate::{ImportError, files, properties};
 
@@ -61,7 +61,7 @@ impl Container {
         [name, hostname, container_name].into_iter().filter(|host| !host.is_empty()).cloned()
     }
 
-    fn launches(&self) -> impl Iterator<Item = &Call> {
+    fn launches(&self) -> impl Iterator<Item = &Invocation> {
         self.trace
             .calls
             .iter()
@@ -214,7 +214,7 @@ impl Container {
     }
 }
 
-fn is_direct(launch: &Call) -> bool {
+fn is_direct(launch: &Invocation) -> bool {
     launch.words[0].contains(LAUNCHERS[0])
 }
 

@@ -100,7 +100,9 @@ pub(crate) fn read(
     others.sort_by_key(|other| !tools::creates_topics(&other.trace));
     let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
     for server in &servers {
-        server.image().release().into_iter().for_each(|release| cluster.set_release(release));
+        if let Some(release) = server.image().release() {
+            cluster.set_release(release);
+        }
         server.listed_topics(cluster);
         add_script(server, &other_hosts, cluster);
     }

@@ -3,18 +3,18 @@
 use super::values::{Values, is_known_key};
 
 /// A top-level value of the old layout that stands for a config.
-pub(super) struct Setting {
+pub(super) struct ChartValue {
     pub key: &'static str,
     pub config: &'static str,
     /// The chart's default, if it differs from Kafka's and matters.
     pub default: Option<&'static str>,
 }
 
-const fn setting(key: &'static str, config: &'static str, default: Option<&'static str>) -> Setting {
-    Setting { key, config, default }
+const fn setting(key: &'static str, config: &'static str, default: Option<&'static str>) -> ChartValue {
+    ChartValue { key, config, default }
 }
 
-pub(super) const OLD_SETTINGS: [Setting; 21] = [
+pub(super) const OLD_SETTINGS: [ChartValue; 21] = [
     setting("autoCreateTopicsEnable", "auto.create.topics.enable", None),
     setting("defaultReplicationFactor", "default.replication.factor", None),
     setting("deleteTopicEnable", "delete.topic.enable", Some("false")),

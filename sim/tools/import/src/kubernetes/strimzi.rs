@@ -64,7 +64,9 @@ pub(super) fn read(
     if let Some(servers) = zookeepers.filter(|_| !cluster.nodes.iter().any(|node| node.is_controller)) {
         cluster.replace_zookeeper(servers as usize);
         let mut zones = zones(&zookeeper, &spec).into_iter().cycle();
-        cluster.nodes.iter_mut().filter(|node| node.is_controller).for_each(|node| node.rack = zones.next());
+        for node in cluster.nodes.iter_mut().filter(|node| node.is_controller) {
+            node.rack = zones.next();
+        }
         if is_ephemeral(&zookeeper) {
             cluster.warn_of_ephemeral_storage("ZooKeeper");
         }

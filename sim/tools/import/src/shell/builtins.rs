@@ -5,7 +5,7 @@ use std::rc::Rc;
 use super::syntax::Simple;
 use super::tokens::{Token, tokens};
 use super::words::{name_length, range};
-use super::{Call, Entry, Jump, Shell, Status, UNKNOWN, Variable, is_known};
+use super::{Entry, Invocation, Jump, Shell, Status, UNKNOWN, Variable, is_known};
 
 const DECLARATIONS: [&str; 5] = ["export", "local", "declare", "readonly", "typeset"];
 const SHELLS: [&str; 5] = ["sh", "bash", "ash", "dash", "zsh"];
@@ -128,7 +128,7 @@ impl Shell<'_> {
         let texts: Vec<&str> = arguments.iter().map(String::as_str).collect();
         match (file_name(program), &texts[..]) {
             ("true" | ":", _) => return Status::Success,
-            ("false", _) => return Status::Failure,
+            ("false", _) => return Status::FailingPart,
             ("[" | "[[", [condition @ .., _]) | ("test", condition) => return test(condition),
             ("grep" | "egrep" | "pgrep", _) | ("command", ["-v", ..]) => return Status::Unknown,
             ("read" | "mapfile" | "readarray", _) => return self.read(&texts, input),
@@ -218,8 +218,11 @@ impl Shell<'_> {
         self.spend(self.exported.len() / 4);
         let exported =
             self.exported.iter().filter_map(|name| Some((name.clone(), self.variable(name)?.to_owned())));
-        let call =
-            Call { words: words.to_vec(), environment: exported.collect(), is_certain: self.is_certain };
+        let call = Invocation {
+            words: words.to_vec(),
+            environment: exported.collect(),
+            is_certain: self.is_certain,
+        };
         self.trace.calls.push(call);
     }
 
@@ -228,7 +231,9 @@ impl Shell<'_> {
         let Some(line) = input.filter(|line| {
             !line.contains('\n') && flags.iter().all(|flag| ["-r", "-a", "-ra"].contains(flag))
         }) else {
-            names.iter().for_each(|name| self.set(name, UNKNOWN.to_owned()));
+            for name in names {
+                self.set(name, UNKNOWN.to_owned());
+            }
             return Status::Unknown;
         };
 
@@ -320,7 +325,7 @@ fn test(condition: &[&str]) -> Status {
         }
         _ => None,
     };
-    holds().map_or(Status::Unknown, |holds| if holds { Status::Success } else { Status::Failure })
+    holds().map_or(Status::Unknown, |holds| if holds { Status::Success } else { Status::FailingPart })
 }
 
 /// Computes `cut -dX -fN`, whose options are given without spaces.

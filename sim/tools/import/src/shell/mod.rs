@@ -27,7 +27,7 @@ const ROUNDS_MAX: u32 = 200;
 #[derive(Debug, Default)]
 pub(crate) struct Trace {
     /// The calls of the programs that were asked for.
-    pub calls: Vec<Call>,
+    pub calls: Vec<Invocation>,
     /// The names of the `.properties` files that the script writes or edits.
     pub edited: BTreeSet<String>,
     /// The scripts that it starts and that could not be found.
@@ -38,7 +38,7 @@ pub(crate) struct Trace {
 
 /// One start of a program.
 #[derive(Debug)]
-pub(crate) struct Call {
+pub(crate) struct Invocation {
     /// The program and its arguments.
     pub words: Vec<String>,
     pub environment: Configs,
@@ -91,7 +91,7 @@ pub(crate) fn is_known(text: &str) -> bool {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Status {
     Success,
-    Failure,
+    FailingPart,
     /// A program that is meant to succeed.
     Likely,
     /// A question about the running system.
@@ -190,8 +190,8 @@ impl Shell<'_> {
             Command::List(commands) => return self.list(commands),
             Command::Not(inner) => {
                 return match self.run(inner) {
-                    Status::Success => Status::Failure,
-                    Status::Failure => Status::Success,
+                    Status::Success => Status::FailingPart,
+                    Status::FailingPart => Status::Success,
                     _ => Status::Unknown,
                 };
             }
@@ -199,7 +199,7 @@ impl Shell<'_> {
             Command::If { condition, then, otherwise } => match self.run(condition) {
                 _ if self.jump.is_some() => {}
                 Status::Success => return self.run(then),
-                Status::Failure => return self.run(otherwise),
+                Status::FailingPart => return self.run(otherwise),
                 _ => {
                     self.maybe(&[then, otherwise]);
                     return Status::Unknown;
@@ -226,7 +226,7 @@ impl Shell<'_> {
         for (link, command) in commands {
             match (link, status) {
                 _ if self.jump.is_some() => break,
-                (Link::And, Status::Failure) | (Link::Or, Status::Success | Status::Likely) => {}
+                (Link::And, Status::FailingPart) | (Link::Or, Status::Success | Status::Likely) => {}
                 (Link::And | Link::Or, Status::Unknown) => self.maybe(&[command]),
                 _ => {
                     self.input = self.output.take().filter(|_| *link == Link::Pipe);
@@ -282,7 +282,7 @@ impl Shell<'_> {
         for _ in 0..ROUNDS_MAX {
             let before = self.variables.clone();
             match self.run(condition) {
-                Status::Failure => return,
+                Status::FailingPart => return,
                 Status::Success if !self.round(body) || self.variables == before => return,
                 Status::Success => {}
                 _ => break,
@@ -319,8 +319,9 @@ mod tests {
         let container = Container { environment: &environment, read: &read, programs: &["tool"] };
         let trace = container.follow(&["bash", "-ec", script].map(str::to_owned));
 
-        let shown =
-            |call: &Call| format!("{}{}", if call.is_certain { "" } else { "?" }, call.words[1..].join("|"));
+        let shown = |call: &Invocation| {
+            format!("{}{}", if call.is_certain { "" } else { "?" }, call.words[1..].join("|"))
+        };
         let calls: Vec<String> = trace.calls.iter().map(shown).collect();
         calls.join("; ") + if trace.is_incomplete { "..." } else { "" }
     }

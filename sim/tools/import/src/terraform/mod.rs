@@ -15,8 +15,8 @@ use std::rc::Rc;
 use crate::description::Description;
 use crate::{ImportError, Options, files};
 use folder::{Folder, files_in};
-use module::{Module, Session};
-use plan::Plan;
+use module::{Evaluation, Module};
+use plan::FoundResources;
 use value::{Fields, Value};
 
 /// A file of Terraform's.
@@ -73,7 +73,7 @@ pub(crate) fn read(
 
     let (with_clusters, others): (Vec<_>, Vec<_>) =
         plans.into_iter().partition(|(_, plan)| !plan.clusters.is_empty());
-    let mut taken: Vec<&Plan> = others.iter().map(|(_, plan)| plan).collect();
+    let mut taken: Vec<&FoundResources> = others.iter().map(|(_, plan)| plan).collect();
     if let Some((plan, chosen)) = choose(&with_clusters, options, cluster)? {
         chosen.describe(options, cluster)?;
         taken.insert(0, plan);
@@ -86,17 +86,19 @@ pub(crate) fn read(
 
     for plan in taken {
         cluster.notes.extend(plan.notes.clone());
-        plan.topics.iter().for_each(|topic| msk::add_topic(topic, cluster));
+        for topic in &plan.topics {
+            msk::add_topic(topic, cluster);
+        }
     }
     Ok(())
 }
 
 /// Picks a cluster by its name or its address. With several root modules, the folder comes first.
 fn choose<'a>(
-    plans: &'a [(&PathBuf, Plan)],
+    plans: &'a [(&PathBuf, FoundResources)],
     options: &Options,
     cluster: &mut Description,
-) -> Result<Option<(&'a Plan, &'a msk::Cluster)>, ImportError> {
+) -> Result<Option<(&'a FoundResources, &'a msk::MskCluster)>, ImportError> {
     let mut all = Vec::new();
     let mut names = Vec::new();
     for (folder, plan) in plans {
@@ -110,7 +112,7 @@ fn choose<'a>(
         }
     }
 
-    let is_wanted = |(_, found): &&(&Plan, &msk::Cluster)| {
+    let is_wanted = |(_, found): &&(&FoundResources, &msk::MskCluster)| {
         options.cluster.as_deref().is_some_and(|wanted| {
             found.name.as_deref() == Some(wanted) || found.address.rsplit('.').next() == Some(wanted)
         })
@@ -126,16 +128,16 @@ fn plan(
     named: &[&Source],
     variables: &[&Source],
     options: &Options,
-) -> Result<Plan, ImportError> {
-    let session = Session::default();
+) -> Result<FoundResources, ImportError> {
+    let session = Evaluation::default();
     let folder = Rc::new(Folder::read(path, named)?);
-    let mut plan = Plan::default();
+    let mut plan = FoundResources::default();
     let inputs =
         inputs(&Module::new(&session, path, folder.clone(), Fields::new()), variables, options, &mut plan)?;
     plan.add(&Module::new(&session, path, folder.clone(), inputs), "")?;
 
     // Someone who names the file of one cluster does not mean that of its neighbor.
-    let is_named = |found: &msk::Cluster| named.iter().any(|source| source.path == found.file);
+    let is_named = |found: &msk::MskCluster| named.iter().any(|source| source.path == found.file);
     if plan.clusters.iter().any(is_named) {
         plan.clusters.retain(is_named);
     }
@@ -157,7 +159,7 @@ fn inputs<'a>(
     root: &'a Module<'a>,
     named: &[&Source],
     options: &Options,
-    plan: &mut Plan,
+    plan: &mut FoundResources,
 ) -> Result<Fields, ImportError> {
     let mut inputs = Fields::new();
     for (variable, text) in &options.variables {

@@ -20,13 +20,13 @@ const INSTANCES_MAX: u32 = 10_000;
 
 /// The state that all modules of an import share.
 #[derive(Default)]
-pub(super) struct Session {
+pub(super) struct Evaluation {
     folders: RefCell<BTreeMap<PathBuf, Rc<Folder>>>,
     steps: Cell<usize>,
     depth: Cell<u32>,
 }
 
-impl Session {
+impl Evaluation {
     /// Returns false once the import has had its share of work.
     pub fn spend(&self, steps: usize) -> bool {
         self.steps.set(self.steps.get() + steps);
@@ -64,7 +64,7 @@ impl Session {
 }
 
 pub(super) struct Module<'a> {
-    pub session: &'a Session,
+    pub session: &'a Evaluation,
     /// The folder in which Terraform would run.
     pub root: &'a Path,
     pub folder: Rc<Folder>,
@@ -79,7 +79,7 @@ pub(super) struct Instance {
 }
 
 impl<'a> Module<'a> {
-    pub fn new(session: &'a Session, root: &'a Path, folder: Rc<Folder>, inputs: Fields) -> Module<'a> {
+    pub fn new(session: &'a Evaluation, root: &'a Path, folder: Rc<Folder>, inputs: Fields) -> Module<'a> {
         Module { session, root, folder, inputs, known: RefCell::default() }
     }
 

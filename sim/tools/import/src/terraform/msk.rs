@@ -16,7 +16,7 @@ const CONTROLLERS: u32 = 3;
 const VOLUME: &str = "gp3";
 
 /// A cluster's arguments, whether a resource or a module gives them.
-pub(super) struct Cluster {
+pub(super) struct MskCluster {
     pub address: String,
     pub name: Option<String>,
     pub file: PathBuf,
@@ -30,12 +30,12 @@ pub(super) struct Cluster {
     properties: Value,
 }
 
-impl Cluster {
-    pub fn of_resource(address: String, file: &Path, arguments: &Value) -> Cluster {
+impl MskCluster {
+    pub fn of_resource(address: String, file: &Path, arguments: &Value) -> MskCluster {
         let group = arguments.at(&["broker_node_group_info"]);
         let sizes =
             [group.at(&["storage_info", "ebs_storage_info", "volume_size"]), group.at(&["ebs_volume_size"])];
-        Cluster {
+        MskCluster {
             address,
             name: arguments.at(&["cluster_name"]).text(),
             file: file.to_owned(),
@@ -50,7 +50,7 @@ impl Cluster {
     }
 
     /// `terraform-aws-modules/msk-kafka-cluster/aws`
-    pub fn of_aws_module(address: String, file: &Path, inputs: &Value) -> Cluster {
+    pub fn of_aws_module(address: String, file: &Path, inputs: &Value) -> MskCluster {
         let sizes = [
             inputs.at(&["broker_node_storage_info", "ebs_storage_info", "volume_size"]),
             inputs.at(&["broker_node_ebs_volume_size"]),
@@ -59,18 +59,18 @@ impl Cluster {
             Some(false) => properties_at(&inputs.at(&["configuration_arn"])),
             _ => inputs.at(&["configuration_server_properties"]),
         };
-        Cluster {
+        MskCluster {
             name: inputs.at(&["name"]).text(),
             subnets: inputs.at(&["broker_node_client_subnets"]),
             instance_type: inputs.at(&["broker_node_instance_type"]),
             volume_gib: first_set(sizes),
             properties,
-            ..Cluster::of_resource(address, file, inputs)
+            ..MskCluster::of_resource(address, file, inputs)
         }
     }
 
     /// `cloudposse/msk-apache-kafka-cluster/aws`
-    pub fn of_cloud_posse_module(address: String, file: &Path, inputs: &Value) -> Cluster {
+    pub fn of_cloud_posse_module(address: String, file: &Path, inputs: &Value) -> MskCluster {
         let subnets = inputs.at(&["subnet_ids"]);
         let per_zone = first_set([inputs.at(&["broker_per_zone"]), Value::Number(1.0)]);
         let zones = call("length", std::slice::from_ref(&subnets));
@@ -79,26 +79,26 @@ impl Cluster {
             (None, _) => per_zone,
             (_, None) => zones,
         };
-        Cluster {
+        MskCluster {
             name: inputs.at(&["name"]).text(),
             brokers: first_set([inputs.at(&["number_of_broker_nodes"]), product]),
             subnets,
             instance_type: inputs.at(&["broker_instance_type"]),
             volume_gib: first_set([inputs.at(&["broker_volume_size"]), Value::Number(1_000.0)]),
             properties: inputs.at(&["properties"]),
-            ..Cluster::of_resource(address, file, inputs)
+            ..MskCluster::of_resource(address, file, inputs)
         }
     }
 
     /// `angelabad/msk-cluster/aws`
-    pub fn of_angelabad_module(address: String, file: &Path, inputs: &Value) -> Cluster {
-        Cluster {
+    pub fn of_angelabad_module(address: String, file: &Path, inputs: &Value) -> MskCluster {
+        MskCluster {
             brokers: inputs.at(&["number_of_nodes"]),
             subnets: inputs.at(&["client_subnets"]),
             instance_type: inputs.at(&["instance_type"]),
             volume_gib: first_set([inputs.at(&["volume_size"]), Value::Number(1_000.0)]),
             properties: inputs.at(&["server_properties"]),
-            ..Cluster::of_resource(address, file, inputs)
+            ..MskCluster::of_resource(address, file, inputs)
         }
     }
 
@@ -143,7 +143,9 @@ impl Cluster {
         }
 
         let controllers = cluster.nodes.iter_mut().filter(|node| node.is_controller);
-        controllers.zip(0..).for_each(|(node, index)| node.rack = zone(index));
+        for (node, index) in controllers.zip(0..) {
+            node.rack = zone(index);
+        }
         cluster.notes.push(format!(
             "assumed {CONTROLLERS} controllers in {CONTROLLERS} zones, which MSK manages and does not show"
         ));
@@ -180,16 +182,29 @@ impl Cluster {
             );
         }
 
-        let defaults = [
+        let mut defaults = vec![
             ("auto.create.topics.enable", false.to_string()),
             ("default.replication.factor", replicas.to_string()),
             ("min.insync.replicas", (replicas - 1).to_string()),
-            ("num.network.threads", 5.to_string()),
-            ("num.replica.fetchers", 2.to_string()),
             ("unclean.leader.election.enable", (!is_tiered && !self.is_express()).to_string()),
         ];
+        defaults.extend(self.thread_defaults().map(|(name, count)| (name, count.to_string())));
+
+        cluster.has_hidden_defaults = true;
         cluster.notes.push("took MSK's defaults for the configs that the files do not set".to_owned());
         defaults.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+    }
+
+    /// The threads of Express brokers grow with their size. AWS documents no number of fetchers for them.
+    fn thread_defaults(&self) -> [(&'static str, u32); 2] {
+        if !self.is_express() {
+            return [("num.network.threads", 5), ("num.replica.fetchers", 2)];
+        }
+
+        let kind = self.instance_type.text().unwrap_or_default();
+        let multiple = kind.rsplit('.').next().and_then(|size| size.strip_suffix("xlarge"));
+        let vcpus = multiple.map_or(2, |multiple| 4 * u32::from(multiple.parse::<u8>().unwrap_or(1)));
+        [("num.network.threads", vcpus.max(8)), ("num.io.threads", (2 * vcpus).max(8))]
     }
 
     fn own_config(&self, place: &str, cluster: &mut Description) -> Result<Configs, ImportError> {

@@ -6,7 +6,7 @@ use std::rc::Rc;
 
 use super::folder::Definition;
 use super::module::{Instance, Module};
-use super::msk::Cluster;
+use super::msk::MskCluster;
 use super::value::{Fields, Value};
 use crate::foreign::LIVE;
 use crate::{ImportError, files};
@@ -26,8 +26,8 @@ const OTHER_SERVICES: [(&str, &str); 7] = [
 
 /// The parts of a root module that concern Kafka.
 #[derive(Default)]
-pub(super) struct Plan {
-    pub clusters: Vec<Cluster>,
+pub(super) struct FoundResources {
+    pub clusters: Vec<MskCluster>,
     /// The arguments of `aws_msk_topic` and `kafka_topic`.
     pub topics: Vec<Value>,
     pub notes: Vec<String>,
@@ -37,7 +37,7 @@ pub(super) struct Plan {
     pub called: BTreeSet<PathBuf>,
 }
 
-impl Plan {
+impl FoundResources {
     /// Adds the blocks of `module`, whose addresses start with `prefix`.
     pub fn add<'a>(&mut self, module: &'a Module<'a>, prefix: &str) -> Result<(), ImportError> {
         for (address, block) in &module.folder.definitions {
@@ -46,7 +46,7 @@ impl Plan {
             match kind {
                 "aws_msk_cluster" => {
                     for (address, arguments) in self.instances(module, &address, block) {
-                        self.clusters.push(Cluster::of_resource(address, &block.file, &arguments));
+                        self.clusters.push(MskCluster::of_resource(address, &block.file, &arguments));
                     }
                 }
                 "aws_msk_topic" | "kafka_topic" => {
@@ -162,13 +162,13 @@ impl Plan {
 
         let read = match () {
             () if source.contains("terraform-aws-modules/") && source.contains("msk-kafka-cluster") => {
-                Cluster::of_aws_module
+                MskCluster::of_aws_module
             }
             () if source.contains("cloudposse/") && source.contains("msk-apache-kafka-cluster") => {
-                Cluster::of_cloud_posse_module
+                MskCluster::of_cloud_posse_module
             }
             () if source.contains("angelabad/") && source.contains("msk-cluster") => {
-                Cluster::of_angelabad_module
+                MskCluster::of_angelabad_module
             }
             () => {
                 let what = format!(

@@ -6,7 +6,7 @@ mod operators;
 mod terraform;
 
 use expect_test::{expect, expect_file};
-use trial_import::{Failure, Options, from_files};
+use trial_import::{FailingPart, Options, from_files};
 use trial_scenarios::Scenario;
 
 /// Imports a folder with these files. Returns the scenario or the error, without the folder's path.
@@ -52,7 +52,7 @@ fn assert_has(text: &str, wanted: &[&str]) {
 }
 
 fn zone_failure() -> Options {
-    Options { failure: Some(Failure::Zone(None)), ..Options::default() }
+    Options { failure: Some(FailingPart::Zone(None)), ..Options::default() }
 }
 
 fn broker(id: u32, more: &str) -> String {

@@ -77,6 +77,25 @@ resource "kafka_topic" "all" {
 }
 
 #[test]
+fn express_brokers_get_threads_by_their_size() {
+    let of_type = |kind| outline(&[("main.tf", &CLUSTER.replace("kafka.m5.large", kind))], &[]);
+    assert_has(
+        &of_type("express.m7g.large"),
+        &["network.threads = 8", "!fetchers", "election.enable = false"],
+    );
+    assert_has(&of_type("express.m7g.4xlarge"), &["io.threads = 32", "network.threads = 16"]);
+}
+
+#[test]
+fn two_brokers_of_msk_are_not_called_unusable() {
+    let two = CLUSTER.replace("= 3 }", "= 2 }");
+    assert_has(
+        &outline(&[("main.tf", &two)], &[]),
+        &["lowered to 2 (Kafka's defaults need", "!could not use"],
+    );
+}
+
+#[test]
 fn modules_are_followed_or_known() {
     let local = "module \"kafka\" {\n source = \"../msk\"\n brokers = 6\n isr = 1\n}";
     assert_has(
