@@ -78,7 +78,9 @@ pub(crate) fn bytes_rate(per_s: u64) -> String {
 /// Merges the produce latencies of all loads.
 pub(crate) fn merged(run: &BenchRun) -> Histogram {
     let mut all = Histogram::default();
-    run.loads.iter().for_each(|load| all.merge(&load.produce));
+    for load in &run.loads {
+        all.merge(&load.produce);
+    }
     all
 }
 
@@ -107,7 +109,9 @@ pub fn latencies(run: &BenchRun, terms: Terms) -> String {
 pub(crate) fn latencies_of(run: &BenchRun, terms: Terms) -> String {
     let Terms { items, done, .. } = terms;
     let mut read = Histogram::default();
-    run.loads.iter().flat_map(|load| &load.groups).for_each(|group| read.merge(&group.end_to_end));
+    for group in run.loads.iter().flat_map(|load| &load.groups) {
+        read.merge(&group.end_to_end);
+    }
     let produce = merged(run);
     let (share, ppm) =
         if produce.percentile(990_000).is_some() { ("99 %", 990_000) } else { ("half", 500_000) };

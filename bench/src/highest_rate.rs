@@ -9,18 +9,18 @@ use crate::answer::{
     Terms, acked_rate, bytes_per_1000_s, bytes_rate, latencies_of, merged, rate_name, throughput, was_reached,
 };
 use crate::limits;
-use crate::question::Answer;
-use crate::search::Search;
-use crate::session::Stage;
+use crate::question::BenchAnswer;
+use crate::search::RateSearch;
+use crate::session::BenchStage;
 
 /// Searches below the unthrottled throughput, then measures half of the rate it found.
 ///
 /// Run [`HighestRate::next_stage`] and pass the result to [`HighestRate::record`] until there is no next
 /// stage, then call [`HighestRate::answer`].
 pub struct HighestRate {
-    base: Stage,
+    base: BenchStage,
     p99: Option<Span>,
-    search: Search,
+    search: RateSearch,
     /// The unthrottled run, then the runs of the search.
     runs: Vec<BenchRun>,
     best: Option<usize>,
@@ -29,19 +29,19 @@ pub struct HighestRate {
 
 impl HighestRate {
     /// The stage to run before [`HighestRate::new`].
-    pub fn unthrottled(base: &Stage) -> Stage {
+    pub fn unthrottled(base: &BenchStage) -> BenchStage {
         let paces = vec![Pace::Unlimited; base.paces.len()];
-        Stage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
+        BenchStage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
     }
 
     /// Starts a search below the throughput of the `unthrottled` run.
-    pub fn new(base: Stage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
-        let search = Search::below(throughput(&unthrottled));
+    pub fn new(base: BenchStage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
+        let search = RateSearch::below(throughput(&unthrottled));
         HighestRate { base, p99, search, runs: vec![unthrottled], best: None, half: None }
     }
 
     /// Returns the stage to run next, or `None` at the end.
-    pub fn next_stage(&self) -> Option<Stage> {
+    pub fn next_stage(&self) -> Option<BenchStage> {
         let half = self
             .search
             .found()
@@ -57,7 +57,7 @@ impl HighestRate {
             let records = u128::from(rate.records_per_1000_s()) * u128::from(share) / u128::from(total);
             Pace::Steady(Rate::per_1000_s(records.max(1) as u64))
         });
-        Some(Stage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
+        Some(BenchStage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
     }
 
     /// Takes the result of [`HighestRate::next_stage`].
@@ -78,7 +78,7 @@ impl HighestRate {
     }
 
     /// Sums up the runs so far.
-    pub fn answer(mut self, terms: Terms, interrupted: bool) -> Answer {
+    pub fn answer(mut self, terms: Terms, interrupted: bool) -> BenchAnswer {
         let bound = self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", span(p99.0)));
         let answer = match self.search.found().zip(self.best) {
             None if interrupted => "Interrupted before a sustainable rate was found.".to_owned(),
@@ -103,7 +103,7 @@ impl HighestRate {
         };
 
         self.runs.extend(self.half);
-        Answer {
+        BenchAnswer {
             question: format!("the highest sustained rate{bound}"),
             answer,
             runs: self.runs,
@@ -137,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_latency_bound_limits_the_rate_even_with_few_samples() {
-        let mut search = HighestRate::new(Stage::default(), Some(Span::from_millis(300)), run(900));
+        let mut search = HighestRate::new(BenchStage::default(), Some(Span::from_millis(300)), run(900));
         while let Some(stage) = search.next_stage() {
             let [Pace::Steady(rate)] = &stage.paces[..] else { panic!("{stage:?}") };
             search.record(run(rate.records / 1_000));

@@ -2,7 +2,7 @@
 //!
 //! - [`Load`](load::Load) describes the topics, producers and consumers.
 //! - [`plan`] takes the loads and the question from flags, a scenario or OpenMessaging files.
-//! - [`Session`](session::Session) runs the clients on any engine, one stage at a time.
+//! - [`BenchSession`](session::BenchSession) runs the clients on any engine, one stage at a time.
 //! - [`question`] plans the stages needed to answer a question.
 //! - [`calibrate`] fits a simulated machine to a real cluster.
 //!

@@ -17,7 +17,7 @@ use crate::answer::{rate_name, throughput};
 use crate::load::Load;
 use crate::meter::Meter;
 use crate::miniature::Miniature;
-use crate::question::Question;
+use crate::question::BenchQuestion;
 
 /// The range of the bound on unread requests, which is otherwise a quarter of the memory budget. Its lower end is a
 /// producer's `buffer.memory`, at which Kafka's producer would block.
@@ -30,12 +30,12 @@ const EXCESS_BYTES: (u64, u64) = (32 << 20, 512 << 20);
 pub(crate) fn admit(
     scenario: &Scenario,
     loads: &[Load],
-    question: &Question,
+    question: &BenchQuestion,
     measured: Span,
     miniature: bool,
 ) -> Result<(), TooLarge> {
     let (length, smaller_logs) = match question {
-        Question::Backlog { after } => {
+        BenchQuestion::Backlog { after } => {
             (*after, "shorten the backlog (--backlog 10s), lower --rate, add --miniature or use --bootstrap")
         }
         _ => (measured, "lower --rate, --duration or retention, add --miniature or use --bootstrap"),
@@ -43,7 +43,7 @@ pub(crate) fn admit(
 
     let mut footprint = idle(scenario, loads);
     // The other questions change the rate or the configs from stage to stage.
-    if matches!(question, Question::Backlog { .. } | Question::Latency) {
+    if matches!(question, BenchQuestion::Backlog { .. } | BenchQuestion::Latency) {
         footprint.logs = loads.iter().map(|load| log_bytes(scenario, load, length, miniature)).sum();
     }
     footprint.admit_or(smaller_logs)
@@ -74,7 +74,7 @@ fn log_bytes(scenario: &Scenario, load: &Load, length: Span, miniature: bool) ->
         return 0.0;
     };
 
-    let slowest = |stages: &[trial_workloads::Stage]| {
+    let slowest = |stages: &[trial_workloads::PaceStep]| {
         stages.iter().flat_map(|stage| [stage.from, stage.to]).map(per_ns).fold(f64::INFINITY, f64::min)
     };
     let records_per_ns = match &load.pace {

@@ -35,7 +35,7 @@ pub struct LoadNames {
 /// Collects client measurements, separately for each load.
 #[derive(Clone, Debug)]
 pub struct Meter {
-    loads: Vec<Load>,
+    loads: Vec<MeteredLoad>,
     /// Maps each topic to its load index and its index within that load.
     topics: BTreeMap<TopicName, (usize, usize)>,
     /// Load and group index of each consumer, by consumer number.
@@ -55,7 +55,7 @@ pub struct Meter {
 }
 
 #[derive(Clone, Debug)]
-struct Load {
+struct MeteredLoad {
     name: String,
     groups: Vec<String>,
     /// Indexed by topic, then partition.
@@ -114,7 +114,7 @@ impl Meter {
         for (index, load) in loads.iter().enumerate() {
             topics.extend(load.topics.iter().cloned().zip((0..).map(|place| (index, place))));
         }
-        let loads = loads.iter().map(|load| Load {
+        let loads = loads.iter().map(|load| MeteredLoad {
             name: load.name.clone(),
             groups: load.groups.clone(),
             partitions: load.topics.iter().map(|_| Vec::new()).collect(),
@@ -137,7 +137,8 @@ impl Meter {
 
     /// Registers the load and group of consumers that are about to start.
     pub fn consumers(&mut self, first: u32, count: u32, load: usize, group: usize) {
-        let (first, end) = (first as usize, (first + count) as usize);
+        let end = (first + count) as usize;
+        let first = first as usize;
         if self.consumers.len() < end {
             self.consumers.resize(end, None);
         }
@@ -155,7 +156,9 @@ impl Meter {
         if let Some(pushback) = &mut self.pushback {
             pushback.throttles = Throttles::default();
         }
-        self.loads.iter_mut().for_each(|load| load.latest = Latest::default());
+        for load in &mut self.loads {
+            load.latest = Latest::default();
+        }
     }
 
     /// Returns each group's lag: the number of acknowledged records it has not read yet.
@@ -181,7 +184,7 @@ impl Meter {
     /// Ends the measurement and returns the result of each load.
     pub fn end(&mut self, status: &[LoadStatus]) -> Vec<LoadResult> {
         self.measuring = false;
-        let result = |(load, status): (&mut Load, &LoadStatus)| {
+        let result = |(load, status): (&mut MeteredLoad, &LoadStatus)| {
             let total = std::mem::replace(&mut load.total, Totals::new(load.groups.len()));
             let groups = load.groups.iter().zip(total.groups).zip(&status.lags);
 
@@ -215,7 +218,7 @@ impl Meter {
     /// Ends an interval and returns its figures for each load.
     pub fn interval(&mut self, (from, now): (Time, Time), status: &[LoadStatus]) -> Vec<BenchInterval> {
         let measured = self.measuring;
-        let close = |(load, status): (&mut Load, &LoadStatus)| {
+        let close = |(load, status): (&mut MeteredLoad, &LoadStatus)| {
             let latest = std::mem::take(&mut load.latest);
             let forgotten = Time(now.0.saturating_sub(UNMATCHED_READ_TTL.0));
             for partition in load.partitions.iter_mut().flatten() {
@@ -265,7 +268,7 @@ impl Meter {
         self.halted.as_ref()
     }
 
-    fn partition(&mut self, tp: &TopicPartition) -> Option<(&mut Load, usize)> {
+    fn partition(&mut self, tp: &TopicPartition) -> Option<(&mut MeteredLoad, usize)> {
         let (load, topic) = *self.topics.get(&tp.topic)?;
         let load = &mut self.loads[load];
         let partitions = &mut load.partitions[topic];
@@ -365,7 +368,7 @@ impl Totals {
     }
 }
 
-impl Load {
+impl MeteredLoad {
     fn read(&mut self, group: usize, at: Time, intended: &[Intended], measuring: bool) {
         record(&mut self.latest.end_to_end, at, intended);
         if measuring {
@@ -528,7 +531,9 @@ mod tests {
         record(&mut whole, Time(25_000_000), &[run]);
         assert_eq!(whole.count(), 10_000);
         let mut each = Histogram::default();
-        (0..10_000).for_each(|n| each.record(25_000_000 - run.nth(n).0));
+        for n in 0..10_000 {
+            each.record(25_000_000 - run.nth(n).0);
+        }
         for ppm in [10_000, 500_000, 990_000] {
             let a = whole.percentile(ppm).expect("enough");
             let b = each.percentile(ppm).expect("enough");

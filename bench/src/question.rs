@@ -13,11 +13,11 @@ use trial_world::{Engine, World};
 use crate::answer::{Terms, best_codec, best_of, latencies, merged, peak};
 use crate::highest_rate::HighestRate;
 use crate::load::Properties;
-use crate::session::{ProgressListener, Session, SessionError, Stage};
+use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError};
 
 /// The question that a benchmark should answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Question {
+pub enum BenchQuestion {
     /// Latency under the configured load.
     Latency,
     /// The highest sustained rate, and the latency at half that rate.
@@ -43,15 +43,15 @@ pub enum Question {
     },
 }
 
-impl Question {
+impl BenchQuestion {
     /// Returns the number of runs needed; an estimate for a rate search.
     pub fn runs(&self) -> u64 {
         match self {
-            Question::Latency => 2,
-            Question::Backlog { .. } => 2,
-            Question::HighestRate { .. } => 7,
-            Question::Sweep { values, .. } => values.len() as u64,
-            Question::Codecs => CODECS.len() as u64,
+            BenchQuestion::Latency => 2,
+            BenchQuestion::Backlog { .. } => 2,
+            BenchQuestion::HighestRate { .. } => 7,
+            BenchQuestion::Sweep { values, .. } => values.len() as u64,
+            BenchQuestion::Codecs => CODECS.len() as u64,
         }
     }
 }
@@ -67,7 +67,7 @@ pub enum Side {
 
 /// An answer and the runs behind it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Answer {
+pub struct BenchAnswer {
     /// The question, in a few words.
     pub question: String,
     /// The answer, in one sentence.
@@ -95,32 +95,32 @@ const CODECS: [(&str, Option<(&str, &str)>); 13] = [
     ("gzip", Some(("compression.gzip.level", "9"))),
 ];
 
-impl Session<World<Member>> {
+impl BenchSession<World<Member>> {
     /// Runs the stages needed to answer `question` on a simulated cluster.
     ///
     /// # Errors
     /// [`SessionError`].
     pub fn ask(
         &mut self,
-        question: &Question,
+        question: &BenchQuestion,
         reuse: bool,
         progress: &mut dyn ProgressListener,
-    ) -> Result<Answer, SessionError> {
+    ) -> Result<BenchAnswer, SessionError> {
         ask(self, question, reuse, progress)
     }
 }
 
-impl Session<Driver<Member, Remote>> {
+impl BenchSession<Driver<Member, Remote>> {
     /// Runs the stages needed to answer `question` on a real cluster, then stops the clients.
     ///
     /// # Errors
     /// [`SessionError`].
     pub fn ask(
         &mut self,
-        question: &Question,
+        question: &BenchQuestion,
         reuse: bool,
         progress: &mut dyn ProgressListener,
-    ) -> Result<Answer, SessionError> {
+    ) -> Result<BenchAnswer, SessionError> {
         self.meter.pushback = Some(Default::default());
         let answer = ask(self, question, reuse, progress);
         // A group can only be deleted once its members have left, so they stop after an error too.
@@ -131,19 +131,19 @@ impl Session<Driver<Member, Remote>> {
 
 /// Private so that it is compiled here: the `release` profile optimizes the calling crate for size.
 fn ask<E: Engine<Member>>(
-    session: &mut Session<E>,
-    question: &Question,
+    session: &mut BenchSession<E>,
+    question: &BenchQuestion,
     reuse: bool,
     progress: &mut dyn ProgressListener,
-) -> Result<Answer, SessionError> {
+) -> Result<BenchAnswer, SessionError> {
     let paces: Vec<Pace> = session.loads().iter().map(|load| load.pace.clone()).collect();
-    let base_stage = Stage { paces, consumes: true, reuse, ..Stage::default() };
+    let base_stage = BenchStage { paces, consumes: true, reuse, ..BenchStage::default() };
     let no_acks =
         session.loads().iter().any(|load| load.producer.get("acks").is_some_and(|acks| acks == "0"));
     let terms = if no_acks { Terms::NO_ACKS } else { Terms::KAFKA };
 
     match question {
-        Question::Latency => {
+        BenchQuestion::Latency => {
             let cycle = base_stage.paces.iter().filter_map(cycle).max();
             let run = match cycle {
                 None => session.run(&base_stage, progress)?,
@@ -151,7 +151,7 @@ fn ask<E: Engine<Member>>(
                     // A varying rate is measured from start to end, so let consumers join their groups first.
                     let calm = vec![Pace::Steady(Rate::per_second(100)); base_stage.paces.len()];
                     let before =
-                        Stage { name: "consumers join".to_owned(), paces: calm, ..base_stage.clone() };
+                        BenchStage { name: "consumers join".to_owned(), paces: calm, ..base_stage.clone() };
                     session.run_for(&before, JOIN_TIME, progress)?;
                     session.await_assignment(progress)?;
                     session.run_for(&base_stage, cycle, progress)?
@@ -160,9 +160,9 @@ fn ask<E: Engine<Member>>(
 
             let mut answer = session.excess.answer(&run).unwrap_or_else(|| latencies(&run, terms));
             answer.extend(cycle.and_then(|_| peak(&run)).map(|peak| format!(" {peak}")));
-            Ok(Answer { question: "record latency".to_owned(), answer, runs: vec![run], best: Some(0) })
+            Ok(BenchAnswer { question: "record latency".to_owned(), answer, runs: vec![run], best: Some(0) })
         }
-        Question::HighestRate { p99 } => {
+        BenchQuestion::HighestRate { p99 } => {
             let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress)?;
             let mut search = HighestRate::new(base_stage, *p99, unthrottled);
             while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
@@ -170,35 +170,35 @@ fn ask<E: Engine<Member>>(
             }
             Ok(search.answer(terms, progress.is_interrupted()))
         }
-        Question::Sweep { of, setting, values } => {
+        BenchQuestion::Sweep { of, setting, values } => {
             let with = |value: &String| {
                 let config = Properties::from([(setting.clone(), value.clone())]);
                 let name = format!("{setting}={value}");
                 match of {
-                    Side::Producer => Stage { name, producer: config, ..base_stage.clone() },
-                    Side::Consumer => Stage { name, consumer: config, ..base_stage.clone() },
+                    Side::Producer => BenchStage { name, producer: config, ..base_stage.clone() },
+                    Side::Consumer => BenchStage { name, consumer: config, ..base_stage.clone() },
                 }
             };
             let stages = values.iter().map(with).collect();
 
             let runs = all(session, stages, progress)?;
             let (best, answer) = best_of(&runs, if setting == "acks" { Terms::KAFKA } else { terms });
-            Ok(Answer { question: format!("the effect of {setting}"), answer, runs, best })
+            Ok(BenchAnswer { question: format!("the effect of {setting}"), answer, runs, best })
         }
-        Question::Codecs => {
+        BenchQuestion::Codecs => {
             let with = |(codec, level): &(&str, Option<(&str, &str)>)| {
                 let mut producer = Properties::from([("compression.type".to_owned(), (*codec).to_owned())]);
                 producer.extend(level.map(|(key, value)| (key.to_owned(), value.to_owned())));
                 let name = level.map_or((*codec).to_owned(), |(_, value)| format!("{codec} {value}"));
                 // Compress every batch, as a real application would.
-                Stage { name, producer, reuse: false, ..base_stage.clone() }
+                BenchStage { name, producer, reuse: false, ..base_stage.clone() }
             };
 
             let runs = all(session, CODECS.iter().map(with).collect(), progress)?;
             let (best, answer) = best_codec(&runs);
-            Ok(Answer { question: "the best codec for these records".to_owned(), answer, runs, best })
+            Ok(BenchAnswer { question: "the best codec for these records".to_owned(), answer, runs, best })
         }
-        Question::Backlog { after } => backlog(session, &base_stage, *after, progress),
+        BenchQuestion::Backlog { after } => backlog(session, &base_stage, *after, progress),
     }
 }
 
@@ -218,8 +218,8 @@ fn cycle(pace: &Pace) -> Option<Span> {
 
 /// Runs the stages in order, stopping early if interrupted.
 fn all<E: Engine<Member>>(
-    session: &mut Session<E>,
-    stages: Vec<Stage>,
+    session: &mut BenchSession<E>,
+    stages: Vec<BenchStage>,
     progress: &mut dyn ProgressListener,
 ) -> Result<Vec<BenchRun>, SessionError> {
     let mut runs = Vec::new();
@@ -234,15 +234,15 @@ fn all<E: Engine<Member>>(
 
 /// Builds a backlog, then lets consumers drain it while producers keep running.
 fn backlog<E: Engine<Member>>(
-    session: &mut Session<E>,
-    base_stage: &Stage,
+    session: &mut BenchSession<E>,
+    base_stage: &BenchStage,
     after: Span,
     progress: &mut dyn ProgressListener,
-) -> Result<Answer, SessionError> {
-    let alone = Stage { name: "nobody reads".to_owned(), consumes: false, ..base_stage.clone() };
+) -> Result<BenchAnswer, SessionError> {
+    let alone = BenchStage { name: "nobody reads".to_owned(), consumes: false, ..base_stage.clone() };
     let before = session.run_for(&alone, after, progress)?;
 
-    let together = Stage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
+    let together = BenchStage { name: "consumers catch up".to_owned(), ..base_stage.clone() };
     let most = after.times(10).max(Span::from_secs(60));
     let run = session.run_until_read(&together, most, progress)?;
 
@@ -273,5 +273,5 @@ fn backlog<E: Engine<Member>>(
         }
         None => "Consumers do not catch up: they read no faster than producers write.".to_owned(),
     };
-    Ok(Answer { question, answer, runs: vec![before, run], best: Some(1) })
+    Ok(BenchAnswer { question, answer, runs: vec![before, run], best: Some(1) })
 }

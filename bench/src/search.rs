@@ -9,21 +9,21 @@ const LOWEST: u64 = 1_000;
 
 /// A binary search over rates, in steps of one record per 1,000 seconds.
 ///
-/// Call [`Search::next`], run at that rate, and pass the result to [`Search::tried`]. Repeat until `next`
+/// Call [`RateSearch::next`], run at that rate, and pass the result to [`RateSearch::tried`]. Repeat until `next`
 /// returns `None`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Search {
+pub struct RateSearch {
     holds: Option<u64>,
     fails: u64,
     tried: bool,
 }
 
-impl Search {
+impl RateSearch {
     /// Starts a search below `ceiling`, the throughput of unthrottled producers.
-    pub fn below(ceiling: Rate) -> Search {
+    pub fn below(ceiling: Rate) -> RateSearch {
         let ceiling = ceiling.records_per_1000_s();
         // The ceiling itself may be sustainable.
-        Search { holds: None, fails: ceiling + ceiling / PRECISION, tried: false }
+        RateSearch { holds: None, fails: ceiling + ceiling / PRECISION, tried: false }
     }
 
     /// Returns the next rate to try; `None` once the search has converged or no rate is sustainable.
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     fn search(ceiling: u64, limit: u64) -> (Option<u64>, usize) {
-        let mut search = Search::below(Rate::per_1000_s(ceiling));
+        let mut search = RateSearch::below(Rate::per_1000_s(ceiling));
         let mut tries = 0;
         while let Some(rate) = search.next() {
             search.tried(rate, rate.records <= limit);

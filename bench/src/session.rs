@@ -69,7 +69,7 @@ pub struct Timing {
 
 /// One combination of rates and configs, measured separately.
 #[derive(Clone, Debug, Default)]
-pub struct Stage {
+pub struct BenchStage {
     /// The label that identifies the stage in reports.
     pub name: String,
     /// The send rate of each load.
@@ -87,7 +87,7 @@ pub struct Stage {
 /// Receives a benchmark's progress and can interrupt it.
 pub trait ProgressListener {
     /// Called at the end of each interval.
-    fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]);
+    fn interval(&mut self, stage: &BenchStage, phase: Phase, latest: &[BenchInterval]);
     /// Returns true if the benchmark should stop.
     fn is_interrupted(&self) -> bool;
     /// Returns the CPU time used by this process, in ns; `None` if clients are simulated.
@@ -99,7 +99,7 @@ pub trait ProgressListener {
 pub struct Unattended;
 
 impl ProgressListener for Unattended {
-    fn interval(&mut self, _stage: &Stage, _phase: Phase, _latest: &[BenchInterval]) {}
+    fn interval(&mut self, _stage: &BenchStage, _phase: Phase, _latest: &[BenchInterval]) {}
 
     fn is_interrupted(&self) -> bool {
         false
@@ -137,7 +137,7 @@ struct Client {
 
 /// The benchmark's clients and the engine that connects them to the cluster.
 #[derive(Clone)]
-pub struct Session<E> {
+pub struct BenchSession<E> {
     /// Runs the clients, and also the brokers if they are simulated.
     pub engine: E,
     bootstrap: Vec<Endpoint>,
@@ -160,7 +160,7 @@ pub struct Session<E> {
     site: Option<Site>,
 }
 
-impl<E: Engine<Member>> Session<E> {
+impl<E: Engine<Member>> BenchSession<E> {
     /// Creates a session with no clients yet. The last argument is `(0, 1)` unless several client machines share the
     /// load.
     pub fn new(
@@ -169,14 +169,14 @@ impl<E: Engine<Member>> Session<E> {
         loads: Vec<Load>,
         timing: Timing,
         (part, parts): (u32, u32),
-    ) -> Session<E> {
+    ) -> BenchSession<E> {
         let measured = |load: &Load| LoadNames {
             name: load.name.clone(),
             topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
             groups: load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect(),
         };
         let meter = Meter::new(&loads.iter().map(measured).collect::<Vec<_>>());
-        Session {
+        BenchSession {
             engine,
             bootstrap,
             loads,
@@ -197,10 +197,10 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Puts the clients on simulated machines.
-    pub(crate) fn at(mut self, site: Site) -> Session<E> {
+    pub(crate) fn at(mut self, site: Site) -> BenchSession<E> {
         self.meter.omitted_bytes =
             site.miniature.map(|miniature| miniature.omitted_bytes()).unwrap_or_default();
-        Session { site: Some(site), ..self }
+        BenchSession { site: Some(site), ..self }
     }
 
     /// Lets time pass without measuring.
@@ -220,7 +220,7 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), progress)
@@ -232,7 +232,7 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run_for(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         length: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
@@ -245,11 +245,21 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run_until_read(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         most: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
+    }
+
+    /// Measures the stage that [`BenchSession::begin`] started, for `length`. Its clients keep running.
+    pub(crate) fn measure_for(
+        &mut self,
+        stage: &BenchStage,
+        length: Span,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<BenchRun, SessionError> {
+        self.observe(stage, Span::ZERO, End::After(length), progress)
     }
 
     fn apply(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
@@ -274,7 +284,7 @@ impl<E: Engine<Member>> Session<E> {
 
     fn run_stage(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         warmup_max: Span,
         end: End,
         progress: &mut dyn ProgressListener,
@@ -288,7 +298,7 @@ impl<E: Engine<Member>> Session<E> {
     /// Warms up and measures the running clients.
     fn observe(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         warmup_max: Span,
         end: End,
         progress: &mut dyn ProgressListener,
@@ -396,7 +406,7 @@ impl<E: Engine<Member>> Session<E> {
     /// Runs for one interval and records its figures.
     fn interval(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         phase: Phase,
         series: &mut [Vec<BenchInterval>],
         progress: &mut dyn ProgressListener,
@@ -436,7 +446,7 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Returns each load's offered rate, backlog and lag.
-    fn status(&self, stage: &Stage) -> Vec<LoadStatus> {
+    fn status(&self, stage: &BenchStage) -> Vec<LoadStatus> {
         let mut status: Vec<LoadStatus> = self
             .loads
             .iter()
@@ -479,8 +489,8 @@ fn offered(pace: &Pace, within: Span) -> Option<u64> {
 /// Divides a pace's rate by `parts`.
 fn part(pace: &Pace, parts: u64) -> Pace {
     let slower = |rate: Rate| Rate { per: rate.per.times(parts), ..rate };
-    let stages = |stages: &[trial_workloads::Stage]| {
-        let slower = |stage: &trial_workloads::Stage| trial_workloads::Stage {
+    let stages = |stages: &[trial_workloads::PaceStep]| {
+        let slower = |stage: &trial_workloads::PaceStep| trial_workloads::PaceStep {
             from: slower(stage.from),
             to: slower(stage.to),
             length: stage.length,

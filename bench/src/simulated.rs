@@ -11,8 +11,8 @@ use trial_world::{Credits, Hardware, Latency, MachineProfile, World, WorldConfig
 use crate::load::{Group, Load, Properties, Topic};
 use crate::memory;
 use crate::miniature::Miniature;
-use crate::question::Question;
-use crate::session::{Session, Timing};
+use crate::question::BenchQuestion;
+use crate::session::{BenchSession, Timing};
 
 /// A cluster that cannot be simulated.
 #[derive(Debug, thiserror::Error)]
@@ -106,13 +106,17 @@ impl Site {
 
     /// Adapts the config of the producer with this number, and returns its machine.
     pub fn producer(&self, number: u32, config: &mut Properties) -> MachineProfile {
-        self.miniature.iter().for_each(|miniature| miniature.shrink_producer(config));
+        if let Some(miniature) = &self.miniature {
+            miniature.shrink_producer(config);
+        }
         self.fleet.client(config, number % self.zones)
     }
 
     /// Adapts the config of the consumer with this number, and returns its machine.
     pub fn consumer(&self, number: u32, config: &mut Properties) -> MachineProfile {
-        self.miniature.iter().for_each(|miniature| miniature.shrink_consumer(config));
+        if let Some(miniature) = &self.miniature {
+            miniature.shrink_consumer(config);
+        }
         if self.reads_nearby {
             config.entry("client.rack".to_owned()).or_insert_with(|| rack(number % self.zones));
         }
@@ -136,7 +140,7 @@ pub fn form(
     loads: &[Load],
     timing: Timing,
     seed: u64,
-) -> Result<Session<World<Member>>, SimulatedError> {
+) -> Result<BenchSession<World<Member>>, SimulatedError> {
     let site = site(setup, loads);
     let scenario = describe(setup.cluster.clone(), loads, &site)?;
     memory::idle(&scenario, loads).admit()?;
@@ -145,7 +149,7 @@ pub fn form(
     config.link.latency = LINK;
     let unformed = || trial_memory::spent().map_or(SimulatedError::NotFormed, SimulatedError::from);
     let world = cluster::formed(&scenario, config)?.ok_or_else(unformed)?;
-    let mut session = Session::new(world, cluster::bootstrap(&scenario), loads.to_vec(), timing, (0, 1));
+    let mut session = BenchSession::new(world, cluster::bootstrap(&scenario), loads.to_vec(), timing, (0, 1));
     session.wait(SETTLE)?;
     Ok(session.at(site))
 }
@@ -157,7 +161,7 @@ pub fn form(
 pub fn admit(
     setup: &Setup,
     loads: &[Load],
-    question: &Question,
+    question: &BenchQuestion,
     timing: Timing,
 ) -> Result<(), SimulatedError> {
     let site = site(setup, loads);
@@ -187,7 +191,9 @@ fn describe(mut cluster: ClusterSpec, loads: &[Load], site: &Site) -> Result<Sce
             cluster.config.entry(name.to_owned()).or_insert_with(|| cluster.nodes.to_string());
         }
     }
-    site.miniature.iter().for_each(|miniature| miniature.shrink_broker(&mut cluster.config));
+    if let Some(miniature) = &site.miniature {
+        miniature.shrink_broker(&mut cluster.config);
+    }
 
     let mut scenario = Scenario::from_draft("the benchmark's cluster", &draft(&cluster, loads))?;
     scenario.machine.fleet = Some(site.fleet.clone());

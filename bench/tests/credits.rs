@@ -1,7 +1,7 @@
 //! Tests that burst credits do not hide an overload from a benchmark.
 
 use trial_bench::load::{Load, Properties, Topic};
-use trial_bench::session::{Stage, Timing, Unattended};
+use trial_bench::session::{BenchStage, Timing, Unattended};
 use trial_bench::simulated::{self, Setup};
 use trial_node::Span;
 use trial_reports::{BenchRun, RunState};
@@ -39,13 +39,13 @@ fn run(credits: Credits, quiet: Span) -> BenchRun {
     let setup = Setup { miniature: true, ..Setup::new(ClusterSpec::new(1, Properties::new()), hardware) };
     let timing = Timing { interval: SECOND, warmup_max: Span::ZERO, measured: SECOND };
     let mut session = simulated::form(&setup, &[load], timing, 1).unwrap();
-    let stage = |pace| Stage { paces: vec![pace], ..Stage::default() };
-    let trickle = trial_workloads::Stage::steady(Rate { records: 1, per: SECOND }, quiet);
-    let paces = [trickle, trial_workloads::Stage::steady(RATE, SECOND.times(9))];
-    session.measure(&stage(Pace::Unlimited), SECOND.times(9), &mut Unattended).unwrap();
-    session.begin(&stage(Pace::Stages(paces.into()))).unwrap();
-    session.measure(&stage(Pace::Unlimited), quiet + SECOND, &mut Unattended).unwrap();
-    session.measure(&stage(Pace::Steady(RATE)), SECOND, &mut Unattended).unwrap()
+    let stage = |pace| BenchStage { paces: vec![pace], ..BenchStage::default() };
+    let trickle = trial_workloads::PaceStep::steady(Rate { records: 1, per: SECOND }, quiet);
+    let paces = [trickle, trial_workloads::PaceStep::steady(RATE, SECOND.times(9))];
+    session.measure(&stage(Pace::Unlimited), SECOND.times(9), SECOND, &mut Unattended).unwrap();
+    session.start_stage(&stage(Pace::Stages(paces.into()))).unwrap();
+    session.measure(&stage(Pace::Unlimited), quiet + SECOND, SECOND, &mut Unattended).unwrap();
+    session.measure(&stage(Pace::Steady(RATE)), SECOND, SECOND, &mut Unattended).unwrap()
 }
 
 #[test]

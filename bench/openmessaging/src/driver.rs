@@ -54,7 +54,7 @@ pub(super) struct Driver {
 }
 
 /// A config and its location in the file.
-struct Setting {
+struct DriverProperty {
     field: &'static str,
     line: usize,
     name: String,
@@ -134,9 +134,9 @@ impl Driver {
         file: &Path,
         fields: &Fields<'_>,
         field: &'static str,
-    ) -> Result<Vec<Setting>, OpenmessagingError> {
+    ) -> Result<Vec<DriverProperty>, OpenmessagingError> {
         let all = settings(file, fields, field)?;
-        for (index, Setting { name, value, .. }) in all.iter().enumerate() {
+        for (index, DriverProperty { name, value, .. }) in all.iter().enumerate() {
             if all[index + 1..].iter().any(|later| later.name == *name && later.value != *value) {
                 self.ignored.push(format!("{field}: {name} is given twice; the last value counts"));
             }
@@ -145,8 +145,8 @@ impl Driver {
     }
 
     /// Adds a topic config.
-    fn topic(&mut self, file: &Path, setting: Setting) -> Result<(), OpenmessagingError> {
-        let Setting { name, value, .. } = &setting;
+    fn topic(&mut self, file: &Path, setting: DriverProperty) -> Result<(), OpenmessagingError> {
+        let DriverProperty { name, value, .. } = &setting;
         match ConfigScope::Topic.check(name, value, trial_node::Behavior::default()) {
             Ok(_) => self.topic_config.insert(setting.name, setting.value),
             Err(ConfigError::Unsupported { .. }) => {
@@ -162,10 +162,10 @@ impl Driver {
     fn client(
         &mut self,
         file: &Path,
-        setting: &Setting,
+        setting: &DriverProperty,
         clients: &[Client],
     ) -> Result<(), OpenmessagingError> {
-        let Setting { name, value, .. } = setting;
+        let DriverProperty { name, value, .. } = setting;
         if is_connection(name) {
             let before = self.connection.insert(name.clone(), value.clone());
             if before.is_some_and(|before| before != *value) {
@@ -214,7 +214,7 @@ impl Driver {
     }
 
     /// Validates the collected producer and consumer configs.
-    fn check(&self, file: &Path, settings: &[Setting]) -> Result<(), OpenmessagingError> {
+    fn check(&self, file: &Path, settings: &[DriverProperty]) -> Result<(), OpenmessagingError> {
         let mut consumer = self.consumer.clone();
         consumer.insert("group.id".to_owned(), "a subscription".to_owned());
         for (client, configs) in [(Client::Producer, &self.producer), (Client::Consumer, &consumer)] {
@@ -232,7 +232,7 @@ impl Driver {
     }
 }
 
-impl Setting {
+impl DriverProperty {
     fn wrong(&self, file: &Path, what: impl std::fmt::Display) -> OpenmessagingError {
         OpenmessagingError::new(file, self.line, format!("{}: {what}", self.field))
     }
@@ -273,13 +273,13 @@ fn settings(
     file: &Path,
     fields: &Fields<'_>,
     field: &'static str,
-) -> Result<Vec<Setting>, OpenmessagingError> {
+) -> Result<Vec<DriverProperty>, OpenmessagingError> {
     let Some((value, text)) = fields.value(field)? else { return Ok(Vec::new()) };
     let line = |line: usize| value.line + if value.is_literal { line } else { 0 };
     let read = properties::parse(text.as_bytes()).map_err(|error| {
         OpenmessagingError::new(file, line(error.line), format!("{field}: {}", error.what))
     })?;
-    let setting = |property: properties::Entry| Setting {
+    let setting = |property: properties::Entry| DriverProperty {
         field,
         line: line(property.line),
         name: property.key,

@@ -93,7 +93,9 @@ fn result(
     series("publishErrorRate", &|_| json!(failed));
 
     let mut end_to_end = Histogram::default();
-    load.groups.iter().for_each(|group| end_to_end.merge(&group.end_to_end));
+    for group in &load.groups {
+        end_to_end.merge(&group.end_to_end);
+    }
     latencies(&mut result, "publishLatency", Unit::Ms, &load.produce, &entries, |at| at.produce.as_ref());
     latencies(&mut result, "publishDelayLatency", Unit::Us, &load.waiting, &entries, |_| None);
     latencies(&mut result, "endToEndLatency", Unit::Ms, &end_to_end, &entries, |at| at.end_to_end.as_ref());
@@ -119,7 +121,9 @@ fn entries(series: &[BenchInterval]) -> Vec<Entry<'_>> {
     }
     if entries.len() > 1 && entries.last().is_some_and(|last| length(last) <= ENTRY_NS / 2) {
         let rest = entries.pop().unwrap_or_default();
-        entries.last_mut().into_iter().for_each(|last| last.extend(&rest));
+        if let Some(last) = entries.last_mut() {
+            last.extend(&rest);
+        }
     }
     entries
 }

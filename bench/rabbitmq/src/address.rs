@@ -18,14 +18,14 @@ const CONNECTION_SETTINGS: [&str; 5] =
 pub struct Address {
     pub(super) uri: AMQPUri,
     /// Maximum unacknowledged messages per consumer.
-    pub prefetch: Setting,
+    pub prefetch: AddressOption,
     /// Maximum unconfirmed messages per producer.
-    pub unconfirmed: Setting,
+    pub unconfirmed: AddressOption,
 }
 
 /// A client setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Setting {
+pub struct AddressOption {
     /// The effective value.
     pub value: u32,
     /// True if set in the address, false if defaulted.
@@ -111,7 +111,7 @@ impl Address {
             uri.vhost = "/".to_owned();
         }
 
-        let mut ours = CLIENT_SETTINGS.map(|(_, value, _)| Setting { value, given: false });
+        let mut ours = CLIENT_SETTINGS.map(|(_, value, _)| AddressOption { value, given: false });
         let query = text.split_once('?').map_or("", |(_, query)| query);
         for pair in query.split('&').filter(|pair| !pair.is_empty()) {
             let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
@@ -127,7 +127,7 @@ impl Address {
             let number = value.trim().replace([',', '_'], "").parse().ok();
             let number = number.filter(|number| (1..=most).contains(number));
             let value = number.ok_or_else(|| AddressError::Value { name, most, value: value.to_owned() })?;
-            ours[place] = Setting { value, given: true };
+            ours[place] = AddressOption { value, given: true };
         }
 
         let [prefetch, unconfirmed] = ours;
@@ -190,8 +190,8 @@ mod tests {
     #[test]
     fn settings_follow_a_question_mark() {
         let address = Address::parse("amqp://localhost?Prefetch=1,000&heartbeat=10").unwrap();
-        assert_eq!(address.prefetch, Setting { value: 1_000, given: true });
-        assert_eq!(address.unconfirmed, Setting { value: 1_000, given: false });
+        assert_eq!(address.prefetch, AddressOption { value: 1_000, given: true });
+        assert_eq!(address.unconfirmed, AddressOption { value: 1_000, given: false });
         assert_eq!(refused("localhost?prefetsh=3"), "unknown setting \"prefetsh\"; did you mean prefetch?");
         assert_eq!(refused("localhost?prefetch=0"), "prefetch must be a number from 1 to 65535, not \"0\"");
     }

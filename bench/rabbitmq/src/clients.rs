@@ -71,8 +71,8 @@ impl Producer {
                 };
                 let value = load.values.value(next).clone();
                 unconfirmed.push(self.publish(load.clock, partition, key, value, intended));
-                next = next + schedule.producers();
-                turn = turn + 1;
+                next += schedule.producers();
+                turn += 1;
             }
 
             let mut wake = pin!(schedule.wait(self.index));
@@ -159,7 +159,9 @@ impl Consumer {
             }
             {
                 let mut tally = load.tally();
-                arrived.drain(..).for_each(|(intended, at)| tally.read(group, intended, at));
+                for (intended, at) in arrived.drain(..) {
+                    tally.read(group, intended, at);
+                }
             }
             // The channel sends acks in the order they are first polled. `Acker` does not, and RabbitMQ drops
             // a consumer that sends cumulative acks out of order.

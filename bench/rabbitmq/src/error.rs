@@ -21,7 +21,7 @@ pub enum RabbitError {
     Load(#[from] UnsupportedLoad),
     /// The question is not supported on RabbitMQ.
     #[error(transparent)]
-    Question(#[from] UnsupportedQuestion),
+    BenchQuestion(#[from] UnsupportedQuestion),
     /// The runtime's threads could not be started.
     #[error("cannot start threads: {0}")]
     Threads(std::io::Error),

@@ -21,11 +21,11 @@ mod topology;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use trial_bench::load::Load;
-use trial_bench::question::{Answer, Question};
+use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::session::{ProgressListener, Timing};
 use trial_reports::Setting as Shown;
 
-pub use address::{Address, AddressError, Setting};
+pub use address::{Address, AddressError, AddressOption};
 pub use error::RabbitError;
 pub use probe::Software;
 pub use question::UnsupportedQuestion;
@@ -40,11 +40,11 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The result of a RabbitMQ benchmark.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Outcome {
+pub struct RabbitMeasurement {
     /// The broker's product and version.
     pub software: Software,
     /// The answer and its runs.
-    pub answer: Answer,
+    pub answer: BenchAnswer,
     /// The effective settings.
     pub settings: Vec<Shown>,
     /// Caveats for comparing the results with Kafka's.
@@ -59,10 +59,10 @@ pub struct Outcome {
 pub fn measure(
     address: &Address,
     loads: &[Load],
-    question: &Question,
+    question: &BenchQuestion,
     timing: Timing,
     progress: &mut dyn ProgressListener,
-) -> Result<Outcome, RabbitError> {
+) -> Result<RabbitMeasurement, RabbitError> {
     question::check(question)?;
     let topology = Topology::of(loads, &prefix())?;
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
@@ -74,7 +74,7 @@ pub fn measure(
     let processors = std::thread::available_parallelism().map_or(1, |processors| processors.get() as u64);
     let mut notes: Vec<String> = report::client_note(&answer, processors).into_iter().collect();
     notes.extend(report::notes(loads));
-    Ok(Outcome { software, answer, settings, notes })
+    Ok(RabbitMeasurement { software, answer, settings, notes })
 }
 
 /// Creates the queues, answers the question and cleans up.
@@ -82,16 +82,16 @@ async fn run_and_clean_up(
     address: &Address,
     loads: &[Load],
     topology: &Topology,
-    question: &Question,
+    question: &BenchQuestion,
     timing: Timing,
     progress: &mut dyn ProgressListener,
-) -> Result<(Software, Answer), RabbitError> {
+) -> Result<(Software, BenchAnswer), RabbitError> {
     let software = probe::probe(address).await?;
     let connection = broker::connect(address, "trial-bench").await?;
     let answer = async {
         let planned = (timing.warmup_max + timing.measured).times(RUNS_MAX);
         broker::declare(address, &connection, topology, planned, progress).await?;
-        let mut session = session::Session::open(address, topology, loads, timing, &connection).await?;
+        let mut session = session::RabbitSession::open(address, topology, loads, timing, &connection).await?;
         question::ask(&mut session, question, progress).await
     };
     let answer = answer.await;

@@ -2,11 +2,11 @@
 
 use trial_bench::answer::{Terms, latencies};
 use trial_bench::highest_rate::HighestRate;
-use trial_bench::question::{Answer, Question};
-use trial_bench::session::{ProgressListener, Stage};
+use trial_bench::question::{BenchAnswer, BenchQuestion};
+use trial_bench::session::{BenchStage, ProgressListener};
 
 use super::error::RabbitError;
-use super::session::Session;
+use super::session::RabbitSession;
 
 /// A question that Trial cannot answer for RabbitMQ.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -30,12 +30,12 @@ pub enum UnsupportedQuestion {
 ///
 /// # Errors
 /// [`UnsupportedQuestion`].
-pub fn check(question: &Question) -> Result<(), UnsupportedQuestion> {
+pub fn check(question: &BenchQuestion) -> Result<(), UnsupportedQuestion> {
     match question {
-        Question::Latency | Question::HighestRate { .. } => Ok(()),
-        Question::Sweep { .. } => Err(UnsupportedQuestion::Sweep),
-        Question::Codecs => Err(UnsupportedQuestion::Codecs),
-        Question::Backlog { .. } => Err(UnsupportedQuestion::Backlog),
+        BenchQuestion::Latency | BenchQuestion::HighestRate { .. } => Ok(()),
+        BenchQuestion::Sweep { .. } => Err(UnsupportedQuestion::Sweep),
+        BenchQuestion::Codecs => Err(UnsupportedQuestion::Codecs),
+        BenchQuestion::Backlog { .. } => Err(UnsupportedQuestion::Backlog),
     }
 }
 
@@ -44,14 +44,14 @@ pub fn check(question: &Question) -> Result<(), UnsupportedQuestion> {
 /// # Errors
 /// [`RabbitError`].
 pub async fn ask(
-    session: &mut Session<'_>,
-    question: &Question,
+    session: &mut RabbitSession<'_>,
+    question: &BenchQuestion,
     progress: &mut dyn ProgressListener,
-) -> Result<Answer, RabbitError> {
+) -> Result<BenchAnswer, RabbitError> {
     check(question)?;
     let paces = session.loads().iter().map(|load| load.pace.clone()).collect();
-    let base_stage = Stage { paces, consumes: true, ..Stage::default() };
-    if let Question::HighestRate { p99 } = question {
+    let base_stage = BenchStage { paces, consumes: true, ..BenchStage::default() };
+    if let BenchQuestion::HighestRate { p99 } = question {
         let unthrottled = session.run(&HighestRate::unthrottled(&base_stage), progress).await?;
         let mut search = HighestRate::new(base_stage, *p99, unthrottled);
         while let Some(stage) = search.next_stage().filter(|_| !progress.is_interrupted()) {
@@ -61,7 +61,7 @@ pub async fn ask(
     }
     let run = session.run(&base_stage, progress).await?;
     let answer = latencies(&run, Terms::RABBITMQ);
-    Ok(Answer { question: "message latency".to_owned(), answer, runs: vec![run], best: Some(0) })
+    Ok(BenchAnswer { question: "message latency".to_owned(), answer, runs: vec![run], best: Some(0) })
 }
 
 #[cfg(test)]
@@ -72,9 +72,9 @@ mod tests {
 
     #[test]
     fn kafka_only_questions_suggest_an_alternative() {
-        assert_eq!(check(&Question::Latency), Ok(()));
-        assert_eq!(check(&Question::HighestRate { p99: None }), Ok(()));
-        for refused in [Question::Codecs, Question::Backlog { after: Span::from_secs(1) }] {
+        assert_eq!(check(&BenchQuestion::Latency), Ok(()));
+        assert_eq!(check(&BenchQuestion::HighestRate { p99: None }), Ok(()));
+        for refused in [BenchQuestion::Codecs, BenchQuestion::Backlog { after: Span::from_secs(1) }] {
             assert!(check(&refused).unwrap_err().to_string().contains("--rate"), "{refused:?}");
         }
     }

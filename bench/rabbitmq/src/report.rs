@@ -1,7 +1,7 @@
 //! Report content for a RabbitMQ benchmark: its settings, and caveats for comparing it with Kafka.
 
 use trial_bench::load::Load;
-use trial_bench::question::Answer;
+use trial_bench::question::BenchAnswer;
 use trial_reports::{BenchRun, Setting};
 use trial_workloads::Keys;
 
@@ -34,7 +34,7 @@ pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<S
 }
 
 /// Returns a warning if the client used enough CPU to starve a broker on the same machine.
-pub fn client_note(answer: &Answer, processors: u64) -> Option<String> {
+pub fn client_note(answer: &BenchAnswer, processors: u64) -> Option<String> {
     let share = |run: &BenchRun| {
         run.client_cpu_ns.map_or(0, |used| u128::from(used) * 10 / u128::from(run.measured_ns.max(1)))
     };
@@ -96,7 +96,7 @@ mod tests {
             clients: Vec::new(),
         };
         let answer =
-            Answer { question: String::new(), answer: String::new(), runs: vec![run], best: Some(0) };
+            BenchAnswer { question: String::new(), answer: String::new(), runs: vec![run], best: Some(0) };
         let note = client_note(&answer, 2).unwrap();
         assert!(note.starts_with("The client used 1.3 of this machine's 2 CPUs"), "{note}");
         assert_eq!(client_note(&answer, 4), None);

@@ -10,7 +10,7 @@ use lapin::{Channel, Connection};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use trial_bench::load::Load;
-use trial_bench::session::{Phase, ProgressListener, Stage, Timing};
+use trial_bench::session::{BenchStage, Phase, ProgressListener, Timing};
 use trial_bench::steady;
 use trial_node::{Span, Time};
 use trial_reports::{BenchInterval, BenchRun, RunState};
@@ -31,7 +31,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(20);
 const BLOCKED_TIMEOUT: Span = Span::from_secs(5);
 
 /// Clients connected to a broker on which the queues already exist.
-pub struct Session<'a> {
+pub struct RabbitSession<'a> {
     address: &'a Address,
     topology: &'a Topology,
     loads: &'a [Load],
@@ -56,7 +56,7 @@ struct StageTasks {
     _time: Vec<Sender<()>>,
 }
 
-impl<'a> Session<'a> {
+impl<'a> RabbitSession<'a> {
     /// Opens the client connections and starts the consumers.
     ///
     /// # Errors
@@ -67,7 +67,7 @@ impl<'a> Session<'a> {
         loads: &'a [Load],
         timing: Timing,
         connection: &Connection,
-    ) -> Result<Session<'a>, RabbitError> {
+    ) -> Result<RabbitSession<'a>, RabbitError> {
         let of = |error| RabbitError::of(address, error);
         let clock = Clock::start();
         let shared =
@@ -115,7 +115,7 @@ impl<'a> Session<'a> {
         }
 
         let channel = connection.create_channel().await.map_err(of)?;
-        Ok(Session {
+        Ok(RabbitSession {
             address,
             topology,
             loads,
@@ -140,7 +140,7 @@ impl<'a> Session<'a> {
     /// [`RabbitError`].
     pub async fn run(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, RabbitError> {
         let begun = self.clock.now();
@@ -213,7 +213,7 @@ impl<'a> Session<'a> {
         })
     }
 
-    fn produce(&self, stage: &Stage) -> StageTasks {
+    fn produce(&self, stage: &BenchStage) -> StageTasks {
         let mut work = StageTasks { schedules: Vec::new(), producers: JoinSet::new(), _time: Vec::new() };
         for ((shared, producers), pace) in self.shared.iter().zip(&self.producers).zip(&stage.paces) {
             shared.tally().begin_stage();
@@ -234,7 +234,7 @@ impl<'a> Session<'a> {
     /// Waits for one interval and records its figures.
     async fn interval(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         begun: Time,
         phase: Phase,
         work: &mut StageTasks,
@@ -256,7 +256,9 @@ impl<'a> Session<'a> {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
         }
         progress.interval(stage, phase, &latest);
-        series.iter_mut().zip(latest).for_each(|(series, interval)| series.push(interval));
+        for (series, interval) in series.iter_mut().zip(latest) {
+            series.push(interval);
+        }
         Ok(())
     }
 
@@ -282,7 +284,9 @@ impl<'a> Session<'a> {
         mut work: StageTasks,
         progress: &dyn ProgressListener,
     ) -> Result<(), RabbitError> {
-        work.schedules.iter().for_each(|schedule| schedule.stop());
+        for schedule in &work.schedules {
+            schedule.stop();
+        }
         let all = async { while work.producers.join_next().await.is_some() {} };
         let is_over = timeout(STOP_TIMEOUT, all).await.is_ok();
         if !is_over {

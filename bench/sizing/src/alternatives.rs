@@ -5,10 +5,10 @@ use trial_wire::Compression;
 
 use super::candidate::{Candidate, Tuning};
 use super::error::Result;
-use super::lab::{Lab, Outcome};
+use super::lab::{ExperimentResult, Lab};
 use super::price;
-use super::question::{Configs, HEADROOM, Question, set};
-use super::search::Search;
+use super::question::{Configs, HEADROOM, SizeQuestion, set};
+use super::search::CandidateSearch;
 use super::slice::require_whole_load;
 
 /// The most candidates for each neighbouring question.
@@ -22,7 +22,7 @@ pub(super) const CHEAPEST_HARDWARE: &str = "cheapest hardware, tuned";
 pub(super) fn find(
     lab: &Lab<'_>,
     chosen: &Candidate,
-    search: &Search,
+    search: &CandidateSearch,
     found: &mut Vec<Alternative>,
 ) -> Result<()> {
     let question = &lab.question;
@@ -37,7 +37,7 @@ pub(super) fn find(
         .iter()
         .filter(|(at, _)| price::rank(question, at) < price::rank(question, chosen))
         .max_by_key(|(at, _)| price::rank(question, at));
-    found.extend(cheaper.map(|(candidate, Outcome { run, .. })| Alternative {
+    found.extend(cheaper.map(|(candidate, ExperimentResult { run, .. })| Alternative {
         change: format!("cheaper: fails at {:.0} % of the peak", run.rate * 100.0 / question.demand.rate),
         cluster: candidate.describe(question),
         run: run.clone(),
@@ -45,7 +45,7 @@ pub(super) fn find(
 
     for (change, neighbour) in neighbours(question, chosen) {
         let lab = Lab::new(neighbour, lab.supervisor);
-        let mut search = Search::default();
+        let mut search = CandidateSearch::default();
         search.run(&lab)?;
         let best = search.best.filter(|best| require_whole_load(&lab.question, best).is_ok());
         found.extend(best.map(|best| at_peak(&lab, change, &best)).transpose()?);
@@ -59,7 +59,7 @@ fn at_peak(lab: &Lab<'_>, change: &str, candidate: &Candidate) -> Result<Alterna
 }
 
 /// The same brokers with the swept settings, and with those that usually save money.
-fn other_settings(question: &Question, chosen: &Candidate) -> Result<Vec<(String, Candidate)>> {
+fn other_settings(question: &SizeQuestion, chosen: &Candidate) -> Result<Vec<(String, Candidate)>> {
     let demand = &question.demand;
     let mut list = Vec::new();
     let mut add = |change: &str, edit: &dyn Fn(&mut Configs)| -> Result<()> {
@@ -103,7 +103,7 @@ fn other_settings(question: &Question, chosen: &Candidate) -> Result<Vec<(String
 }
 
 /// A third more brokers and, for a given cluster, a third fewer and more partitions.
-fn other_sizes(question: &Question, chosen: &Candidate) -> Vec<(String, Candidate)> {
+fn other_sizes(question: &SizeQuestion, chosen: &Candidate) -> Vec<(String, Candidate)> {
     let step = chosen.brokers.div_ceil(3).next_multiple_of(question.demand.zones);
     let mut list =
         vec![("safer: more brokers".to_owned(), chosen.with_brokers(question, chosen.brokers + step))];
@@ -120,17 +120,17 @@ fn other_sizes(question: &Question, chosen: &Candidate) -> Vec<(String, Candidat
 }
 
 /// Questions that differ in one point, each for a short search of its own.
-fn neighbours(question: &Question, chosen: &Candidate) -> Vec<(&'static str, Question)> {
-    let Question { goal, pins, .. } = question;
+fn neighbours(question: &SizeQuestion, chosen: &Candidate) -> Vec<(&'static str, SizeQuestion)> {
+    let SizeQuestion { goal, pins, .. } = question;
     let mut list = Vec::new();
-    let mut add = |applies: bool, change, edit: &dyn Fn(&mut Question)| {
+    let mut add = |applies: bool, change, edit: &dyn Fn(&mut SizeQuestion)| {
         let mut neighbour = question.clone();
         neighbour.candidates_max = question.candidates_max.min(CANDIDATES_MAX);
         edit(&mut neighbour);
         list.extend((applies && neighbour.check().is_ok()).then_some((change, neighbour)));
     };
 
-    let use_codec = |of: &mut Question, codec: Compression| {
+    let use_codec = |of: &mut SizeQuestion, codec: Compression| {
         set(&mut of.pins.configs.producer, "compression.type", codec.name());
     };
     let searched = !pins.is_one_cluster();
@@ -138,7 +138,7 @@ fn neighbours(question: &Question, chosen: &Candidate) -> Vec<(&'static str, Que
     let others: Vec<_> = question.market.iter().filter(|at| at.provider == chosen.machine.provider).collect();
     let priced = chosen.machine.usd_per_hour.is_some();
     let pinned = pins.brokers.is_some() || pins.disk_bytes.is_some() || pins.machines.len() < others.len();
-    let resize = |it: &mut Question| {
+    let resize = |it: &mut SizeQuestion| {
         it.pins.brokers = None;
         it.pins.configs.producer.retain(|name, _| name != "linger.ms" && name != "batch.size");
         it.goal.headroom = if searched { goal.headroom } else { goal.headroom.max(HEADROOM) };

@@ -8,8 +8,8 @@ use trial_reports::size::{Run, SCHEMA, SizeRecord, State, Verdict};
 use super::candidate::Candidate;
 use super::error::{Result, SizeError};
 use super::lab::{Lab, Supervisor};
-use super::question::{Configs, Question, set};
-use super::search::{Search, any_that_holds};
+use super::question::{Configs, SizeQuestion, set};
+use super::search::{CandidateSearch, any_that_holds};
 use super::slice::{require_whole_load, simulated_brokers};
 use super::{alternatives, basis, capacity, conclusion, interruption, limits, price, restore};
 
@@ -23,10 +23,10 @@ const WHOLE_BROKERS_MAX: u32 = 45;
 ///
 /// # Errors
 /// [`SizeError`]. A goal that cannot be met is no error: the record then describes the nearest one that can.
-pub fn answer(asked: &Question, supervisor: &dyn Supervisor) -> Result<SizeRecord> {
+pub fn answer(asked: &SizeQuestion, supervisor: &dyn Supervisor) -> Result<SizeRecord> {
     asked.check()?;
     let mut lab = Lab::new(asked.clone(), supervisor);
-    let mut search = Search::default();
+    let mut search = CandidateSearch::default();
     supervisor.say("running a first cluster");
     let chosen = choose(&mut lab, &mut search)?;
     let question = &lab.question;
@@ -51,7 +51,7 @@ pub fn answer(asked: &Question, supervisor: &dyn Supervisor) -> Result<SizeRecor
     Ok(record)
 }
 
-fn choose(lab: &mut Lab<'_>, search: &mut Search) -> Result<Candidate> {
+fn choose(lab: &mut Lab<'_>, search: &mut CandidateSearch) -> Result<Candidate> {
     if let Some(given) = lab.question.given_cluster()? {
         return Ok(given);
     }
@@ -82,7 +82,7 @@ fn was_interrupted(result: Result<()>) -> Result<bool> {
 }
 
 /// Fills in the parts of the record that need more runs, the most useful first.
-fn study(lab: &Lab<'_>, chosen: &Candidate, search: &Search, record: &mut SizeRecord) -> Result<()> {
+fn study(lab: &Lab<'_>, chosen: &Candidate, search: &CandidateSearch, record: &mut SizeRecord) -> Result<()> {
     let question = &lab.question;
     let survive = lab.question.goal.survive;
     let peak = record.rate;
@@ -107,7 +107,12 @@ fn study(lab: &Lab<'_>, chosen: &Candidate, search: &Search, record: &mut SizeRe
     alternatives::find(lab, chosen, search, &mut record.alternatives)
 }
 
-fn study_outages(lab: &Lab<'_>, chosen: &Candidate, search: &Search, record: &mut SizeRecord) -> Result<()> {
+fn study_outages(
+    lab: &Lab<'_>,
+    chosen: &Candidate,
+    search: &CandidateSearch,
+    record: &mut SizeRecord,
+) -> Result<()> {
     let carried = record.runs.iter().skip(1).filter(|run| run.verdict != Verdict::Overloaded);
     record.restores = lab.in_parallel(&carried.map(|run| run.state).collect::<Vec<_>>(), |state| {
         let known = search.restore.clone().filter(|restore| restore.run.state == *state);
@@ -131,8 +136,8 @@ fn repeat_worst_state(lab: &Lab<'_>, chosen: &Candidate, record: &SizeRecord) ->
     let experiment = chosen.at(question.goal.survive, record.rate);
     let seeds = (1..=REPEATS).map(|n| question.seed.wrapping_add(n));
     let mut repeats: Vec<_> =
-        seeds.map(|seed| (format!("seed {seed}"), Question { seed, ..question.clone() })).collect();
-    let whole = Question { slice_brokers: WHOLE_BROKERS_MAX, ..question.clone() };
+        seeds.map(|seed| (format!("seed {seed}"), SizeQuestion { seed, ..question.clone() })).collect();
+    let whole = SizeQuestion { slice_brokers: WHOLE_BROKERS_MAX, ..question.clone() };
     if record.cluster.simulated_brokers < chosen.brokers
         && simulated_brokers(&whole, chosen) == chosen.brokers
     {
@@ -147,7 +152,7 @@ fn repeat_worst_state(lab: &Lab<'_>, chosen: &Candidate, record: &SizeRecord) ->
 
 /// The configs to paste. Figures that only sum up a running cluster's topics are left out: as a setting, a mean
 /// retention would delete records.
-pub(super) fn settings(question: &Question, chosen: &Candidate) -> BTreeMap<String, Properties> {
+pub(super) fn settings(question: &SizeQuestion, chosen: &Candidate) -> BTreeMap<String, Properties> {
     let Configs { mut broker, mut topic, producer, mut consumer } = chosen.tuning.configs.clone();
     let read = question.existing.as_ref();
     topic.retain(|name, value| read.is_none_or(|read| read.topic_config.get(name) != Some(value)));

@@ -7,8 +7,8 @@ use trial_wire::Compression;
 
 use super::bounds::{self, Bound, REPLICAS_PER_BROKER_MAX, VOLUME_BYTES_MAX};
 use super::candidate::Candidate;
-use super::question::Question;
-use super::search::Search;
+use super::question::SizeQuestion;
+use super::search::CandidateSearch;
 use super::slice::CLIENTS_MAX;
 
 /// The model's error, which `scripts/accuracy` writes.
@@ -17,9 +17,9 @@ const ACCURACY: &str = include_str!("accuracy.txt").trim_ascii_end();
 const CLUSTER_PARTITIONS_MAX: u32 = 200_000;
 
 pub(super) fn rests_on(
-    question: &Question,
+    question: &SizeQuestion,
     chosen: &Candidate,
-    search: &Search,
+    search: &CandidateSearch,
     record: &SizeRecord,
 ) -> Vec<String> {
     let window = span(record.runs.first().map_or(0, |run| run.measured_ns));
@@ -48,7 +48,7 @@ pub(super) fn rests_on(
         .collect()
 }
 
-fn effort(search: &Search) -> String {
+fn effort(search: &CandidateSearch) -> String {
     format!(
         "Bounds and comparisons ruled out {}, and runs {} more.{}",
         counted(search.ruled_out as u64, "cluster"),
@@ -57,7 +57,7 @@ fn effort(search: &Search) -> String {
     )
 }
 
-fn slice(question: &Question, chosen: &Candidate, simulated: u32) -> Option<String> {
+fn slice(question: &SizeQuestion, chosen: &Candidate, simulated: u32) -> Option<String> {
     let brokers = chosen.brokers;
     let rate = question.demand.rate;
     let clients =
@@ -72,7 +72,7 @@ fn slice(question: &Question, chosen: &Candidate, simulated: u32) -> Option<Stri
     (simulated < brokers).then(|| format!("{scaled}, partitions and clients. --slice runs more."))
 }
 
-fn clients(question: &Question, chosen: &Candidate) -> String {
+fn clients(question: &SizeQuestion, chosen: &Candidate) -> String {
     let demand = &question.demand;
     let members = counted(chosen.consumers(question, demand.rate).into(), "consumer");
     let readers = match demand.groups {
@@ -88,7 +88,7 @@ fn clients(question: &Question, chosen: &Candidate) -> String {
     )
 }
 
-fn producer_speed(question: &Question, chosen: &Candidate) -> Option<String> {
+fn producer_speed(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
     question.demand.producers.map(|_| format!(
         "A producer is a Java client whose one application thread does nothing but send, at most {}. If yours \
          also make the records, they are slower and you need more of them.",
@@ -96,7 +96,7 @@ fn producer_speed(question: &Question, chosen: &Candidate) -> Option<String> {
     ))
 }
 
-fn compression(question: &Question, Candidate { tuning, .. }: &Candidate) -> Option<String> {
+fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
     let demand = &question.demand;
     let percent = tuning.stored_percent(question);
     if demand.compressed
@@ -115,7 +115,7 @@ fn compression(question: &Question, Candidate { tuning, .. }: &Candidate) -> Opt
 }
 
 fn slower_disks(
-    Question { pins, .. }: &Question,
+    SizeQuestion { pins, .. }: &SizeQuestion,
     Candidate { machine, hardware, .. }: &Candidate,
 ) -> Option<String> {
     (pins.hardware.reached_by(hardware) != pins.hardware).then(|| {
@@ -128,7 +128,7 @@ fn slower_disks(
     })
 }
 
-pub(super) fn prices(question: &Question, Candidate { machine, volume_type, .. }: &Candidate) -> String {
+pub(super) fn prices(question: &SizeQuestion, Candidate { machine, volume_type, .. }: &Candidate) -> String {
     if machine.usd_per_hour.is_none() {
         return format!("{} has no price; give one in a --machines file.", machine.name);
     }
@@ -153,7 +153,7 @@ pub(super) fn prices(question: &Question, Candidate { machine, volume_type, .. }
     text
 }
 
-pub(super) fn rules(question: &Question, chosen: &Candidate) -> Vec<Rule> {
+pub(super) fn rules(question: &SizeQuestion, chosen: &Candidate) -> Vec<Rule> {
     let Candidate { brokers, partitions, .. } = *chosen;
     let smaller = bounds::broker_counts(question).into_iter().rfind(|count| *count < brokers);
     let decisive = smaller.and_then(|count| bounds::broken(question, &chosen.with_brokers(question, count)));

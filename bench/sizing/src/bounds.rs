@@ -6,7 +6,7 @@ use trial_wire::Compression;
 
 use super::candidate::{Candidate, Tuning, buy_volume};
 use super::error::Result;
-use super::question::Question;
+use super::question::SizeQuestion;
 
 const BROKERS_MAX: u32 = 1_000;
 /// The rule of thumb for replicas per broker.
@@ -36,7 +36,7 @@ pub(super) struct Shortlist {
     pub ruled_out: usize,
 }
 
-pub(super) fn shortlist(question: &Question) -> Result<Shortlist> {
+pub(super) fn shortlist(question: &SizeQuestion) -> Result<Shortlist> {
     let codecs = if question.demand.compressed { &CODECS[..1] } else { &CODECS };
     let mut tunings =
         codecs.iter().map(|codec| Tuning::thrifty(question, *codec)).collect::<Result<Vec<_>>>()?;
@@ -55,8 +55,8 @@ pub(super) fn shortlist(question: &Question) -> Result<Shortlist> {
 }
 
 /// The pairs of machine and volume that reach the pinned disk speed, and have a price if there is a budget.
-pub(super) fn offers(question: &Question) -> Vec<(&MachineType, Option<&VolumeType>)> {
-    let Question { goal, pins, .. } = question;
+pub(super) fn offers(question: &SizeQuestion) -> Vec<(&MachineType, Option<&VolumeType>)> {
+    let SizeQuestion { goal, pins, .. } = question;
     let machines = pins.machines.iter().filter(|at| goal.budget.is_none() || at.usd_per_hour.is_some());
     let pairs = machines.flat_map(|at| volumes(question, at).into_iter().map(move |volume| (at, volume)));
     let is_fast_enough = |(machine, kind): &(&MachineType, Option<&VolumeType>)| {
@@ -67,7 +67,7 @@ pub(super) fn offers(question: &Question) -> Vec<(&MachineType, Option<&VolumeTy
 }
 
 /// The volume types that `machine` can use, or just `None` for its own disks.
-pub(super) fn volumes<'a>(question: &'a Question, machine: &MachineType) -> Vec<Option<&'a VolumeType>> {
+pub(super) fn volumes<'a>(question: &'a SizeQuestion, machine: &MachineType) -> Vec<Option<&'a VolumeType>> {
     let fits = |volume: &&VolumeType| machine.local.is_none() && volume.provider == machine.provider;
     // A measured disk says nothing about other types of volume.
     let most = if machine.is_measured { 1 } else { usize::MAX };
@@ -76,7 +76,7 @@ pub(super) fn volumes<'a>(question: &'a Question, machine: &MachineType) -> Vec<
 }
 
 /// The numbers of brokers to consider, in rising order. All zones get the same number.
-pub(super) fn broker_counts(Question { demand, goal, pins, .. }: &Question) -> Vec<u32> {
+pub(super) fn broker_counts(SizeQuestion { demand, goal, pins, .. }: &SizeQuestion) -> Vec<u32> {
     let quorum = if goal.survive == State::Healthy { 1 } else { 3 };
     let fewest = demand.replication_factor.max(quorum).next_multiple_of(demand.zones);
     let range = pins.brokers.map_or(fewest..=BROKERS_MAX, |brokers| brokers..=brokers);
@@ -84,8 +84,8 @@ pub(super) fn broker_counts(Question { demand, goal, pins, .. }: &Question) -> V
 }
 
 /// Returns the first bound that `candidate` breaks.
-pub(super) fn broken(question: &Question, candidate: &Candidate) -> Option<Bound> {
-    let Question { demand, pins, .. } = question;
+pub(super) fn broken(question: &SizeQuestion, candidate: &Candidate) -> Option<Bound> {
+    let SizeQuestion { demand, pins, .. } = question;
     let target = question.target_rate();
     let can_grow = pins.brokers.is_none();
     let buys_space = candidate.volume.is_some() && pins.disk_bytes.is_none();
@@ -101,7 +101,7 @@ pub(super) fn broken(question: &Question, candidate: &Candidate) -> Option<Bound
 
 /// The rate that would fill network, disks, cores or producers even if the load were as even as the replicas
 /// allow.
-pub(super) fn ceiling(question: &Question, candidate: &Candidate, state: State) -> f64 {
+pub(super) fn ceiling(question: &SizeQuestion, candidate: &Candidate, state: State) -> f64 {
     let Candidate { hardware, brokers, tuning, .. } = candidate;
     let up = f64::from(brokers - question.lost(state, *brokers));
     let copies = f64::from(question.demand.replication_factor) * up / f64::from(*brokers);
@@ -116,7 +116,7 @@ pub(super) fn ceiling(question: &Question, candidate: &Candidate, state: State) 
 }
 
 /// The rate that keeps a given number of producers busy.
-pub(super) fn producers_ceiling(question: &Question, candidate: &Candidate) -> f64 {
+pub(super) fn producers_ceiling(question: &SizeQuestion, candidate: &Candidate) -> f64 {
     let producers = question.demand.producers.map_or(f64::INFINITY, f64::from);
     producers * f64::from(candidate.producer_factor) * candidate.tuning.producer_rate_max(question)
 }

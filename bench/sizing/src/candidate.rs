@@ -12,7 +12,7 @@ use trial_world::costs::{self, SERIALIZE};
 use trial_world::{Allowance, Device, Hardware};
 
 use super::error::Result;
-use super::question::{Configs, HardwareChanges, Pins, Question, set};
+use super::question::{Configs, HardwareChanges, Pins, SizeQuestion, set};
 use super::{price, slice};
 
 /// Enough for a failed broker's leaders to spread over the others.
@@ -59,7 +59,7 @@ pub(super) struct Candidate {
 }
 
 impl Tuning {
-    pub fn new(question: &Question, mut configs: Configs) -> Result<Tuning> {
+    pub fn new(question: &SizeQuestion, mut configs: Configs) -> Result<Tuning> {
         if question.demand.compressed {
             configs.producer.retain(|name, _| !name.starts_with("compression."));
         }
@@ -72,7 +72,7 @@ impl Tuning {
     }
 
     /// The given configs, and Kafka's defaults for all others.
-    pub fn given(question: &Question) -> Result<Tuning> {
+    pub fn given(question: &SizeQuestion) -> Result<Tuning> {
         let mut configs = question.pins.configs.clone();
         if question.pins.nearest_replica == Some(true) {
             configs.read_nearest();
@@ -81,8 +81,8 @@ impl Tuning {
     }
 
     /// The given configs, and for all others the values that make a cluster cheap.
-    pub fn thrifty(question: &Question, codec: Compression) -> Result<Tuning> {
-        let Question { demand, goal, pins, .. } = question;
+    pub fn thrifty(question: &SizeQuestion, codec: Compression) -> Result<Tuning> {
+        let SizeQuestion { demand, goal, pins, .. } = question;
         let mut configs = question.pins.configs.clone();
         let linger = goal.p99.map_or(LINGER_MS_MAX, |p99| (p99.as_millis() / 5).min(LINGER_MS_MAX));
         set(&mut configs.producer, "compression.type", codec.name());
@@ -91,7 +91,9 @@ impl Tuning {
         if !demand.keyed {
             set(&mut configs.producer, "batch.size", LARGE_BATCH);
         }
-        SOCKET_BUFFERS.iter().for_each(|name| set(&mut configs.broker, name, -1));
+        for name in SOCKET_BUFFERS {
+            set(&mut configs.broker, name, -1);
+        }
         if pins.nearest_replica.unwrap_or(demand.zones > 1 && demand.groups > 0) {
             configs.read_nearest();
         }
@@ -105,7 +107,7 @@ impl Tuning {
     }
 
     /// The records per second that one producer's application thread can serialize and compress.
-    pub fn producer_rate_max(&self, question: &Question) -> f64 {
+    pub fn producer_rate_max(&self, question: &SizeQuestion) -> f64 {
         let serialize_ns = SERIALIZE.record as f64 + SERIALIZE.kib as f64 * self.stored_bytes / 1024.0;
         let compress_ns = (question.demand.record_bytes * 1_000_000_000)
             .checked_div(costs::codec(self.codec()).compress_per_s);
@@ -113,7 +115,7 @@ impl Tuning {
     }
 
     /// The size of a stored record, in percent of its value.
-    pub fn stored_percent(&self, question: &Question) -> f64 {
+    pub fn stored_percent(&self, question: &SizeQuestion) -> f64 {
         self.stored_bytes * 100.0 / question.demand.record_bytes as f64
     }
 
@@ -122,7 +124,7 @@ impl Tuning {
     }
 
     /// The size of the logs, in one replica.
-    pub fn retained_bytes(&self, question: &Question) -> f64 {
+    pub fn retained_bytes(&self, question: &SizeQuestion) -> f64 {
         let demand = &question.demand;
         let lasting = question.lasting();
         let records = demand.rate * demand.average_share * (1.0 - lasting.share) * demand.retention_s();
@@ -130,10 +132,10 @@ impl Tuning {
     }
 }
 
-impl Question {
+impl SizeQuestion {
     /// The producing side of the peak load, as far as it is known without a candidate.
     pub(super) fn typical_load(&self, configs: &Configs) -> Load {
-        let Question { demand, pins, .. } = self;
+        let SizeQuestion { demand, pins, .. } = self;
         let partitions = pins.partitions.unwrap_or(pins.brokers.unwrap_or(3) * PARTITIONS_PER_BROKER);
         let producers = demand.producers.unwrap_or_else(|| demand.clients(demand.rate));
         demand.load(configs, partitions, producers, demand.rate)
@@ -149,13 +151,13 @@ impl Configs {
 impl Candidate {
     /// Creates a cluster whose volumes and partitions fit the load, unless they are pinned.
     pub fn new(
-        question: &Question,
+        question: &SizeQuestion,
         machine: &MachineType,
         volume_type: Option<&VolumeType>,
         tuning: &Tuning,
         brokers: u32,
     ) -> Candidate {
-        let Question { demand, goal, pins, .. } = question;
+        let SizeQuestion { demand, goal, pins, .. } = question;
         let readers = demand.consumers.unwrap_or(0).next_multiple_of(brokers);
         let partitions = pins.partitions.unwrap_or((brokers * PARTITIONS_PER_BROKER).max(readers));
 
@@ -182,33 +184,33 @@ impl Candidate {
         }
     }
 
-    pub fn with_brokers(&self, question: &Question, brokers: u32) -> Candidate {
+    pub fn with_brokers(&self, question: &SizeQuestion, brokers: u32) -> Candidate {
         Candidate::new(question, &self.machine, self.volume_type.as_ref(), &self.tuning, brokers)
     }
 
     /// The same hardware with other configs.
-    pub fn with_configs(&self, question: &Question, change: &dyn Fn(&mut Configs)) -> Result<Candidate> {
+    pub fn with_configs(&self, question: &SizeQuestion, change: &dyn Fn(&mut Configs)) -> Result<Candidate> {
         let mut configs = self.tuning.configs.clone();
         change(&mut configs);
         Ok(Candidate { tuning: Tuning::new(question, configs)?, ..self.clone() })
     }
 
-    pub fn producers(&self, question: &Question, rate: f64) -> u32 {
+    pub fn producers(&self, question: &SizeQuestion, rate: f64) -> u32 {
         let half_busy = (2.0 * rate / self.tuning.producer_rate_max(question)).ceil() as u32;
         question.demand.producers.unwrap_or_else(|| question.demand.clients(rate).max(half_busy))
             * self.producer_factor
     }
 
     /// The number of consumers per group that have a partition.
-    pub fn consumers(&self, question: &Question, rate: f64) -> u32 {
+    pub fn consumers(&self, question: &SizeQuestion, rate: f64) -> u32 {
         let members = question.demand.consumers.unwrap_or_else(|| question.demand.clients(rate));
         (members * self.consumer_factor).min(self.partitions)
     }
 
     /// The peak rate at which retention fills the disks. `None` if they are bought to fit, or if nobody said
     /// how long a given cluster keeps its records.
-    pub fn space_capacity(&self, question: &Question) -> Option<f64> {
-        let Question { demand, goal, pins, .. } = question;
+    pub fn space_capacity(&self, question: &SizeQuestion) -> Option<f64> {
+        let SizeQuestion { demand, goal, pins, .. } = question;
         let fixed = pins.disk_bytes.is_some() || self.machine.local.is_some();
         let is_known = demand.retention.is_some() || question.lasting().bytes > 0 || !pins.is_one_cluster();
         let room = self.disk_bytes as f64 * goal.disk_fill;
@@ -216,24 +218,24 @@ impl Candidate {
         (fixed && is_known && needed > 0.0).then(|| demand.rate * room / needed)
     }
 
-    /// See [`Question::fullest_share`].
-    pub fn fullest_share(&self, question: &Question) -> f64 {
+    /// See [`SizeQuestion::fullest_share`].
+    pub fn fullest_share(&self, question: &SizeQuestion) -> f64 {
         question.fullest_share(self.brokers, self.partitions)
     }
 
     /// The space that the fullest broker's logs need.
-    pub fn fullest_bytes(&self, question: &Question) -> f64 {
+    pub fn fullest_bytes(&self, question: &SizeQuestion) -> f64 {
         self.tuning.retained_bytes(question) * self.fullest_share(question)
     }
 
     /// The size of the fullest broker's logs, as far as they fit.
-    pub fn log_bytes(&self, question: &Question) -> f64 {
+    pub fn log_bytes(&self, question: &SizeQuestion) -> f64 {
         self.fullest_bytes(question).min(self.disk_bytes as f64 * question.goal.disk_fill)
     }
 
     /// The seconds until topics without a retention limit have filled disks that are not full yet.
-    pub fn full_in_s(&self, question: &Question) -> Option<f64> {
-        let Question { demand, goal, .. } = question;
+    pub fn full_in_s(&self, question: &SizeQuestion) -> Option<f64> {
+        let SizeQuestion { demand, goal, .. } = question;
         let records = demand.rate * demand.average_share * question.lasting().growing_share;
         let growth = records * self.tuning.stored_bytes * self.fullest_share(question);
         let free = self.disk_bytes as f64 * goal.disk_fill - self.fullest_bytes(question);
@@ -241,13 +243,13 @@ impl Candidate {
     }
 
     /// The same cluster with this much disk space per broker.
-    pub fn with_disks(&self, question: &Question, disk_bytes: u64) -> Candidate {
+    pub fn with_disks(&self, question: &SizeQuestion, disk_bytes: u64) -> Candidate {
         let mut question = question.clone();
         question.pins.disk_bytes = Some(disk_bytes);
         Candidate { partitions: self.partitions, ..self.with_brokers(&question, self.brokers) }
     }
 
-    pub fn describe(&self, question: &Question) -> Cluster {
+    pub fn describe(&self, question: &SizeQuestion) -> Cluster {
         let volume = self.volume_type.as_ref().map(|kind| kind.name.clone());
         let mut parts = question.pins.hardware.reached_by(&self.hardware).describe();
         parts.push(format!("{} {}", bytes(self.disk_bytes), volume.as_deref().unwrap_or("local")));

@@ -7,11 +7,11 @@ use trial_wire::batch::{HEADER_LEN, RECORD_OVERHEAD_MAX};
 
 use super::candidate::{Candidate, Tuning};
 use super::error::{Result, require};
-use super::question::{CONTROLLERS, Configs, Demand, Question};
+use super::question::{CONTROLLERS, Configs, Demand, SizeQuestion};
 use super::slice::{OPEN_S_MAX, batching, require_whole_load};
 use super::{bounds, price};
 
-impl Question {
+impl SizeQuestion {
     /// Refuses questions that no run could answer.
     pub(super) fn check(&self) -> Result<()> {
         let Demand { rate, average_share, .. } = self.demand;

@@ -6,10 +6,15 @@ use trial_wire::Compression;
 
 use super::alternatives::{CHEAPEST_HARDWARE, FEWEST_BROKERS};
 use super::candidate::Candidate;
-use super::question::Question;
+use super::question::SizeQuestion;
 
 /// Completes a record that answers `question`, which is either `asked` or the nearest one that can be met.
-pub(super) fn draw(asked: &Question, question: &Question, chosen: &Candidate, record: &mut SizeRecord) {
+pub(super) fn draw(
+    asked: &SizeQuestion,
+    question: &SizeQuestion,
+    chosen: &Candidate,
+    record: &mut SizeRecord,
+) {
     let concession = concession(asked, question, record);
     let overload =
         shortfall(question, record).map(|how| match (out_of_reach(record), record.limits.first()) {
@@ -33,7 +38,7 @@ pub(super) fn draw(asked: &Question, question: &Question, chosen: &Candidate, re
 }
 
 /// The part of the goal that no cluster meets, in words that lead up to the nearest answer.
-fn concession(asked: &Question, eased: &Question, record: &SizeRecord) -> Option<String> {
+fn concession(asked: &SizeQuestion, eased: &SizeQuestion, record: &SizeRecord) -> Option<String> {
     let over_budget = asked.goal.budget.filter(|budget| record.cluster.usd_per_month > Some(*budget));
     let missed = [
         (eased.demand.rate < asked.demand.rate).then(|| record.load(asked.demand.rate)),
@@ -60,7 +65,7 @@ fn out_of_reach(record: &SizeRecord) -> Option<&Run> {
 }
 
 /// The way in which the cluster misses the goal.
-fn shortfall(question: &Question, record: &SizeRecord) -> Option<String> {
+fn shortfall(question: &SizeQuestion, record: &SizeRecord) -> Option<String> {
     if let Some(run) = record.runs.iter().find(|run| run.verdict != Verdict::Holds) {
         return Some(format!("with {} it {}", run.state.describe(), record.outcome(run)));
     }
@@ -84,7 +89,7 @@ fn shortfall(question: &Question, record: &SizeRecord) -> Option<String> {
 }
 
 fn sentence(
-    question: &Question,
+    question: &SizeQuestion,
     record: &SizeRecord,
     concession: Option<String>,
     shortfall: Option<String>,
@@ -156,12 +161,12 @@ fn next_step(record: &SizeRecord) -> Option<String> {
     Some(text)
 }
 
-fn conditions(Question { goal, .. }: &Question) -> String {
+fn conditions(SizeQuestion { goal, .. }: &SizeQuestion) -> String {
     let p99 = goal.p99.map(|p99| format!(" within a p99 of {}", span(p99.0))).unwrap_or_default();
     format!("{p99} with {}", goal.survive.describe())
 }
 
-fn restate(question: &Question, record: &SizeRecord) -> String {
+fn restate(question: &SizeQuestion, record: &SizeRecord) -> String {
     let demand = &question.demand;
     let lasting = question.lasting();
     let kept = match (lasting.bytes, duration(demand.retention_s())) {

@@ -25,7 +25,7 @@ pub enum SizeError {
     ClusterConfig(trial_scenarios::ScenarioError),
     /// A run could not go on.
     #[error(transparent)]
-    Session(#[from] SessionError),
+    BenchSession(#[from] SessionError),
     /// The user stopped the search.
     #[error("interrupted before any cluster was run")]
     Interrupted,

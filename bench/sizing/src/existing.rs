@@ -11,7 +11,7 @@ use trial_reports::size::State;
 use trial_text::format::listed;
 
 use super::candidate::{REPLICA_SELECTOR, SOCKET_BUFFERS};
-use super::question::{Pins, Question};
+use super::question::{Pins, SizeQuestion};
 use traffic::{Flushing, Traffic, config};
 
 /// The broker configs that bear on capacity, besides socket buffers.
@@ -176,8 +176,8 @@ impl Existing {
     }
 
     /// The ways in which single topics and brokers miss the goal. A run of the summed load cannot show them.
-    pub(super) fn defects(&self, question: &Question) -> Vec<String> {
-        let Question { demand, goal, pins, .. } = question;
+    pub(super) fn defects(&self, question: &SizeQuestion) -> Vec<String> {
+        let SizeQuestion { demand, goal, pins, .. } = question;
         let mut defects = Vec::new();
         let given = |configs: &Properties| configs.get(MIN_INSYNC)?.parse().ok();
         let given = given(&pins.configs.topic).or(given(&pins.configs.broker));

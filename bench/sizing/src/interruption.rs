@@ -29,8 +29,12 @@ pub(super) fn measure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Interrupti
     question.demand.producers = Some(1);
     let usual = candidate.with_configs(&question, &|configs| set(&mut configs.producer, "linger.ms", 0))?;
     let faster = usual.with_configs(&question, &|configs| {
-        FASTER_BROKERS.iter().for_each(|(name, value)| set(&mut configs.broker, name, value));
-        FASTER_PRODUCERS.iter().for_each(|(name, value)| set(&mut configs.producer, name, value));
+        for (name, value) in FASTER_BROKERS {
+            set(&mut configs.broker, name, value);
+        }
+        for (name, value) in FASTER_PRODUCERS {
+            set(&mut configs.producer, name, value);
+        }
         configs.producer.remove("delivery.timeout.ms");
     })?;
     let lab = Lab::new(question, lab.supervisor);

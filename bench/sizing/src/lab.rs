@@ -8,7 +8,7 @@ use trial_world::{Resource, StallKind};
 
 use super::candidate::Candidate;
 use super::error::Result;
-use super::question::Question;
+use super::question::SizeQuestion;
 use super::rig::Rig;
 
 /// Watches a search and can stop it.
@@ -30,7 +30,7 @@ pub(super) struct Experiment {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Outcome {
+pub(super) struct ExperimentResult {
     pub run: Run,
     /// The resources in use, the likeliest limit first.
     pub suspects: Vec<Resource>,
@@ -40,9 +40,9 @@ pub(super) struct Outcome {
 
 /// Runs the experiments for one question, each at most once.
 pub(super) struct Lab<'a> {
-    pub question: Question,
+    pub question: SizeQuestion,
     pub supervisor: &'a dyn Supervisor,
-    done: Mutex<Vec<(Experiment, Outcome)>>,
+    done: Mutex<Vec<(Experiment, ExperimentResult)>>,
 }
 
 impl Candidate {
@@ -52,11 +52,11 @@ impl Candidate {
 }
 
 impl<'a> Lab<'a> {
-    pub fn new(question: Question, supervisor: &'a dyn Supervisor) -> Lab<'a> {
+    pub fn new(question: SizeQuestion, supervisor: &'a dyn Supervisor) -> Lab<'a> {
         Lab { question, supervisor, done: Mutex::default() }
     }
 
-    pub fn run(&self, experiment: &Experiment) -> Result<Outcome> {
+    pub fn run(&self, experiment: &Experiment) -> Result<ExperimentResult> {
         if let Some(outcome) = self.known(experiment) {
             return Ok(outcome);
         }
@@ -66,7 +66,11 @@ impl<'a> Lab<'a> {
     }
 
     /// Runs `now`. Spare threads run the experiments that are likely to be needed `next`.
-    pub fn run_ahead(&self, now: Experiment, next: impl Iterator<Item = Experiment>) -> Result<Outcome> {
+    pub fn run_ahead(
+        &self,
+        now: Experiment,
+        next: impl Iterator<Item = Experiment>,
+    ) -> Result<ExperimentResult> {
         if self.known(&now).is_none() {
             let batch: Vec<_> =
                 [now.clone()].into_iter().chain(next).take(self.supervisor.threads()).collect();
@@ -89,11 +93,11 @@ impl<'a> Lab<'a> {
         results.iter().filter_map(|result| lock(result).take()).collect()
     }
 
-    pub fn known(&self, experiment: &Experiment) -> Option<Outcome> {
+    pub fn known(&self, experiment: &Experiment) -> Option<ExperimentResult> {
         self.done().iter().find(|(done, _)| done == experiment).map(|(_, outcome)| outcome.clone())
     }
 
-    fn done(&self) -> MutexGuard<'_, Vec<(Experiment, Outcome)>> {
+    fn done(&self) -> MutexGuard<'_, Vec<(Experiment, ExperimentResult)>> {
         lock(&self.done)
     }
 }

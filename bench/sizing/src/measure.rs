@@ -8,7 +8,7 @@ use trial_world::Resource;
 
 use super::bounds::{ceiling, producers_ceiling};
 use super::error::Result;
-use super::lab::{Experiment, Outcome};
+use super::lab::{Experiment, ExperimentResult};
 use super::question::seconds;
 use super::rig::Rig;
 use super::stalls::Latencies;
@@ -23,7 +23,7 @@ const REPEATS_MAX: u32 = 2;
 
 impl Rig<'_> {
     /// Measures whether the cluster carries the load and, if so, its latency.
-    pub fn measure(&mut self) -> Result<Outcome> {
+    pub fn measure(&mut self) -> Result<ExperimentResult> {
         let question = &self.lab.question;
         let Experiment { candidate, state, rate } = self.experiment;
         // Buffers can hide a slight overload for longer than a window.
@@ -40,13 +40,13 @@ impl Rig<'_> {
             let lumpy = suspects.first() == Some(&Resource::ProducerThread)
                 && producers_ceiling(question, candidate) < *rate;
             let run = self.overloaded(&measured, if lumpy { possible } else { carried.min(possible) });
-            return Ok(Outcome { run, suspects, stalled_by: None });
+            return Ok(ExperimentResult { run, suspects, stalled_by: None });
         }
         let latencies = Latencies::with_stalls(self, &measured)?;
         let run = self.judge(&measured, &latencies);
         let stalls_decide = run.verdict != self.judge(&measured, &Latencies::of(&measured)).verdict;
         let stalled_by = question.goal.p99.filter(|_| stalls_decide).map(|goal| latencies.worst_stalls(goal));
-        Ok(Outcome { run, suspects, stalled_by })
+        Ok(ExperimentResult { run, suspects, stalled_by })
     }
 
     fn measure_window(&mut self) -> Result<(BenchRun, f64)> {

@@ -6,12 +6,12 @@ use trial_scenarios::machines::HOURS_PER_MONTH;
 use trial_text::format::bytes;
 
 use super::candidate::Candidate;
-use super::question::Question;
+use super::question::SizeQuestion;
 
 const GIB: f64 = (1u64 << 30) as f64;
 
 /// Lists the items of the bill, the largest first. Empty if the machine has no price.
-pub(super) fn bill(question: &Question, candidate: &Candidate) -> Vec<Cost> {
+pub(super) fn bill(question: &SizeQuestion, candidate: &Candidate) -> Vec<Cost> {
     let Candidate { machine, brokers, .. } = candidate;
     let Some(hourly) = machine.usd_per_hour else { return Vec::new() };
     let mut items = traffic(question, candidate);
@@ -32,18 +32,18 @@ pub(super) fn bill(question: &Question, candidate: &Candidate) -> Vec<Cost> {
     items
 }
 
-pub(super) fn total(question: &Question, candidate: &Candidate) -> Option<f64> {
+pub(super) fn total(question: &SizeQuestion, candidate: &Candidate) -> Option<f64> {
     bill(question, candidate).iter().map(|cost| cost.usd_per_month).reduce(|a, b| a + b)
 }
 
 /// Orders candidates by price. Those without one come last, the smallest first.
-pub(super) fn rank(question: &Question, candidate: &Candidate) -> (u64, u32) {
+pub(super) fn rank(question: &SizeQuestion, candidate: &Candidate) -> (u64, u32) {
     let cents = total(question, candidate).map_or(u64::MAX, |usd| (usd * 100.0) as u64);
     (cents, candidate.brokers * candidate.hardware.cores)
 }
 
 /// Prices the bytes that cross zones when clients, leaders and replicas are spread evenly.
-fn traffic(Question { demand, .. }: &Question, candidate: &Candidate) -> Vec<Cost> {
+fn traffic(SizeQuestion { demand, .. }: &SizeQuestion, candidate: &Candidate) -> Vec<Cost> {
     let zones = demand.zones;
     let copies = demand.replication_factor;
     let outside = |served: u32| f64::from(zones.saturating_sub(served)) / f64::from(zones);

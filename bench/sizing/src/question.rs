@@ -23,7 +23,7 @@ pub const HEADROOM: f64 = 0.2;
 
 /// The input of [`answer`](super::answer).
 #[derive(Clone)]
-pub struct Question {
+pub struct SizeQuestion {
     /// The load.
     pub demand: Demand,
     /// The conditions that a cluster must meet.
@@ -180,7 +180,7 @@ impl Pins {
     }
 }
 
-impl Question {
+impl SizeQuestion {
     /// The peak rate plus the headroom that the goal asks for.
     pub(super) fn target_rate(&self) -> f64 {
         self.demand.rate * (1.0 + self.goal.headroom)

@@ -7,8 +7,8 @@ use trial_world::{Allowance, Resource, StallKind};
 
 use super::candidate::{Candidate, LARGE_BATCH, SOCKET_BUFFERS, Tuning};
 use super::error::Result;
-use super::lab::Outcome;
-use super::question::{Question, set};
+use super::lab::ExperimentResult;
+use super::question::{SizeQuestion, set};
 
 /// A limit is raised by this factor, far enough for the next one to show.
 const FACTOR: u32 = 4;
@@ -40,7 +40,11 @@ pub(super) struct Remedy {
 }
 
 /// Lists the remedies for a failed run, the most promising first.
-pub(super) fn remedies(question: &Question, candidate: &Candidate, failed: &Outcome) -> Result<Vec<Remedy>> {
+pub(super) fn remedies(
+    question: &SizeQuestion,
+    candidate: &Candidate,
+    failed: &ExperimentResult,
+) -> Result<Vec<Remedy>> {
     let producer = &candidate.tuning.producer;
     let lingers = |p99: u64| producer.linger.0 * 3 >= p99;
     let mut suspects = Vec::from_iter(failed.run.p99_ns.is_some_and(lingers).then_some(Bottleneck::Linger));
@@ -93,7 +97,7 @@ impl Bottleneck {
         }
     }
 
-    pub fn raise(self, question: &Question, limited: &Candidate, failed: &Run) -> Result<Remedy> {
+    pub fn raise(self, question: &SizeQuestion, limited: &Candidate, failed: &Run) -> Result<Remedy> {
         let mut raised = limited.clone();
         let change = self.apply(question, &mut raised, failed.rate);
         if raised.tuning.configs.producer != limited.tuning.configs.producer {
@@ -102,7 +106,7 @@ impl Bottleneck {
         Ok(Remedy { bottleneck: self, change, candidate: raised })
     }
 
-    fn apply(self, question: &Question, candidate: &mut Candidate, rate: f64) -> String {
+    fn apply(self, question: &SizeQuestion, candidate: &mut Candidate, rate: f64) -> String {
         let Candidate { hardware, tuning, .. } = candidate;
         let faster = |allowance: &mut Allowance| {
             *allowance = Allowance::steady(allowance.per_s.saturating_mul(FACTOR.into()));
@@ -166,7 +170,7 @@ impl Bottleneck {
 
 impl Remedy {
     /// Raises a second limit as well.
-    pub fn and(&self, other: Bottleneck, question: &Question, failed: &Run) -> Result<Remedy> {
+    pub fn and(&self, other: Bottleneck, question: &SizeQuestion, failed: &Run) -> Result<Remedy> {
         let Remedy { change, candidate, .. } = other.raise(question, &self.candidate, failed)?;
         Ok(Remedy {
             bottleneck: self.bottleneck,
@@ -176,7 +180,7 @@ impl Remedy {
     }
 
     /// Raises the limit once more where that does no harm, so that a different one shows next.
-    pub fn out_of_the_way(&self, question: &Question, run: &Run) -> Result<Candidate> {
+    pub fn out_of_the_way(&self, question: &SizeQuestion, run: &Run) -> Result<Candidate> {
         match self.bottleneck {
             Bottleneck::Linger | Bottleneck::Partitions => Ok(self.candidate.clone()),
             other => Ok(other.raise(question, &self.candidate, run)?.candidate),
@@ -184,7 +188,7 @@ impl Remedy {
     }
 
     /// Returns true if the search may make this change: it costs nothing and nobody pinned it.
-    pub fn is_free(&self, Question { pins, .. }: &Question) -> bool {
+    pub fn is_free(&self, SizeQuestion { pins, .. }: &SizeQuestion) -> bool {
         use Bottleneck::{Collections, Consumers, Cores, Disk, Network, Producers};
         let configs = &self.candidate.tuning.configs;
         let pairs = [(&pins.configs.broker, &configs.broker), (&pins.configs.producer, &configs.producer)];

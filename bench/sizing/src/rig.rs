@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use trial_bench::session::{Phase, ProgressListener, Session, Stage, Timing};
+use trial_bench::session::{BenchSession, BenchStage, Phase, ProgressListener, Timing};
 use trial_bench::simulated::{self, Setup};
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
@@ -30,8 +30,8 @@ const FAILOVER_S_MAX: u32 = 600;
 pub(super) struct Rig<'a> {
     pub lab: &'a Lab<'a>,
     pub experiment: &'a Experiment,
-    pub session: Session<World<Member>>,
-    stage: Stage,
+    pub session: BenchSession<World<Member>>,
+    stage: BenchStage,
     /// The number of brokers in the slice.
     pub brokers: u32,
     /// The brokers that are down in the experiment's state.
@@ -63,9 +63,10 @@ impl<'a> Rig<'a> {
         };
         let timing = Timing { interval: window, warmup_max: Span::ZERO, measured: window };
         let rates = [(TRICKLE_PER_PRODUCER * f64::from(load.producers)).min(rate), rate];
-        let pace =
-            Pace::Stages(rates.map(|rate| trial_workloads::Stage::steady(per_second(rate), LEAD_IN)).into());
-        let stage = Stage { paces: vec![pace], consumes: true, reuse: true, ..Stage::default() };
+        let pace = Pace::Stages(
+            rates.map(|rate| trial_workloads::PaceStep::steady(per_second(rate), LEAD_IN)).into(),
+        );
+        let stage = BenchStage { paces: vec![pace], consumes: true, reuse: true, ..BenchStage::default() };
         let mut session = simulated::form(&setup, &[load], timing, question.seed)?;
         session.engine.suspend_stalls();
         let mut rig = Rig { lab, experiment, session, stage, brokers, victims: Vec::new(), rate, window };
@@ -176,13 +177,14 @@ impl<'a> Rig<'a> {
 
     /// Lets the load run for `length`, in this many intervals.
     pub fn sample(&mut self, length: Span, intervals: u64) -> Result<BenchRun> {
-        let run = self.session.measure(&self.stage, length, intervals, &mut self.lab)?;
+        let interval = Span(length.0.div_ceil(intervals));
+        let run = self.session.measure(&self.stage, length, interval, &mut self.lab)?;
         if self.lab.supervisor.is_interrupted() { Err(SizeError::Interrupted) } else { Ok(run) }
     }
 }
 
 impl ProgressListener for &Lab<'_> {
-    fn interval(&mut self, _: &Stage, _: Phase, _: &[BenchInterval]) {}
+    fn interval(&mut self, _: &BenchStage, _: Phase, _: &[BenchInterval]) {}
 
     fn is_interrupted(&self) -> bool {
         self.supervisor.is_interrupted()

@@ -10,8 +10,8 @@ use trial_world::{Device, Hardware, StallKind};
 use super::bounds::{self, broker_counts, shortlist};
 use super::candidate::Candidate;
 use super::error::{Result, SizeError};
-use super::lab::{Experiment, Lab, Outcome};
-use super::question::Question;
+use super::lab::{Experiment, ExperimentResult, Lab};
+use super::question::SizeQuestion;
 use super::remedy::remedies;
 use super::{price, restore};
 
@@ -27,13 +27,13 @@ const EASINGS_MAX: usize = 6;
 
 /// The state of a search.
 #[derive(Default)]
-pub(super) struct Search {
+pub(super) struct CandidateSearch {
     /// The cheapest candidate so far that meets the goal.
     pub best: Option<Candidate>,
     /// The restoring of its replicas, if that was run.
     pub restore: Option<Restore>,
     /// The candidates that failed, cheapest first.
-    pub failed: Vec<(Candidate, Outcome)>,
+    pub failed: Vec<(Candidate, ExperimentResult)>,
     /// The number of clusters that were ruled out without a run.
     pub ruled_out: usize,
     /// True if no cheaper candidate is left.
@@ -51,7 +51,7 @@ struct Queued {
     skipped: Range<u32>,
 }
 
-impl Search {
+impl CandidateSearch {
     /// Searches for a candidate that is cheaper than `best`. After an error, the fields still hold.
     pub fn run(&mut self, lab: &Lab<'_>) -> Result<()> {
         let question = &lab.question;
@@ -92,7 +92,7 @@ impl Search {
     }
 
     /// Returns the failure of a candidate that had at least as much of whatever limited it.
-    fn foregone(&self, candidate: &Candidate) -> Option<&Outcome> {
+    fn foregone(&self, candidate: &Candidate) -> Option<&ExperimentResult> {
         let stronger = self.failed.iter().rfind(|(other, failed)| {
             let ours = &candidate.hardware;
             let its = &other.hardware;
@@ -125,7 +125,7 @@ impl Search {
     }
 
     /// Runs a candidate in every state, and returns the first run that fails.
-    fn examine(&mut self, lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<Outcome>> {
+    fn examine(&mut self, lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<ExperimentResult>> {
         let question = &lab.question;
         let next = self
             .queue
@@ -140,7 +140,7 @@ impl Search {
         let restore = restore::unthrottled(lab, candidate, question.goal.survive)?;
         if restore.extrapolated_empty_s.is_none() {
             let run = Run { verdict: Verdict::Overloaded, p50_ns: None, p99_ns: None, ..restore.run };
-            return Ok(Some(Outcome { run, suspects: Vec::new(), stalled_by: None }));
+            return Ok(Some(ExperimentResult { run, suspects: Vec::new(), stalled_by: None }));
         }
         self.restore = Some(restore);
         Ok(None)
@@ -149,10 +149,10 @@ impl Search {
     /// Queues the same cluster with other settings, and a larger one.
     fn enqueue_successors(
         &mut self,
-        question: &Question,
+        question: &SizeQuestion,
         candidate: &Candidate,
         retunings: u32,
-        failed: &Outcome,
+        failed: &ExperimentResult,
     ) -> Result<()> {
         if retunings < RETUNINGS_MAX
             && let Some(retuned) = retuned(question, candidate, failed)?
@@ -177,12 +177,14 @@ impl Search {
     }
 
     /// Holds the queue against a new best. A dearer candidate may have skipped a size that is cheaper than it.
-    fn requeue(&mut self, question: &Question) {
-        std::mem::take(&mut self.queue).into_values().for_each(|next| self.enqueue(question, next));
+    fn requeue(&mut self, question: &SizeQuestion) {
+        for next in std::mem::take(&mut self.queue).into_values() {
+            self.enqueue(question, next);
+        }
     }
 
     /// Queues a candidate or, if it is dearer than the best, the largest of its skipped sizes that is cheaper.
-    fn enqueue(&mut self, question: &Question, mut next: Queued) {
+    fn enqueue(&mut self, question: &SizeQuestion, mut next: Queued) {
         let rank = |candidate: &Candidate| price::rank(question, candidate);
         if let Some(best) = self.best.as_ref().map(rank).filter(|best| rank(&next.candidate) > *best) {
             let sizes =
@@ -211,7 +213,7 @@ fn is_no_stronger(machine: &Hardware, other: &Hardware) -> bool {
 }
 
 /// The experiments that a candidate must pass, the hardest first.
-fn exams(question: &Question, candidate: &Candidate) -> Vec<Experiment> {
+fn exams(question: &SizeQuestion, candidate: &Candidate) -> Vec<Experiment> {
     let mut exams = Vec::new();
     let loaded = [question.goal.survive, State::Healthy].map(|state| (state, question.target_rate()));
     let at_peak = question.states().into_iter().map(|state| (state, question.demand.rate));
@@ -223,7 +225,7 @@ fn exams(question: &Question, candidate: &Candidate) -> Vec<Experiment> {
     exams
 }
 
-fn first_failure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<Outcome>> {
+fn first_failure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<ExperimentResult>> {
     let exams = exams(&lab.question, candidate);
     for (n, exam) in exams.iter().enumerate() {
         let outcome = lab.run_ahead(exam.clone(), exams[n + 1..].iter().cloned())?;
@@ -234,7 +236,11 @@ fn first_failure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<Outcome>
     Ok(None)
 }
 
-fn retuned(question: &Question, candidate: &Candidate, failed: &Outcome) -> Result<Option<Candidate>> {
+fn retuned(
+    question: &SizeQuestion,
+    candidate: &Candidate,
+    failed: &ExperimentResult,
+) -> Result<Option<Candidate>> {
     let mut likeliest = remedies(question, candidate, failed)?.into_iter().take(RETUNED_SUSPECTS);
     Ok(likeliest.find(|remedy| remedy.is_free(question)).map(|remedy| remedy.candidate))
 }
@@ -303,7 +309,7 @@ fn tighten(lab: &mut Lab<'_>, mut best: Candidate, asked: Option<Span>) -> Resul
 }
 
 /// The strongest machine for each codec, then the same with twice the brokers.
-fn strongest(question: &Question) -> Result<Vec<Candidate>> {
+fn strongest(question: &SizeQuestion) -> Result<Vec<Candidate>> {
     let spare = |of: &Candidate| bounds::ceiling(question, of, State::Healthy) / question.target_rate();
     let strength = |of: &Candidate| spare(of) * f64::from(of.hardware.cores) / f64::from(of.brokers.pow(2));
     let mut candidates = shortlist(question)?.candidates;
@@ -325,9 +331,9 @@ mod tests {
     fn a_skipped_size_is_queued_if_it_is_cheaper_than_the_best() {
         let question = question(1.0);
         let queued = |best: Option<u32>| {
-            let mut search = Search::default();
+            let mut search = CandidateSearch::default();
             let run = Run { rate: 10.0, carried: 5.0, verdict: Verdict::Overloaded, ..Run::default() };
-            let failed = Outcome { run, suspects: Vec::new(), stalled_by: None };
+            let failed = ExperimentResult { run, suspects: Vec::new(), stalled_by: None };
             search.enqueue_successors(&question, &cluster(&question, 6), 0, &failed).unwrap();
             search.best = best.map(|brokers| cluster(&question, brokers));
             search.requeue(&question);

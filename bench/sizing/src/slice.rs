@@ -7,7 +7,7 @@ use trial_workloads::Keys;
 use super::candidate::{Candidate, Tuning};
 use super::error::{Result, require};
 use super::lab::Experiment;
-use super::question::{Question, seconds};
+use super::question::{SizeQuestion, seconds};
 
 /// A slice grows up to this many brokers if the given clients and partitions cannot be divided otherwise.
 const GROWN_BROKERS_MAX: u32 = 30;
@@ -38,7 +38,7 @@ pub(super) struct Slice {
 }
 
 impl Slice {
-    pub fn of(question: &Question, experiment: &Experiment) -> Slice {
+    pub fn of(question: &SizeQuestion, experiment: &Experiment) -> Slice {
         let candidate = &experiment.candidate;
         let brokers = simulated_brokers(question, candidate);
         let share = f64::from(brokers) / f64::from(candidate.brokers);
@@ -59,8 +59,8 @@ impl Slice {
 }
 
 /// The number of brokers that stand in for the candidate's.
-pub(super) fn simulated_brokers(question: &Question, candidate: &Candidate) -> u32 {
-    let Question { demand, pins, .. } = question;
+pub(super) fn simulated_brokers(question: &SizeQuestion, candidate: &Candidate) -> u32 {
+    let SizeQuestion { demand, pins, .. } = question;
     let all = candidate.brokers;
     let whole_zones = |brokers: u32| {
         brokers.max(2 * demand.replication_factor).max(3).next_multiple_of(demand.zones).min(all)
@@ -81,7 +81,7 @@ pub(super) fn simulated_brokers(question: &Question, candidate: &Candidate) -> u
 }
 
 /// Fails if even the smallest slice would have to leave out partitions or given clients, which cost CPU.
-pub(super) fn require_whole_load(question: &Question, candidate: &Candidate) -> Result<()> {
+pub(super) fn require_whole_load(question: &SizeQuestion, candidate: &Candidate) -> Result<()> {
     let demand = &question.demand;
     let brokers = simulated_brokers(question, candidate);
     let part = |all: u32| (f64::from(all) * f64::from(brokers) / f64::from(candidate.brokers)).round() as u32;
@@ -102,7 +102,7 @@ pub(super) fn require_whole_load(question: &Question, candidate: &Candidate) -> 
 }
 
 /// The load on `share` of the brokers.
-fn load(question: &Question, Experiment { candidate, rate, .. }: &Experiment, share: f64) -> Load {
+fn load(question: &SizeQuestion, Experiment { candidate, rate, .. }: &Experiment, share: f64) -> Load {
     let demand = &question.demand;
     let configs = &candidate.tuning.configs;
     let part = |all: u32| ((f64::from(all) * share).round() as u32).max(1);

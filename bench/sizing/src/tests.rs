@@ -15,7 +15,7 @@ use super::candidate::{Candidate, Tuning};
 use super::lab::Lab;
 use super::question::set;
 use super::rig::Rig;
-use super::search::{Search, any_that_holds};
+use super::search::{CandidateSearch, any_that_holds};
 use super::*;
 
 /// Interrupts at the first progress message that starts with `stop_at`.
@@ -44,9 +44,9 @@ fn until(stop_at: &'static str) -> Script {
 }
 
 /// Asks for `megabytes` a second in records of 100 kB, on m6i.large with gp3.
-pub(super) fn question(megabytes: f64) -> Question {
+pub(super) fn question(megabytes: f64) -> SizeQuestion {
     let catalog = Catalog::built_in();
-    Question {
+    SizeQuestion {
         demand: Demand {
             rate: megabytes * 10.0,
             average_share: 1.0,
@@ -77,7 +77,7 @@ pub(super) fn question(megabytes: f64) -> Question {
     }
 }
 
-pub(super) fn cluster(question: &Question, brokers: u32) -> Candidate {
+pub(super) fn cluster(question: &SizeQuestion, brokers: u32) -> Candidate {
     let Pins { machines, volumes, .. } = &question.pins;
     Candidate::new(question, &machines[0], volumes.first(), &Tuning::given(question).unwrap(), brokers)
 }
@@ -86,12 +86,12 @@ fn machine(name: &str) -> MachineType {
     Catalog::built_in().machine(name).unwrap().clone()
 }
 
-fn refusal(question: &Question) -> String {
+fn refusal(question: &SizeQuestion) -> String {
     question.check().unwrap_err().to_string()
 }
 
 /// A record of `chosen`, concluded as if it had held in every state and then restored at these rates.
-fn concluded(question: &Question, chosen: &Candidate, gains: &[f64]) -> SizeRecord {
+fn concluded(question: &SizeQuestion, chosen: &Candidate, gains: &[f64]) -> SizeRecord {
     let run = |state| Run { state, ..Run::default() };
     let restore =
         |gain: &f64| Restore { run: run(State::BrokerDown), gain_bytes_per_s: *gain, ..Restore::default() };
@@ -105,7 +105,7 @@ fn concluded(question: &Question, chosen: &Candidate, gains: &[f64]) -> SizeReco
     record
 }
 
-fn fewest_brokers(question: &Question) -> u32 {
+fn fewest_brokers(question: &SizeQuestion) -> u32 {
     bounds::shortlist(question).unwrap().candidates[0].brokers
 }
 
@@ -174,7 +174,7 @@ fn the_search_gives_the_same_cluster_on_any_number_of_threads() {
     question.pins.machines.push(slow);
     question.goal.p99 = Some(Span::from_millis(100));
     let [one, four] = [1, 4].map(|threads| {
-        let mut search = Search::default();
+        let mut search = CandidateSearch::default();
         search.run(&Lab::new(question.clone(), &Script { threads, ..until("the end") })).unwrap();
         (search.best.unwrap(), search.failed)
     });
@@ -248,7 +248,7 @@ fn rare_stalls_give_about_the_same_p99_with_every_seed() {
     let experiment = cluster(&question, 3).at(State::Healthy, 100.0);
     let script = until("the end");
     for seed in 1..=3 {
-        let run = Lab::new(Question { seed, ..question.clone() }, &script).run(&experiment).unwrap().run;
+        let run = Lab::new(SizeQuestion { seed, ..question.clone() }, &script).run(&experiment).unwrap().run;
         // The longest stall takes 335 ms, and most records meet none.
         assert!((130..270).contains(&(run.p99_ns.unwrap() / 1_000_000)), "{run:?}");
         assert!(run.p50_ns.unwrap() < 20_000_000, "{run:?}");
@@ -283,7 +283,7 @@ fn a_dearer_machine_is_not_run_with_disks_that_have_failed() {
     question.pins.brokers = Some(3);
     question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
     question.goal.p99 = Some(Span::from_millis(200));
-    let mut search = Search::default();
+    let mut search = CandidateSearch::default();
     search.run(&Lab::new(question, &until("the end"))).unwrap();
     assert!(search.best.is_none() && search.ruled_out > 0 && !search.failed.is_empty());
     assert!(search.failed.iter().all(|(candidate, _)| candidate.machine.name == "m6i.large"));
@@ -332,7 +332,7 @@ fn the_broker_that_fails_holds_replicas() {
     let experiment = cluster(&question, 6).at(State::BrokerDown, 5.0);
     let script = until("the end");
     for seed in 1..=3 {
-        let lab = Lab::new(Question { seed, ..question.clone() }, &script);
+        let lab = Lab::new(SizeQuestion { seed, ..question.clone() }, &script);
         let mut rig = Rig::steady(&lab, &experiment).unwrap();
         let written = rig.advance(Span::from_secs(1)).unwrap().machines;
         assert_eq!(written.iter().filter(|broker| broker.disk_permille > 1).count(), 2, "seed {seed}");

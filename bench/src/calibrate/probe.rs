@@ -10,7 +10,7 @@ use trial_workloads::{Keys, Pace};
 use trial_world::Engine;
 
 use crate::load::{Load, Properties, Topic};
-use crate::session::{ProgressListener, Session, SessionError, Stage, Timing};
+use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError, Timing};
 
 /// A probe checks its budget at this interval.
 const SLICE: Span = Span::from_millis(100);
@@ -126,7 +126,7 @@ impl Probe {
 /// # Errors
 /// [`SessionError`].
 pub fn measure(
-    session: &mut Session<Driver<Member, Remote>>,
+    session: &mut BenchSession<Driver<Member, Remote>>,
     budget: Budget,
     progress: &mut dyn ProgressListener,
 ) -> Result<Measurement, SessionError> {
@@ -135,18 +135,18 @@ pub fn measure(
 }
 
 pub(super) fn run<E: Engine<Member>>(
-    session: &mut Session<E>,
+    session: &mut BenchSession<E>,
     budget: Budget,
     progress: &mut dyn ProgressListener,
 ) -> Result<Measurement, SessionError> {
     let name = session.loads()[0].name.clone();
-    let stage = Stage { name, paces: vec![Pace::Unlimited], reuse: true, ..Stage::default() };
+    let stage = BenchStage { name, paces: vec![Pace::Unlimited], reuse: true, ..BenchStage::default() };
     session.begin(&stage)?;
     let began = session.engine.now();
     let mut total = Totals::default();
     let mut history = vec![Totals::default()];
     while total.ns < budget.time.0 && total.bytes < budget.bytes && !progress.is_interrupted() {
-        total.add(&session.measure(&stage, SLICE, progress)?);
+        total.add(&session.measure_for(&stage, SLICE, progress)?);
         if total.bytes > 0 {
             history.push(total);
         } else if session.engine.now().since(began) < PATIENCE {

@@ -17,7 +17,7 @@ use trial_workloads::{Pace, Rate, WorkloadConfig};
 
 use crate::amounts::is_too_fast;
 use crate::load::{Group, Load, Properties, Topic};
-use crate::question::{Question, Side};
+use crate::question::{BenchQuestion, Side};
 use crate::scenario;
 use crate::simulated::short_retention;
 use configs::{check, drain, is_known, stream};
@@ -32,7 +32,7 @@ pub struct BenchPlan {
     /// The loads. Topic and group names have no prefix until [`BenchPlan::rename`] adds one.
     pub loads: Vec<Load>,
     /// The kind of measurement.
-    pub question: Question,
+    pub question: BenchQuestion,
     /// The record payloads.
     pub contents: Vec<Contents>,
     /// The brokers, if they are simulated.
@@ -115,7 +115,7 @@ impl BenchPlan {
         config.extend(request.broker_config.clone());
         Ok(BenchPlan {
             loads,
-            question: request.question(Some(Question::Latency)),
+            question: request.question(Some(BenchQuestion::Latency)),
             contents,
             cluster: ClusterSpec {
                 controllers: scenario.cluster.controllers,
@@ -180,10 +180,10 @@ impl BenchPlan {
                 let bytes_per_s =
                     u128::from(rate.records_in(Span::from_secs(1))) * u128::from(described.value_bytes);
                 let seconds = u128::from(backlog.bytes).div_ceil(bytes_per_s.max(1));
-                Question::Backlog { after: Span::from_secs(u64::try_from(seconds).unwrap_or(u64::MAX)) }
+                BenchQuestion::Backlog { after: Span::from_secs(u64::try_from(seconds).unwrap_or(u64::MAX)) }
             }
-            (_, Some(_)) => Question::Latency,
-            (_, None) => Question::HighestRate { p99: None },
+            (_, Some(_)) => BenchQuestion::Latency,
+            (_, None) => BenchQuestion::HighestRate { p99: None },
         };
 
         let wishes = Wishes {
@@ -226,7 +226,7 @@ impl BenchPlan {
 
         self.check_back_pressure()?;
         // A config that producers do not know is taken for one of consumers.
-        if let Question::Sweep { of: Side::Consumer, setting, .. } = &self.question {
+        if let BenchQuestion::Sweep { of: Side::Consumer, setting, .. } = &self.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
                 stream(config, None).check().map_err(PlanError::Sweep)?;
@@ -296,7 +296,7 @@ impl BenchPlan {
     /// Rejects unthrottled runs with `acks=0`.
     fn check_back_pressure(&self) -> Result<(), PlanError> {
         let swept = match &self.question {
-            Question::Sweep { setting, values, .. } => {
+            BenchQuestion::Sweep { setting, values, .. } => {
                 setting == "acks" && values.iter().any(|acks| acks == "0")
             }
             _ => false,
@@ -304,7 +304,7 @@ impl BenchPlan {
         for load in &self.loads {
             let no_acks = swept || load.producer.get("acks").is_some_and(|acks| acks == "0");
             let unthrottled =
-                load.pace == Pace::Unlimited || matches!(self.question, Question::HighestRate { .. });
+                load.pace == Pace::Unlimited || matches!(self.question, BenchQuestion::HighestRate { .. });
             if no_acks && unthrottled {
                 return Err(PlanError::NoBackPressure);
             }

@@ -4,12 +4,12 @@ use std::path::PathBuf;
 
 use trial_node::Span;
 use trial_scenarios::corpus::{self, Contents};
-use trial_workloads::{Keys, Pace, Rate, Stage};
+use trial_workloads::{Keys, Pace, PaceStep, Rate};
 
 use super::PlanError;
 use super::configs::{is_known, stream};
 use crate::load::{Group, Load, Properties, Topic};
-use crate::question::{Question, Side};
+use crate::question::{BenchQuestion, Side};
 use crate::simulated::short_retention;
 
 /// The default value size.
@@ -131,31 +131,31 @@ impl BenchRequest {
     }
 
     /// Picks the measurement from the flags, falling back to `described` and then to the highest rate.
-    pub(super) fn question(&self, described: Option<Question>) -> Question {
+    pub(super) fn question(&self, described: Option<BenchQuestion>) -> BenchQuestion {
         if let Some((setting, values)) = &self.sweep {
             let of = Properties::from([(setting.clone(), String::new())]);
             let of = if is_known(&stream(of, None)) { Side::Producer } else { Side::Consumer };
-            return Question::Sweep { of, setting: setting.clone(), values: values.clone() };
+            return BenchQuestion::Sweep { of, setting: setting.clone(), values: values.clone() };
         }
         match (self.codecs, self.backlog) {
-            (true, _) => Question::Codecs,
-            (false, Some(after)) => Question::Backlog { after },
-            _ if self.max || self.p99.is_some() => Question::HighestRate { p99: self.p99 },
-            _ if self.rate.is_some() || self.ramp.is_some() => Question::Latency,
-            _ => described.unwrap_or(Question::HighestRate { p99: None }),
+            (true, _) => BenchQuestion::Codecs,
+            (false, Some(after)) => BenchQuestion::Backlog { after },
+            _ if self.max || self.p99.is_some() => BenchQuestion::HighestRate { p99: self.p99 },
+            _ if self.rate.is_some() || self.ramp.is_some() => BenchQuestion::Latency,
+            _ => described.unwrap_or(BenchQuestion::HighestRate { p99: None }),
         }
     }
 
     fn pace(&self) -> Pace {
         match (self.rate, self.burst, self.ramp) {
             (Some(rate), Some(peak), _) => {
-                let calm = Stage::steady(rate, BURST_EVERY - BURST_LASTS);
-                Pace::Cycle(vec![calm, Stage::steady(peak, BURST_LASTS)])
+                let calm = PaceStep::steady(rate, BURST_EVERY - BURST_LASTS);
+                Pace::Cycle(vec![calm, PaceStep::steady(peak, BURST_LASTS)])
             }
             (Some(rate), None, _) => Pace::Steady(rate),
             (None, _, Some((from, to))) => {
                 let length = self.duration.unwrap_or(Span::from_secs(30));
-                Pace::Stages(vec![Stage { from: from, to: to, length }])
+                Pace::Stages(vec![PaceStep { from: from, to: to, length }])
             }
             (None, _, None) => Pace::Unlimited,
         }

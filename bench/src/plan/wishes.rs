@@ -7,7 +7,7 @@ use trial_text::format::span;
 use trial_text::quantity::format_span;
 
 use super::BenchPlan;
-use crate::question::{Answer, Question};
+use crate::question::{BenchAnswer, BenchQuestion};
 
 /// The parts of a file that a benchmark may depart from.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,7 +22,7 @@ pub struct Wishes {
 
 impl Wishes {
     /// Returns a note if the run was shorter than the file asks for.
-    pub fn shortfall(&self, answer: &Answer) -> Option<String> {
+    pub fn shortfall(&self, answer: &BenchAnswer) -> Option<String> {
         let run = answer.best.map_or(answer.runs.last(), |best| answer.runs.get(best))?;
         let measured = self.measured.filter(|asked| run.measured_ns < asked.0).map(|asked| {
             let took = span(run.measured_ns);
@@ -43,19 +43,22 @@ impl BenchPlan {
     ///
     /// # Errors
     /// Those of `ask`.
-    pub fn answer<E>(&self, mut ask: impl FnMut(&Question) -> Result<Answer, E>) -> Result<Answer, E> {
+    pub fn answer<E>(
+        &self,
+        mut ask: impl FnMut(&BenchQuestion) -> Result<BenchAnswer, E>,
+    ) -> Result<BenchAnswer, E> {
         let first = ask(&self.question)?;
 
         // Without acknowledgements nothing shows when the cluster is full.
         let has_acks = self.loads.iter().all(|load| load.producer.get("acks").is_none_or(|acks| acks != "0"));
-        let may_search = self.wishes.rate_is_ceiling && self.question == Question::Latency && has_acks;
+        let may_search = self.wishes.rate_is_ceiling && self.question == BenchQuestion::Latency && has_acks;
         let Some(offered) = first.runs.first().and_then(unreachable_rate).filter(|_| may_search) else {
             return Ok(first);
         };
 
-        let highest = ask(&Question::HighestRate { p99: None })?;
+        let highest = ask(&BenchQuestion::HighestRate { p99: None })?;
         let answer = format!("The file's {} is out of reach. {}", rate(offered), highest.answer);
-        Ok(Answer { answer, ..highest })
+        Ok(BenchAnswer { answer, ..highest })
     }
 }
 

@@ -9,16 +9,16 @@ use trial_wire::StrBytes;
 use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
-use super::{Client, Join, Session, SessionError, Stage, part};
+use super::{BenchSession, BenchStage, Client, Join, SessionError, part};
 use crate::load::Properties;
 use crate::miniature::Miniature;
 
 /// Time allowed for a stage's clients to stop.
 const STOP_TIMEOUT: Span = Span::from_secs(20);
 
-impl<E: Engine<Member>> Session<E> {
+impl<E: Engine<Member>> BenchSession<E> {
     /// Starts a stage's clients. Producers that are still running are killed.
-    pub(super) fn begin(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub(crate) fn begin(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let earlier = std::mem::take(&mut self.producers);
         if !earlier.is_empty() {
             self.apply(&Fault::Kill(self.hosts(&earlier)))?;
@@ -50,7 +50,7 @@ impl<E: Engine<Member>> Session<E> {
         host
     }
 
-    fn produce(&mut self, stage: &Stage) {
+    fn produce(&mut self, stage: &BenchStage) {
         let start_at = self.engine.now();
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
@@ -84,7 +84,7 @@ impl<E: Engine<Member>> Session<E> {
         }
     }
 
-    fn consume(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let wanted = stage.consumes.then(|| stage.consumer.clone());
         if self.consuming == wanted {
             return Ok(());
@@ -137,7 +137,7 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Stops the stage's producers and lets the consumers catch up.
-    pub(super) fn stop_producers(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub(super) fn stop_producers(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
         if self.excess.ends_stage() || trial_memory::is_spent() {
             // A clean stop would send all that is due.

@@ -8,7 +8,7 @@ use trial_runner::Member;
 use trial_workloads::Pace;
 use trial_world::Engine;
 
-use super::{Session, SessionError, Stage, has_caught_up};
+use super::{BenchSession, BenchStage, SessionError, has_caught_up};
 
 /// A join that takes longer is no longer a start-up cost, so the measurement may show it.
 pub(super) const JOIN_MAX: Span = Span::from_secs(60);
@@ -22,9 +22,9 @@ pub(super) enum Join {
     Over,
 }
 
-impl<E: Engine<Member>> Session<E> {
+impl<E: Engine<Member>> BenchSession<E> {
     /// Updates the progress of the join after an interval.
-    pub(super) fn follow_join(&mut self, stage: &Stage, series: &[Vec<BenchInterval>]) {
+    pub(super) fn follow_join(&mut self, stage: &BenchStage, series: &[Vec<BenchInterval>]) {
         // Without a rate, consumers may never catch up.
         let mut paced = series.iter().zip(&stage.paces).filter(|(_, pace)| **pace != Pace::Unlimited);
         self.join = match self.join {

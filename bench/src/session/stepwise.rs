@@ -8,31 +8,31 @@ use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_world::{Engine, Ignore, World};
 
-use super::{End, ProgressListener, Session, SessionError, Stage};
+use super::{BenchSession, BenchStage, ProgressListener, SessionError};
 
-impl Session<World<Member>> {
+impl BenchSession<World<Member>> {
     /// Starts a stage's clients. Producers that are still running are killed.
     ///
     /// # Errors
     /// [`SessionError`].
-    pub fn start_stage(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub fn start_stage(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         self.begin(stage)
     }
 
-    /// Measures the stage that was started last, for `length` and in this many `intervals`. Its clients keep
+    /// Measures the stage that was started last, for `length` and in steps of `interval`. Its clients keep
     /// running.
     ///
     /// # Errors
     /// [`SessionError`].
     pub fn measure(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         length: Span,
-        intervals: u64,
+        interval: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
-        self.timing.interval = Span(length.0.div_ceil(intervals));
-        self.observe(stage, Span::ZERO, End::After(length), progress)
+        self.timing.interval = interval;
+        self.measure_for(stage, length, progress)
     }
 
     /// Lets time pass without counting anything.

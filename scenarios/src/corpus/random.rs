@@ -27,7 +27,9 @@ pub fn random(value_bytes: u32, random_percent: u8, different: Option<u32>) -> C
     let count = count.min(that_fill(MEMORY_MAX)).max(1) as usize;
     let mut bytes = vec![0; size * count];
     let mut rng = Rng::named(SEED, "random contents");
-    bytes.chunks_exact_mut(size.max(1)).for_each(|value| rng.fill(&mut value[..random]));
+    for value in bytes.chunks_exact_mut(size.max(1)) {
+        rng.fill(&mut value[..random]);
+    }
     let bytes = Bytes::from(bytes);
     let values = (0..count).map(|i| bytes.slice(i * size..(i + 1) * size)).collect();
     let among =

@@ -64,7 +64,9 @@ pub(super) fn read(file: &str, text: &str) -> Result<Vec<Row>, MachineError> {
     }
 
     let decimal_mark = decimal_mark(&rows, delimiter);
-    rows.iter_mut().for_each(|row| row.decimal_mark = decimal_mark);
+    for row in &mut rows {
+        row.decimal_mark = decimal_mark;
+    }
     Ok(rows)
 }
 

@@ -27,7 +27,9 @@ impl Doubts {
     pub fn of(text: &str, root: &Node) -> Doubts {
         let mut doubts = Doubts::default();
         doubts.numbers("", 0, &DeValue::Table(DeTable::parse_recoverable(text).0.into_inner()));
-        root.descendants().into_iter().for_each(|node| doubts.repeated_names(node));
+        for node in root.descendants() {
+            doubts.repeated_names(node);
+        }
         doubts
     }
 

@@ -101,7 +101,7 @@ impl Scenario {
     /// [`ScenarioError`] with every problem found.
     pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
         let root = Node::of_value("", draft.to_table().into(), &mut 0);
-        let source = Source { file: origin, text: "", left_out: LeftOut::default() };
+        let source = TreeOrigin { file: origin, text: "", left_out: LeftOut::default() };
         read_tree(source, root, Purpose::Run, &[]).map_err(|error| {
             let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
             ScenarioError { line: 0, more, ..error }
@@ -133,11 +133,11 @@ impl Scenario {
 fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
     let (text, left_out) = server_properties::embed(text, file)?;
     let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
-    read_tree(Source { file, text: &text, left_out }, root, purpose, plans)
+    read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, plans)
 }
 
 /// The origin of a tree.
-struct Source<'a> {
+struct TreeOrigin<'a> {
     file: &'a str,
     /// The file's text. A draft has none.
     text: &'a str,
@@ -145,12 +145,12 @@ struct Source<'a> {
 }
 
 fn read_tree(
-    source: Source<'_>,
+    source: TreeOrigin<'_>,
     mut root: Node,
     purpose: Purpose,
     plans: &[Plan],
 ) -> Result<Scenario, ScenarioError> {
-    let Source { file, text, left_out } = source;
+    let TreeOrigin { file, text, left_out } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
     let as_written = root.to_value();
     name_after_file(&mut root, file);

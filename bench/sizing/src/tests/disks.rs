@@ -60,8 +60,9 @@ fn the_fullest_broker_must_have_room() {
     question.pins.volumes = Vec::new();
     question.demand.retention = Some(Span::from_secs(27 * 3_600));
     question.goal.disk_fill = 0.8;
-    let fits =
-        |question: &Question, brokers| cluster(question, brokers).space_capacity(question).unwrap() >= 50.0;
+    let fits = |question: &SizeQuestion, brokers| {
+        cluster(question, brokers).space_capacity(question).unwrap() >= 50.0
+    };
     // A copy takes 486 GB, and a disk has 470 GB. A broker that is alone in its zone holds a whole copy.
     assert_eq!([4, 5, 6].map(|brokers| fits(&question, brokers)), [false, false, true]);
     question.pins.partitions = Some(1);

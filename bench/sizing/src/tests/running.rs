@@ -61,12 +61,12 @@ fn read(broker_config: &str, topics: &[(&str, i32, &str)], used: u64) -> Existin
     Existing::new(&survey, &[0, 1, 2].map(dir), [&logs(999_990), &logs(1_000_000)], Span::from_secs(1))
 }
 
-fn about(existing: &Existing) -> Question {
+fn about(existing: &Existing) -> SizeQuestion {
     let mut question = question(existing.rate.unwrap() / 10.0);
     existing.fill_in(&mut question.pins);
     question.demand.retention = existing.retention;
     question.goal.survive = State::BrokerDown;
-    Question { existing: Some(existing.clone()), ..question }
+    SizeQuestion { existing: Some(existing.clone()), ..question }
 }
 
 fn verdict(existing: &Existing) -> SizeRecord {
@@ -74,7 +74,7 @@ fn verdict(existing: &Existing) -> SizeRecord {
     concluded(&question, &cluster(&question, 3), &[])
 }
 
-fn pasted(question: &Question) -> Vec<String> {
+fn pasted(question: &SizeQuestion) -> Vec<String> {
     answer::settings(question, &cluster(question, 3)).into_values().flat_map(Properties::into_keys).collect()
 }
 

@@ -37,7 +37,9 @@ impl MachineFlags {
         let catalog = table.catalog().context("--machines")?;
         // A scenario has already shown the notes on its own file.
         if self.machines.is_some() {
-            catalog.notes().iter().for_each(|note| complain!("note: {note}"));
+            for note in catalog.notes() {
+                complain!("note: {note}");
+            }
         }
         self.machine.iter().try_for_each(|name| catalog.machine(name).map(drop)).context("--machine")?;
         Ok(table.resolve(&catalog).context("--machine-config")?.expect("the type is set"))

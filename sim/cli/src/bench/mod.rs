@@ -14,8 +14,8 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::plan::BenchPlan;
-use trial_bench::question::{Answer, Question};
-use trial_bench::session::{Session, Timing};
+use trial_bench::question::{BenchAnswer, BenchQuestion};
+use trial_bench::session::{BenchSession, Timing};
 use trial_bench::simulated::Setup;
 use trial_bench::{settings, simulated};
 use trial_node::Span;
@@ -123,7 +123,7 @@ fn load_real(bench: &Bench, plan: &mut BenchPlan, at: Option<&str>, kind: Target
     cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
-    let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
+    let mut session = BenchSession::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
     let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress));
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {
@@ -160,7 +160,7 @@ fn load_real(bench: &Bench, plan: &mut BenchPlan, at: Option<&str>, kind: Target
 }
 
 /// Warns if a quota or the client's CPU limited the results.
-fn client_notes(answer: &Answer) -> Vec<String> {
+fn client_notes(answer: &BenchAnswer) -> Vec<String> {
     if let Some(throttled) = answer.runs.iter().find_map(|run| run.throttled) {
         return vec![format!(
             "These figures do not show what the cluster could do, because the clients met {throttled}."
@@ -177,7 +177,7 @@ fn client_notes(answer: &Answer) -> Vec<String> {
 /// Measures a simulated cluster.
 fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     ensure!(
-        plan.question != Question::Codecs,
+        plan.question != BenchQuestion::Codecs,
         "--codecs: compression levels are not simulated; use a real cluster (--bootstrap) or Trial's own brokers (--serve)"
     );
     let sweeps_codec = bench.sweep.as_ref().is_some_and(|(name, _)| name.starts_with("compression."));
@@ -211,7 +211,7 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     Ok(record)
 }
 
-fn zone_note(answer: &Answer) -> Option<String> {
+fn zone_note(answer: &BenchAnswer) -> Option<String> {
     let run = &answer.runs[answer.best?];
     let bytes: u64 = run.machines.iter().chain(&run.clients).map(|host| host.cross_zone_bytes).sum();
     let rate = words::bytes_rate(bytes as f64 * 1e9 / run.measured_ns.max(1) as f64);
@@ -222,7 +222,7 @@ fn record(
     bench: &Bench,
     plan: &BenchPlan,
     target: Target,
-    answer: Answer,
+    answer: BenchAnswer,
     mut notes: Vec<String>,
 ) -> BenchRecord {
     let state = |wanted: RunState| answer.runs.iter().any(|run| run.state == wanted);

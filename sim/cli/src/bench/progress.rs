@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::{Context, Result};
 use indicatif::{ProgressBar, ProgressStyle};
 use rustix::time::{ClockId, clock_gettime};
-use trial_bench::session::{Phase, ProgressListener, Stage};
+use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_reports::BenchInterval;
 use trial_reports::words::rate;
 use trial_text::format::span;
@@ -53,7 +53,7 @@ impl TerminalProgress {
 }
 
 impl ProgressListener for TerminalProgress {
-    fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]) {
+    fn interval(&mut self, stage: &BenchStage, phase: Phase, latest: &[BenchInterval]) {
         let per_s = |of: fn(&BenchInterval) -> u64| {
             latest
                 .iter()

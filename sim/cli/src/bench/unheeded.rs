@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_bench::plan::BenchPlan;
-use trial_bench::question::Question;
+use trial_bench::question::BenchQuestion;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::machines::is_inert;
 use trial_workloads::Pace;
@@ -62,8 +62,8 @@ fn unused_flags(bench: &Bench, plan: &BenchPlan) -> [(&'static str, bool, &'stat
     let swept = bench.sweep.iter().map(|(name, _)| name);
     let names_group =
         bench.consumer_config.iter().map(|(name, _)| name).chain(swept).any(|name| name == "group.id");
-    let is_backlog = matches!(plan.question, Question::Backlog { .. });
-    let varies = plan.question == Question::Latency
+    let is_backlog = matches!(plan.question, BenchQuestion::Backlog { .. });
+    let varies = plan.question == BenchQuestion::Latency
         && plan.loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let has_own_length = is_backlog || (varies && bench.burst.is_some());
     let other_brokers = bench.is_real() || plan.cluster.nodes != bench.brokers;

@@ -18,7 +18,7 @@ use super::namespace::Namespace;
 use super::schedule::{RateChange, Schedule, TransactionSchedule};
 use super::transactor::Transactor;
 use super::view::ClientView;
-use super::writer::{Output, Writer};
+use super::writer::{OutputRecord, Writer};
 
 /// The default `transactional.id` prefix.
 const TRANSACTIONAL_ID: &str = "bank";
@@ -275,7 +275,7 @@ impl Bank {
         self.abort = io.rng.chance(u64::from(self.plan.abort_percent), 100);
         self.transactor.begin(now, io, number, None);
         for (nth, (account, amount)) in [(from, -amount), (to, amount)].into_iter().enumerate() {
-            let output = Output {
+            let output = OutputRecord {
                 sequence: number * 2 + nth as u64,
                 intended,
                 partition: None,

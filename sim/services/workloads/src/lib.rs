@@ -39,7 +39,7 @@ pub use lists::{ListsEntry, ListsWorkload};
 pub use namespace::Namespace;
 pub use node::{ClientNode, conn_of};
 pub use operator::{OperateWorkload, Operation, ScheduledCall};
-pub use pace::{Pace, Stage, Timetable};
+pub use pace::{Pace, PaceStep, Timetable};
 pub use pipeline::{PipelineEntry, PipelineWorkload, Semantics};
 pub use produce::{ProduceEntry, ProduceWorkload};
 pub use records::{RecordGenerator, Records};

@@ -23,7 +23,7 @@ use super::schedule::{RateChange, Schedule, TransactionSchedule};
 use super::source::{PollLoop, Source};
 use super::transactor::Transactor;
 use super::view::ClientView;
-use super::writer::{Output, Writer};
+use super::writer::{OutputRecord, Writer};
 
 /// The default `transactional.id` prefix.
 const TRANSACTIONAL_ID: &str = "lists";
@@ -298,8 +298,13 @@ impl Lists {
             let sequence = number * MAX_APPENDS + nth;
             let partition = io.rng.below(partitions) as i32;
             let value = sequence.to_be_bytes();
-            let output =
-                Output { sequence, intended, partition: Some(partition), key: None, value: Some(&value) };
+            let output = OutputRecord {
+                sequence,
+                intended,
+                partition: Some(partition),
+                key: None,
+                value: Some(&value),
+            };
             self.transactor.writer.send(now, io, output, Content::Append);
         }
         // Half of the transactions end at once, the others when their records are in the log.

@@ -117,7 +117,9 @@ impl ClientNode {
     /// Returns a snapshot of the process. This allocates, so avoid calling it on every event.
     pub fn view(&self) -> ClientView {
         let mut view = ClientView::default();
-        self.apps.iter().for_each(|app| app.show(&mut view));
+        for app in &self.apps {
+            app.show(&mut view);
+        }
         view
     }
 

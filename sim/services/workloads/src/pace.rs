@@ -25,14 +25,14 @@ pub enum Pace {
     /// A constant rate.
     Steady(Rate),
     /// A sequence of stages. The final rate continues indefinitely.
-    Stages(Vec<Stage>),
+    Stages(Vec<PaceStep>),
     /// A repeating sequence of stages, for example to model bursts.
-    Cycle(Vec<Stage>),
+    Cycle(Vec<PaceStep>),
 }
 
 /// A period with a constant or linearly changing rate. A rate of zero is a pause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Stage {
+pub struct PaceStep {
     /// The initial rate.
     pub from: Rate,
     /// The final rate.
@@ -41,10 +41,10 @@ pub struct Stage {
     pub length: Span,
 }
 
-impl Stage {
+impl PaceStep {
     /// Creates a constant-rate stage.
-    pub fn steady(rate: Rate, length: Span) -> Stage {
-        Stage { from: rate, to: rate, length }
+    pub fn steady(rate: Rate, length: Span) -> PaceStep {
+        PaceStep { from: rate, to: rate, length }
     }
 }
 
@@ -57,7 +57,7 @@ impl Pace {
         let refuse = |what: &str| Err(invalid("pace", what.to_owned()));
         let stages = match self {
             Pace::Unlimited => return Ok(()),
-            Pace::Steady(rate) => &[Stage::steady(*rate, Span(1))][..],
+            Pace::Steady(rate) => &[PaceStep::steady(*rate, Span(1))][..],
             Pace::Stages(stages) | Pace::Cycle(stages) => stages,
         };
         for stage in stages {
@@ -100,7 +100,7 @@ enum Tail {
 /// Consecutive periods of evenly spaced records.
 #[derive(Clone, Debug, Default)]
 struct Runs {
-    runs: Vec<Run>,
+    runs: Vec<SteadyPeriod>,
     /// The total record count, spread over `length`.
     records: u64,
     length: Span,
@@ -108,7 +108,7 @@ struct Runs {
 
 /// A period of evenly spaced records.
 #[derive(Clone, Copy, Debug)]
-struct Run {
+struct SteadyPeriod {
     /// The time of the first record, relative to the start.
     at: Span,
     /// The number of its first record.
@@ -116,7 +116,7 @@ struct Run {
     rate: Rate,
 }
 
-impl Run {
+impl SteadyPeriod {
     fn intended(&self, nth: u64) -> Span {
         self.at + after(self.rate, nth - self.first)
     }
@@ -152,7 +152,7 @@ fn records_before(rate: Rate, end: Span) -> u64 {
 }
 
 impl Runs {
-    fn of(stages: &[Stage]) -> Runs {
+    fn of(stages: &[PaceStep]) -> Runs {
         let mut runs = Runs::default();
         for stage in stages {
             if stage.from == stage.to {
@@ -166,13 +166,13 @@ impl Runs {
 
     fn push(&mut self, rate: Rate, records: u64, length: Span) {
         if records > 0 {
-            self.runs.push(Run { at: self.length, first: self.records, rate: lowest_terms(rate) });
+            self.runs.push(SteadyPeriod { at: self.length, first: self.records, rate: lowest_terms(rate) });
         }
         self.records = self.records.saturating_add(records);
         self.length += length;
     }
 
-    fn ramp(&mut self, stage: &Stage) {
+    fn ramp(&mut self, stage: &PaceStep) {
         let end = |step: u64| (u128::from(stage.length.0) * u128::from(step) / u128::from(RAMP_STEPS)) as u64;
         // Integrate the rate up to `step`, as two truncated triangles: one for `from` and one for `to`.
         let records = |step: u64| {
@@ -192,7 +192,7 @@ impl Runs {
 
     /// Returns the run containing record `n`, and the first record after that run. Requires `n <
     /// self.records`.
-    fn find(&self, n: u64) -> (&Run, u64) {
+    fn find(&self, n: u64) -> (&SteadyPeriod, u64) {
         let next = self.runs.partition_point(|run| run.first <= n);
         (&self.runs[next - 1], self.runs.get(next).map_or(self.records, |run| run.first))
     }
@@ -301,14 +301,14 @@ mod tests {
 
     #[test]
     fn steps_follow_one_another_and_the_last_rate_stays() {
-        let stages = vec![Stage::steady(rate(1, 10), Span(30)), Stage::steady(rate(1, 4), Span(10))];
+        let stages = vec![PaceStep::steady(rate(1, 10), Span(30)), PaceStep::steady(rate(1, 4), Span(10))];
         assert_eq!(times(&Pace::Stages(stages), 8), [1_000, 1_010, 1_020, 1_030, 1_034, 1_038, 1_040, 1_044]);
     }
 
     #[test]
     fn a_pause_has_no_records() {
-        let burst = Stage::steady(rate(1, 1), Span(3));
-        let pause = Stage::steady(rate(0, 1), Span(97));
+        let burst = PaceStep::steady(rate(1, 1), Span(3));
+        let pause = PaceStep::steady(rate(0, 1), Span(97));
         let cycle = times(&Pace::Cycle(vec![pause, burst]), 7);
         assert_eq!(cycle, [1_097, 1_098, 1_099, 1_197, 1_198, 1_199, 1_297]);
         let once = times(&Pace::Stages(vec![burst, pause]), 4);
@@ -318,7 +318,8 @@ mod tests {
     #[test]
     fn a_ramp_has_as_many_records_as_its_mean_rate() {
         let second = Span::from_secs(1);
-        let ramp = Stage { from: Rate::per_second(0), to: Rate::per_second(1_000), length: second.times(10) };
+        let ramp =
+            PaceStep { from: Rate::per_second(0), to: Rate::per_second(1_000), length: second.times(10) };
         let timetable = Timetable::new(&Pace::Stages(vec![ramp]), Time::ZERO, 0, 1).unwrap();
         let after = |seconds| timetable.first_from(Time::ZERO + second.times(seconds));
         // 1000 / 10 × t² / 2, allowing for rounding within a 39 ms step.
@@ -333,19 +334,17 @@ mod tests {
         let nothing = "config pace: no records would be sent; use a rate above zero";
         assert_eq!(refused(Pace::Steady(rate(0, 1))), nothing);
         assert_eq!(refused(Pace::Stages(Vec::new())), nothing);
-        assert_eq!(refused(Pace::Cycle(vec![Stage::steady(rate(5, 1), Span::ZERO)])), nothing);
+        assert_eq!(refused(Pace::Cycle(vec![PaceStep::steady(rate(5, 1), Span::ZERO)])), nothing);
         assert_eq!(
             refused(Pace::Steady(rate(1, 0))),
             "config pace: a rate needs a period of at least 1 ns and at most 2^40 records"
         );
     }
 
-    fn stages() -> impl Strategy<Value = Vec<Stage>> {
+    fn stages() -> impl Strategy<Value = Vec<PaceStep>> {
         let rate = || (0u64..50, 1u64..50).prop_map(|(records, per)| rate(records, per));
-        let stage = (rate(), rate(), 0u64..600, any::<bool>()).prop_map(|(from, to, length, steady)| Stage {
-            from,
-            to: if steady { from } else { to },
-            length: Span(length),
+        let stage = (rate(), rate(), 0u64..600, any::<bool>()).prop_map(|(from, to, length, steady)| {
+            PaceStep { from, to: if steady { from } else { to }, length: Span(length) }
         });
         proptest::collection::vec(stage, 1..5)
     }

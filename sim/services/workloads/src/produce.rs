@@ -426,7 +426,8 @@ impl ProduceApp {
                         error.name()
                     );
                     io.trace(TraceEvent::ClientError { what });
-                    let (error, ambiguous) = (error.name(), error.ambiguous);
+                    let ambiguous = error.ambiguous;
+                    let error = error.name();
                     ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous }
                 }
             };

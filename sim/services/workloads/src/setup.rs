@@ -50,7 +50,7 @@ impl SetupWorkload {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum SetupProgress {
     AwaitBrokers,
     Creating,
     AwaitLeaders,
@@ -61,7 +61,7 @@ enum Stage {
 pub(super) struct Setup {
     plan: SetupWorkload,
     admin: Admin,
-    stage: Stage,
+    stage: SetupProgress,
     /// The number of topics that exist so far.
     created: usize,
 }
@@ -72,7 +72,7 @@ impl Setup {
         let mut config = plan.admin_config()?;
         config.network.set_behavior(process.behavior);
         let admin = Admin::new(config, client_id, process.bootstrap.clone())?;
-        Ok(Setup { plan, admin, stage: Stage::AwaitBrokers, created: 0 })
+        Ok(Setup { plan, admin, stage: SetupProgress::AwaitBrokers, created: 0 })
     }
 }
 
@@ -117,22 +117,22 @@ impl App for Setup {
 
 impl Setup {
     fn has_ended(&self) -> bool {
-        self.stage == Stage::Done
+        self.stage == SetupProgress::Done
     }
 
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         match self.stage {
-            Stage::AwaitBrokers => {
+            SetupProgress::AwaitBrokers => {
                 if self.admin.metadata().broker_count() >= self.plan.brokers as usize {
                     self.create(now);
                 } else {
                     self.refresh_metadata(now, io);
                 }
             }
-            Stage::Creating => self.take_answer(now, io),
-            Stage::AwaitLeaders if self.all_led() => self.stage = Stage::Done,
-            Stage::AwaitLeaders => self.refresh_metadata(now, io),
-            Stage::Done => {}
+            SetupProgress::Creating => self.take_answer(now, io),
+            SetupProgress::AwaitLeaders if self.all_led() => self.stage = SetupProgress::Done,
+            SetupProgress::AwaitLeaders => self.refresh_metadata(now, io),
+            SetupProgress::Done => {}
         }
     }
 
@@ -179,9 +179,9 @@ impl Setup {
 
     fn create(&mut self, now: Now) {
         if self.plan.topics.is_empty() {
-            self.stage = Stage::Done;
+            self.stage = SetupProgress::Done;
         } else {
-            self.stage = Stage::Creating;
+            self.stage = SetupProgress::Creating;
             let fitting =
                 |topic: &NewTopic| NewTopic { partitions: first_partitions(topic), ..topic.clone() };
             self.admin.call(now, AdminCall::CreateTopics(self.batch().iter().map(fitting).collect()));
@@ -221,7 +221,7 @@ impl Setup {
     }
 
     fn await_leaders(&mut self) {
-        self.stage = Stage::AwaitLeaders;
+        self.stage = SetupProgress::AwaitLeaders;
         for topic in &self.plan.topics {
             self.admin.metadata_mut().add_topic(&topic.name);
         }

@@ -139,7 +139,7 @@ fn skewed(mut keys: u64, percent: u8, rng: &mut Rng) -> u64 {
 
 /// One producer's share of the workload.
 #[derive(Clone, Debug)]
-struct Plan {
+struct StreamSchedule {
     workload: StreamWorkload,
     /// `None` for an unlimited pace, in which case a record's token is its intended time instead of its
     /// number.
@@ -148,7 +148,7 @@ struct Plan {
     index: u64,
 }
 
-impl Plan {
+impl StreamSchedule {
     /// Converts this producer's record number to a workload-wide one.
     fn global(&self, n: u64) -> u64 {
         n * u64::from(self.workload.share.of) + self.index
@@ -172,7 +172,7 @@ impl Plan {
 
 /// The series of records currently offered to the producer.
 struct RecordSeries<'a> {
-    plan: &'a Plan,
+    plan: &'a StreamSchedule,
     /// The number of the first record.
     next: u64,
     /// The earliest time the producer could have accepted these records.
@@ -221,7 +221,7 @@ impl Series for RecordSeries<'_> {
 #[derive(Clone, Debug)]
 pub(super) struct Stream {
     number: u32,
-    plan: Plan,
+    plan: StreamSchedule,
     stop_at: Option<Time>,
     config: ProducerConfig,
     client_id: StrBytes,
@@ -285,7 +285,7 @@ impl Stream {
         Ok(Stream {
             number,
             next: timetable.as_ref().map_or(0, |timetable| timetable.first_from(from)),
-            plan: Plan { workload: workload.clone(), timetable, index: index.into() },
+            plan: StreamSchedule { workload: workload.clone(), timetable, index: index.into() },
             stop_at: timeout::first([workload.stop_at, process.stop_at]),
             config,
             client_id,
@@ -451,8 +451,8 @@ impl Stream {
 
             self.begin_transaction(now);
             let (sent, refusal) = self.send(now, free_since, end, io);
-            self.next = self.next + sent;
-            self.outstanding = self.outstanding + sent;
+            self.next += sent;
+            self.outstanding += sent;
             let error = match refusal {
                 None => {
                     if send {
@@ -598,7 +598,7 @@ impl Stream {
             TransactionState::Ready => {
                 if open.since.take().is_some() {
                     open.ending = None;
-                    open.number = open.number + 1;
+                    open.number += 1;
                 }
                 self.transaction = Some(open);
                 return;

@@ -31,7 +31,7 @@ pub(super) struct Writer {
 
 /// A record to write.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Output<'a> {
+pub(super) struct OutputRecord<'a> {
     /// The record's number within its producer.
     pub sequence: u64,
     pub intended: Time,
@@ -122,7 +122,7 @@ impl Writer {
     }
 
     /// Submits a record. If the producer does not accept it, the record fails immediately.
-    pub fn send(&mut self, now: Now, io: &mut Io<'_>, output: Output<'_>, content: Content) {
+    pub fn send(&mut self, now: Now, io: &mut Io<'_>, output: OutputRecord<'_>, content: Content) {
         let id = RecordId { producer: self.number, sequence: output.sequence };
         let len = |part: Option<&[u8]>| part.map_or(0, <[u8]>::len) as u32;
         io.history(ClientEvent::SendInvoked {
@@ -191,7 +191,8 @@ impl Writer {
                     let name = error.name();
                     let what = format!("producer {producer}: {count} records for {tp}: {name}");
                     io.trace(TraceEvent::ClientError { what });
-                    let (error, ambiguous) = (name, error.ambiguous);
+                    let ambiguous = error.ambiguous;
+                    let error = name;
                     ClientEvent::SendFailed { producer, sequences, tp: Some(tp), error, ambiguous }
                 }
             };

@@ -213,7 +213,9 @@ impl ExactlyOnce {
             self.end(now, io, false);
             return;
         }
-        offsets.iter().for_each(|(index, _)| self.source.committing_in_transaction(io, *index));
+        for (index, _) in &offsets {
+            self.source.committing_in_transaction(io, *index);
+        }
         let offsets: Vec<_> =
             offsets.into_iter().map(|(index, offset)| (self.source.tp(index), offset)).collect();
         let id = self.transactor.open().expect("a transaction is active");

@@ -24,7 +24,7 @@ use super::counter::DurableCounter;
 use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, topic_name, yes};
 use super::namespace::Namespace;
 use super::source::{PollLoop, Source};
-use super::writer::{Output, Writer};
+use super::writer::{OutputRecord, Writer};
 
 use exactly_once::ExactlyOnce;
 use plain::Plain;
@@ -299,7 +299,7 @@ fn copy(
     source: &TopicPartition,
     record: &RecordRef<'_>,
 ) {
-    let output = Output {
+    let output = OutputRecord {
         sequence: numbers.next(io),
         intended: now.mono,
         partition: None,

@@ -12,7 +12,7 @@ use super::super::counter::DurableCounter;
 use super::super::node::conn_of;
 use super::super::source::{Signal, Source};
 use super::super::view::{ClientView, ProducerView};
-use super::super::writer::{Output, Writer};
+use super::super::writer::{OutputRecord, Writer};
 use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, UncommittedOffsets, copy};
 
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ pub(super) struct Plain {
     held: Vec<HeldRecord>,
     /// The time of the next commit.
     commit_at: Option<Time>,
-    stage: Stage,
+    stage: CommitProgress,
     /// A revocation is waiting for all consumed offsets to be committed.
     revoking: bool,
     closing: bool,
@@ -35,7 +35,7 @@ pub(super) struct Plain {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum CommitProgress {
     Reading,
     /// At least once: waits for all output to be acknowledged.
     Flushing,
@@ -82,7 +82,7 @@ impl Plain {
             work: UncommittedOffsets::default(),
             held: Vec::new(),
             commit_at: None,
-            stage: Stage::Reading,
+            stage: CommitProgress::Reading,
             revoking: false,
             closing: false,
             stopped: false,
@@ -96,7 +96,8 @@ impl App for Plain {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let commit = self.commit_at.filter(|_| self.stage == Stage::Reading && !self.source.is_processing());
+        let commit =
+            self.commit_at.filter(|_| self.stage == CommitProgress::Reading && !self.source.is_processing());
         [self.writer.producer().poll_timeout(), self.source.poll_timeout(), commit]
             .into_iter()
             .flatten()
@@ -150,7 +151,7 @@ impl Plain {
     }
 
     fn is_idle(&self) -> bool {
-        self.work.is_empty() && self.stage == Stage::Reading && self.writer.outstanding() == 0
+        self.work.is_empty() && self.stage == CommitProgress::Reading && self.writer.outstanding() == 0
     }
 
     /// Runs all work that is due, except reading.
@@ -160,16 +161,16 @@ impl Plain {
             self.source.restart_if_closed(io);
         }
         let due = self.revoking || self.stopped || self.commit_at.is_some_and(|at| at <= now.mono);
-        if self.stage == Stage::Reading && due && !self.source.is_processing() {
+        if self.stage == CommitProgress::Reading && due && !self.source.is_processing() {
             self.commit_at = None;
             if !self.work.is_empty() {
-                self.stage = Stage::Flushing;
+                self.stage = CommitProgress::Flushing;
             }
         }
-        if self.stage == Stage::Flushing && (self.at_most_once || self.writer.outstanding() == 0) {
+        if self.stage == CommitProgress::Flushing && (self.at_most_once || self.writer.outstanding() == 0) {
             self.commit(now, io);
         }
-        if self.stage != Stage::Reading || !self.work.is_empty() {
+        if self.stage != CommitProgress::Reading || !self.work.is_empty() {
             return;
         }
         if std::mem::take(&mut self.revoking) {
@@ -185,9 +186,9 @@ impl Plain {
         if self.writer.take_failed() && !self.at_most_once {
             self.start_over(io);
         } else if self.work.is_empty() {
-            self.stage = Stage::Reading;
+            self.stage = CommitProgress::Reading;
         } else {
-            self.stage = Stage::Committing(self.source.commit(now, &self.work.offsets()));
+            self.stage = CommitProgress::Committing(self.source.commit(now, &self.work.offsets()));
         }
     }
 
@@ -195,7 +196,7 @@ impl Plain {
     fn start_over(&mut self, io: &mut Io<'_>) {
         self.held.clear();
         self.work.rewind(&mut self.source, io);
-        self.stage = Stage::Reading;
+        self.stage = CommitProgress::Reading;
     }
 
     fn listen(&mut self, now: Now, io: &mut Io<'_>) {
@@ -206,12 +207,12 @@ impl Plain {
                     self.work.lose(&indexes);
                     self.held.retain(|held| !indexes.contains(&held.index));
                 }
-                Signal::Committed(commit, true) if self.stage == Stage::Committing(commit) => {
-                    self.stage = Stage::Reading;
+                Signal::Committed(commit, true) if self.stage == CommitProgress::Committing(commit) => {
+                    self.stage = CommitProgress::Reading;
                     self.work = UncommittedOffsets::default();
                     self.write_held(now, io);
                 }
-                Signal::Committed(commit, false) if self.stage == Stage::Committing(commit) => {
+                Signal::Committed(commit, false) if self.stage == CommitProgress::Committing(commit) => {
                     self.start_over(io);
                 }
                 Signal::Failed(_) if self.source.awaits_restart() => self.start_over(io),
@@ -222,7 +223,7 @@ impl Plain {
 
     fn write_held(&mut self, now: Now, io: &mut Io<'_>) {
         for held in std::mem::take(&mut self.held) {
-            let output = Output {
+            let output = OutputRecord {
                 sequence: self.records.next(io),
                 intended: now.mono,
                 partition: None,
@@ -236,7 +237,7 @@ impl Plain {
     }
 
     fn read(&mut self, now: Now, io: &mut Io<'_>) {
-        while self.stage == Stage::Reading
+        while self.stage == CommitProgress::Reading
             && !self.closing
             && !self.revoking
             && (self.source.has_listener() || self.work.is_empty())

@@ -54,7 +54,7 @@ fn acked(measures: &[Measure]) -> Vec<Time> {
 
 #[test]
 fn stream_reports_intended_send_times() {
-    let step = |rate, seconds| Stage::steady(Rate::per_second(rate), Span::from_secs(seconds));
+    let step = |rate, seconds| PaceStep::steady(Rate::per_second(rate), Span::from_secs(seconds));
     let plan = StreamWorkload {
         share: Share::whole(0, 3),
         keys: Keys::Skewed { keys: 20, percent: 80 },
