@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
-use trial_import::{Failure, Imported, Options, PARTITIONS_DEFAULT};
+use trial_import::{FailingPart, Imported, Options, PARTITIONS_DEFAULT};
 use trial_net::remote::ClusterAdmin;
 
 use crate::out::{complain, say};
@@ -43,7 +43,7 @@ pub struct Import {
     output: Option<PathBuf>,
     /// Cut the power of this part for about a minute: zone, zone=NAME, broker or controller.
     #[arg(long, value_name = "PART")]
-    fail: Option<Failure>,
+    fail: Option<FailingPart>,
     /// The number of brokers, if the source does not show them all or you want to try another.
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=99))]
     brokers: Option<u32>,

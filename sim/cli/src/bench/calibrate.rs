@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
-use trial_bench::session::{ProgressListener, Session};
+use trial_bench::session::{BenchSession, ProgressListener};
 use trial_node::Span;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
@@ -146,7 +146,7 @@ fn run(
     loads[0].producer.extend(cluster.login());
     cluster.create_topics(&mut loads)?;
     let mut session =
-        Session::new(cluster.engine()?, cluster.bootstrap.clone(), loads, calibrate::TIMING, (0, 1));
+        BenchSession::new(cluster.engine()?, cluster.bootstrap.clone(), loads, calibrate::TIMING, (0, 1));
     let measurement = calibrate::measure(&mut session, budget, progress)?;
     drop(session);
     cluster.clean();

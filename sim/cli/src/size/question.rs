@@ -9,7 +9,7 @@ use trial_reports::size::State;
 use trial_scenarios::corpus::{self, Contents, RECORD_BYTES_MAX};
 use trial_scenarios::machines::{Catalog, MachineType};
 use trial_scenarios::secret::Mask;
-use trial_sizing::{Configs, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, Question};
+use trial_sizing::{Configs, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, SizeQuestion};
 
 use super::args::{ClusterFlags, Failure, Flow, Replica, Size};
 use crate::bench::producer_properties;
@@ -115,7 +115,7 @@ pub fn question(
     catalog: &Catalog,
     mut pins: Pins,
     existing: Option<Existing>,
-) -> Result<Question> {
+) -> Result<SizeQuestion> {
     let existing = existing.map(|read| read.replaced_by(flags.load.replication_factor, flags.load.retention));
     existing.iter().for_each(|existing| existing.fill_in(&mut pins));
     let demand = demand(flags, &pins, existing.as_ref())?;
@@ -133,7 +133,7 @@ pub fn question(
         disk_fill: flags.goal.disk_fill,
         budget: flags.goal.budget,
     };
-    Ok(Question {
+    Ok(SizeQuestion {
         demand,
         goal,
         pins,
