@@ -36,7 +36,58 @@ fn draft(broker_config: Configs) -> Draft {
 fn a_draft_means_what_its_file_means() {
     let draft = draft(configs("min.insync.replicas", "2"));
     let text = draft.to_string();
-    expect![[""]].assert_eq(&text);
+    expect![[r##"
+        # two lines
+
+        name = "drafted"
+        about = "Says \"hello\"."
+        duration = "90s"
+
+        [cluster]
+        nodes = 2    # a pair
+        controllers = 1
+        racks = ["a", "b"]
+        features = { "group.version" = 0 }
+
+        [cluster.config]
+        "min.insync.replicas" = 2
+
+        [machine]
+        type = "m6i.2xlarge"
+        volume = "gp3"
+        volume_size = "100GiB"
+
+        [[topic]]
+        name = "orders"
+        partitions = 1
+        replication_factor = 2
+        config = { "cleanup.policy" = "compact" }
+        assignments = [
+            ["broker-2", "broker-1"],
+        ]
+
+        [[workload]]
+        kind = "produce"
+        topic = "orders"
+        rate = "200/s"
+        keys = 10
+
+        [[workload]]
+        kind = "consume"
+        topic = "orders"
+        group = "billing"
+        clients = 2
+        config = { "enable.auto.commit" = false }
+
+        [[fault]]
+        at = "7500ms"
+        power_off = { rack = "b" }
+        for = "60s"
+
+        [[admin]]
+        at = "4s"
+        client_quota."my app" = { "producer_byte_rate" = 1000 }
+    "##]].assert_eq(&text);
 
     let meaning = |scenario: Scenario| {
         let workloads = scenario.workloads.iter().map(|workload| {
@@ -62,7 +113,7 @@ fn a_draft_means_what_its_file_means() {
 fn the_problems_of_a_draft_have_no_line() {
     let error =
         Scenario::from_draft("the cluster", &draft(configs("min.insync.replicas", "many"))).unwrap_err();
-    expect![[""]].assert_eq(&error.to_string());
+    expect![[r#"the cluster: cluster.config: config min.insync.replicas: invalid value "many": must be a 32-bit number of at least 1"#]].assert_eq(&error.to_string());
 }
 
 #[test]
