@@ -1,8 +1,8 @@
 //! Answers benchmark questions: picks the stages to run and interprets their results.
 
 use trial_net::engine::Driver;
-use trial_net::remote::Remote;
 use trial_node::Span;
+use trial_remote::Remote;
 use trial_reports::BenchRun;
 use trial_reports::words::{self};
 use trial_runner::Member;

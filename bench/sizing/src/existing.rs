@@ -5,8 +5,8 @@ mod traffic;
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_bench::load::Properties;
-use trial_net::remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_node::Span;
+use trial_remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_reports::size::State;
 use trial_text::format::listed;
 

@@ -1,8 +1,8 @@
 //! The loads that a calibration runs, on the real cluster and on its simulation.
 
 use trial_net::engine::Driver;
-use trial_net::remote::Remote;
 use trial_node::Span;
+use trial_remote::Remote;
 use trial_reports::BenchRun;
 use trial_runner::Member;
 use trial_scenarios::corpus;

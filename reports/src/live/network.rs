@@ -6,12 +6,13 @@ use serde_json::json;
 
 use super::cluster::button;
 use super::{Live, LiveNode};
-use crate::markup::esc;
+use crate::layout::esc;
 
 /// Renders a checkbox per node and a button per rack. The script turns the checkboxes into an order.
 pub(super) fn splitter(live: &Live) -> String {
     let checkbox = |(index, node): (usize, &LiveNode)| {
-        let (name, checked) = (esc(&node.name), if index == 0 { " checked" } else { "" });
+        let name = esc(&node.name);
+        let checked = if index == 0 { " checked" } else { "" };
         format!(
             r#"<label><input type="checkbox" value="{name}" aria-label="Split off {name}"{checked}>{name}</label>"#
         )

@@ -1,13 +1,12 @@
 //! Validates a scenario that has been read. Each table reports all of its problems, with a fix.
 
 mod names;
-mod queries;
 
 use toml::Spanned;
+use trial_service::Problem;
 
 use crate::Scenario;
-use crate::tables::cluster::{NODES_MAX, wrong_configs};
-use crate::tables::topic::is_topic_name;
+use crate::tables::cluster::NODES_MAX;
 use crate::tables::workload::CLIENTS_MAX;
 
 pub use names::{KnownNames, log_dirs};
@@ -19,6 +18,12 @@ pub(crate) struct CheckError {
     pub from: usize,
     pub needle: String,
     pub what: String,
+}
+
+impl From<Problem> for CheckError {
+    fn from(Problem { from, key, what }: Problem) -> CheckError {
+        CheckError { from, needle: key, what }
+    }
 }
 
 /// The errors found so far.
@@ -82,14 +87,16 @@ impl Scenario {
             });
             self.check_faults(&mut problems);
         }
-        self.check_queries(&mut problems);
+        for service in &self.services {
+            problems.errors.extend(service.deployment.check(self).into_iter().map(CheckError::from));
+        }
         self.check_expect(&mut problems);
         self.check_nemesis(&mut problems);
         problems.errors
     }
 
     /// Returns true if the numbers of hosts are valid, so that references to hosts can be checked.
-    fn hosts_are_known(&self) -> bool {
+    pub(crate) fn hosts_are_known(&self) -> bool {
         (1..=NODES_MAX).contains(&self.cluster.nodes)
             && self.cluster.wrong_quorum().is_none()
             && self.workloads.iter().all(|workload| (1..=CLIENTS_MAX).contains(&workload.get_ref().clients()))

@@ -6,23 +6,26 @@ mod doubts;
 mod fields;
 mod findings;
 mod lenient;
+mod services;
 mod tree;
 
 use std::fmt;
 use std::path::Path;
 
 use serde::Deserialize;
-use trial_streams::Plan;
 
 use crate::Scenario;
 use crate::check::CheckError;
 use crate::server_properties::{self, LeftOut};
+use crate::services::{Services, Undeployed};
 use crate::write::Draft;
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
 use findings::{Findings, is_consequence};
+pub(crate) use lenient::ReadError;
 use lenient::Reader;
+pub(crate) use services::ServiceTables;
 use tree::{Content, Node};
 
 /// The most problems in one message. Each may take a pass over the file.
@@ -68,6 +71,15 @@ impl ScenarioError {
     }
 }
 
+/// The surroundings in which a file is read.
+#[derive(Clone, Debug, Default)]
+pub struct ReadOptions {
+    /// The services that it may use. Defaults to the built-in ones.
+    pub services: Services,
+    /// Sets its cluster apart from others in the same world. With `west`, its hosts are `west-broker-1` and so on.
+    pub cluster_name: Option<String>,
+}
+
 /// The use of a scenario, which decides what it must contain.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Purpose {
@@ -84,15 +96,15 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &[])
+        read(file, text, Purpose::Run, &ReadOptions::default())
     }
 
-    /// Like [`Scenario::from_toml`]. Each plan runs in the `[[query]]` whose name is its application id.
+    /// Like [`Scenario::from_toml`], with other services or for a world with several clusters.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn with_plans(file: &str, text: &str, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, plans)
+    pub fn from_toml_with(file: &str, text: &str, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Run, options)
     }
 
     /// Validates a scenario that was built in code. `origin` stands for it in error messages.
@@ -102,7 +114,7 @@ impl Scenario {
     pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
         let root = Node::of_value("", draft.to_table().into(), &mut 0);
         let source = TreeOrigin { file: origin, text: "", left_out: LeftOut::default() };
-        read_tree(source, root, Purpose::Run, &[]).map_err(|error| {
+        read_tree(source, root, Purpose::Run, &ReadOptions::default()).map_err(|error| {
             let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
             ScenarioError { line: 0, more, ..error }
         })
@@ -110,7 +122,7 @@ impl Scenario {
 
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.plans)
+        read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.read_with)
     }
 
     /// Parses and validates a scenario for `trial serve`. Topics are optional because clients create their own.
@@ -118,7 +130,7 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Serve, &[])
+        read(file, text, Purpose::Serve, &ReadOptions::default())
     }
 
     /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
@@ -126,14 +138,19 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(file, text, if legacy { Purpose::LegacyReplay } else { Purpose::Replay }, &[])
+        read(
+            file,
+            text,
+            if legacy { Purpose::LegacyReplay } else { Purpose::Replay },
+            &ReadOptions::default(),
+        )
     }
 }
 
-fn read(file: &str, text: &str, purpose: Purpose, plans: &[Plan]) -> Result<Scenario, ScenarioError> {
+fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
     let (text, left_out) = server_properties::embed(text, file)?;
     let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
-    read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, plans)
+    read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, options)
 }
 
 /// The origin of a tree.
@@ -148,19 +165,21 @@ fn read_tree(
     source: TreeOrigin<'_>,
     mut root: Node,
     purpose: Purpose,
-    plans: &[Plan],
+    options: &ReadOptions,
 ) -> Result<Scenario, ScenarioError> {
     let TreeOrigin { file, text, left_out } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
     let as_written = root.to_value();
     name_after_file(&mut root, file);
 
-    let mut findings = Findings { source: text.to_owned(), ..Findings::default() };
-    let Some(mut scenario) = deserialize(&mut root, &mut findings) else {
+    let services = options.services.manifests().collect();
+    let mut findings = Findings { source: text.to_owned(), services, ..Findings::default() };
+    let Some((mut scenario, services)) = deserialize(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
     };
     scenario.source = text.to_owned();
-    scenario.plans = plans.to_vec();
+    scenario.read_with = options.clone();
+    scenario.cluster.name.clone_from(&options.cluster_name);
     scenario.legacy = purpose == Purpose::LegacyReplay;
     scenario.cluster.adopt_properties(scenario.behavior(), left_out);
 
@@ -169,7 +188,7 @@ fn read_tree(
         let table = place(text, &nodes, 0, "machine");
         findings.problems.push((place(text, &nodes, table, error.culprit()), format!("machine: {error}")));
     }
-    for CheckError { from, needle, what } in check(&mut scenario, purpose) {
+    for CheckError { from, needle, what } in check(&mut scenario, services, purpose) {
         if findings.problems.len() < PROBLEMS_MAX && !is_consequence(&nodes, from, &what) {
             findings.problems.push((place(text, &nodes, from, &needle), what));
         }
@@ -236,10 +255,17 @@ fn name_after_file(root: &mut Node, file: &str) {
 }
 
 /// Reads the tree again and again, each time without the nodes that were rejected so far.
-fn deserialize(root: &mut Node, findings: &mut Findings) -> Option<Scenario> {
+fn deserialize(
+    root: &mut Node,
+    services: &Services,
+    findings: &mut Findings,
+) -> Option<(Scenario, Vec<Undeployed>)> {
     while !root.rejected && findings.problems.len() < PROBLEMS_MAX {
-        match Scenario::deserialize(Reader { node: root, findings }) {
-            Ok(scenario) => return Some(scenario),
+        let scenario = Scenario::deserialize(Reader { node: root, findings });
+        match scenario
+            .and_then(|scenario| Ok((scenario, services.read(&mut ServiceTables { root, findings })?)))
+        {
+            Ok(read) => return Some(read),
             Err(error) => findings.blame(root, error),
         };
     }
@@ -247,11 +273,12 @@ fn deserialize(root: &mut Node, findings: &mut Findings) -> Option<Scenario> {
 }
 
 /// Checks every variant, the default one last so that it stays selected.
-fn check(scenario: &mut Scenario, purpose: Purpose) -> Vec<CheckError> {
-    if let Err(error) = scenario.compile_queries() {
-        // The rest of the file may refer to the topics and hosts that the queries would have had.
-        return vec![error];
+fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose) -> Vec<CheckError> {
+    if let Err(error) = services.into_iter().try_for_each(|service| scenario.deploy(service)) {
+        // The rest of the file may refer to the topics and hosts that the service would have had.
+        return vec![error.into()];
     }
+
     let mut errors = Vec::new();
     for variant in scenario.variants.all().into_iter().rev() {
         scenario.variant = variant;

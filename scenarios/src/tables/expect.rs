@@ -3,14 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use trial_checkers::{CauseKind, PROPERTIES};
+use trial_checkers::CauseKind;
 use trial_client::errors;
 use trial_node::{KafkaFault, Span, TraceEvent};
 use trial_text::{nearest, quantity};
 
 use crate::Scenario;
 use crate::check::Problems;
-use crate::query::ExpectedQuery;
 use crate::text::meant;
 
 /// The conditions a run must meet to pass.
@@ -48,9 +47,6 @@ pub struct Expect {
     /// Expected pipeline results, by group.
     #[serde(default)]
     pub pipelines: Vec<ExpectedPipeline>,
-    /// Expected query results, by name.
-    #[serde(default)]
-    pub queries: Vec<ExpectedQuery>,
     /// The minimum number of acknowledged records.
     pub acked_min: Option<u64>,
     /// The minimum number of failed records, by Kafka error name.
@@ -138,7 +134,8 @@ fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Opt
 impl Scenario {
     pub(crate) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
-        let properties = || PROPERTIES.iter().map(|p| p.name);
+        let known = self.read_with.services.properties();
+        let properties = || known.iter().map(|info| info.name());
         let named = match &expect.checkers {
             CheckerSelection::All => &[][..],
             CheckerSelection::Named(names) => names,

@@ -87,7 +87,8 @@ fn a_draft_means_what_its_file_means() {
         [[admin]]
         at = "4s"
         client_quota."my app" = { "producer_byte_rate" = 1000 }
-    "##]].assert_eq(&text);
+    "##]]
+    .assert_eq(&text);
 
     let meaning = |scenario: Scenario| {
         let workloads = scenario.workloads.iter().map(|workload| {

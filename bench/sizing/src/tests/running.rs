@@ -1,10 +1,8 @@
 //! Tests of questions about a running cluster.
 
 use trial_bench::load::Properties;
-use trial_net::remote::{
-    BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo,
-};
 use trial_node::{Endpoint, Offset, TopicPartition};
+use trial_remote::{BrokerInfo, ClusterInfo, LogDir, LogExtent, LogExtents, Software, Survey, TopicInfo};
 use trial_workloads::topic_name;
 
 use super::*;

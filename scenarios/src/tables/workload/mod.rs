@@ -14,10 +14,10 @@ use crate::plan::{ClientNumbers, client_workload};
 pub(crate) const CLIENTS_MAX: u32 = 1_000;
 
 impl Scenario {
-    /// The group ids of all workloads and queries.
+    /// The group ids of all workloads and services.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
-        let of_queries = self.applications().map(|application| application.plan.application_id());
-        self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_queries)
+        let of_services = self.inventories().flat_map(|inventory| &inventory.groups).map(String::as_str);
+        self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_services)
     }
 
     /// The pipelines. Workloads that are instances of the same one count once.
@@ -27,10 +27,10 @@ impl Scenario {
         all.filter(move |pipeline| groups.insert(pipeline.group))
     }
 
-    /// The transactional ids of all workloads and queries.
+    /// The transactional ids of all workloads and services.
     pub(crate) fn transactional_ids(&self) -> impl Iterator<Item = String> {
-        let of_queries = self.query_entries().flat_map(crate::QueryEntry::transactional_ids);
-        self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref())).chain(of_queries)
+        let of_services = self.inventories().flat_map(|inventory| inventory.transactional_ids.clone());
+        self.workloads.iter().flat_map(|workload| transactional_ids(workload.get_ref())).chain(of_services)
     }
 
     /// The first transactional id that two workloads have in common.

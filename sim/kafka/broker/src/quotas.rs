@@ -14,7 +14,7 @@ use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
 
 use crate::connections::CONTROLLER_PORT;
-use crate::security::Session;
+use crate::security::SaslSession;
 use crate::{Broker, Token};
 
 /// The user name of unauthenticated clients.
@@ -150,7 +150,8 @@ impl Quotas {
         (client, quota): (QuotaClient, QuotaValue),
         amount: u64,
     ) -> u64 {
-        let (now_ms, windows) = (millis(now.mono), self.windows);
+        let now_ms = millis(now.mono);
+        let windows = self.windows;
         let rate = self.rate(now_ms, key, client);
         rate.record(windows, now_ms, i64::try_from(amount).unwrap_or(i64::MAX));
         rate.excess_ms(windows, now_ms, quota)
@@ -158,7 +159,8 @@ impl Quotas {
 
     /// Undoes the usage just recorded.
     fn unrecord(&mut self, now: Now, key: QuotaKey, client: QuotaClient, amount: u64) {
-        let (now_ms, windows) = (millis(now.mono), self.windows);
+        let now_ms = millis(now.mono);
+        let windows = self.windows;
         let amount = i64::try_from(amount).unwrap_or(i64::MAX);
         self.rate(now_ms, key, client).record(windows, now_ms, -amount);
     }
@@ -183,6 +185,7 @@ impl Broker {
         let forwarded = port == CONTROLLER_PORT;
         // The previous request may have been rejected early, leaving its entry behind.
         self.quotas.in_progress.remove(&token.conn);
+
         let (key, bytes, is_full) = match request {
             RequestKind::CreateTopics(_)
             | RequestKind::DeleteTopics(_)
@@ -196,6 +199,7 @@ impl Broker {
             }
             _ => return,
         };
+
         let (user, client_id) = match forwarded.then(|| forwarded_for(client_id)).flatten() {
             Some((user, client_id)) => {
                 (StrBytes::from(user.to_owned()), StrBytes::from(client_id.to_owned()))
@@ -203,6 +207,7 @@ impl Broker {
             None => (self.user_of(token.conn), client_id.clone()),
         };
         let client_id = &client_id;
+
         let Some((_, quota)) = quota_of(&self.published.image, key, &user, client_id) else { return };
         if let RequestKind::Fetch(fetch) = request {
             limit(fetch, quota, self.quotas.windows);
@@ -225,9 +230,12 @@ impl Broker {
         }
         let Some(noted) = self.quotas.in_progress.remove(&token.conn) else { return };
         let InProgress { key, client_id, user, bytes, is_full } = noted;
+
         // The quota may have changed or been removed since the request arrived.
         let Some(quota) = quota_of(&self.published.image, key, &user, &client_id) else { return };
-        let client = quota.0.clone();
+        let (client, _) = &quota;
+        let client = client.clone();
+
         let throttled_ms = match answer {
             None => self.quotas.record(now, key, quota, bytes),
             Some(ResponseKind::Produce(response)) => {
@@ -249,6 +257,7 @@ impl Broker {
             }
             Some(_) => 0,
         };
+
         self.mute(now, io, token, &client_id, throttled_ms);
     }
 
@@ -293,7 +302,7 @@ impl Broker {
 
     /// The name of a connection's user.
     pub(crate) fn user_of(&self, conn: ConnId) -> StrBytes {
-        let principal = self.connections.session(conn).and_then(Session::principal);
+        let principal = self.connections.session(conn).and_then(SaslSession::principal);
         let name = principal.and_then(|principal| principal.text().split_once(':'));
         name.map_or(StrBytes::from_static_str(ANONYMOUS), |(_, name)| StrBytes::from(name.to_owned()))
     }

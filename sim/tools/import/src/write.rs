@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use trial_net::remote::GroupInfo;
 use trial_node::Span;
+use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_scenarios::write::{ClusterSpec, Draft, FaultTarget, Section};
 

@@ -14,6 +14,7 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::task::JoinSet;
 use trial_node::{CloseReason, Endpoint};
 use trial_wire::frame::{self, FRAME_MAX};
+use trial_wire::http;
 
 /// Maximum bytes received on a connection but not yet consumed by the node. Beyond this, reading stops and
 /// the sender sees backpressure. A larger frame is admitted on its own.
@@ -28,6 +29,7 @@ const PREALLOCATE_MAX: usize = 1 << 20;
 const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The sockets of one host.
+#[allow(async_fn_in_trait, reason = "kernels run on one thread, so their futures need not be `Send`")]
 pub trait Stack: 'static {
     /// A listening socket.
     type Listener: 'static;
@@ -35,6 +37,8 @@ pub trait Stack: 'static {
     type Stream: AsyncRead + AsyncWrite + Unpin + 'static;
     /// Maximum size of a single write; `None` for no limit.
     const SEGMENT: Option<usize> = None;
+    /// True if the peers are nodes, some of which speak HTTP. From anyone else, HTTP means a wrong address.
+    const CARRIES_HTTP: bool = false;
 
     /// Listens on a port of this host.
     async fn listen(&self, port: u16) -> io::Result<Self::Listener>;
@@ -102,6 +106,7 @@ fn cost(bytes: usize) -> u32 {
 
 /// A request from the driver to a kernel.
 #[derive(Debug)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
 pub enum Call {
     /// Listen on a port for the given process generation.
     Listen { process: u32, port: u16 },
@@ -113,15 +118,40 @@ pub enum Call {
     Kill,
 }
 
+/// The bytes of one message.
+#[derive(Debug)]
+pub enum Frame {
+    /// A Kafka frame without its length prefix.
+    Kafka(Bytes),
+    /// An HTTP message.
+    Http(Bytes),
+}
+
+impl Frame {
+    /// Removes the first message from `received`, once all of it is there.
+    fn split(received: &mut BytesMut, may_be_http: bool) -> Result<Option<Frame>, String> {
+        if may_be_http && http::starts_message(received) {
+            return Ok(http::split(received).map_err(|error| error.to_string())?.map(Frame::Http));
+        }
+        Ok(frame::split(received, FRAME_MAX).map_err(|error| error.to_string())?.map(Frame::Kafka))
+    }
+
+    pub(super) fn size(&self) -> usize {
+        let (Frame::Kafka(bytes) | Frame::Http(bytes)) = self;
+        bytes.len()
+    }
+}
+
 /// A notification from a kernel to the driver.
 #[derive(Debug)]
+#[allow(missing_docs, reason = "each variant explains its fields")]
 pub enum Event {
     /// An inbound connection was accepted.
     Accepted { host: u32, process: u32, port: u16, socket: Socket },
     /// An outbound connection was established.
     Connected { host: u32, socket: SocketId },
-    /// A frame arrived. Excludes the length prefix.
-    Frame { host: u32, socket: SocketId, frame: Bytes },
+    /// A whole message arrived.
+    Frame { host: u32, socket: SocketId, frame: Frame },
     /// A connection closed or failed to connect.
     Closed { host: u32, socket: SocketId, reason: CloseReason },
     /// The peer sent an invalid frame, which closes the connection.
@@ -132,10 +162,14 @@ pub enum Event {
 
 /// The kernel of a powered-on host.
 pub struct Kernel<S> {
-    pub(crate) host: u32,
-    pub(crate) stack: S,
-    pub(crate) events: UnboundedSender<Event>,
-    pub(crate) ids: SocketIds,
+    /// The number of the host.
+    pub host: u32,
+    /// Its sockets.
+    pub stack: S,
+    /// Channel to the driver.
+    pub events: UnboundedSender<Event>,
+    /// Shared socket id allocator.
+    pub ids: SocketIds,
 }
 
 /// State shared by one host's tasks.
@@ -147,7 +181,7 @@ struct Running<S> {
 
 impl<S: Stack> Kernel<S> {
     /// Handles calls until the host is powered off.
-    pub(crate) async fn run(self, mut calls: UnboundedReceiver<Call>) {
+    pub async fn run(self, mut calls: UnboundedReceiver<Call>) {
         let running =
             Rc::new(Running { kernel: self, listening: RefCell::default(), connected: RefCell::default() });
         while let Some(call) = calls.recv().await {
@@ -265,14 +299,13 @@ impl<S: Stack> Running<S> {
     ) -> Result<CloseReason, String> {
         let mut received = BytesMut::with_capacity(READ);
         loop {
-            while let Some(frame) =
-                frame::split(&mut received, FRAME_MAX).map_err(|error| error.to_string())?
-            {
+            while let Some(frame) = Frame::split(&mut received, S::CARRIES_HTTP)? {
                 let permits =
-                    window.acquire_many(cost(frame.len())).await.map_err(|error| error.to_string())?;
+                    window.acquire_many(cost(frame.size())).await.map_err(|error| error.to_string())?;
                 permits.forget();
                 self.notify(Event::Frame { host: self.kernel.host, socket, frame });
             }
+
             // Logs keep references into this buffer, so fill it before allocating another.
             let room = received.capacity() - received.len();
             let missing = missing(&received);
@@ -295,8 +328,11 @@ impl<S: Stack> Running<S> {
     }
 }
 
-/// Bytes still needed to complete the current frame.
+/// Bytes still needed to complete the current Kafka frame.
 fn missing(received: &BytesMut) -> usize {
+    if http::starts_message(received) {
+        return 0;
+    }
     let length = received.first_chunk().map_or(0, |length| u32::from_be_bytes(*length) as usize + 4);
     length.saturating_sub(received.len())
 }

@@ -5,10 +5,10 @@ use trial_node::{Offset, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaState, first_difference, show};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "log-matching",
+    property: Property::LogMatching,
     about: "A replica has every record below its high watermark, and these match what every other replica \
             has or had.",
     source: "KIP-101; KAFKA-1211",
@@ -34,14 +34,17 @@ impl ClusterProperty for LogMatching {
                 )],
             );
         }
+
         let matched = self.matched.of(change);
         if let Some(cut) = change.truncated_to {
             *matched = (*matched).min(cut);
         }
+
         let to = now.head.high_watermark.min(now.head.log_end_offset).min(committed.end);
         if to <= *matched || change.compacted {
             return;
         }
+
         let from = (*matched).max(now.head.log_start_offset);
         if let Some((here, there)) = first_difference(&now.batches, &committed.batches, from, to) {
             out.report_in(

@@ -3,7 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use trial_coordinator::{CallId, Coordinator, CoordinatorContext, Marker, Request, SendId, Ticket};
+use trial_coordinator::{
+    Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput, Marker, SendId,
+    Ticket,
+};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{
     Io, KafkaFault, KnownBug, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
@@ -87,9 +90,9 @@ impl RuntimeContext<'_, '_> {
 /// An action for the broker to execute.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
-pub(crate) enum Output {
+pub(crate) enum RuntimeOutput {
     /// Answer a call.
-    Respond { call: CallId, body: ResponseKind },
+    Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Send a request and pass the outcome to [`Runtime::handle_response`].
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
     /// Halt: a coordinator's log is corrupt or unreadable.
@@ -101,7 +104,7 @@ pub(crate) enum Output {
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 enum Wait {
     Append { ticket: Ticket, end: Offset },
-    Respond { call: CallId, body: ResponseKind, instead: ResponseKind },
+    Respond { call: CoordinatorCallId, body: ResponseKind, instead: ResponseKind },
 }
 
 /// All coordinators of one kind on this broker.
@@ -118,7 +121,7 @@ pub(crate) struct Runtime<C: Coordinator> {
     deadlines: BTreeSet<(Time, i32)>,
     waits: BTreeMap<Waiter, (i32, Wait)>,
     sends: BTreeMap<u64, (i32, SendId)>,
-    outputs: VecDeque<Output>,
+    outputs: VecDeque<RuntimeOutput>,
     changed: BTreeSet<TopicIdPartition>,
 }
 
@@ -150,6 +153,7 @@ impl<C: Coordinator> Runtime<C> {
         if self.shards.get(&tp.partition).is_some_and(|shard| shard.tp == tp) {
             self.resign(tp.partition);
         }
+
         let own = || context.published.image.topic(tp.topic_id).is_some_and(|topic| self.is_own(&topic.name));
         let Some(leader_epoch) = leader_epoch.filter(|_| own()) else { return };
         let start = context.replicas.log_bounds(tp).map_or(Offset::ZERO, |bounds| bounds.log_start_offset);
@@ -158,6 +162,7 @@ impl<C: Coordinator> Runtime<C> {
             coordinator.pin(tp.partition, count);
         }
         self.shards.insert(tp.partition, Shard::new(coordinator, tp, leader_epoch, start));
+
         let count = context.published.image.topic(tp.topic_id).map_or(0, |topic| topic.partitions.len());
         if let Some(pinned) = self.pinned_partitions.filter(|pinned| usize::try_from(*pinned) != Ok(count)) {
             let what = format!(
@@ -166,6 +171,7 @@ impl<C: Coordinator> Runtime<C> {
             );
             return context.io.trace(KafkaFault::TransactionLogExpanded.met(None, what));
         }
+
         if self.loading.is_empty() {
             self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
@@ -195,7 +201,12 @@ impl<C: Coordinator> Runtime<C> {
     }
 
     /// Passes a request to the coordinator of `partition`. [`Runtime::check`] must have succeeded.
-    pub fn handle(&mut self, context: &mut RuntimeContext<'_, '_>, partition: i32, request: Request<'_>) {
+    pub fn handle(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        partition: i32,
+        request: CoordinatorCall<'_>,
+    ) {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         context.env(|env| shard.coordinator.handle(env, request));
         self.settle(context, partition);
@@ -241,18 +252,18 @@ impl<C: Coordinator> Runtime<C> {
             }
             Wait::Respond { call, body, instead } => {
                 let body = if result.is_ok() { body } else { instead };
-                self.outputs.push_back(Output::Respond { call, body });
+                self.outputs.push_back(RuntimeOutput::Respond { call, body });
             }
         }
         true
     }
 
-    /// Returns true if the [`Output::Send`] with this tag is still awaiting a response.
+    /// Returns true if the [`RuntimeOutput::Send`] with this tag is still awaiting a response.
     pub fn is_awaited(&self, tag: u64) -> bool {
         self.sends.contains_key(&tag)
     }
 
-    /// Handles the outcome of an [`Output::Send`]. Stale responses are ignored.
+    /// Handles the outcome of a [`RuntimeOutput::Send`]. Stale responses are ignored.
     pub fn handle_response(
         &mut self,
         context: &mut RuntimeContext<'_, '_>,
@@ -295,7 +306,7 @@ impl<C: Coordinator> Runtime<C> {
         }
     }
 
-    pub fn poll_output(&mut self) -> Option<Output> {
+    pub fn poll_output(&mut self) -> Option<RuntimeOutput> {
         self.outputs.pop_front()
     }
 
@@ -358,6 +369,7 @@ impl<C: Coordinator> Runtime<C> {
         let max_bytes = self.settings.load_buffer_size;
         let stops_early = context.published.static_config.behavior.has_bug(KnownBug::PartialLoad)
             && self.settings.topic == trial_coordinator::CONSUMER_OFFSETS;
+
         match load_chunk(context, &mut shard.coordinator, shard.tp, &mut shard.applied, max_bytes) {
             Ok(Progress::More) if !stops_early => {}
             Ok(Progress::More | Progress::Done) => {
@@ -385,9 +397,10 @@ impl<C: Coordinator> Runtime<C> {
             Err(error) => {
                 self.loading.pop_front();
                 let log = TopicPartition::new(self.settings.topic.to_owned(), partition);
-                self.outputs.push_back(Output::Fatal(format!("{log}: {error}")));
+                self.outputs.push_back(RuntimeOutput::Fatal(format!("{log}: {error}")));
             }
         }
+
         if !self.loading.is_empty() {
             self.load_at = context.now.mono + LOAD_CHUNK_DELAY;
         }
@@ -409,14 +422,14 @@ impl<C: Coordinator> Runtime<C> {
         let waiting: Vec<Waiter> = self.waits.iter().filter(of_shard).map(|(waiter, _)| *waiter).collect();
         for waiter in waiting {
             if let Some((_, Wait::Respond { call, instead, .. })) = self.waits.remove(&waiter) {
-                self.outputs.push_back(Output::Respond { call, body: instead });
+                self.outputs.push_back(RuntimeOutput::Respond { call, body: instead });
             }
         }
         shard.coordinator.resign();
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
-                trial_coordinator::Output::Respond { call, body } => {
-                    self.outputs.push_back(Output::Respond { call, body });
+                CoordinatorOutput::Respond { call, body } => {
+                    self.outputs.push_back(RuntimeOutput::Respond { call, body });
                 }
                 _ => panic!("a resigning coordinator may only respond"),
             }
@@ -428,7 +441,7 @@ impl<C: Coordinator> Runtime<C> {
         let Some(shard) = self.shards.get_mut(&partition) else { return };
         while let Some(output) = shard.coordinator.poll_output() {
             match output {
-                trial_coordinator::Output::Append { ticket, records, transaction } => {
+                CoordinatorOutput::Append { ticket, records, transaction } => {
                     match shard.write(context, &records, transaction, self.settings.append_linger) {
                         Ok(end) => {
                             self.changed.insert(shard.tp);
@@ -440,37 +453,41 @@ impl<C: Coordinator> Runtime<C> {
                         }
                     }
                 }
-                trial_coordinator::Output::Respond { call, body } => {
-                    self.outputs.push_back(Output::Respond { call, body });
+                CoordinatorOutput::Respond { call, body } => {
+                    self.outputs.push_back(RuntimeOutput::Respond { call, body });
                 }
-                trial_coordinator::Output::RespondOnceCommitted { call, body, instead } => {
+                CoordinatorOutput::RespondOnceCommitted { call, body, instead } => {
                     let bounds = context.replicas.log_bounds(shard.tp);
                     if bounds.is_some_and(|bounds| bounds.high_watermark >= shard.applied) {
-                        self.outputs.push_back(Output::Respond { call, body });
+                        self.outputs.push_back(RuntimeOutput::Respond { call, body });
                     } else {
                         let timeout = self.settings.append_timeout;
                         let waiter = context.await_committed(shard.tp, shard.applied, timeout);
                         self.waits.insert(waiter, (partition, Wait::Respond { call, body, instead }));
                     }
                 }
-                trial_coordinator::Output::Send { id, to, version, body } => {
+                CoordinatorOutput::Send { id, to, version, body } => {
                     let tag = context.next_id();
                     self.sends.insert(tag, (partition, id));
-                    self.outputs.push_back(Output::Send { tag, to, version, body });
+                    self.outputs.push_back(RuntimeOutput::Send { tag, to, version, body });
                 }
-                trial_coordinator::Output::ProducerId { id } => {
+                CoordinatorOutput::ProducerId { id } => {
                     let result = context.replicas.take_producer_id();
                     let result = result.ok_or(ErrorCode::CoordinatorLoadInProgress);
                     context.env(|env| shard.coordinator.producer_id(env, id, result));
                 }
-                trial_coordinator::Output::Trace(event) => context.io.trace(event),
+                CoordinatorOutput::Trace(event) => context.io.trace(event),
             }
         }
+
+        // The coordinator has already replayed lingering records. If they cannot be written, load it again.
         let is_due = shard.flush_at().is_some_and(|at| at <= context.now.mono);
         if shard.diverged || (is_due && shard.flush(context).is_err()) {
-            let (tp, leader_epoch) = (shard.tp, shard.leader_epoch);
+            let tp = shard.tp;
+            let leader_epoch = shard.leader_epoch;
             return self.leadership(context, tp, Some(leader_epoch));
         }
+
         let due = shard.coordinator.poll_timeout().into_iter().chain(shard.flush_at()).min();
         if due != shard.due {
             if let Some(at) = shard.due {

@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
 use super::isr::{IsrChange, Proposal};
 use super::partition::{AlterOutcome, AlteredPartition, Partition};
 use super::timers::Timer;
-use super::{ChangeFlags, Output, ReplicaContext, ReplicaManager, RequestFailure, RequestPurpose};
+use super::{ChangeFlags, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure, RequestPurpose};
 
 /// The backoff after a top-level error or an unreachable controller.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -55,6 +55,7 @@ impl ReplicaManager {
         if queue.unanswered.is_empty() || !queue.in_flight.is_empty() || queue.backing_off {
             return;
         }
+
         let me = self.node_id;
         let mut topics: Vec<TopicData> = Vec::new();
         for (tp, proposal) in &queue.unanswered {
@@ -75,12 +76,13 @@ impl ReplicaManager {
                     .push(TopicData::default().with_topic_id(tp.topic_id).with_partitions(vec![partition])),
             }
         }
+
         let request = AlterPartitionRequest::default()
             .with_broker_id(BrokerId(me.0))
             .with_broker_epoch(self.broker_epoch)
             .with_topics(topics);
         let id = self.send(RequestPurpose::AlterPartition);
-        self.after.outputs.push_back(Output::ToController {
+        self.after.outputs.push_back(ReplicaOutput::ToController {
             id,
             version: api::latest(ApiKey::AlterPartition),
             body: Box::new(RequestKind::AlterPartition(request)),
@@ -121,6 +123,7 @@ impl ReplicaManager {
                 }
                 let Some(proposal) = self.alter_partition.unanswered.remove(&tp) else { continue };
                 let Some(partition) = self.partitions.get_mut(&tp) else { continue };
+
                 let isr: Vec<NodeId> = answer.isr.iter().map(|id| NodeId(id.0)).collect();
                 let result = match answer.error_code {
                     0 => Ok(AlteredPartition {
@@ -130,6 +133,7 @@ impl ReplicaManager {
                     }),
                     code => Err(ErrorCode::try_from_code(code).unwrap_or(ErrorCode::UnknownServerError)),
                 };
+
                 match partition.handle_alter_partition(&proposal, result, partition_ctx) {
                     AlterOutcome::Ignored => {}
                     AlterOutcome::Retry => {

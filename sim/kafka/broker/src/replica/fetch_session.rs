@@ -12,7 +12,7 @@ use trial_wire::messages::fetch_request::FetchPartition;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
 
-use super::metadata::ClusterMetadata;
+use super::metadata::MetadataCache;
 use super::slots::{PartitionSlots, Slot};
 use crate::Token;
 use crate::security::Access;
@@ -105,7 +105,9 @@ impl FetchSession {
     pub fn set_access(&mut self, access: Access) {
         if !self.access.as_deref().is_some_and(|before| before.is_same(&access)) {
             let partitions: Vec<_> = self.partitions.iter().map(|(_, slot)| slot).collect();
-            partitions.into_iter().for_each(|slot| self.enqueue(slot));
+            for slot in partitions {
+                self.enqueue(slot);
+            }
         }
         self.access = Some(Box::new(access));
     }
@@ -118,7 +120,7 @@ impl FetchSession {
     }
 
     /// Marks the partitions of a withheld response as unsent, so a later response includes them.
-    pub fn mark_unsent(&mut self, metadata: &dyn ClusterMetadata, answer: &FetchResponse) {
+    pub fn mark_unsent(&mut self, metadata: &dyn MetadataCache, answer: &FetchResponse) {
         for topic in &answer.responses {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for told in &topic.partitions {
@@ -163,7 +165,7 @@ impl FetchSession {
         self.enqueue(slot);
     }
 
-    fn update_partitions(&mut self, metadata: &dyn ClusterMetadata, request: &FetchRequest) {
+    fn update_partitions(&mut self, metadata: &dyn MetadataCache, request: &FetchRequest) {
         for topic in &request.topics {
             let id = if self.params.by_name { metadata.topic_id(&topic.topic) } else { Some(topic.topic_id) };
             for wanted in &topic.partitions {
@@ -255,7 +257,7 @@ impl FetchSessions {
     /// changed.
     pub fn begin(
         &mut self,
-        metadata: &dyn ClusterMetadata,
+        metadata: &dyn MetadataCache,
         rng: &mut Rng,
         now: Time,
         params: FetchParams,
@@ -267,6 +269,7 @@ impl FetchSessions {
                 if request.session_id > 0 {
                     ended.extend(self.end(FetchKey(i64::from(request.session_id))));
                 }
+
                 let mut lasts = request.session_epoch == INITIAL_EPOCH && !request.topics.is_empty();
                 if lasts {
                     lasts = self.make_room(params.replica, partition_count(request), now, &mut ended);
@@ -285,6 +288,7 @@ impl FetchSessions {
                     created: now,
                     last_used: now,
                 };
+
                 session.update_partitions(metadata, request);
                 self.cached += usize::from(lasts);
                 self.sessions.insert(key, session);
@@ -303,10 +307,12 @@ impl FetchSessions {
                 if session.params.by_name != params.by_name {
                     return Err(ErrorCode::FetchSessionTopicIdError);
                 }
+
                 session.next_epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
                 session.params = params;
                 session.last_used = now;
                 session.update_partitions(metadata, request);
+
                 let mut forgotten = Vec::new();
                 for topic in &request.forgotten_topics_data {
                     let id =
@@ -326,6 +332,7 @@ impl FetchSessions {
                     let partitions = &session.partitions;
                     session.queue.retain(|slot| partitions[*slot].queued);
                 }
+
                 Ok(SessionUpdate { key, forgotten, ended: Vec::new() })
             }
         }
@@ -364,9 +371,11 @@ impl FetchSessions {
                 ended.extend(self.end(key));
             }
         }
+
         if self.cached < self.slots {
             return true;
         }
+
         let stale = self
             .cached()
             .filter(|session| now.since(session.last_used) > EVICTION_AGE)
@@ -385,6 +394,7 @@ impl FetchSessions {
                 .min_by_key(|session| (rank(session), session.key))
                 .filter(|session| rank(session) < (replica.is_some(), size))
         });
+
         match victim.map(|session| session.key) {
             Some(key) => {
                 ended.extend(self.end(key));
@@ -420,11 +430,11 @@ mod tests {
     use trial_wire::messages::fetch_request::FetchTopic;
 
     use super::*;
-    use crate::replica::metadata::{BrokerState, PartitionState};
+    use crate::replica::metadata::{PartitionState, RegisteredBroker};
 
     struct Nothing;
 
-    impl ClusterMetadata for Nothing {
+    impl MetadataCache for Nothing {
         fn topic_id(&self, _: &TopicName) -> Option<Uuid> {
             None
         }
@@ -434,7 +444,7 @@ mod tests {
         fn partition(&self, _: TopicIdPartition) -> Option<PartitionState<'_>> {
             None
         }
-        fn broker(&self, _: NodeId) -> Option<BrokerState<'_>> {
+        fn broker(&self, _: NodeId) -> Option<RegisteredBroker<'_>> {
             None
         }
         fn topic_config(&self, _: Uuid) -> trial_metadata::config::TopicConfig {

@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
-use crate::{CoordinatorContext, Output, partition_for};
+use crate::{CoordinatorContext, CoordinatorOutput, partition_for};
 
 /// Delay before retrying a marker or an append. Matches Kafka's reconnect backoff.
 const RETRY_BACKOFF: Span = Span::from_millis(50);
@@ -66,6 +66,7 @@ impl TransactionCoordinator {
             if known.log.state != TransactionState::Ongoing {
                 continue;
             }
+
             self.timers
                 .abort(env.now.mono, self.config.transaction_abort_timed_out_transaction_cleanup_interval);
             let due_ms = known.log.start_ms.saturating_add(i64::from(known.log.timeout_ms));
@@ -73,19 +74,23 @@ impl TransactionCoordinator {
                 late.push((id.clone(), known.log.producer_id, known.log.producer_epoch));
             }
         }
+
         for (id, producer_id, producer_epoch) in late {
             if self.pinned.is_some_and(|(partition, count)| partition_for(&id, count) != partition) {
                 let what =
                     format!("the transaction of {id} never times out: the id now maps to another partition");
-                self.outputs.push_back(Output::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
+                self.outputs
+                    .push_back(CoordinatorOutput::Trace(KafkaFault::TransactionLogExpanded.met(None, what)));
                 continue;
             }
+
             if self.fence(env, &id, Caller::Nobody).is_err() {
                 // In Kafka, an exception ends the scan.
                 return;
             }
+
             let transactional_id = id;
-            self.outputs.push_back(Output::Trace(TraceEvent::TransactionTimedOut {
+            self.outputs.push_back(CoordinatorOutput::Trace(TraceEvent::TransactionTimedOut {
                 transactional_id,
                 producer_id,
                 producer_epoch,

@@ -9,7 +9,7 @@ use std::cell::Cell;
 use trial_streams::{Record, Type, Value};
 
 use super::{Arithmetic, Comparison, Expr, Iteration, Op, Slot, cast, quoted};
-use crate::functions::{BYTES_MAX, Call, LENGTH_MAX};
+use crate::functions::{BYTES_MAX, LENGTH_MAX, ScalarCall};
 
 /// Calls with up to this many arguments do not allocate.
 const INLINE_ARGUMENTS: usize = 5;
@@ -66,13 +66,15 @@ impl Expr {
     }
 
     fn evaluate(&self, record: &Record, exploded: &[Value], item: usize) -> Option<Value> {
-        let (budget, calls) = (&Cell::new(BYTES_MAX), &Cell::new(0));
+        let budget = &Cell::new(BYTES_MAX);
+        let calls = &Cell::new(0);
         self.value(&Scope { record, parameters: &[], outer: None, exploded, item, budget, calls })
     }
 
     fn value(&self, scope: &Scope) -> Option<Value> {
         let arg = |index: usize| self.args[index].value(scope);
         let each = || self.args.iter().map(|arg| arg.value(scope).unwrap_or_default());
+
         match &self.op {
             Op::Literal(value) => Some(value.clone()),
             Op::Read(slot) => Some(slot.read(scope.record)),
@@ -154,8 +156,9 @@ impl Expr {
         self.args.last()?.value(scope)
     }
 
-    fn call(&self, call: &Call, scope: &Scope) -> Option<Value> {
-        let (mut inline, mut spilled) = ([const { Value::Null }; INLINE_ARGUMENTS], Vec::new());
+    fn call(&self, call: &ScalarCall, scope: &Scope) -> Option<Value> {
+        let mut inline = [const { Value::Null }; INLINE_ARGUMENTS];
+        let mut spilled = Vec::new();
         let values = inline.get_mut(..self.args.len()).unwrap_or_else(|| {
             spilled.resize(self.args.len(), Value::Null);
             &mut spilled
@@ -171,7 +174,9 @@ impl Expr {
 
     fn iterate(&self, iteration: Iteration, scope: &Scope) -> Option<Value> {
         let collection = self.args[0].value(scope)?;
-        let (mut items, mut entries) = (collection.items().iter(), collection.entries().iter());
+        let mut items = collection.items().iter();
+        let mut entries = collection.entries().iter();
+
         let apply = |body: usize, parameters: &[&Value]| {
             scope.calls.set(scope.calls.get() + 1);
             let result = self.args[body].value(&Scope { parameters, outer: Some(scope), ..*scope })?;
@@ -187,6 +192,7 @@ impl Expr {
             apply(1, parameters).filter(|kept| !kept.is_null()).map(|kept| kept.is_true())
         };
         let initial = || self.args[1].value(scope).filter(|state| !state.is_null());
+
         match (iteration, matches!(self.args[0].ty, Type::Map(..))) {
             (Iteration::Reduce, false) => items.try_fold(initial()?, |state, item| reduce(&[&state, item])),
             (Iteration::Reduce, true) => {
@@ -247,6 +253,7 @@ fn element<'a>(collection: &'a Value, key: &Value) -> Option<&'a Value> {
     if let Value::Map(entries) = collection {
         return entries.binary_search_by(|entry| entry.0.cmp(key)).ok().map(|index| &entries[index].1);
     }
-    let (items, index) = (collection.items(), key.as_i64()?);
+    let items = collection.items();
+    let index = key.as_i64()?;
     items.get(usize::try_from(if index < 0 { items.len() as i64 + index } else { index - 1 }).ok()?)
 }

@@ -3,7 +3,7 @@
 use trial_streams::{Codec, Column, JoinKind, JoinWindows, Record, Repartitioned, Value};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
-use super::{Flow, Layout, Planner, serde};
+use super::{Flow, Planner, RowLayout, serde};
 use crate::catalog::internal_key_codec;
 use crate::syntax::JoinType;
 
@@ -26,11 +26,11 @@ impl<'a> Planner<'a> {
     }
 
     fn join(&mut self, mut left: Flow<'a>, step: &JoinStep, input: usize, prefix: &str) -> Flow<'a> {
-        let (mut right, right_layout) =
-            (self.read(input, &format!("{prefix}Right")), self.layout.of_input(input));
+        let mut right = self.read(input, &format!("{prefix}Right"));
+        let right_layout = self.layout.of_input(input);
         if step.method != Method::ForeignKey {
-            let (left_codec, right_codec) =
-                (self.key_codec.clone(), &self.query.inputs[input].source.key_codec);
+            let left_codec = self.key_codec.clone();
+            let right_codec = &self.query.inputs[input].source.key_codec;
             self.key_codec = shared_codec(step, &left_codec, right_codec);
             left =
                 self.copartition(left, &step.left, &self.layout, &left_codec, format!("{prefix}Join-left"));
@@ -42,19 +42,21 @@ impl<'a> Planner<'a> {
                 format!("{prefix}Join-right"),
             );
         }
-        let widths =
-            (self.layout.packed().partition_point(|id| id.input < input), right_layout.packed().len());
+
+        let left_width = self.layout.packed().partition_point(|id| id.input < input);
+        let right_width = right_layout.packed().len();
         // A right join is a left join with the sides swapped.
         let swap = step.ty == JoinType::Right;
         let joiner = move |this: &Record, other: &Value| {
             let (left, right) = swapped(swap, &this.value, other);
             Value::row(
-                (0..widths.0)
+                (0..left_width)
                     .map(|index| left.field(index))
-                    .chain((0..widths.1).map(|index| right.field(index)))
+                    .chain((0..right_width).map(|index| right.field(index)))
                     .cloned(),
             )
         };
+
         let kind = match step.ty {
             JoinType::Inner => JoinKind::Inner,
             JoinType::Left | JoinType::Right => JoinKind::Left,
@@ -82,14 +84,15 @@ impl<'a> Planner<'a> {
         &self,
         flow: Flow<'a>,
         side: &JoinSide,
-        layout: &Layout,
+        layout: &RowLayout,
         codec: &Codec,
         name: String,
     ) -> Flow<'a> {
         if side.is_key && *codec == self.key_codec {
             return flow;
         }
-        let (is_table, mut stream) = (matches!(flow, Flow::Table(_)), flow.into_stream());
+        let is_table = matches!(flow, Flow::Table(_));
+        let mut stream = flow.into_stream();
         if !side.is_key {
             let key = layout.place(&side.on);
             stream = stream.select_key(serde(&self.key_codec), move |record| key.eval(record));

@@ -5,7 +5,8 @@ use trial_streams::value::DAY_MS;
 use trial_streams::{JoinWindows, Windows};
 
 use super::{
-    Condition, Cursor, Emit, Join, JoinType, Name, Node, OrderKey, Relation, Select, SelectItem, WindowClause,
+    Condition, Cursor, Emit, ExprNode, JoinClause, JoinType, Name, OrderKey, Relation, Select, SelectItem,
+    WindowClause,
 };
 use crate::error::{Mistake, Result, bail, ensure};
 
@@ -105,13 +106,14 @@ impl Cursor<'_, '_> {
         Ok(Relation { alias: self.alias()?.unwrap_or_else(|| name.clone()), name })
     }
 
-    fn joins(&mut self) -> Result<Vec<Join>> {
+    fn joins(&mut self) -> Result<Vec<JoinClause>> {
         let mut joins = Vec::new();
         while let (at, Some(ty)) = (self.at(), self.join_type()?) {
             ensure!(joins.len() < JOINS_MAX, at, "the query has more than {JOINS_MAX} joins; split it");
-            let (relation, within) = (self.relation()?, self.after("WITHIN", Self::within)?);
+            let relation = self.relation()?;
+            let within = self.after("WITHIN", Self::within)?;
             self.expect("ON")?;
-            joins.push(Join { at, ty, relation, within, on: self.expression()? });
+            joins.push(JoinClause { at, ty, relation, within, on: self.expression()? });
         }
         Ok(joins)
     }
@@ -139,28 +141,34 @@ impl Cursor<'_, '_> {
 
     fn window(&mut self) -> Result<WindowClause> {
         type Shape = fn(i64) -> Windows;
+
         // The grammar allows a name, which nothing uses.
         self.skip(usize::from(self.word(1).is_some() && *self.peek(2) == Token::LParen));
-        let (at, is_session) = (self.at(), self.sees("SESSION"));
+        let at = self.at();
+        let is_session = self.sees("SESSION");
         let shape = self.choose::<Option<Shape>>(&[
             ("TUMBLING", Some(Windows::tumbling)),
             ("HOPPING", None),
             ("SESSION", Some(Windows::session)),
             ("SLIDING", Some(Windows::sliding)),
         ])?;
+
         self.expect_token(Token::LParen)?;
         if !is_session {
             self.expect("SIZE")?;
         }
         let size_ms = self.duration_ms()?;
+
         let mut options = [None; 3];
         while self.eat_token(Token::Comma) {
             const OPTIONS: [(&str, usize); 3] = [("ADVANCE BY", 0), ("RETENTION", 1), ("GRACE PERIOD", 2)];
-            let (at, option) = (self.at(), self.choose(&OPTIONS)?);
+            let at = self.at();
+            let option = self.choose(&OPTIONS)?;
             ensure!(options[option].is_none(), at, "{} is given twice; remove one", OPTIONS[option].0);
             options[option] = Some(self.duration_ms()?);
         }
         self.expect_token(Token::RParen)?;
+
         let [advance_ms, retention_ms, grace_ms] = options;
         let shape = match (shape, advance_ms) {
             (Some(shape), None) => shape(size_ms),
@@ -174,7 +182,8 @@ impl Cursor<'_, '_> {
     }
 
     fn duration_ms(&mut self) -> Result<i64> {
-        let (at, count) = (self.at(), self.count()?);
+        let at = self.at();
+        let count = self.count()?;
         let unit = self.name().map_err(|_| self.expected("a unit such as SECONDS"))?;
         let ms = i128::from(count) * i128::from(unit_ms(&unit.text, unit.at)?);
         ensure!(ms < 1 << 56, at, "the duration is too long; use less than two million years");
@@ -189,7 +198,7 @@ impl Cursor<'_, '_> {
     }
 
     /// Reads `BY a, b` or `BY (a, b)`.
-    fn keys(&mut self) -> Result<Vec<Node>> {
+    fn keys(&mut self) -> Result<Vec<ExprNode>> {
         self.expect("BY")?;
         let mut depth = 0;
         for ahead in 0.. {

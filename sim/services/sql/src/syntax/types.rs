@@ -25,7 +25,8 @@ const FIELDS_MAX: usize = 5000;
 
 impl Cursor<'_, '_> {
     pub fn data_type(&mut self) -> Result<Type> {
-        let (at, ty) = (self.at(), self.nested_type(0)?);
+        let at = self.at();
+        let ty = self.nested_type(0)?;
         check_size(&ty, at).map(|()| ty)
     }
 
@@ -73,6 +74,7 @@ impl Cursor<'_, '_> {
             self.skip(4);
             return Ok(Type::String);
         }
+
         Ok(match self.parser.parse_data_type().map_err(|error| self.translate(error))? {
             DataType::Boolean => Type::Boolean,
             DataType::Int(None) | DataType::Integer(None) => Type::Int,

@@ -61,10 +61,12 @@ pub(super) fn lower_rates(case: &Case) -> Vec<Edit> {
     edits
 }
 
-/// Drops workloads, queries, admin steps, ACLs and topics.
+/// Drops workloads, services, admin steps, ACLs and topics.
 pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for list in ["workload", "query", "admin", "acl", "topic"] {
+    let services =
+        Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
+    for list in [&["workload"], &services[..], &["admin", "acl", "topic"]].concat() {
         edits.extend(chunks(tables(&case.file, list).count()).map(|range| {
             edit(move |case| {
                 if let Some(Value::Array(entries)) = case.file.get_mut(list) {

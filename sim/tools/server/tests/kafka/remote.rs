@@ -9,8 +9,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 use trial_client::NewTopic;
 use trial_net::engine::Driver;
-use trial_net::remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
+use trial_remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ClientNode, ConsumeWorkload, Corpus, Keys, ProduceWorkload, Rate, SetupWorkload, Share,

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use trial_wire::messages::{SyncGroupRequest, SyncGroupResponse};
 use trial_wire::{ErrorCode, StrBytes};
 
-use super::group::{ClassicGroup, State};
+use super::group::{ClassicGroup, ClassicGroupState};
 use super::{Caller, Timer};
 use crate::group::context::{AfterAppend, GroupContext};
 use crate::group::coordinator::{Group, Groups};
@@ -55,27 +55,30 @@ impl ClassicGroup {
         if body.generation_id != self.generation {
             return Err(ErrorCode::IllegalGeneration);
         }
+
         let differs = |requested: &Option<StrBytes>, ours: &Option<StrBytes>| {
             requested.is_some() && ours.is_some() && requested != ours
         };
         if differs(&body.protocol_type, &self.protocol_type) || differs(&body.protocol_name, &self.protocol) {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
+
         match self.state {
-            State::Empty => Err(ErrorCode::UnknownMemberId),
-            State::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
-            State::CompletingRebalance => {
+            ClassicGroupState::Empty => Err(ErrorCode::UnknownMemberId),
+            ClassicGroupState::PreparingRebalance { .. } => Err(ErrorCode::RebalanceInProgress),
+            ClassicGroupState::CompletingRebalance => {
                 let member = self.members.get_mut(&body.member_id).expect("member was validated");
                 if let Some(before) = member.sync.replace(caller.call) {
                     ctx.out.respond(before, refusal(ErrorCode::RebalanceInProgress));
                 }
+
                 self.mark_synced(ctx, &body.member_id);
                 if self.is_leader(&body.member_id) {
                     self.log_assignments(ctx, body);
                 }
                 Ok(())
             }
-            State::Stable => {
+            ClassicGroupState::Stable => {
                 self.mark_synced(ctx, &body.member_id);
                 let response = self.synced_response(&body.member_id);
                 ctx.out.respond(caller.call, response);
@@ -109,9 +112,10 @@ impl ClassicGroup {
         error: Option<ErrorCode>,
     ) {
         // Another rebalance may have started while the append was in flight.
-        if self.state != State::CompletingRebalance || self.generation != generation {
+        if self.state != ClassicGroupState::CompletingRebalance || self.generation != generation {
             return;
         }
+
         if let Some(error) = error {
             let error = append_error(&SyncGroupResponse::default().into(), error);
             self.refuse_assignments(ctx, error);
@@ -120,10 +124,12 @@ impl ClassicGroup {
             }
             return;
         }
+
         for (id, member) in &mut self.members {
             member.assignment = assignment_of(&assignments, id);
         }
-        self.enter(ctx, State::Stable);
+        self.enter(ctx, ClassicGroupState::Stable);
+
         let ids: Vec<_> = self.members.keys().cloned().collect();
         for id in ids {
             let waiting = self.members.get_mut(&id).and_then(|member| member.sync.take());

@@ -12,14 +12,14 @@ use super::super::context::{AfterAppend, GroupContext};
 use super::super::coordinator::{Group, Groups};
 use super::super::record::OffsetCommitKey;
 use super::{CommittedOffset, GroupOffsets, Offsets, iter, tombstone};
-use crate::{CallId, ClusterMetadata, Record};
+use crate::{ClusterMetadata, CoordinatorCallId, CoordinatorRecord};
 
 /// Handles OffsetDelete.
 pub(in crate::group) fn delete(
     groups: &Groups,
     offsets: &Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    call: CallId,
+    call: CoordinatorCallId,
     body: OffsetDeleteRequest,
 ) {
     let group = match validate(groups, &body) {
@@ -103,7 +103,7 @@ fn expire_group(
     group: &Group,
     offsets: &GroupOffsets,
     ctx: &mut GroupContext<'_, '_>,
-    records: &mut Vec<Record>,
+    records: &mut Vec<CoordinatorRecord>,
 ) -> bool {
     let expiry = match group {
         Group::Classic(group) => group.offsets_expire(),
@@ -112,6 +112,7 @@ fn expire_group(
     let earliest_ms = ctx.env.now.wall_ms.saturating_sub(ctx.env.clock_ahead_ms);
     let now_ms =
         if ctx.config.behavior.has(KafkaFault::ClockAhead) { ctx.env.now.wall_ms } else { earliest_ms };
+
     let mut too_early = false;
     let mut all = offsets.pending.is_empty();
     for (topic, partition, committed) in iter(&offsets.committed) {
@@ -125,6 +126,7 @@ fn expire_group(
             all = false;
         }
     }
+
     if too_early {
         let what = format!(
             "offsets of group {id} expired on a broker whose clock is {} s ahead of an earlier reading of \
@@ -133,6 +135,7 @@ fn expire_group(
         );
         ctx.out.trace(KafkaFault::ClockAhead.met(None, what));
     }
+
     all
 }
 
@@ -190,7 +193,7 @@ impl Offsets {
         }
     }
 
-    fn topic_tombstones(&self, topic: &StrBytes, records: &mut Vec<Record>) {
+    fn topic_tombstones(&self, topic: &StrBytes, records: &mut Vec<CoordinatorRecord>) {
         for (group, offsets) in &self.groups {
             let partitions: std::collections::BTreeSet<i32> = offsets
                 .pending

@@ -38,11 +38,13 @@ enum Piece {
 }
 
 fn pieces(pattern: &str) -> impl Iterator<Item = Piece> + Clone {
-    let (mut chars, mut quoted) = (pattern.chars().peekable(), false);
+    let mut chars = pattern.chars().peekable();
+    let mut quoted = false;
     std::iter::from_fn(move || {
         let mut c = chars.next()?;
         if c == '\'' && chars.next_if_eq(&c).is_none() {
-            (c, quoted) = (chars.next()?, !quoted);
+            c = chars.next()?;
+            quoted = !quoted;
         }
         Some(match c {
             '[' if !quoted => Piece::OptionalStart,

@@ -1,0 +1,575 @@
+//! The data behind a run report. Each field documents its unit.
+//!
+//! `trial run --json` prints a [`RunRecord`] as JSON, and `record.json` contains the same. [`SCHEMA`] names
+//! the version. Within a version, fields are only ever added.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupRecord, Leaderless, Outage};
+
+/// The JSON schema version.
+pub const SCHEMA: &str = "trial.run/1";
+
+/// The overall result of a run.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Verdict {
+    /// Every invariant and every expectation held.
+    Pass,
+    /// An invariant or expectation failed.
+    #[default]
+    Fail,
+}
+
+/// The results of one run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct RunRecord {
+    /// [`SCHEMA`].
+    pub schema: String,
+    /// The scenario's name.
+    pub scenario: String,
+    /// The scenario's one-sentence description.
+    pub about: String,
+    /// The engine: `world` or `turmoil` (simulated time), `tcp`, or `remote` (an external cluster). With
+    /// `tcp` and `remote`, all "simulated" times in this record are real.
+    pub engine: String,
+    /// The hardware cost profile; `zero-cost` makes all operations free.
+    pub profile: String,
+    /// The seed.
+    pub seed: u64,
+    /// The scenario variant, e.g. `group.protocol=consumer, transaction.version=1`; empty if there are none.
+    #[serde(default)]
+    pub variant: String,
+    /// The commit that the binary was built from, or `unknown`.
+    pub commit: String,
+    /// Pass or fail.
+    pub verdict: Verdict,
+    /// The rolling hash over every input and effect, as 32 hex digits. Not reproducible for real-time runs,
+    /// and empty for external clusters.
+    pub trace_hash: String,
+    /// Duration of the run, in ns of simulated time.
+    pub simulated_ns: u64,
+    /// Duration of the run, in ns of wall time. This is the only wall-clock number here; never compare it
+    /// with the others.
+    pub wall_ns: u64,
+    /// Node steps executed.
+    pub events: u64,
+    /// Requests sent.
+    pub rpcs: u64,
+    /// Records scheduled: the rate times the time from warm-up to the end of the load. Exceeds `sent_records`
+    /// if producers were down, or blocked until the end.
+    pub scheduled_records: u64,
+    /// Records handed to producers.
+    pub sent_records: u64,
+    /// Records acknowledged.
+    pub acked_records: u64,
+    /// Records that producers gave up on.
+    pub failed_records: u64,
+    /// Failed records, by Kafka error name.
+    pub failures: BTreeMap<String, u64>,
+    /// The brokers' errors behind those failures.
+    #[serde(default)]
+    pub broker_errors: Vec<BrokerError>,
+    /// Acknowledged records missing from the log in the final audit, regardless of `acks`. With `acks=all`
+    /// they are also violations.
+    pub lost_records: u64,
+    /// The lost records, as ranges.
+    #[serde(default)]
+    pub lost: Vec<LostRecords>,
+    /// Extra copies of records that the final audit found.
+    #[serde(default)]
+    pub duplicated_records: u64,
+    /// Records that the final audit found right behind one that their producer sent later.
+    #[serde(default)]
+    pub out_of_order_records: u64,
+    /// Reads of a record that the same group had read before.
+    #[serde(default)]
+    pub read_again_records: u64,
+    /// The partitions, times and faults of lost, duplicated and reordered records.
+    #[serde(default)]
+    pub anomalies: Vec<Anomaly>,
+    /// The consumer groups.
+    #[serde(default)]
+    pub groups: Vec<GroupRecord>,
+    /// The transactional ids whose producers were fenced.
+    #[serde(default)]
+    pub fenced: Vec<Fencing>,
+    /// Records that consumers read (a record read by two consumers counts twice).
+    pub read_records: u64,
+    /// Transaction outcomes, as seen by clients.
+    #[serde(default)]
+    pub transactions: Transactions,
+    /// Results per pipeline.
+    #[serde(default)]
+    pub pipelines: Vec<PipelineRecord>,
+    /// The figures of each service.
+    #[serde(flatten)]
+    pub services: crate::ServiceRecords,
+    /// External client traffic, for a `trial serve` session or its replay.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside: Option<OutsideTraffic>,
+    /// The external cluster, if the run used one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub guest: Option<GuestRecord>,
+    /// The violations, in the order in which they were found.
+    pub violations: Vec<ViolationRecord>,
+    /// The known faults of Kafka that struck, and other known causes of violations, earliest first.
+    #[serde(default)]
+    pub causes: Vec<CauseRecord>,
+    /// Losses and duplicates that a setting allows. They are not violations.
+    #[serde(default)]
+    pub notes: Vec<Note>,
+    /// Sentences on what the end of the run cut short. They do not affect the verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub remarks: Vec<String>,
+    /// The reason why Trial stopped the run early: it reached its memory budget. The checks at the end of a run were
+    /// then not made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stopped: Option<String>,
+    /// The names of the Kafka faults that were mended, or just `all`.
+    #[serde(default)]
+    pub mended: Vec<String>,
+    /// The scenario's expectations and whether they were met.
+    pub expectations: Vec<Expectation>,
+    /// The results of the alert rules, if any were given.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alerts: Option<Alerts>,
+    /// Names of the enabled checkers.
+    pub checkers: Vec<String>,
+    /// Latencies in ns of simulated time, from the intended send time.
+    pub latency_ns: Latencies,
+    /// Record and batch sizes.
+    pub compression: Compression,
+    /// Every outage, earliest first.
+    #[serde(default)]
+    pub outages: Vec<Outage>,
+    /// The partition that was without a leader for longest.
+    #[serde(default)]
+    pub leaderless: Option<Leaderless>,
+    /// The command that repeats the run, for the page. The JSON form leaves it out, so that it does not depend
+    /// on where the scenario file is.
+    #[serde(skip)]
+    pub repeat: Option<String>,
+    /// The parts of the outages in which producers waited, per partition.
+    pub unavailability: Vec<Unavailability>,
+    /// One entry per [`Series::interval_ns`] of simulated time.
+    pub series: Series,
+    /// Host states, faults and trace events over time.
+    pub timeline: Timeline,
+    /// The executed fault plan, in scenario file syntax (TOML).
+    pub fault_plan: String,
+    /// For a run with a nemesis: a scenario file with the cluster and faults that this seed drew.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub drawn_scenario: Option<String>,
+    /// Intermediate trace hashes, for finding where two runs diverge: (events, ns of simulated time, hash).
+    pub checkpoints: Vec<(u64, u64, String)>,
+    /// The chains of causes, if the run was repeated with recording on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub why: Option<crate::Explanation>,
+    /// The frames of the page's slider. The JSON form leaves them out.
+    #[serde(skip)]
+    pub frames: Vec<crate::Frame>,
+}
+
+impl RunRecord {
+    /// Returns the reason why the run was stopped, unless it had failed by then. It is then neither green nor red.
+    pub fn inconclusive(&self) -> Option<&str> {
+        self.stopped.as_deref().filter(|_| self.violations.iter().all(|violation| violation.expected))
+    }
+}
+
+/// A range of lost records from one producer, acknowledged at consecutive offsets.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LostRecords {
+    /// The producer's number.
+    pub producer: u32,
+    /// The first record's number within the producer; the rest are consecutive.
+    pub first: u64,
+    /// Number of records.
+    pub count: u64,
+    /// The partition, such as `orders-0`.
+    pub partition: String,
+    /// The first record's offset.
+    pub offset: i64,
+}
+
+/// Details of a run against an external cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct GuestRecord {
+    /// Bootstrap servers.
+    pub bootstrap: String,
+    /// The cluster id.
+    pub cluster_id: String,
+    /// The broker software, as far as it can be detected: `Kafka 4.1`.
+    pub software: String,
+    /// Number of brokers at the start.
+    pub brokers: u32,
+    /// Prefix of the run's topics, groups and transactional ids.
+    pub prefix: String,
+    /// Checkers skipped because they need access to broker internals.
+    pub not_judged: Vec<String>,
+    /// Parts of the scenario that were skipped.
+    pub skipped: Vec<String>,
+    /// Resources that could not be cleaned up, with the reason.
+    pub left_behind: Vec<String>,
+}
+
+/// Transaction outcomes, as seen by clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Transactions {
+    /// Committed transactions.
+    pub committed: u64,
+    /// Aborted transactions.
+    pub aborted: u64,
+    /// Commit attempts whose outcome the client never learned.
+    pub unknown: u64,
+}
+
+/// External client traffic, counted from requests and responses. A record sent twice counts twice.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct OutsideTraffic {
+    /// Connections opened.
+    pub connections: u64,
+    /// Connections closed by the cluster.
+    pub ended_connections: u64,
+    /// Requests sent.
+    pub requests: u64,
+    /// Responses received.
+    pub responses: u64,
+    /// Records in Produce requests.
+    pub sent_records: u64,
+    /// Batch bytes in Produce requests.
+    pub sent_bytes: u64,
+    /// Records acknowledged; excludes those sent with `acks=0`.
+    pub acked_records: u64,
+    /// Batch bytes acknowledged.
+    pub acked_bytes: u64,
+    /// Rejected records, by Kafka error name.
+    pub failures: BTreeMap<String, u64>,
+    /// Records in fetched batches.
+    pub fetched_records: u64,
+    /// Batch bytes fetched.
+    pub fetched_bytes: u64,
+    /// Arrival of the first Produce request, in ns of simulated time.
+    pub first_produce_ns: Option<u64>,
+    /// Arrival of the last Produce request, in ns of simulated time.
+    pub last_produce_ns: Option<u64>,
+    /// Latency from Produce request to response, in ns of simulated time.
+    pub produce_latency_ns: Distribution,
+}
+
+/// The results of one pipeline.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PipelineRecord {
+    /// The pipeline's consumer group.
+    pub group: String,
+    /// Delivery guarantee: `exactly-once`, `at-least-once` or `at-most-once`.
+    pub semantics: String,
+    /// Input topic.
+    pub from: String,
+    /// Output topic.
+    pub to: String,
+    /// Records in the input topic.
+    pub inputs: u64,
+    /// Inputs below the group's committed offsets.
+    pub committed: u64,
+    /// Records written, excluding aborted transactions.
+    pub outputs: u64,
+    /// Inputs below the committed offset that have no output.
+    pub lost: u64,
+    /// Inputs with more than one output.
+    pub duplicated: u64,
+    /// Inputs at or above the committed offset that have an output already.
+    pub early: u64,
+}
+
+/// A property that did not hold.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ViolationRecord {
+    /// The property's name.
+    pub property: String,
+    /// Detection time, in ns of simulated time.
+    pub at_ns: u64,
+    /// The facts that prove the violation.
+    pub evidence: Vec<String>,
+    /// The last trace lines before the violation.
+    pub trace: Vec<String>,
+    /// True if the scenario expects this violation or allows its cause.
+    pub expected: bool,
+    /// The name of the violation's entry in [`RunRecord::causes`], if the cause is known.
+    #[serde(default)]
+    pub cause: Option<String>,
+    /// The facts for code to act on. The JSON form leaves them out.
+    #[serde(skip)]
+    pub facts: crate::ViolationFacts,
+}
+
+/// A known fault of Kafka, unclean election or power failure.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CauseRecord {
+    /// The name, as in `expect.allow`.
+    pub name: String,
+    /// The fault's number in `docs/found-in-kafka.md`, if it is a known fault of Kafka.
+    pub kafka_fault: Option<u8>,
+    /// A one-sentence description.
+    pub title: String,
+    /// The first occurrence, in ns of simulated time.
+    pub at_ns: u64,
+    /// The facts of the first few occurrences.
+    pub evidence: Vec<String>,
+    /// The number of occurrences.
+    pub count: u64,
+    /// The number of violations traced back to it.
+    pub violations: u64,
+    /// True if the scenario allows these violations.
+    pub allowed: bool,
+}
+
+impl CauseRecord {
+    /// Names the cause for a reader.
+    pub fn headline(&self) -> String {
+        let kind = if self.kafka_fault.is_some() { "known fault of Apache Kafka: " } else { "" };
+        format!("{kind}{}. {}", self.name, self.title)
+    }
+
+    /// Says what the cause did to the verdict and what the reader can do.
+    pub fn advice(&self) -> String {
+        let name = &self.name;
+        let violations = trial_text::format::counted(self.violations, "violation");
+        let harm = match (self.violations, self.allowed) {
+            (0, _) => "It caused no violation.".to_owned(),
+            (_, true) => format!("It caused {violations}, which the scenario allows."),
+            (_, false) => {
+                format!("It caused {violations}; to accept that, set [expect] allow = [\"{name}\"].")
+            }
+        };
+        match self.kafka_fault {
+            Some(number) => {
+                format!("{harm} Try a fix with --mend {name}; see docs/found-in-kafka.md, number {number}.")
+            }
+            None => harm,
+        }
+    }
+}
+
+/// Something that a setting allows, such as records that expired unread.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    /// The number of records or events.
+    pub count: u64,
+    /// A sentence with the count and the setting.
+    pub what: String,
+}
+
+/// A scenario's expectation and its result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Expectation {
+    /// A readable description, e.g. `reaches leader-elected`.
+    pub what: String,
+    /// True if the expectation was met.
+    pub met: bool,
+    /// The observed result.
+    pub found: String,
+    /// The figure that it is about. The JSON form leaves it out.
+    #[serde(skip)]
+    pub subject: crate::Subject,
+}
+
+/// Produce and end-to-end latency.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Latencies {
+    /// From the intended send time to the acknowledgement.
+    pub produce: Distribution,
+    /// From the intended send time to a consumer's read.
+    pub end_to_end: Distribution,
+}
+
+/// A distribution of times in ns of simulated time (HDR, three significant digits).
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Distribution {
+    /// Number of samples.
+    pub count: u64,
+    /// Minimum.
+    pub min: u64,
+    /// Median.
+    pub p50: u64,
+    /// 90th percentile.
+    pub p90: u64,
+    /// 99th percentile.
+    pub p99: u64,
+    /// 99.9th percentile.
+    pub p99_9: u64,
+    /// 99.99th percentile.
+    pub p99_99: u64,
+    /// Maximum.
+    pub max: u64,
+    /// Points of the whole curve: (quantile in millionths, value).
+    pub curve: Vec<(u32, u64)>,
+}
+
+/// The size of the produced data before and after batching and compression.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Compression {
+    /// Uncompressed key and value bytes of the acknowledged records.
+    pub record_bytes: u64,
+    /// Bytes of committed batches, including headers, in one replica of the workloads' topics.
+    pub batch_bytes: u64,
+    /// True if some batches were deleted, compacted or offline, so that the two sizes cannot be compared.
+    #[serde(default)]
+    pub partial: bool,
+}
+
+impl RunRecord {
+    /// Returns true if the run used real time and so cannot be reproduced.
+    pub fn in_real_time(&self) -> bool {
+        matches!(self.engine.as_str(), "tcp" | "remote")
+    }
+
+    /// Returns the label for this run's times: `simulated` or `real`.
+    pub fn kind_of_time(&self) -> &'static str {
+        if self.in_real_time() { "real" } else { "simulated" }
+    }
+}
+
+impl Compression {
+    /// Returns true if [`Compression::ratio`] means anything.
+    pub fn is_measured(&self) -> bool {
+        self.batch_bytes > 0 && !self.partial
+    }
+
+    /// Returns record bytes per batch byte; 0 if nothing was produced.
+    pub fn ratio(&self) -> f64 {
+        if self.batch_bytes == 0 { 0.0 } else { self.record_bytes as f64 / self.batch_bytes as f64 }
+    }
+}
+
+/// A period in which a partition had records waiting but acknowledged none.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Unavailability {
+    /// The partition, such as `topic-0`.
+    pub partition: String,
+    /// The faults that caused it, as described on the timeline, separated by semicolons.
+    pub fault: String,
+    /// The reasons in words, separated by semicolons.
+    #[serde(default)]
+    pub reason: String,
+    /// Start of the outage, in ns of simulated time: the last acknowledgement, or the time the first waiting
+    /// record was handed to a producer, whichever is later.
+    pub from_ns: u64,
+    /// The first acknowledgement after the outage; `None` if there was none.
+    pub to_ns: Option<u64>,
+}
+
+/// Time series of a run. Every vector has one entry per interval.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Series {
+    /// The length of an interval, in ns of simulated time.
+    pub interval_ns: u64,
+    /// Records handed to producers.
+    pub sent: Vec<u64>,
+    /// Records acknowledged.
+    pub acked: Vec<u64>,
+    /// Bytes of keys and values acknowledged.
+    pub acked_bytes: Vec<u64>,
+    /// Records read.
+    pub read: Vec<u64>,
+    /// Median produce latency of the records acknowledged in the interval, in ns.
+    pub produce_p50: Vec<u64>,
+    /// p99 produce latency, in ns.
+    pub produce_p99: Vec<u64>,
+    /// Maximum produce latency, in ns.
+    pub produce_max: Vec<u64>,
+    /// Median end-to-end latency of the records read in the interval, in ns.
+    pub end_to_end_p50: Vec<u64>,
+    /// p99 end-to-end latency, in ns.
+    pub end_to_end_p99: Vec<u64>,
+    /// Maximum end-to-end latency, in ns.
+    pub end_to_end_max: Vec<u64>,
+}
+
+/// Host states, faults and trace events over time.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Timeline {
+    /// One lane per host, brokers first.
+    pub lanes: Vec<Lane>,
+    /// The injected faults.
+    pub faults: Vec<FaultSpan>,
+    /// Trace events, in order.
+    pub events: Vec<TimelineEvent>,
+}
+
+/// One host's lane.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lane {
+    /// The host's name.
+    pub host: String,
+    /// True if the host is a broker.
+    pub broker: bool,
+    /// The process state over time.
+    pub states: Vec<StateSpan>,
+    /// Number of partitions led: (from ns, count), valid until the next entry.
+    pub leads: Vec<(u64, u32)>,
+    /// Number of ISRs that include this broker, according to the metadata: (from ns, count), valid until the
+    /// next entry.
+    pub in_isr: Vec<(u64, u32)>,
+    /// Periods as the active controller: (from ns, to ns).
+    pub controller: Vec<(u64, u64)>,
+}
+
+impl Lane {
+    /// Returns true if the host is a controller and not a broker.
+    pub fn is_dedicated_controller(&self) -> bool {
+        self.host.starts_with("controller-")
+    }
+}
+
+/// A period that a process spent in one state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StateSpan {
+    /// Start, in ns of simulated time.
+    pub from_ns: u64,
+    /// End, in ns of simulated time.
+    pub to_ns: u64,
+    /// The state during the period.
+    pub state: HostState,
+}
+
+/// The state of a host's process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum HostState {
+    /// Running.
+    Up,
+    /// Not running.
+    Down,
+    /// Stopped by SIGSTOP.
+    Paused,
+}
+
+/// A fault on the timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FaultSpan {
+    /// Start, in ns of simulated time.
+    pub from_ns: u64,
+    /// End, in ns of simulated time; equal to `from_ns` for instantaneous faults.
+    pub to_ns: u64,
+    /// The affected hosts.
+    pub hosts: Vec<String>,
+    /// A one-sentence description.
+    pub what: String,
+}
+
+/// A trace event on the timeline.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TimelineEvent {
+    /// Time of the event, in ns of simulated time.
+    pub at_ns: u64,
+    /// The host that emitted the event.
+    pub host: String,
+    /// The event kind, e.g. `leader-elected`.
+    pub kind: String,
+    /// The full trace line.
+    pub what: String,
+}

@@ -1,0 +1,207 @@
+//! Loads the scenarios and files named on the command line, and checks output paths.
+
+pub mod duration;
+pub mod past_run;
+pub mod recipe;
+
+use std::collections::BTreeMap;
+use std::io::Read;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use bytes::Bytes;
+use trial_runner::RunSpec;
+use trial_runner::spec::ScenarioSource;
+use trial_scenarios::{Scenario, catalog};
+use trial_text::decode_text;
+
+use crate::import;
+use crate::out::complain;
+
+const STDIN: &str = ScenarioSource::STDIN;
+/// The size limits of a scenario and of a corpus, in MiB.
+const SCENARIO_MIB_MAX: u64 = 64;
+const CORPUS_MIB_MAX: u64 = 1_024;
+
+/// The contents of the pipes read so far.
+static PIPED: Mutex<BTreeMap<PathBuf, Bytes>> = Mutex::new(BTreeMap::new());
+
+/// Loads a scenario from the catalog, a file or standard input, and prints a file's notes.
+pub fn scenario(named: &str) -> Result<Scenario> {
+    load(named).map(|(_, scenario)| scenario)
+}
+
+/// Like [`scenario`], but returns the source for a spec.
+pub fn source(named: &str) -> Result<ScenarioSource> {
+    load(named).map(|(source, _)| source)
+}
+
+fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
+    let source = match import::in_place_of_scenario(named, false)? {
+        Some(text) => ScenarioSource::File { path: named.to_owned(), text },
+        None if is_file(named) => ScenarioSource::File { path: named.to_owned(), text: text(named)?.1 },
+        None if is_built_in(named) => ScenarioSource::Catalog(named.to_owned()),
+        None => return unknown(named),
+    };
+
+    let scenario = source.parse(false)?;
+    if is_file(named) {
+        print_notes(&source.file_name(), &scenario);
+    }
+    Ok((source, scenario))
+}
+
+/// Prints a scenario's notes to standard error.
+pub fn print_notes(file: &str, scenario: &Scenario) {
+    for note in scenario.notes() {
+        complain!("note: {file}: {note}");
+    }
+}
+
+/// Like [`text`], for `trial serve`: a file that is imported gets no load.
+pub fn served_text(named: &str) -> Result<(String, String)> {
+    match import::in_place_of_scenario(named, true)? {
+        Some(imported) => Ok((named.to_owned(), imported)),
+        None => text(named),
+    }
+}
+
+/// Returns a scenario's file name and source text.
+pub fn text(named: &str) -> Result<(String, String)> {
+    if is_file(named) {
+        let file = if named == STDIN { "stdin" } else { named };
+        let bytes =
+            read(Path::new(named), SCENARIO_MIB_MAX).with_context(|| format!("{file}: cannot be read"))?;
+        let text = decode_text(&bytes).replace("\r\n", "\n").replace('\r', "\n");
+        ensure!(!text.contains('\0'), "{file}: is not a text file; expected a scenario in TOML");
+        ensure!(!text.trim().is_empty(), "{file}: is empty; `trial list leader-crash` prints an example");
+        return Ok((file.to_owned(), text));
+    }
+    match catalog::FILES.iter().find(|(name, _)| *name == named) {
+        Some((name, text)) => Ok((format!("catalog/{name}.toml"), (*text).to_owned())),
+        None => unknown(named),
+    }
+}
+
+/// Returns the text of a SQL script.
+pub fn script(file: &Path) -> Result<String> {
+    let text = decode_text(&read(file, SCENARIO_MIB_MAX)?).replace("\r\n", "\n").replace('\r', "\n");
+    ensure!(!text.contains('\0'), "it is not text; expected SQL statements");
+    Ok(text)
+}
+
+/// Reads a file, a pipe or standard input. A pipe gives the same bytes every time.
+fn read(path: &Path, mib_max: u64) -> Result<Bytes> {
+    if let Some(bytes) = piped(path) {
+        return Ok(bytes);
+    }
+    let all = |source: &mut dyn Read| {
+        let mut bytes = Vec::new();
+        source.take((mib_max << 20) + 1).read_to_end(&mut bytes)?;
+        ensure!(bytes.len() as u64 <= mib_max << 20, "it is larger than {mib_max} MiB");
+        Ok(Bytes::from(bytes))
+    };
+
+    let is_stdin = path == Path::new(STDIN);
+    let bytes = if is_stdin { all(&mut std::io::stdin()) } else { all(&mut std::fs::File::open(path)?) }?;
+    let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc/self"].iter().any(|start| path.starts_with(start));
+    if is_stdin || is_descriptor || !path.is_file() {
+        PIPED.lock().expect("no holder panics").insert(path.to_owned(), bytes.clone());
+    }
+    Ok(bytes)
+}
+
+/// Returns what was read from `path`, if another process could not read it there again.
+pub fn piped(path: &Path) -> Option<Bytes> {
+    PIPED.lock().expect("no holder panics").get(path).cloned()
+}
+
+/// Returns true if `named` is a path or `-`. A built-in scenario wins over a file of exactly its name.
+pub fn is_file(named: &str) -> bool {
+    let looks_like_one = named == STDIN || named.contains(['.', std::path::MAIN_SEPARATOR]);
+    looks_like_one || (!is_built_in(named) && Path::new(named).is_file())
+}
+
+fn is_built_in(named: &str) -> bool {
+    catalog::FILES.iter().any(|(name, _)| *name == named)
+}
+
+/// Returns the base name for a scenario's reports. Files use their stem, since several may declare the same
+/// scenario name.
+pub fn report_name(named: &str, scenario: &str) -> String {
+    let stem = (is_file(named) && named != STDIN).then(|| Path::new(named).file_stem()?.to_str()).flatten();
+    folder_name(stem.unwrap_or(scenario))
+}
+
+/// Makes one short, visible path component of any text. Letters of every script are kept.
+pub fn folder_name(text: &str) -> String {
+    const BYTES_MAX: usize = 160;
+    let name = text[..text.floor_char_boundary(BYTES_MAX)]
+        .replace(|c: char| c.is_control() || "/\\:*?\"<>|".contains(c), "-");
+    match name.trim_start_matches(['.', '-', ' ']) {
+        "" => "scenario".to_owned(),
+        name => name.to_owned(),
+    }
+}
+
+fn unknown<T>(named: &str) -> Result<T> {
+    let file = format!("{named}.toml");
+    if !named.is_empty() && Path::new(&file).is_file() {
+        bail!("there is no built-in scenario {named:?}; did you mean the file {file}?");
+    }
+    match catalog::nearest(named) {
+        Some(near) => {
+            bail!("there is no scenario {named:?}; did you mean {near:?}? `trial list` shows all of them")
+        }
+        None => bail!("there is no scenario {named:?}; pick one from `trial list` or pass a .toml file"),
+    }
+}
+
+/// Reads the corpus that a spec names, if any.
+pub fn corpus(spec: &RunSpec) -> Result<Option<Bytes>> {
+    let Some(file) = &spec.corpus else { return Ok(None) };
+    read(file, CORPUS_MIB_MAX)
+        .map(Some)
+        .with_context(|| format!("--corpus {}: cannot be read", file.display()))
+}
+
+/// Creates the report folder and checks that it is writable before the run starts. Returns the folders it
+/// created, innermost first.
+pub fn report_folder(folder: &Path) -> Result<Vec<PathBuf>> {
+    let unwritable = |error| {
+        anyhow!(
+            "cannot write the report to {}: {error}; choose another folder with --report DIR",
+            folder.display()
+        )
+    };
+    let is_missing = |folder: &&Path| !folder.as_os_str().is_empty() && !folder.exists();
+    let missing = folder.ancestors().take_while(is_missing).map(Path::to_owned).collect();
+    std::fs::create_dir_all(folder).map_err(unwritable)?;
+    tempfile::tempfile_in(folder).map_err(unwritable)?;
+    Ok(missing)
+}
+
+/// Checks that a file is writable before the run starts, and empties it so that no earlier result stays.
+pub fn writable(flag: &str, file: &Path) -> Result<()> {
+    let probe = std::fs::OpenOptions::new().create(true).write(true).truncate(true).open(file);
+    probe.map(drop).with_context(|| format!("{flag} {}: cannot be written", file.display()))
+}
+
+/// Refuses an output file that is one of the `inputs`, under any name.
+pub fn not_among<'a>(flag: &str, file: &Path, mut inputs: impl Iterator<Item = &'a PathBuf>) -> Result<()> {
+    let identity = |path: &Path| path.metadata().ok().map(|found| (found.dev(), found.ino()));
+    let Some(output) = identity(file) else { return Ok(()) };
+    ensure!(
+        !inputs.any(|input| identity(input) == Some(output)),
+        "{flag} {}: would overwrite an input of this run; choose another file",
+        file.display()
+    );
+    Ok(())
+}
+
+/// Writes an output file, naming `flag` in any error.
+pub fn write(flag: &str, file: &Path, text: &str) -> Result<()> {
+    std::fs::write(file, text).with_context(|| format!("{flag} {}: cannot be written", file.display()))
+}

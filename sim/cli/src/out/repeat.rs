@@ -1,0 +1,57 @@
+//! Prints the command that repeats a run, also if one of its inputs was a pipe.
+
+use std::hash::{DefaultHasher, Hasher};
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+use bytes::Bytes;
+use trial_campaign::command::{absolute, repeat_command};
+use trial_runner::RunSpec;
+use trial_runner::spec::ScenarioSource;
+use trial_scenarios::secret::Mask;
+
+use crate::input;
+
+/// Returns the command that repeats a run from any folder. A pipe cannot be read again, so the command names a copy
+/// in the `report` folder.
+pub fn command(spec: &RunSpec, mask: &Mask, report: Option<&Path>) -> String {
+    let folder = report.unwrap_or(Path::new("trial-report"));
+    repeat_command(spec, mask, &|path| match piped(spec, path).map(|bytes| keep(&bytes, folder)) {
+        None => absolute(path),
+        Some(Ok(copy)) => absolute(&copy),
+        // In a read-only folder, the user has to pipe the input again.
+        Some(Err(_)) => path.to_owned(),
+    })
+}
+
+/// Returns the command that replays a session from this folder.
+pub fn replay_command(spec: &RunSpec) -> String {
+    repeat_command(spec, &Mask::default(), &|session| {
+        let looks_like_flag = session.as_os_str().as_encoded_bytes().starts_with(b"-");
+        if looks_like_flag { Path::new(".").join(session) } else { session.to_owned() }
+    })
+}
+
+/// Returns what was piped in at `path`. A scenario loses its secrets.
+fn piped(spec: &RunSpec, path: &Path) -> Option<Bytes> {
+    let bytes = input::piped(path)?;
+    if !matches!(&spec.source, ScenarioSource::File { path: scenario, .. } if path == scenario) {
+        return Some(bytes);
+    }
+    let scenario = spec.source.parse(false).ok()?;
+    Some(scenario.masked_text(&scenario.mask()).into())
+}
+
+/// Saves `bytes` under a name that depends on them, so that later runs leave the copy alone.
+fn keep(bytes: &[u8], folder: &Path) -> std::io::Result<PathBuf> {
+    let mut hasher = DefaultHasher::new();
+    hasher.write(bytes);
+    let copy = folder.join(format!("piped-{:016x}.txt", hasher.finish()));
+    if !copy.exists() {
+        std::fs::create_dir_all(folder)?;
+        let mut part = tempfile::NamedTempFile::new_in(folder)?;
+        part.write_all(bytes)?;
+        part.persist(&copy)?;
+    }
+    Ok(copy)
+}

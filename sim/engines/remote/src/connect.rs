@@ -1,0 +1,155 @@
+//! Connects to a broker: DNS lookup, TCP connect and TLS handshake.
+
+use std::io::{self, ErrorKind, IoSlice};
+use std::ops::Deref;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncWrite, DuplexStream, ReadBuf};
+use tokio::net::{TcpStream, lookup_host};
+use tokio::runtime::{Builder, Runtime};
+use tokio::time::timeout;
+use tokio_rustls::client::TlsStream;
+use trial_node::Endpoint;
+
+use crate::error::{ConnectFailure, classify_tls_error};
+use crate::tls::ClientTls;
+
+/// A single-threaded Tokio runtime that does not wait for pending DNS lookups when dropped.
+pub(super) struct Reactor(Option<Runtime>);
+
+impl Reactor {
+    pub fn new() -> io::Result<Reactor> {
+        Builder::new_current_thread().enable_all().build().map(|runtime| Reactor(Some(runtime)))
+    }
+}
+
+impl Deref for Reactor {
+    type Target = Runtime;
+
+    fn deref(&self) -> &Runtime {
+        self.0.as_ref().expect("only taken on drop")
+    }
+}
+
+impl Drop for Reactor {
+    fn drop(&mut self) {
+        if let Some(runtime) = self.0.take() {
+            runtime.shutdown_background();
+        }
+    }
+}
+
+/// A connection to a broker.
+#[derive(Debug)]
+pub enum Stream {
+    /// Plaintext TCP.
+    Plain(TcpStream),
+    /// TLS over TCP.
+    Tls(Box<TlsStream<TcpStream>>),
+    /// A pipe to the task that owns the socket and renews its login.
+    Relayed(DuplexStream),
+}
+
+/// Connects to a broker. The time limit includes the TLS handshake.
+///
+/// # Errors
+/// The reason the connection failed.
+pub(super) async fn connect(
+    to: &Endpoint,
+    tls: Option<&ClientTls>,
+    time_limit: Duration,
+) -> Result<Stream, ConnectFailure> {
+    let set_up = async { secure(to, reach(to, time_limit).await?, tls).await };
+    timeout(time_limit, set_up).await.unwrap_or(Err(ConnectFailure::TimedOut(time_limit)))
+}
+
+/// Performs the TLS handshake, if TLS is configured.
+pub(super) async fn secure(
+    to: &Endpoint,
+    stream: TcpStream,
+    tls: Option<&ClientTls>,
+) -> Result<Stream, ConnectFailure> {
+    let Some(tls) = tls else { return Ok(Stream::Plain(stream)) };
+    match tls.connect(&to.host, stream).await {
+        Ok(stream) => Ok(Stream::Tls(Box::new(stream))),
+        Err(error) => Err(classify_tls_error(&error, tls.has_certificate()).unwrap_or(ConnectFailure::NoTls)),
+    }
+}
+
+/// Resolves the host and tries each address in order.
+pub(super) async fn reach(to: &Endpoint, time_limit: Duration) -> Result<TcpStream, ConnectFailure> {
+    let addresses = match timeout(time_limit, lookup_host((to.host.as_str(), to.port))).await {
+        Ok(Ok(addresses)) => addresses.collect::<Vec<_>>(),
+        Ok(Err(error)) => return Err(ConnectFailure::UnknownHost(error.to_string())),
+        Err(_) => return Err(ConnectFailure::UnknownHost("DNS lookup timed out".to_owned())),
+    };
+    // Split the timeout so that one unresponsive address cannot use all of it.
+    let each = time_limit / addresses.len().max(1) as u32;
+    let mut cause = ConnectFailure::UnknownHost("no addresses found".to_owned());
+    for address in addresses {
+        cause = match timeout(each, TcpStream::connect(address)).await {
+            Ok(Ok(stream)) => {
+                stream.set_nodelay(true).map_err(|error| ConnectFailure::Io(error.to_string()))?;
+                return Ok(stream);
+            }
+            Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => ConnectFailure::Refused,
+            Ok(Err(error)) => ConnectFailure::Io(error.to_string()),
+            Err(_) => ConnectFailure::TimedOut(each),
+        };
+    }
+    Err(cause)
+}
+
+impl AsyncRead for Stream {
+    fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        match self.get_mut() {
+            Stream::Plain(stream) => Pin::new(stream).poll_read(cx, buf),
+            Stream::Tls(stream) => Pin::new(stream).poll_read(cx, buf),
+            Stream::Relayed(stream) => Pin::new(stream).poll_read(cx, buf),
+        }
+    }
+}
+
+impl AsyncWrite for Stream {
+    fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
+        match self.get_mut() {
+            Stream::Plain(stream) => Pin::new(stream).poll_write(cx, buf),
+            Stream::Tls(stream) => Pin::new(stream).poll_write(cx, buf),
+            Stream::Relayed(stream) => Pin::new(stream).poll_write(cx, buf),
+        }
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        cx: &mut Context<'_>,
+        bufs: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        match self.get_mut() {
+            Stream::Plain(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
+            Stream::Tls(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
+            Stream::Relayed(stream) => Pin::new(stream).poll_write_vectored(cx, bufs),
+        }
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        match self.get_mut() {
+            Stream::Plain(stream) => Pin::new(stream).poll_flush(cx),
+            Stream::Tls(stream) => Pin::new(stream).poll_flush(cx),
+            Stream::Relayed(stream) => Pin::new(stream).poll_flush(cx),
+        }
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        match self.get_mut() {
+            Stream::Plain(stream) => Pin::new(stream).poll_shutdown(cx),
+            Stream::Tls(stream) => Pin::new(stream).poll_shutdown(cx),
+            Stream::Relayed(stream) => Pin::new(stream).poll_shutdown(cx),
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! Follows the queries of a run: waits for them to catch up, audits them, and reports.
+
+mod figures;
+mod pending;
+mod results;
+mod rows;
+mod suspects;
+
+use std::sync::Arc;
+
+use trial_node::view::BrokerView;
+use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
+use trial_reports::ServiceRecord;
+use trial_service::{
+    Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions, Watcher,
+};
+
+use crate::audit::{Audit, Ending};
+use crate::report::QueryRecords;
+use crate::service::{Queries, QueryDeployment};
+use crate::{Instance, PullStats, QueryNode, Role, TaskView};
+use figures::QueryFigures;
+
+pub(crate) struct QueryWatcher {
+    queries: Arc<QueryDeployment>,
+    options: WatchOptions,
+    audit: Audit,
+    figures: QueryFigures,
+}
+
+impl QueryWatcher {
+    pub fn new(queries: Arc<QueryDeployment>, options: WatchOptions) -> QueryWatcher {
+        let mut audit = Audit::default();
+        for application in queries.applications() {
+            audit.watch(&application.plan, &application.settings);
+        }
+        QueryWatcher { queries, options, audit, figures: QueryFigures::default() }
+    }
+}
+
+impl Watcher for QueryWatcher {
+    fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
+        if let Some(node) = node.downcast() {
+            self.audit.node_stepped(at, node);
+        }
+    }
+
+    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        self.audit.broker_stepped(broker, disk)
+    }
+
+    fn sample(&mut self, run: &dyn RunView) {
+        if self.figures.is_due(run.now()) {
+            self.figures.sample(run);
+        }
+    }
+
+    fn hosts_reading(&self, run: &dyn RunView, partition: &TopicPartition) -> Vec<String> {
+        let reads = |task: &TaskView| {
+            task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *partition)
+        };
+        let views = run.processes().into_iter().flat_map(instances).map(Instance::view);
+        views.filter(|view| view.tasks.iter().any(reads)).map(|view| view.name).collect()
+    }
+
+    fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
+        let ends = run.log_ends();
+        let instances = healthy_instances(run);
+        self.queries.applications().filter_map(|it| pending::of_application(it, &instances, &ends)).collect()
+    }
+
+    /// Compares the results with their input. Most of that needs a run that has drained.
+    fn violations(&mut self, run: &dyn RunView, drained: bool) -> Vec<ServiceViolation> {
+        let clients = self.queries.entries().flat_map(|query| query.pull_clients());
+        self.audit.finish(&Ending {
+            pulls: clients.filter_map(|(host, _)| pull_stats(run, &host)).collect(),
+            instances: healthy_instances(run),
+            drained,
+            partitions_fixed: !run.may_add_partitions(),
+            may_be_removed: &|partition, offset| run.may_be_removed(partition, offset),
+        });
+
+        let mut violations = Vec::new();
+        for outcome in self.audit.outcomes() {
+            violations.extend(outcome.violations.iter().map(|(property, what)| ServiceViolation {
+                property: (*property).into(),
+                evidence: vec![format!("query {}: {what}", outcome.application)],
+            }));
+        }
+        violations
+    }
+
+    fn findings(&mut self, run: &dyn RunView) -> Findings {
+        self.figures.sample(run);
+        let records = QueryRecords(self.records());
+        Findings {
+            expectations: self.expectations(run),
+            remarks: self.remarks(run),
+            record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
+            has_written: true,
+        }
+    }
+}
+
+fn instances(process: RunningProcess<'_>) -> &[Instance] {
+    process.node.downcast().map_or(&[], QueryNode::instances)
+}
+
+/// Leaves out the instances that a fault never lets go.
+fn healthy_instances(run: &dyn RunView) -> Vec<&Instance> {
+    run.processes().into_iter().filter(|process| !process.is_struck).flat_map(instances).collect()
+}
+
+fn pull_stats<'a>(run: &'a dyn RunView, host: &str) -> Option<&'a PullStats> {
+    let process = run.processes().into_iter().find(|process| process.host == host)?;
+    process.node.downcast::<QueryNode>()?.pulls()
+}
