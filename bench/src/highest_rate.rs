@@ -5,20 +5,22 @@ use trial_reports::BenchRun;
 use trial_text::format::span;
 use trial_workloads::{Pace, Rate};
 
-use crate::answer::{Terms, acked_per_1000_s, bytes_rate, latencies_of, merged, rate_name, was_reached};
+use crate::answer::{
+    Terms, acked_rate, bytes_per_1000_s, bytes_rate, latencies_of, merged, rate_name, throughput, was_reached,
+};
 use crate::limits;
-use crate::question::Answer;
-use crate::search::Search;
-use crate::session::Stage;
+use crate::question::BenchAnswer;
+use crate::search::RateSearch;
+use crate::session::BenchStage;
 
 /// Searches below the unthrottled throughput, then measures half of the rate it found.
 ///
 /// Run [`HighestRate::next_stage`] and pass the result to [`HighestRate::record`] until there is no next
 /// stage, then call [`HighestRate::answer`].
-pub(crate) struct HighestRate {
-    base: Stage,
+pub struct HighestRate {
+    base: BenchStage,
     p99: Option<Span>,
-    search: Search,
+    search: RateSearch,
     /// The unthrottled run, then the runs of the search.
     runs: Vec<BenchRun>,
     best: Option<usize>,
@@ -27,28 +29,38 @@ pub(crate) struct HighestRate {
 
 impl HighestRate {
     /// The stage to run before [`HighestRate::new`].
-    pub fn unthrottled(base: &Stage) -> Stage {
+    pub fn unthrottled(base: &BenchStage) -> BenchStage {
         let paces = vec![Pace::Unlimited; base.paces.len()];
-        Stage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
+        BenchStage { name: "as fast as it goes".to_owned(), paces, ..base.clone() }
     }
 
-    pub fn new(base: Stage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
-        let search = Search::below(rates(&unthrottled).sum());
+    /// Starts a search below the throughput of the `unthrottled` run.
+    pub fn new(base: BenchStage, p99: Option<Span>, unthrottled: BenchRun) -> HighestRate {
+        let search = RateSearch::below(throughput(&unthrottled));
         HighestRate { base, p99, search, runs: vec![unthrottled], best: None, half: None }
     }
 
-    pub fn next_stage(&self) -> Option<Stage> {
-        let half = self.search.found().filter(|_| self.half.is_none()).map(|found| found / 2);
+    /// Returns the stage to run next, or `None` at the end.
+    pub fn next_stage(&self) -> Option<BenchStage> {
+        let half = self
+            .search
+            .found()
+            .filter(|_| self.half.is_none())
+            .map(|found| Rate::per_1000_s(found.records_per_1000_s() / 2));
         let rate = self.search.next().or(half)?;
+
         // Each load keeps its share of the unthrottled throughput.
-        let total: u64 = rates(&self.runs[0]).sum();
-        let paces = rates(&self.runs[0]).map(|share| {
-            let records = u128::from(rate) * u128::from(share) / u128::from(total.max(1));
-            Pace::Steady(Rate { records: records.max(1) as u64, per: Span::from_secs(1_000) })
+        let unthrottled = &self.runs[0];
+        let total = throughput(unthrottled).records_per_1000_s().max(1);
+        let paces = unthrottled.loads.iter().map(|load| {
+            let share = acked_rate(unthrottled, load).records_per_1000_s();
+            let records = u128::from(rate.records_per_1000_s()) * u128::from(share) / u128::from(total);
+            Pace::Steady(Rate::per_1000_s(records.max(1) as u64))
         });
-        Some(Stage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
+        Some(BenchStage { name: rate_name(rate), paces: paces.collect(), ..self.base.clone() })
     }
 
+    /// Takes the result of [`HighestRate::next_stage`].
     pub fn record(&mut self, run: BenchRun) {
         let Some(rate) = self.search.next() else {
             self.half = Some(run);
@@ -65,7 +77,8 @@ impl HighestRate {
         self.runs.push(run);
     }
 
-    pub fn answer(mut self, terms: Terms, interrupted: bool) -> Answer {
+    /// Sums up the runs so far.
+    pub fn answer(mut self, terms: Terms, interrupted: bool) -> BenchAnswer {
         let bound = self.p99.map_or(String::new(), |p99| format!(" with a p99 of at most {}", span(p99.0)));
         let answer = match self.search.found().zip(self.best) {
             None if interrupted => "Interrupted before a sustainable rate was found.".to_owned(),
@@ -74,10 +87,12 @@ impl HighestRate {
             }
             Some((found, best)) => {
                 let run = &self.runs[best];
-                let bytes: u64 = run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_bytes)).sum();
-                let (rate, bytes) = (rate_name(found), bytes_rate(bytes / 1_000));
+                let bytes: u64 = run.loads.iter().map(|load| bytes_per_1000_s(run, load.acked_bytes)).sum();
+                let rate = rate_name(found);
+                let bytes = bytes_rate(bytes / 1_000);
                 let at_least = if interrupted { "at least " } else { "" };
                 let mut answer = format!("{} sustains {at_least}{rate} ({bytes}){bound}", terms.target);
+
                 answer.extend(
                     limits::describe(&self.runs[0]).map(|resource| format!("; the limit is {resource}")),
                 );
@@ -86,19 +101,15 @@ impl HighestRate {
                 answer + "."
             }
         };
+
         self.runs.extend(self.half);
-        Answer {
+        BenchAnswer {
             question: format!("the highest sustained rate{bound}"),
             answer,
             runs: self.runs,
             best: self.best,
         }
     }
-}
-
-/// The throughput of each load, in records per 1,000 seconds.
-fn rates(run: &BenchRun) -> impl Iterator<Item = u64> {
-    run.loads.iter().map(|load| acked_per_1000_s(run, load.acked_records))
 }
 
 #[cfg(test)]
@@ -126,7 +137,7 @@ mod tests {
 
     #[test]
     fn a_latency_bound_limits_the_rate_even_with_few_samples() {
-        let mut search = HighestRate::new(Stage::default(), Some(Span::from_millis(300)), run(900));
+        let mut search = HighestRate::new(BenchStage::default(), Some(Span::from_millis(300)), run(900));
         while let Some(stage) = search.next_stage() {
             let [Pace::Steady(rate)] = &stage.paces[..] else { panic!("{stage:?}") };
             search.record(run(rate.records / 1_000));

@@ -2,12 +2,13 @@
 
 mod clients;
 mod join;
+mod stepwise;
 
 use trial_faults::ResolvedFault;
 use trial_node::{Endpoint, Span, Time};
 use trial_reports::{BenchInterval, BenchRun, MachineUse, RunState};
 use trial_runner::Member;
-use trial_workloads::{ClientView, Pace, topic_name};
+use trial_workloads::{ClientView, Pace, Rate, topic_name};
 use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 
 use crate::load::{Load, Properties};
@@ -68,7 +69,7 @@ pub struct Timing {
 
 /// One combination of rates and configs, measured separately.
 #[derive(Clone, Debug, Default)]
-pub struct Stage {
+pub struct BenchStage {
     /// The label that identifies the stage in reports.
     pub name: String,
     /// The send rate of each load.
@@ -86,7 +87,7 @@ pub struct Stage {
 /// Receives a benchmark's progress and can interrupt it.
 pub trait ProgressListener {
     /// Called at the end of each interval.
-    fn interval(&mut self, stage: &Stage, phase: Phase, latest: &[BenchInterval]);
+    fn interval(&mut self, stage: &BenchStage, phase: Phase, latest: &[BenchInterval]);
     /// Returns true if the benchmark should stop.
     fn is_interrupted(&self) -> bool;
     /// Returns the CPU time used by this process, in ns; `None` if clients are simulated.
@@ -98,7 +99,7 @@ pub trait ProgressListener {
 pub struct Unattended;
 
 impl ProgressListener for Unattended {
-    fn interval(&mut self, _stage: &Stage, _phase: Phase, _latest: &[BenchInterval]) {}
+    fn interval(&mut self, _stage: &BenchStage, _phase: Phase, _latest: &[BenchInterval]) {}
 
     fn is_interrupted(&self) -> bool {
         false
@@ -136,7 +137,7 @@ struct Client {
 
 /// The benchmark's clients and the engine that connects them to the cluster.
 #[derive(Clone)]
-pub struct Session<E> {
+pub struct BenchSession<E> {
     /// Runs the clients, and also the brokers if they are simulated.
     pub engine: E,
     bootstrap: Vec<Endpoint>,
@@ -149,31 +150,33 @@ pub struct Session<E> {
     /// Config overrides of the running consumers, if any are running.
     consuming: Option<Properties>,
     join: Join,
-    /// Next producer number, next consumer number, and number of hosts started.
-    next: (u32, u32, u32),
-    /// This process runs part `share.0` of `share.1` of every load.
-    share: (u32, u32),
+    next_producer: u32,
+    next_consumer: u32,
+    hosts_started: u32,
+    /// This process runs this part of every load, counted from 0.
+    part: u32,
+    parts: u32,
     /// The clients' machines, if they are simulated.
     site: Option<Site>,
 }
 
-impl<E: Engine<Member>> Session<E> {
-    /// Creates a session with no clients yet. `share` is `(0, 1)` unless several client machines share the
+impl<E: Engine<Member>> BenchSession<E> {
+    /// Creates a session with no clients yet. The last argument is `(0, 1)` unless several client machines share the
     /// load.
     pub fn new(
         engine: E,
         bootstrap: Vec<Endpoint>,
         loads: Vec<Load>,
         timing: Timing,
-        share: (u32, u32),
-    ) -> Session<E> {
+        (part, parts): (u32, u32),
+    ) -> BenchSession<E> {
         let measured = |load: &Load| LoadNames {
             name: load.name.clone(),
             topics: load.topics.iter().map(|topic| topic_name(&topic.name)).collect(),
             groups: load.groups.iter().map(|group| group.id.clone().unwrap_or_default()).collect(),
         };
         let meter = Meter::new(&loads.iter().map(measured).collect::<Vec<_>>());
-        Session {
+        BenchSession {
             engine,
             bootstrap,
             loads,
@@ -184,16 +187,20 @@ impl<E: Engine<Member>> Session<E> {
             consumers: Vec::new(),
             consuming: None,
             join: Join::Over,
-            next: (0, 0, 0),
-            share,
+            next_producer: 0,
+            next_consumer: 0,
+            hosts_started: 0,
+            part,
+            parts,
             site: None,
         }
     }
 
     /// Puts the clients on simulated machines.
-    pub(crate) fn at(mut self, site: Site) -> Session<E> {
-        self.meter.omitted_bytes = site.miniature.map_or((0, 0), |miniature| miniature.omitted_bytes());
-        Session { site: Some(site), ..self }
+    pub(crate) fn at(mut self, site: Site) -> BenchSession<E> {
+        self.meter.omitted_bytes =
+            site.miniature.map(|miniature| miniature.omitted_bytes()).unwrap_or_default();
+        BenchSession { site: Some(site), ..self }
     }
 
     /// Lets time pass without measuring.
@@ -213,7 +220,7 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.run_stage(stage, self.timing.warmup_max, End::After(self.timing.measured), progress)
@@ -225,7 +232,7 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run_for(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         length: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
@@ -238,40 +245,25 @@ impl<E: Engine<Member>> Session<E> {
     /// [`SessionError`].
     pub fn run_until_read(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         most: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.run_stage(stage, Span::ZERO, End::Read { most }, progress)
     }
 
-    /// Measures the stage that [`Session::begin`] started, for `length`. Its clients keep running.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn measure(
+    /// Measures the stage that [`BenchSession::begin`] started, for `length`. Its clients keep running.
+    pub(crate) fn measure_for(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         length: Span,
         progress: &mut dyn ProgressListener,
     ) -> Result<BenchRun, SessionError> {
         self.observe(stage, Span::ZERO, End::After(length), progress)
     }
 
-    /// Injects a fault.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn apply(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
+    fn apply(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
         Ok(self.engine.apply(fault, &mut self.meter)?)
-    }
-
-    /// Heals a fault.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn heal(&mut self, fault: &ResolvedFault) -> Result<(), SessionError> {
-        Ok(self.engine.heal(fault, &mut self.meter)?)
     }
 
     /// Returns true if the stage has had no acknowledgement yet, and fails once that has lasted too long.
@@ -292,7 +284,7 @@ impl<E: Engine<Member>> Session<E> {
 
     fn run_stage(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         warmup_max: Span,
         end: End,
         progress: &mut dyn ProgressListener,
@@ -306,7 +298,7 @@ impl<E: Engine<Member>> Session<E> {
     /// Warms up and measures the running clients.
     fn observe(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         warmup_max: Span,
         end: End,
         progress: &mut dyn ProgressListener,
@@ -336,7 +328,9 @@ impl<E: Engine<Member>> Session<E> {
                     warm_at.max(self.engine.now() + self.timing.interval.times(steady::COMPARED as u64));
             }
         }
-        let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
+
+        let from = self.engine.now();
+        let first = series.first().map_or(0, Vec::len);
         let cpu_before = progress.cpu_ns();
         let brokers = self.usage(|member| matches!(member, Member::Broker(_)));
         let clients = self.usage(|member| matches!(member, Member::Client(_)));
@@ -353,13 +347,14 @@ impl<E: Engine<Member>> Session<E> {
                 break;
             }
         }
+
         let measured = self.engine.now().since(from);
         let client_cpu_ns = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
         let status = self.status(stage);
         let mut loads = self.meter.end(&status);
         let mut state = RunState::Sustained;
         for ((load, series), pace) in loads.iter_mut().zip(series).zip(&stage.paces) {
-            let offered = offered(&part(pace, u64::from(self.share.1)), measured);
+            let offered = offered(&part(pace, u64::from(self.parts)), measured);
             let paced = *pace != Pace::Unlimited;
             state = worse(state, steady::judge(&series[first..], offered, paced, steady));
             load.series = series;
@@ -370,6 +365,7 @@ impl<E: Engine<Member>> Session<E> {
         if progress.is_interrupted() {
             state = RunState::Interrupted;
         }
+
         let mut run = BenchRun {
             name: stage.name.clone(),
             state,
@@ -381,6 +377,7 @@ impl<E: Engine<Member>> Session<E> {
             machines: self.utilization(&brokers, measured),
             clients: self.utilization(&clients, measured),
         };
+
         // Credits that were gathered during the warm-up can hide an overload for longer than the measurement.
         let is_constant = stage.paces.iter().all(|pace| matches!(pace, Pace::Steady(_)));
         if is_constant
@@ -409,16 +406,20 @@ impl<E: Engine<Member>> Session<E> {
     /// Runs for one interval and records its figures.
     fn interval(
         &mut self,
-        stage: &Stage,
+        stage: &BenchStage,
         phase: Phase,
         series: &mut [Vec<BenchInterval>],
         progress: &mut dyn ProgressListener,
     ) -> Result<(), SessionError> {
-        let (from, cpu_before) = (self.engine.now(), progress.cpu_ns());
+        let from = self.engine.now();
+        let cpu_before = progress.cpu_ns();
         let is_warming_up = phase == Phase::WarmUp;
         let mut guarded = Guarded { meter: &mut self.meter, excess: &mut self.excess, is_warming_up };
         self.engine.run_until(from + self.timing.interval, &mut guarded)?;
-        trial_memory::spent().filter(|_| !progress.is_interrupted()).map_or(Ok(()), Err)?;
+
+        if let Some(spent) = trial_memory::spent().filter(|_| !progress.is_interrupted()) {
+            return Err(spent.into());
+        }
         if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
             return Err(refusal.into());
         }
@@ -428,6 +429,7 @@ impl<E: Engine<Member>> Session<E> {
                 why: why.clone(),
             });
         }
+
         let now = self.engine.now();
         let status = self.status(stage);
         let mut latest = self.meter.interval((from, now), &status);
@@ -435,20 +437,23 @@ impl<E: Engine<Member>> Session<E> {
         for interval in &mut latest {
             interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
         }
+
         progress.interval(stage, phase, &latest);
-        series.iter_mut().zip(latest).for_each(|(series, interval)| series.push(interval));
+        for (series, interval) in series.iter_mut().zip(latest) {
+            series.push(interval);
+        }
         Ok(())
     }
 
     /// Returns each load's offered rate, backlog and lag.
-    fn status(&self, stage: &Stage) -> Vec<LoadStatus> {
+    fn status(&self, stage: &BenchStage) -> Vec<LoadStatus> {
         let mut status: Vec<LoadStatus> = self
             .loads
             .iter()
             .zip(&stage.paces)
             .enumerate()
             .map(|(index, (load, pace))| LoadStatus {
-                offered_per_1000_s: offered(&part(pace, u64::from(self.share.1)), Span::from_secs(1_000)),
+                offered_per_1000_s: offered(&part(pace, u64::from(self.parts)), Span::from_secs(1_000)),
                 backlog: 0,
                 // Unread records are not lag if the stage has no consumers.
                 lags: if stage.consumes { self.meter.lags(index) } else { vec![0; load.groups.len()] },
@@ -478,14 +483,14 @@ fn has_caught_up(series: &[BenchInterval]) -> bool {
 /// Returns the number of records offered in `within`; `None` unless the rate is constant.
 fn offered(pace: &Pace, within: Span) -> Option<u64> {
     let Pace::Steady(rate) = pace else { return None };
-    Some((u128::from(within.0) * u128::from(rate.records) / u128::from(rate.per.0.max(1))) as u64)
+    Some(rate.records_in(within))
 }
 
 /// Divides a pace's rate by `parts`.
 fn part(pace: &Pace, parts: u64) -> Pace {
-    let slower = |rate: trial_workloads::Rate| trial_workloads::Rate { per: rate.per.times(parts), ..rate };
-    let stages = |stages: &[trial_workloads::Stage]| {
-        let slower = |stage: &trial_workloads::Stage| trial_workloads::Stage {
+    let slower = |rate: Rate| Rate { per: rate.per.times(parts), ..rate };
+    let stages = |stages: &[trial_workloads::PaceStep]| {
+        let slower = |stage: &trial_workloads::PaceStep| trial_workloads::PaceStep {
             from: slower(stage.from),
             to: slower(stage.to),
             length: stage.length,

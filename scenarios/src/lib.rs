@@ -7,6 +7,7 @@
 //! - [`Services`]: the list of what can run beside a cluster.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
+//! - [`write`]: builds scenarios in code, and writes their files.
 
 mod causes;
 mod change;
@@ -26,6 +27,7 @@ pub mod machines;
 pub mod plan;
 pub mod secret;
 pub mod server_properties;
+pub mod write;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};

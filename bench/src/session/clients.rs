@@ -9,19 +9,16 @@ use trial_wire::StrBytes;
 use trial_workloads::{ClientConfig, DrainWorkload, Share, StreamWorkload, WorkloadConfig, topic_name};
 use trial_world::{Engine, HostId, HostSpec, MachineProfile};
 
-use super::{Client, Join, Session, SessionError, Stage, part};
+use super::{BenchSession, BenchStage, Client, Join, SessionError, part};
 use crate::load::Properties;
 use crate::miniature::Miniature;
 
 /// Time allowed for a stage's clients to stop.
 const STOP_TIMEOUT: Span = Span::from_secs(20);
 
-impl<E: Engine<Member>> Session<E> {
+impl<E: Engine<Member>> BenchSession<E> {
     /// Starts a stage's clients. Producers that are still running are killed.
-    ///
-    /// # Errors
-    /// [`SessionError`].
-    pub fn begin(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub(crate) fn begin(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let earlier = std::mem::take(&mut self.producers);
         if !earlier.is_empty() {
             self.apply(&Fault::Kill(self.hosts(&earlier)))?;
@@ -35,8 +32,8 @@ impl<E: Engine<Member>> Session<E> {
 
     /// Starts a client process with a single workload.
     fn start(&mut self, kind: &str, profile: MachineProfile, workload: Arc<dyn WorkloadConfig>) -> HostId {
-        self.next.2 += 1;
-        let name = format!("trial-bench-{kind}-{}", self.next.2);
+        self.hosts_started += 1;
+        let name = format!("trial-bench-{kind}-{}", self.hosts_started);
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
             behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
@@ -53,13 +50,14 @@ impl<E: Engine<Member>> Session<E> {
         host
     }
 
-    fn produce(&mut self, stage: &Stage) {
+    fn produce(&mut self, stage: &BenchStage) {
         let start_at = self.engine.now();
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             let of = load.producers * load.topics.len() as u32;
-            let pace = part(&stage.paces[index], u64::from(self.share.1));
-            let first_number = self.next.0;
+            let pace = part(&stage.paces[index], u64::from(self.parts));
+            let first_number = self.next_producer;
+
             for client in 0..of {
                 let topic = &load.topics[(client % load.topics.len() as u32) as usize];
                 let mut config = merged(&load.producer, &stage.producer);
@@ -80,16 +78,18 @@ impl<E: Engine<Member>> Session<E> {
                 let host = self.start("producer", profile.unwrap_or_default(), workload);
                 self.producers.push(Client { host, load: index });
             }
+
             self.meter.producers(of, index);
-            self.next.0 += of;
+            self.next_producer += of;
         }
     }
 
-    fn consume(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    fn consume(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let wanted = stage.consumes.then(|| stage.consumer.clone());
         if self.consuming == wanted {
             return Ok(());
         }
+
         let stopping = std::mem::take(&mut self.consumers);
         self.stop(&stopping)?;
         self.consuming = wanted;
@@ -97,12 +97,15 @@ impl<E: Engine<Member>> Session<E> {
         if !stage.consumes {
             return Ok(());
         }
+
         for index in 0..self.loads.len() {
             let load = self.loads[index].clone();
             for (number, group) in load.groups.iter().enumerate() {
                 for topic in &load.topics {
-                    let (first_number, of) = (self.next.1, group.consumers * self.share.1);
+                    let first_number = self.next_consumer;
+                    let of = group.consumers * self.parts;
                     self.meter.consumers(first_number, of, index, number);
+
                     for client in 0..group.consumers {
                         let mut config = merged(&group.config, &stage.consumer);
                         let profile =
@@ -111,7 +114,7 @@ impl<E: Engine<Member>> Session<E> {
                             topic: topic_name(&topic.name),
                             share: Share {
                                 first_number,
-                                index: self.share.0 * group.consumers + client,
+                                index: self.part * group.consumers + client,
                                 count: 1,
                                 of,
                             },
@@ -125,7 +128,8 @@ impl<E: Engine<Member>> Session<E> {
                         self.consumers.push(Client { host, load: index });
                         self.join = Join::Assigning;
                     }
-                    self.next.1 += of;
+
+                    self.next_consumer += of;
                 }
             }
         }
@@ -133,7 +137,7 @@ impl<E: Engine<Member>> Session<E> {
     }
 
     /// Stops the stage's producers and lets the consumers catch up.
-    pub(super) fn stop_producers(&mut self, stage: &Stage) -> Result<(), SessionError> {
+    pub(super) fn stop_producers(&mut self, stage: &BenchStage) -> Result<(), SessionError> {
         let stopping = std::mem::take(&mut self.producers);
         if self.excess.ends_stage() || trial_memory::is_spent() {
             // A clean stop would send all that is due.

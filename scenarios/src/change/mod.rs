@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 use crate::Scenario;
+use crate::write::section;
 pub use set::Setting;
 
 /// A change that does not fit the scenario.
@@ -75,16 +76,17 @@ impl Scenario {
         let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
         let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
         let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
-        for (section, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
+        for (table, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
             if !names.is_empty() {
-                table(&mut file, section).insert(key.to_owned(), names.into());
+                section(&mut file, table).insert(key.to_owned(), names.into());
             }
         }
         if let Some(bug) = self.cluster.bug {
-            table(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
+            section(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
         }
         if let Some(path) = &self.machine.machines {
-            table(&mut file, "machine").insert("machines".to_owned(), path.to_string_lossy().as_ref().into());
+            section(&mut file, "machine")
+                .insert("machines".to_owned(), path.to_string_lossy().as_ref().into());
         }
         file
     }
@@ -111,7 +113,8 @@ impl Scenario {
         for (index, setting) in settings.iter().enumerate() {
             notes.extend(setting.overridden_default(self));
             notes.extend(setting.needs_machine(&changed));
-            let (earlier, later) = (&settings[..index], &settings[index + 1..]);
+            let earlier = &settings[..index];
+            let later = &settings[index + 1..];
             let so_far = self.with_settings(&settings[..=index]).map(|scenario| scenario.file());
             let mattered = !so_far.is_ok_and(|file| gives(earlier, &file));
             if mattered && !later.contains(setting) && gives(&[earlier, later].concat(), &changed.file()) {
@@ -126,7 +129,8 @@ impl Scenario {
     /// # Errors
     /// [`ChangeError::Invalid`].
     pub fn without_faults(&self, numbers: &[usize]) -> Result<Scenario, ChangeError> {
-        let (mut file, mut removed) = (self.file(), self.removed_faults.clone());
+        let mut file = self.file();
+        let mut removed = self.removed_faults.clone();
         removed.awaited.extend(numbers.iter().filter(|number| !removed.taken.contains(number)));
         if let Some(Value::Array(faults)) = file.get_mut("fault") {
             for fault in std::mem::take(faults) {
@@ -151,7 +155,8 @@ impl Scenario {
 
     /// Lists the values that the file gives in these tables, by their key for `--set`.
     pub fn values_in(&self, tables: &[&str]) -> BTreeMap<String, String> {
-        let (file, mut values) = (self.file(), BTreeMap::new());
+        let file = self.file();
+        let mut values = BTreeMap::new();
         for name in tables {
             for (key, value) in file.get(*name).and_then(Value::as_table).unwrap_or(&Table::new()) {
                 values.insert(
@@ -168,12 +173,4 @@ impl Scenario {
         let variant = if read.all_variants().contains(&self.variant) { self.variant } else { read.variant };
         Ok(Scenario { variant, removed_faults: self.removed_faults.clone(), ..read })
     }
-}
-
-/// Returns the table at `key`, creating it if there is none.
-pub(crate) fn table<'a>(parent: &'a mut Table, key: &str) -> &'a mut Table {
-    if !parent.get(key).is_some_and(Value::is_table) {
-        parent.insert(key.to_owned(), Table::new().into());
-    }
-    parent[key].as_table_mut().expect("it was just made a table")
 }

@@ -8,13 +8,15 @@ use toml::{Table, Value};
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
+use trial_node::OpenError;
 use trial_service::ConfigNames;
 use trial_workloads::Workload;
 
-use super::{ChangeError, table};
+use super::ChangeError;
 use crate::Scenario;
 use crate::machines::is_inert;
 use crate::secret::{Mask, is_secret};
+use crate::write::section;
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];
@@ -92,6 +94,7 @@ impl Setting {
         if self.set_on_services(scenario, file, is_own) {
             return Ok(());
         }
+
         let is_set_on_servers = scenario.cluster.config.contains_key(key)
             || scenario.topics.iter().any(|topic| topic.get_ref().config.contains_key(key));
         let clients: Vec<&str> = CLIENTS.into_iter().filter(|client| is_client_config(client, key)).collect();
@@ -100,6 +103,7 @@ impl Setting {
         {
             return Ok(());
         }
+
         let found =
             |is_found: bool, part: String| if is_found { Ok(()) } else { Err(ChangeError::NoSuchPart(part)) };
         match key.split_once('.').unwrap_or((key, "")) {
@@ -142,7 +146,7 @@ impl Setting {
         let mut is_set = !clients.is_empty() && self.set_on_services(scenario, file, |_| true);
         for (entry, workload) in entries(file, "workload").zip(&scenario.workloads) {
             for config in clients.iter().filter_map(|client| config_table(workload.get_ref(), client)) {
-                table(entry, config).insert(name.to_owned(), self.value());
+                section(entry, config).insert(name.to_owned(), self.value());
                 is_set = true;
             }
         }
@@ -160,7 +164,7 @@ impl Setting {
         for service in scenario.read_with.services.manifests() {
             let Some(names) = service.configs.filter(|names| takes(*names)) else { continue };
             for entry in entries(file, service.table) {
-                table(entry, "config").insert((names.standard)(&self.key), self.value());
+                section(entry, "config").insert((names.standard)(&self.key), self.value());
                 is_set = true;
             }
         }
@@ -174,16 +178,17 @@ impl Setting {
             .iter()
             .find(|def| def.name == key || matches!(def.link, ConfigLink::Broker(it) if it == key));
         let of_brokers =
-            broker_configs().iter().any(|def| def.name == key) || has_config(table(file, "cluster"), key);
-        let (mut topics, mut changed) = (0, 0);
+            broker_configs().iter().any(|def| def.name == key) || has_config(section(file, "cluster"), key);
+        let mut topics = 0;
+        let mut changed = 0;
         for topic in entries(file, "topic") {
             topics += 1;
             if let Some(def) = of_topics.filter(|def| !of_brokers || has_config(topic, def.name)) {
-                table(topic, "config").insert(def.name.to_owned(), self.value());
+                section(topic, "config").insert(def.name.to_owned(), self.value());
                 changed += 1;
             }
         }
-        let cluster = table(file, "cluster");
+        let cluster = section(file, "cluster");
         let covers_topics = topics > 0 && changed == topics && of_topics.is_some_and(|def| def.name == key);
         let default = match of_topics.map(|def| def.link) {
             _ if covers_topics && !has_config(cluster, key) => return true,
@@ -191,7 +196,7 @@ impl Setting {
             Some(ConfigLink::Broker(default)) => default,
             _ => return false,
         };
-        table(cluster, "config").insert(default.to_owned(), self.value());
+        section(cluster, "config").insert(default.to_owned(), self.value());
         true
     }
 
@@ -213,7 +218,7 @@ impl Setting {
                 .find_map(|name| path.strip_prefix(&name)?.strip_prefix('.'));
             let Some(path) = own.or(is_for_all.then_some(path)) else { continue };
             if let Some(names) = names.filter(|_| path.contains('.')) {
-                table(entry, "config")
+                section(entry, "config")
                     .insert((names.standard)(path.trim_start_matches("config.")), self.value());
                 is_set = true;
                 continue;
@@ -235,7 +240,8 @@ impl Setting {
         });
         let mut is_set = false;
         for value in parts.filter_map(|part| part.get_mut(&key)) {
-            (*value, is_set) = (self.value(), true);
+            *value = self.value();
+            is_set = true;
         }
         is_set
     }
@@ -243,9 +249,9 @@ impl Setting {
     fn set_at(&self, parent: &mut Table, path: &str) {
         match path.split_once('.') {
             Some((name, key)) if PROPERTY_TABLES.contains(&name) => {
-                _ = table(parent, name).insert(key.to_owned(), self.value())
+                _ = section(parent, name).insert(key.to_owned(), self.value())
             }
-            Some((name, rest)) => self.set_at(table(parent, name), rest),
+            Some((name, rest)) => self.set_at(section(parent, name), rest),
             None => _ = parent.insert(path.to_owned(), self.value()),
         }
     }
@@ -276,7 +282,7 @@ fn is_client_config(client: &str, name: &str) -> bool {
         "producer" => ProducerConfig::from_properties(&given).err(),
         _ => ConsumerConfig::from_properties(&given).err(),
     };
-    error.is_none_or(|error| !error.to_string().contains("no such config"))
+    !matches!(error, Some(OpenError::UnknownConfig { .. }))
 }
 
 /// The key under which a workload keeps the configs of its producer or consumer, if it has one.

@@ -1,5 +1,6 @@
 //! Reads a scenario file as people type it, and reports all of its problems at once.
 
+mod client_set;
 mod configs;
 mod doubts;
 mod fields;
@@ -15,8 +16,9 @@ use serde::Deserialize;
 
 use crate::Scenario;
 use crate::check::CheckError;
-use crate::server_properties;
+use crate::server_properties::{self, LeftOut};
 use crate::services::{Services, Undeployed};
+use crate::write::Draft;
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
@@ -36,7 +38,7 @@ const NO_TOPIC: &str =
 pub struct ScenarioError {
     /// The path as the user typed it.
     pub file: String,
-    /// The 1-based line number of the first problem.
+    /// The 1-based line number of the first problem, or 0 for a [`Draft`].
     pub line: usize,
     /// The first problem and how to fix it.
     pub what: String,
@@ -46,8 +48,11 @@ pub struct ScenarioError {
 
 impl fmt::Display for ScenarioError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.file, self.line, self.what)?;
-        self.more.iter().try_for_each(|(line, what)| write!(f, "\n       {}:{line}: {what}", self.file))?;
+        let place = |line: usize| if line == 0 { self.file.clone() } else { format!("{}:{line}", self.file) };
+        write!(f, "{}: {}", place(self.line), self.what)?;
+        for (line, what) in &self.more {
+            write!(f, "\n       {}: {what}", place(*line))?;
+        }
         if self.more.len() + 1 >= PROBLEMS_MAX {
             write!(f, "\n       stopped after {PROBLEMS_MAX} problems")?;
         }
@@ -102,6 +107,19 @@ impl Scenario {
         read(file, text, Purpose::Run, options)
     }
 
+    /// Validates a scenario that was built in code. `origin` stands for it in error messages.
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
+        let root = Node::of_value("", draft.to_table().into(), &mut 0);
+        let source = TreeOrigin { file: origin, text: "", left_out: LeftOut::default() };
+        read_tree(source, root, Purpose::Run, &ReadOptions::default()).map_err(|error| {
+            let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
+            ScenarioError { line: 0, more, ..error }
+        })
+    }
+
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
         read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.read_with)
@@ -130,9 +148,27 @@ impl Scenario {
 }
 
 fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
-    let (text, left_out) = &server_properties::embed(text, file)?;
+    let (text, left_out) = server_properties::embed(text, file)?;
+    let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
+    read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, options)
+}
+
+/// The origin of a tree.
+struct TreeOrigin<'a> {
+    file: &'a str,
+    /// The file's text. A draft has none.
+    text: &'a str,
+    left_out: LeftOut,
+}
+
+fn read_tree(
+    source: TreeOrigin<'_>,
+    mut root: Node,
+    purpose: Purpose,
+    options: &ReadOptions,
+) -> Result<Scenario, ScenarioError> {
+    let TreeOrigin { file, text, left_out } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
-    let mut root = parse(text).map_err(failed)?;
     let as_written = root.to_value();
     name_after_file(&mut root, file);
 
@@ -145,7 +181,7 @@ fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Resu
     scenario.read_with = options.clone();
     scenario.cluster.name.clone_from(&options.cluster_name);
     scenario.legacy = purpose == Purpose::LegacyReplay;
-    scenario.cluster.adopt_properties(scenario.behavior(), left_out.clone());
+    scenario.cluster.adopt_properties(scenario.behavior(), left_out);
 
     let nodes = root.descendants();
     if let Err(error) = scenario.machine.load(file) {
@@ -169,9 +205,10 @@ fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Resu
 
     // Code that edits a scenario's text then needs to know only one spelling.
     let standard = root.to_value();
-    if let Some(table) = standard.as_table().filter(|_| standard != as_written) {
+    if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
         scenario.source = table.to_string();
     }
+
     findings.notes.extend(doubts.notes);
     findings.notes.sort();
     scenario.doubts = findings.notes.into_iter().map(|(_, note)| note).collect();

@@ -2,17 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use trial_bench::question::Question;
+use trial_bench::plan::BenchPlan;
+use trial_bench::question::BenchQuestion;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::machines::is_inert;
 use trial_workloads::Pace;
 
 use super::args::{BROKERS, Bench};
-use super::plan::{Plan, producer_properties};
+use super::request::producer_properties;
 
 /// Returns one sentence for each flag or config that the plan does not follow. Values may be secret, so they
 /// are left out.
-pub fn notes(bench: &Bench, plan: &Plan) -> Vec<String> {
+pub fn notes(bench: &Bench, plan: &BenchPlan) -> Vec<String> {
     let of_flags =
         producer_properties(bench.acks.as_deref(), bench.codec.as_deref(), &[]).unwrap_or_default();
     let producer: Vec<_> = of_flags.into_iter().chain(bench.producer_config.iter().cloned()).collect();
@@ -56,16 +57,17 @@ pub fn repeated(flag: &str, given: &[(String, String)]) -> Vec<String> {
 }
 
 /// Lists flags, each with true if it is given in vain, and with the reason.
-fn unused_flags(bench: &Bench, plan: &Plan) -> [(&'static str, bool, &'static str); 8] {
+fn unused_flags(bench: &Bench, plan: &BenchPlan) -> [(&'static str, bool, &'static str); 8] {
     let reads = plan.loads.iter().flat_map(|load| &load.groups).any(|group| group.consumers > 0);
     let swept = bench.sweep.iter().map(|(name, _)| name);
     let names_group =
         bench.consumer_config.iter().map(|(name, _)| name).chain(swept).any(|name| name == "group.id");
-    let is_backlog = matches!(plan.question, Question::Backlog { .. });
-    let varies = plan.question == Question::Latency
+    let is_backlog = matches!(plan.question, BenchQuestion::Backlog { .. });
+    let varies = plan.question == BenchQuestion::Latency
         && plan.loads.iter().any(|load| matches!(load.pace, Pace::Stages(_) | Pace::Cycle(_)));
     let has_own_length = is_backlog || (varies && bench.burst.is_some());
     let other_brokers = bench.is_real() || plan.cluster.nodes != bench.brokers;
+
     [
         ("--consumer-config", !reads && !bench.consumer_config.is_empty(), "the load has no consumers"),
         ("--groups", !reads && bench.groups.is_some(), "the load has no consumers"),

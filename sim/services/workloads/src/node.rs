@@ -89,6 +89,7 @@ impl Node for ClientNode {
             | Input::HttpResponse { .. }
             | Input::Signal(Signal::ResignQuorumLeadership) => {}
         }
+
         self.stop_passed |= self.stop_at.is_some_and(|at| at <= now.mono);
         if self.terminating && self.apps.iter().all(|app| app.is_stopped()) {
             io.halt(HaltReason::Shutdown);
@@ -118,7 +119,9 @@ impl ClientNode {
     /// Returns a snapshot of the process. This allocates, so avoid calling it on every event.
     pub fn view(&self) -> ClientView {
         let mut view = ClientView::default();
-        self.apps.iter().for_each(|app| app.show(&mut view));
+        for app in &self.apps {
+            app.show(&mut view);
+        }
         view
     }
 
@@ -152,7 +155,8 @@ fn open_workload(
     let HostedClients { share, first_producer, first_consumer } = workload.clients();
     for (consumers, first) in [(false, first_producer), (true, first_consumer)] {
         if let Some(first) = first {
-            let (first, count) = (first + share.index, share.count);
+            let first = first + share.index;
+            let count = share.count;
             io.history(ClientEvent::ClientStarted { consumers, first, count });
         }
     }

@@ -50,7 +50,7 @@ impl SetupWorkload {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
+enum SetupProgress {
     AwaitBrokers,
     Creating,
     AwaitLeaders,
@@ -61,7 +61,7 @@ enum Stage {
 pub(super) struct Setup {
     plan: SetupWorkload,
     admin: Admin,
-    stage: Stage,
+    stage: SetupProgress,
     /// The number of topics that exist so far.
     created: usize,
 }
@@ -72,7 +72,7 @@ impl Setup {
         let mut config = plan.admin_config()?;
         config.network.set_behavior(process.behavior);
         let admin = Admin::new(config, client_id, process.bootstrap.clone())?;
-        Ok(Setup { plan, admin, stage: Stage::AwaitBrokers, created: 0 })
+        Ok(Setup { plan, admin, stage: SetupProgress::AwaitBrokers, created: 0 })
     }
 }
 
@@ -117,59 +117,55 @@ impl App for Setup {
 
 impl Setup {
     fn has_ended(&self) -> bool {
-        self.stage == Stage::Done
+        self.stage == SetupProgress::Done
     }
 
     fn advance(&mut self, now: Now, io: &mut Io<'_>) {
         match self.stage {
-            Stage::AwaitBrokers => {
+            SetupProgress::AwaitBrokers => {
                 if self.admin.metadata().broker_count() >= self.plan.brokers as usize {
                     self.create(now);
                 } else {
                     self.refresh_metadata(now, io);
                 }
             }
-            Stage::Creating => {
-                let answer = self.admin.answers().next();
-                match answer {
-                    None => {}
-                    Some((_, Ok(ResponseKind::CreateTopics(response)))) => {
-                        let failed = response.topics.iter().find_map(|topic| {
-                            let error = ErrorCode::try_from_code(topic.error_code)?;
-                            (error != ErrorCode::TopicAlreadyExists).then_some((topic, error))
-                        });
-                        match failed {
-                            Some((topic, error)) => {
-                                let why = topic.error_message.as_ref().map_or("", |message| message.as_str());
-                                let name = topic.name.as_str();
-                                let what =
-                                    format!("cannot create topic {name}: {} {why}", errors::name(error));
-                                io.halt(HaltReason::Fatal(what));
-                            }
-                            None => self.grow(now, io),
-                        }
+            SetupProgress::Creating => self.take_answer(now, io),
+            SetupProgress::AwaitLeaders if self.all_led() => self.stage = SetupProgress::Done,
+            SetupProgress::AwaitLeaders => self.refresh_metadata(now, io),
+            SetupProgress::Done => {}
+        }
+    }
+
+    /// Handles the answer to the call that creates topics or adds partitions, if it has come.
+    fn take_answer(&mut self, now: Now, io: &mut Io<'_>) {
+        let Some((_, answer)) = self.admin.answers().next() else { return };
+        match answer {
+            Ok(ResponseKind::CreateTopics(response)) => {
+                let failed = response.topics.iter().find_map(|topic| {
+                    let error = ErrorCode::try_from_code(topic.error_code)?;
+                    (error != ErrorCode::TopicAlreadyExists).then_some((topic, error))
+                });
+                match failed {
+                    Some((topic, error)) => {
+                        let why = topic.error_message.as_ref().map_or("", |message| message.as_str());
+                        let name = topic.name.as_str();
+                        let what = format!("cannot create topic {name}: {} {why}", errors::name(error));
+                        io.halt(HaltReason::Fatal(what));
                     }
-                    Some((_, Ok(ResponseKind::CreatePartitions(response)))) => {
-                        match response
-                            .results
-                            .iter()
-                            .find_map(|topic| ErrorCode::try_from_code(topic.error_code))
-                        {
-                            // An earlier attempt may have added the partitions.
-                            None | Some(ErrorCode::InvalidPartitions) => self.batch_created(now, io),
-                            Some(error) => io.halt(HaltReason::Fatal(format!(
-                                "cannot add partitions: {}",
-                                errors::name(error)
-                            ))),
-                        }
-                    }
-                    // The cluster may still be starting.
-                    Some((_, _)) => self.create(now),
+                    None => self.grow(now, io),
                 }
             }
-            Stage::AwaitLeaders if self.all_led() => self.stage = Stage::Done,
-            Stage::AwaitLeaders => self.refresh_metadata(now, io),
-            Stage::Done => {}
+            Ok(ResponseKind::CreatePartitions(response)) => {
+                match response.results.iter().find_map(|topic| ErrorCode::try_from_code(topic.error_code)) {
+                    // An earlier attempt may have added the partitions.
+                    None | Some(ErrorCode::InvalidPartitions) => self.batch_created(now, io),
+                    Some(error) => {
+                        io.halt(HaltReason::Fatal(format!("cannot add partitions: {}", errors::name(error))))
+                    }
+                }
+            }
+            // The cluster may still be starting.
+            _ => self.create(now),
         }
     }
 
@@ -183,9 +179,9 @@ impl Setup {
 
     fn create(&mut self, now: Now) {
         if self.plan.topics.is_empty() {
-            self.stage = Stage::Done;
+            self.stage = SetupProgress::Done;
         } else {
-            self.stage = Stage::Creating;
+            self.stage = SetupProgress::Creating;
             let fitting =
                 |topic: &NewTopic| NewTopic { partitions: first_partitions(topic), ..topic.clone() };
             self.admin.call(now, AdminCall::CreateTopics(self.batch().iter().map(fitting).collect()));
@@ -194,7 +190,8 @@ impl Setup {
 
     /// The next topics whose metadata records fit in one request.
     fn batch(&self) -> &[NewTopic] {
-        let (rest, mut records) = (&self.plan.topics[self.created..], 0);
+        let rest = &self.plan.topics[self.created..];
+        let mut records = 0;
         let fitting = rest.iter().take_while(|topic| {
             records += 1 + topic.partitions.unsigned_abs() as usize + topic.configs.len();
             records <= RECORDS_MAX
@@ -224,7 +221,7 @@ impl Setup {
     }
 
     fn await_leaders(&mut self) {
-        self.stage = Stage::AwaitLeaders;
+        self.stage = SetupProgress::AwaitLeaders;
         for topic in &self.plan.topics {
             self.admin.metadata_mut().add_topic(&topic.name);
         }

@@ -138,7 +138,11 @@ impl Compiler<'_> {
     }
 
     fn setting_error(&self, error: &OpenError) -> Problem {
-        let key = if let OpenError::Config { key, .. } = error { key.clone() } else { String::new() };
+        let key = if let OpenError::Config { key, .. } | OpenError::UnknownConfig { key, .. } = error {
+            key.clone()
+        } else {
+            String::new()
+        };
         Problem { from: self.from, key, what: error.to_string() }
     }
 

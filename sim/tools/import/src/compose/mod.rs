@@ -100,7 +100,9 @@ pub(crate) fn read(
     others.sort_by_key(|other| !tools::creates_topics(&other.trace));
     let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
     for server in &servers {
-        server.image().release().into_iter().for_each(|release| cluster.set_release(release));
+        if let Some(release) = server.image().release() {
+            cluster.set_release(release);
+        }
         server.listed_topics(cluster);
         add_script(server, &other_hosts, cluster);
     }
@@ -254,7 +256,8 @@ fn share_quorum(a: &Node, b: &Node) -> bool {
         let entries = lists.flat_map(|list| list.split(',')).filter_map(|server| server.rsplit('@').next());
         entries.map(|server| server.trim().to_owned()).collect()
     };
-    let (ours, theirs) = (servers(a), servers(b));
+    let ours = servers(a);
+    let theirs = servers(b);
     let are_single = ours.len() == 1 && a.is_controller && b.is_controller && a.id == b.id;
     ours.is_empty() || theirs.is_empty() || (!are_single && ours.iter().any(|server| theirs.contains(server)))
 }

@@ -1,0 +1,215 @@
+//! Says what an answer rests on, and checks it against rules of thumb.
+
+use trial_reports::size::{Rule, SizeRecord, duration};
+use trial_reports::words::{bytes_rate, rate};
+use trial_text::format::{bytes, counted, span};
+use trial_wire::Compression;
+
+use super::bounds::{self, Bound, REPLICAS_PER_BROKER_MAX, VOLUME_BYTES_MAX};
+use super::candidate::Candidate;
+use super::question::SizeQuestion;
+use super::search::CandidateSearch;
+use super::slice::CLIENTS_MAX;
+
+/// The model's error, which `scripts/accuracy` writes.
+const ACCURACY: &str = include_str!("accuracy.txt").trim_ascii_end();
+/// The rule of thumb for partitions per cluster.
+const CLUSTER_PARTITIONS_MAX: u32 = 200_000;
+
+pub(super) fn rests_on(
+    question: &SizeQuestion,
+    chosen: &Candidate,
+    search: &CandidateSearch,
+    record: &SizeRecord,
+) -> Vec<String> {
+    let window = span(record.runs.first().map_or(0, |run| run.measured_ns));
+    let method = format!(
+        "All figures are simulated, with burst credits spent and logs full; a run at the peak load measures \
+         {window}, and adds typical stalls of disks and garbage collection. {ACCURACY} \
+         The largest errors come at a cluster's limit. \
+         docs/accuracy.md has the runs, and `trial calibrate` fits the model to your machines."
+    );
+
+    let notes = [
+        Some(method),
+        (!question.pins.is_one_cluster()).then(|| effort(search)),
+        slice(question, chosen, record.cluster.simulated_brokers),
+        Some(clients(question, chosen)),
+        producer_speed(question, chosen),
+        compression(question, chosen),
+        slower_disks(question, chosen),
+        Some(prices(question, chosen)),
+    ];
+    question
+        .existing
+        .iter()
+        .flat_map(|existing| existing.notes.clone())
+        .chain(notes.into_iter().flatten())
+        .collect()
+}
+
+fn effort(search: &CandidateSearch) -> String {
+    format!(
+        "Bounds and comparisons ruled out {}, and runs {} more.{}",
+        counted(search.ruled_out as u64, "cluster"),
+        search.failed.len(),
+        if search.complete { "" } else { " The search ended early, so a cheaper one may exist." }
+    )
+}
+
+fn slice(question: &SizeQuestion, chosen: &Candidate, simulated: u32) -> Option<String> {
+    let brokers = chosen.brokers;
+    let rate = question.demand.rate;
+    let clients =
+        chosen.producers(question, rate).max(chosen.consumers(question, rate) * question.demand.groups);
+    let scaled =
+        format!("Scaled: {simulated} of the {brokers} brokers were run, with their share of the load");
+    if clients / brokers * simulated > CLIENTS_MAX {
+        return Some(format!(
+            "{scaled}, but at most {CLIENTS_MAX} producers and as many consumers. The real cluster needs more CPU."
+        ));
+    }
+    (simulated < brokers).then(|| format!("{scaled}, partitions and clients. --slice runs more."))
+}
+
+fn clients(question: &SizeQuestion, chosen: &Candidate) -> String {
+    let demand = &question.demand;
+    let members = counted(chosen.consumers(question, demand.rate).into(), "consumer");
+    let readers = match demand.groups {
+        0 => "nobody".to_owned(),
+        groups => format!("{} of {members}", counted(groups.into(), "group")),
+    };
+    format!(
+        "The load is even, {} keys, from {}{}, and read by {readers}. More producers, or keys, make batches \
+         smaller and cost CPU.",
+        if demand.keyed { "with" } else { "without" },
+        counted(chosen.producers(question, demand.rate).into(), "producer"),
+        if demand.producers.is_some() { "" } else { " (assumed, and more at higher loads)" },
+    )
+}
+
+fn producer_speed(question: &SizeQuestion, chosen: &Candidate) -> Option<String> {
+    question.demand.producers.map(|_| format!(
+        "A producer is a Java client whose one application thread does nothing but send, at most {}. If yours \
+         also make the records, they are slower and you need more of them.",
+        rate(chosen.tuning.producer_rate_max(question))
+    ))
+}
+
+fn compression(question: &SizeQuestion, Candidate { tuning, .. }: &Candidate) -> Option<String> {
+    let demand = &question.demand;
+    let percent = tuning.stored_percent(question);
+    if demand.compressed
+        && question.pins.configs.producer.get("compression.type").is_some_and(|codec| codec != "none")
+    {
+        let note = "The sizes read from the cluster are already compressed, so the runs use no codec and lack its \
+                    CPU time. To try one, give the records with --payload or --size.";
+        return Some(note.to_owned());
+    }
+    let doubt =
+        if demand.contents.made_up { " Yours will differ: give --payload, or --codec none." } else { "" };
+    let codec = tuning.codec();
+    let records = &demand.contents.about;
+    (codec != Compression::None)
+        .then(|| format!("{} shrinks the records ({records}) to {percent:.0} %.{doubt}", codec.name()))
+}
+
+fn slower_disks(
+    SizeQuestion { pins, .. }: &SizeQuestion,
+    Candidate { machine, hardware, .. }: &Candidate,
+) -> Option<String> {
+    (pins.hardware.reached_by(hardware) != pins.hardware).then(|| {
+        format!(
+            "With this volume, {} reaches only {} and {} IOPS, which is less than --disk-speed or --disk-iops.",
+            machine.name,
+            bytes_rate(hardware.disk.bytes.per_s as f64),
+            hardware.disk.operations.per_s
+        )
+    })
+}
+
+pub(super) fn prices(question: &SizeQuestion, Candidate { machine, volume_type, .. }: &Candidate) -> String {
+    if machine.usd_per_hour.is_none() {
+        return format!("{} has no price; give one in a --machines file.", machine.name);
+    }
+    let origin = |parts: &[&String]| {
+        let known: Vec<_> = parts.iter().map(|part| part.as_str()).filter(|part| !part.is_empty()).collect();
+        if known.is_empty() { "origin not given".to_owned() } else { known.join(", ") }
+    };
+    let mut text = format!(
+        "Prices are for 30 days on demand ({}), without clients and dedicated controllers.",
+        origin(&[&machine.provider, &machine.region, &machine.price_date])
+    );
+    match volume_type {
+        Some(kind) => {
+            text += &format!(" Volumes are {} ({}).", kind.name, origin(&[&kind.price_date, &kind.source]))
+        }
+        None if machine.local.is_none() => text += " Disks are not priced.",
+        None => {}
+    }
+    if question.demand.zones > 1 && machine.usd_per_gib_between_zones() == 0.0 {
+        text += " Traffic between zones is not priced.";
+    }
+    text
+}
+
+pub(super) fn rules(question: &SizeQuestion, chosen: &Candidate) -> Vec<Rule> {
+    let Candidate { brokers, partitions, .. } = *chosen;
+    let smaller = bounds::broker_counts(question).into_iter().rfind(|count| *count < brokers);
+    let decisive = smaller.and_then(|count| bounds::broken(question, &chosen.with_brokers(question, count)));
+    let explain = |bound, broken: bool, why: &str| match decisive == Some(bound) {
+        true => Some(format!("This sets the number of brokers. {why}")),
+        false => broken.then(|| format!("Broken. {why}")),
+    };
+
+    let replicas = (partitions * question.demand.replication_factor).div_ceil(brokers);
+    let retained = chosen.tuning.retained_bytes(question) * f64::from(question.demand.replication_factor);
+    let retained = bytes(retained as u64);
+    let retention_s = question.demand.retention_s();
+    let fill = chosen.fullest_bytes(question) / chosen.disk_bytes as f64;
+    let (kept, room) = match question.lasting().bytes {
+        0 => (
+            format!("{} of records take {retained}", duration(retention_s)),
+            format!(
+                "these have room for a --retention of {}",
+                duration(retention_s * question.goal.disk_fill / fill)
+            ),
+        ),
+        _ => (format!("the logs take {retained}"), "add disks or limit retention".to_owned()),
+    };
+
+    let from_zookeeper = "Broken. The rule dates from ZooKeeper; KRaft copes, given dedicated controllers.";
+    let mut rules = vec![
+        Rule {
+            rule: format!("at most {} per broker", counted(REPLICAS_PER_BROKER_MAX.into(), "replica")),
+            found: replicas.to_string(),
+            binds: explain(
+                Bound::Replicas,
+                replicas > REPLICAS_PER_BROKER_MAX,
+                "Each replica adds to every fetch, to open files and to the recovery after a crash.",
+            ),
+        },
+        Rule {
+            rule: format!("at most {} per cluster", counted(CLUSTER_PARTITIONS_MAX.into(), "partition")),
+            found: partitions.to_string(),
+            binds: (partitions > CLUSTER_PARTITIONS_MAX).then(|| from_zookeeper.to_owned()),
+        },
+        Rule {
+            rule: format!("disks at most {:.0} % full", question.goal.disk_fill * 100.0),
+            found: format!("{:.0} % on the fullest broker ({kept})", fill * 100.0),
+            binds: explain(
+                Bound::DiskSpace,
+                fill > question.goal.disk_fill + 0.005,
+                &format!("A full disk stops its broker; {room}."),
+            ),
+        },
+    ];
+
+    let slow_to_replace = "A replacement must copy it all; --disk-size allows more.";
+    rules.extend(explain(Bound::VolumeSize, false, slow_to_replace).map(|binds| Rule {
+        rule: format!("at most {} of volumes per broker", bytes(VOLUME_BYTES_MAX)),
+        found: bytes(chosen.disk_bytes),
+        binds: Some(binds),
+    }));
+    rules
+}

@@ -1,0 +1,186 @@
+//! Names the limits of a cluster by experiment: a suspect counts only if raising it mends a run that failed.
+
+use trial_reports::size::{Limit, LoadCurve, Run, Verdict};
+use trial_text::format::bytes;
+use trial_world::Resource;
+
+use super::bounds::ceiling;
+use super::candidate::Candidate;
+use super::capacity::{bracket, curve};
+use super::error::Result;
+use super::lab::{Experiment, Lab};
+use super::remedy::{Bottleneck, Remedy, remedies};
+use super::slice::Slice;
+
+/// The number of suspects that are tried for one limit.
+const SUSPECTS_MAX: usize = 6;
+/// Limits are raised until two differ and the peak load is reached, but at most this often.
+const STEPS_MAX: usize = 4;
+/// If a window at the next limit could hold more batches than this, that limit is extrapolated.
+const FOLLOWED_BATCHES_MAX: f64 = 20_000.0;
+/// Suspects are tried this far above the capacity, where chance cannot mend a run.
+const BEYOND: f64 = 1.2;
+/// A remedy that does not meet the goal still helps if it gains this share.
+const GAIN_MIN: f64 = 0.08;
+
+/// Appends the limits of `candidate` to `found`, in the order in which they bind.
+pub(super) fn find(
+    lab: &Lab<'_>,
+    candidate: &Candidate,
+    first: &LoadCurve,
+    found: &mut Vec<Limit>,
+) -> Result<()> {
+    let peak = lab.question.target_rate();
+    let mut candidate = candidate.clone();
+    let mut loads = first.clone();
+    found.extend(disk_space(lab, &candidate, first)?);
+
+    for _ in 0..STEPS_MAX {
+        let Some(failing) = failing_experiment(lab, &candidate, &loads)? else { break };
+        let (limit, remedy) = confirm(lab, &failing, loads.capacity)?;
+        note(found, limit, peak);
+
+        let Some((remedy, run)) = remedy else { break };
+        candidate = remedy.candidate.clone();
+        if loads.capacity >= peak || run.verdict == Verdict::Holds {
+            if found.len() > 1 {
+                break;
+            }
+            candidate = remedy.out_of_the_way(&lab.question, &run)?;
+            let highest = candidate.at(first.state, ceiling(&lab.question, &candidate, first.state));
+            if Slice::of(&lab.question, &highest).batches > FOLLOWED_BATCHES_MAX {
+                found.push(extrapolate(lab, &remedy, &run)?);
+                break;
+            }
+        }
+
+        loads = curve(lab, &candidate, first.state, &[failing.rate])?;
+    }
+    Ok(())
+}
+
+/// Adds a limit. If it is the last one again, it only updates the remedy that reaching the `peak` takes.
+fn note(found: &mut Vec<Limit>, limit: Limit, peak: f64) {
+    match found.last_mut().filter(|last| last.key == limit.key) {
+        None => found.push(limit),
+        Some(last) if limit.capacity < peak && limit.raised.is_some() => {
+            last.remedy = limit.remedy;
+            last.raised = limit.raised;
+        }
+        Some(_) => {}
+    }
+}
+
+/// Picks the peak load if the candidate fails there, or else a load clearly above its capacity.
+fn failing_experiment(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve) -> Result<Option<Experiment>> {
+    let Some(fails) = bracket(&loads.runs).1 else { return Ok(None) };
+    let peak = lab.question.target_rate();
+    for rate in [if loads.capacity < peak { peak } else { loads.capacity * BEYOND }, fails.rate] {
+        let experiment = candidate.at(loads.state, rate);
+        if lab.run(&experiment)?.run.verdict != Verdict::Holds {
+            return Ok(Some(experiment));
+        }
+    }
+    Ok(None)
+}
+
+/// Repeats a failing experiment with one suspect raised at a time, until one mends it.
+fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit, Option<(Remedy, Run)>)> {
+    let before = lab.run(failing)?;
+    let mut suspects = remedies(&lab.question, &failing.candidate, &before)?;
+    // Above the ceiling, only a change that lifts it can help, however busy the connections look.
+    let highest = ceiling(&lab.question, &failing.candidate, failing.state);
+    if highest < failing.rate {
+        suspects.sort_by_key(|remedy| ceiling(&lab.question, &remedy.candidate, failing.state) <= highest);
+    }
+    suspects.truncate(SUSPECTS_MAX);
+
+    let repeat = |remedy: &Remedy| remedy.candidate.at(failing.state, failing.rate);
+    let mut best = None;
+    let mut best_gain = 0.0;
+    let mut ruled_out = Vec::new();
+    for (n, remedy) in suspects.iter().enumerate() {
+        let run = lab.run_ahead(repeat(remedy), suspects[n + 1..].iter().map(repeat))?.run;
+        let gain = improvement(&before.run, &run);
+        if run.verdict == Verdict::Holds {
+            best = Some((remedy.clone(), run));
+            break;
+        } else if gain < GAIN_MIN {
+            ruled_out.push(remedy.change.clone());
+        } else if gain > best_gain {
+            best = Some((remedy.clone(), run));
+            best_gain = gain;
+        }
+
+        // Two limits may lie so close together that raising one alone gains nothing.
+        if n == 1 && best.is_none() {
+            let both = suspects[0].and(remedy.bottleneck, &lab.question, &before.run)?;
+            let run = lab.run(&repeat(&both))?.run;
+            if run.verdict == Verdict::Holds || improvement(&before.run, &run) >= GAIN_MIN {
+                best = Some((both, run));
+                ruled_out = Vec::new();
+                break;
+            }
+        }
+    }
+
+    let named = best.as_ref().map_or(&suspects[0], |(remedy, _)| remedy);
+    let limit = Limit {
+        before: Some(before.run),
+        raised: best.as_ref().map(|(_, run)| run.clone()),
+        ruled_out,
+        ..unconfirmed(named, capacity)
+    };
+    Ok((limit, best))
+}
+
+/// Names the other hardware that would be full first if its use grew in step with the load.
+fn extrapolate(lab: &Lab<'_>, raised: &Remedy, run: &Run) -> Result<Limit> {
+    let used = |resource: &Resource| run.used_permille.get(resource.key()).copied().unwrap_or(0).max(1);
+    let hardware = [Resource::Cores, Resource::NetworkIn, Resource::NetworkOut, Resource::DiskBytes];
+    let others = hardware.into_iter().filter(|at| Bottleneck::behind(*at)[0] != raised.bottleneck);
+    let busiest = others.max_by_key(used).expect("a remedy raises one kind of hardware");
+    let remedy = Bottleneck::behind(busiest)[0].raise(&lab.question, &raised.candidate, run)?;
+    Ok(unconfirmed(&remedy, run.rate * 1_000.0 / used(&busiest) as f64))
+}
+
+fn unconfirmed(remedy: &Remedy, capacity: f64) -> Limit {
+    let (key, what) = remedy.bottleneck.names();
+    Limit {
+        key: key.to_owned(),
+        what: what.to_owned(),
+        capacity,
+        remedy: remedy.change.clone(),
+        ..Limit::default()
+    }
+}
+
+/// The share by which `after` is better: in p99 if both carry the load, or else in the load carried.
+fn improvement(before: &Run, after: &Run) -> f64 {
+    match (before.p99_ns, after.p99_ns) {
+        (Some(before), Some(after)) => 1.0 - after as f64 / before as f64,
+        (None, Some(_)) => (after.carried / before.carried.max(1.0) - 1.0).max(GAIN_MIN),
+        (_, None) => after.carried / before.carried.max(1.0) - 1.0,
+    }
+}
+
+/// Disk space, if it runs out before anything else does. Simulated disks never fill up, so the limit is
+/// computed. Then the cluster is run with larger disks, at a load that the given ones have no room for.
+pub(super) fn disk_space(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve) -> Result<Option<Limit>> {
+    let question = &lab.question;
+    let Some(capacity) = candidate.space_capacity(question).filter(|rate| *rate < loads.capacity) else {
+        return Ok(None);
+    };
+    let rate = (capacity * BEYOND).max(question.target_rate()).min(loads.capacity);
+    let larger =
+        candidate.with_disks(question, candidate.disk_bytes.saturating_mul((rate / capacity).ceil() as u64));
+    Ok(Some(Limit {
+        key: "disk_space".to_owned(),
+        what: "disk space".to_owned(),
+        capacity,
+        remedy: format!("disks of {} (or a shorter retention)", bytes(larger.disk_bytes)),
+        raised: Some(lab.run(&larger.at(loads.state, rate))?.run),
+        raised_disk_bytes: Some(larger.disk_bytes),
+        ..Limit::default()
+    }))
+}

@@ -1,0 +1,117 @@
+//! Measures a running cluster and holds it against the goal.
+
+use trial_bench::limits;
+use trial_node::Span;
+use trial_reports::size::{Run, Verdict};
+use trial_reports::{BenchInterval, BenchRun};
+use trial_world::Resource;
+
+use super::bounds::{ceiling, producers_ceiling};
+use super::error::Result;
+use super::lab::{Experiment, ExperimentResult};
+use super::question::seconds;
+use super::rig::Rig;
+use super::stalls::Latencies;
+
+/// The number of times per window that queues are looked at.
+const SAMPLES: u64 = 8;
+/// A cluster that carries less than this share of the load is overloaded.
+const CARRIED_MIN: f64 = 0.97;
+/// A window that carries more than this share may just have seen queues settle, and is repeated.
+const DOUBTFUL_MIN: f64 = 0.87;
+const REPEATS_MAX: u32 = 2;
+
+impl Rig<'_> {
+    /// Measures whether the cluster carries the load and, if so, its latency.
+    pub fn measure(&mut self) -> Result<ExperimentResult> {
+        let question = &self.lab.question;
+        let Experiment { candidate, state, rate } = self.experiment;
+        // Buffers can hide a slight overload for longer than a window.
+        let possible = ceiling(question, candidate, *state) / rate;
+        let (mut measured, mut carried) = self.measure_window()?;
+        for _ in 0..REPEATS_MAX {
+            if possible >= 1.0 && (DOUBTFUL_MIN..CARRIED_MIN).contains(&carried) {
+                (measured, carried) = self.measure_window()?;
+            }
+        }
+        let suspects: Vec<_> = limits::ranked(&measured).iter().map(|limit| limit.resource).collect();
+        if carried < CARRIED_MIN || possible < 1.0 {
+            // Producers that fall behind send in lumps as long as a window, so their speed is the better figure.
+            let lumpy = suspects.first() == Some(&Resource::ProducerThread)
+                && producers_ceiling(question, candidate) < *rate;
+            let run = self.overloaded(&measured, if lumpy { possible } else { carried.min(possible) });
+            return Ok(ExperimentResult { run, suspects, stalled_by: None });
+        }
+        let latencies = Latencies::with_stalls(self, &measured)?;
+        let run = self.judge(&measured, &latencies);
+        let stalls_decide = run.verdict != self.judge(&measured, &Latencies::of(&measured)).verdict;
+        let stalled_by = question.goal.p99.filter(|_| stalls_decide).map(|goal| latencies.worst_stalls(goal));
+        Ok(ExperimentResult { run, suspects, stalled_by })
+    }
+
+    fn measure_window(&mut self) -> Result<(BenchRun, f64)> {
+        self.session.engine.suspend_stalls();
+        let before = self.unreplicated();
+        let measured = self.sample(self.window, SAMPLES)?;
+        let carried = self.carried_share(&measured, self.unreplicated().saturating_sub(before));
+        Ok((measured, carried))
+    }
+
+    /// The share of the load that producers, followers, consumers, disks and network cards all kept up with.
+    fn carried_share(&self, measured: &BenchRun, unreplicated: u64) -> f64 {
+        let load = &measured.loads[0];
+        let offered = self.rate * seconds(Span(measured.measured_ns));
+        let groups = load.groups.len().max(1) as u64;
+        let delivered = load.groups.iter().map(|group| group.read_records).fold(load.acked_records, u64::min);
+        let waiting = growth(&load.series, |at| at.backlog + at.lag / groups).min(offered - delivered as f64);
+        // With acks=all, slow followers already show in the backlog.
+        let acks_early = self.experiment.candidate.tuning.producer.acks == 1 && load.groups.is_empty();
+        let missed = load.failed.values().sum::<u64>() + if acks_early { unreplicated } else { 0 };
+        (1.0 - (waiting + missed as f64) / offered).max(0.0) / overdraft(measured)
+    }
+
+    /// Summarizes a measurement in which the load was carried.
+    pub fn judge(&self, measured: &BenchRun, latencies: &Latencies) -> Run {
+        if measured.loads[0].produce.count() == 0 {
+            return self.overloaded(measured, 0.0);
+        }
+        let p99 = latencies.quantile(0.99);
+        let too_slow = self.lab.question.goal.p99.is_some_and(|goal| p99 > goal.0);
+        Run {
+            verdict: if too_slow { Verdict::TooSlow } else { Verdict::Holds },
+            p50_ns: Some(latencies.quantile(0.5)),
+            p99_ns: Some(p99),
+            ..self.overloaded(measured, 1.0)
+        }
+    }
+
+    /// Summarizes a measurement in which only `share` of the load was carried.
+    fn overloaded(&self, measured: &BenchRun, share: f64) -> Run {
+        let used = limits::ranked(measured).into_iter().map(|at| (at.resource.key().to_owned(), at.permille));
+        Run {
+            state: self.experiment.state,
+            rate: self.experiment.rate,
+            carried: self.experiment.rate * share,
+            verdict: Verdict::Overloaded,
+            p50_ns: None,
+            p99_ns: None,
+            used_permille: used.collect(),
+            measured_ns: measured.measured_ns,
+        }
+    }
+}
+
+/// The demand on the busiest disk or network card as a multiple of its baseline, at least 1. Dirty pages and
+/// burst credits can hide the excess for longer than a window.
+pub(super) fn overdraft(measured: &BenchRun) -> f64 {
+    let disk = limits::highest_permille(measured, &[Resource::DiskBytes]);
+    disk.max(limits::highest_permille(measured, &limits::CARDS)).max(1_000) as f64 / 1_000.0
+}
+
+/// The amount by which a queue grew over the series. Compares the low points of its halves, so that a stall
+/// which is made up for counts as latency, not as overload.
+fn growth(series: &[BenchInterval], queued: impl Fn(&BenchInterval) -> u64) -> f64 {
+    let (early, late) = series.split_at(series.len() / 2);
+    let lowest = |half: &[BenchInterval]| half.iter().map(&queued).min().unwrap_or(0);
+    lowest(late).saturating_sub(lowest(early)) as f64 * series.len() as f64 / early.len().max(1) as f64
+}

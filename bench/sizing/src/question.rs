@@ -1,0 +1,236 @@
+//! A sizing question: the load, the goal, and the choices that are already made.
+
+use trial_bench::load::{Load, Properties, Topic};
+use trial_node::Span;
+use trial_reports::size::State;
+use trial_scenarios::corpus::Contents;
+use trial_scenarios::machines::{MachineType, VolumeType};
+use trial_workloads::{Keys, Pace, Rate};
+
+use super::existing::{Existing, Lasting};
+
+/// The load of one client, unless their number is given: about a sixth of what a Java client can do.
+const CLIENT_BYTES_PER_S: f64 = 50e6;
+const CLIENT_RECORDS_PER_S: f64 = 150e3;
+
+/// Kafka's default `log.retention.hours`.
+pub(super) const RETENTION: Span = Span::from_secs(168 * 3_600);
+
+/// The number of brokers that are also controllers, each in another zone.
+pub(super) const CONTROLLERS: u32 = 3;
+/// The load that a cluster is bought to carry on top of the peak, unless the goal says otherwise.
+pub const HEADROOM: f64 = 0.2;
+
+/// The input of [`answer`](super::answer).
+#[derive(Clone)]
+pub struct SizeQuestion {
+    /// The load.
+    pub demand: Demand,
+    /// The conditions that a cluster must meet.
+    pub goal: Goal,
+    /// The choices that the search must keep.
+    pub pins: Pins,
+    /// All known machine types, for alternatives to the pinned ones.
+    pub market: Vec<MachineType>,
+    /// Values of producer configs to show among the alternatives.
+    pub sweeps: Vec<Sweep>,
+    /// The most candidates that the search may run.
+    pub candidates_max: usize,
+    /// A larger cluster is run as a slice of about this many brokers.
+    pub slice_brokers: u32,
+    /// The seed of every run.
+    pub seed: u64,
+    /// The running cluster that the figures come from.
+    pub existing: Option<Existing>,
+}
+
+/// The load that a cluster has to carry.
+#[derive(Clone)]
+pub struct Demand {
+    /// Records per second at the peak.
+    pub rate: f64,
+    /// The average rate as a share of the peak. It fills the disks and is billed as traffic.
+    pub average_share: f64,
+    /// The records' values.
+    pub contents: Contents,
+    /// Their mean size, at least 1.
+    pub record_bytes: u64,
+    /// True if the sizes are those after compression, so that no codec is tried.
+    pub compressed: bool,
+    /// True if records have keys, which spreads each producer's records over all partitions.
+    pub keyed: bool,
+    /// Replicas per partition.
+    pub replication_factor: u32,
+    /// The time for which records are kept. By default Kafka's week, or less if a given cluster has no room.
+    pub retention: Option<Span>,
+    /// The number of consumer groups, each of which reads everything.
+    pub groups: u32,
+    /// The number of producers; by default it grows with the load.
+    pub producers: Option<u32>,
+    /// Consumers per group; by default their number grows with the load.
+    pub consumers: Option<u32>,
+    /// True if all connections are encrypted.
+    pub tls: bool,
+    /// The number of zones that brokers and clients are spread over.
+    pub zones: u32,
+}
+
+/// The conditions that a cluster must meet.
+#[derive(Clone, Copy, Debug)]
+pub struct Goal {
+    /// The highest p99 of producing.
+    pub p99: Option<Span>,
+    /// The worst state in which the goal must hold.
+    pub survive: State,
+    /// The load to carry on top of the peak, as a share of it.
+    pub headroom: f64,
+    /// The share of the disks that logs may fill.
+    pub disk_fill: f64,
+    /// The highest monthly price, in dollars.
+    pub budget: Option<f64>,
+}
+
+/// The choices that are already made. The search varies all others.
+#[derive(Clone, Default)]
+pub struct Pins {
+    /// The machine types to choose from.
+    pub machines: Vec<MachineType>,
+    /// The volume types to choose from, for machines without local disks.
+    pub volumes: Vec<VolumeType>,
+    /// The number of brokers.
+    pub brokers: Option<u32>,
+    /// The number of partitions.
+    pub partitions: Option<u32>,
+    /// Disk space per broker.
+    pub disk_bytes: Option<u64>,
+    /// Differences from the machine type.
+    pub hardware: HardwareChanges,
+    /// True if consumers read from a replica in their zone (KIP-392).
+    pub nearest_replica: Option<bool>,
+    /// Kafka configs.
+    pub configs: Configs,
+}
+
+/// Figures that replace those of a machine type.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct HardwareChanges {
+    /// Hardware threads.
+    pub cores: Option<u32>,
+    /// Main memory.
+    pub memory_bytes: Option<u64>,
+    /// Network bandwidth in each direction.
+    pub network_bytes_per_s: Option<u64>,
+    /// The throughput of all disks together.
+    pub disk_bytes_per_s: Option<u64>,
+    /// Disk operations per second.
+    pub disk_iops: Option<u64>,
+    /// The time of one disk operation.
+    pub disk_latency: Option<Span>,
+}
+
+/// Kafka configs, by their owner.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Configs {
+    /// Broker configs.
+    pub broker: Properties,
+    /// Topic configs.
+    pub topic: Properties,
+    /// Producer configs.
+    pub producer: Properties,
+    /// Consumer configs.
+    pub consumer: Properties,
+}
+
+/// The name of a producer config and the values to try.
+pub type Sweep = (String, Vec<String>);
+
+impl Demand {
+    /// The number of clients that share `rate` comfortably, the same in each zone.
+    pub(super) fn clients(&self, rate: f64) -> u32 {
+        let needed = (rate * self.record_bytes as f64 / CLIENT_BYTES_PER_S).max(rate / CLIENT_RECORDS_PER_S);
+        (needed.ceil() as u32).max(3).next_multiple_of(self.zones)
+    }
+
+    /// The producing side of the load, on one topic.
+    pub(super) fn load(&self, configs: &Configs, partitions: u32, producers: u32, rate: f64) -> Load {
+        let name = "load".to_owned();
+        let replication_factor = self.replication_factor;
+        Load {
+            name: name.clone(),
+            topics: vec![Topic { name, partitions, replication_factor, config: configs.topic.clone() }],
+            producers,
+            pace: Pace::Steady(per_second(rate)),
+            keys: if self.keyed { Keys::Unique } else { Keys::None },
+            values: self.contents.corpus.clone(),
+            producer: configs.producer.clone(),
+            transaction: None,
+            groups: Vec::new(),
+        }
+    }
+
+    pub(super) fn retention_s(&self) -> f64 {
+        seconds(self.retention.unwrap_or(RETENTION))
+    }
+}
+
+impl Pins {
+    /// Returns true if machine type and number of brokers are given, so that there is nothing to search for.
+    pub fn is_one_cluster(&self) -> bool {
+        self.brokers.is_some() && self.machines.len() == 1
+    }
+}
+
+impl SizeQuestion {
+    /// The peak rate plus the headroom that the goal asks for.
+    pub(super) fn target_rate(&self) -> f64 {
+        self.demand.rate * (1.0 + self.goal.headroom)
+    }
+
+    /// The states in which the goal must hold, the worst last.
+    pub(super) fn states(&self) -> Vec<State> {
+        let all = [State::Healthy, State::BrokerDown, State::ZoneDown];
+        all.into_iter().filter(|state| *state <= self.goal.survive).collect()
+    }
+
+    /// The given `min.insync.replicas`, or else the usual one.
+    pub(super) fn min_insync_replicas(&self) -> u32 {
+        let Configs { topic, broker, .. } = &self.pins.configs;
+        let given = [topic, broker].into_iter().find_map(|of| of.get("min.insync.replicas")?.parse().ok());
+        given.unwrap_or(if self.demand.replication_factor >= 3 { 2 } else { 1 })
+    }
+
+    /// The logs of a running cluster that no retention shortens.
+    pub(super) fn lasting(&self) -> Lasting {
+        self.existing.as_ref().map(|existing| existing.lasting).unwrap_or_default()
+    }
+
+    /// The share of all records that the fullest broker holds. Replicas are spread over zones first, so a broker
+    /// in a small zone gets more, and a partition cannot be split.
+    pub(super) fn fullest_share(&self, brokers: u32, partitions: u32) -> f64 {
+        let in_equal_zones = (brokers - brokers % self.demand.zones).max(1);
+        let replicas = (partitions * self.demand.replication_factor).div_ceil(in_equal_zones);
+        f64::from(replicas.min(partitions)) / f64::from(partitions)
+    }
+
+    /// The number of `all` brokers, or replicas of a partition, that are down in `state`.
+    pub(super) fn lost(&self, state: State, all: u32) -> u32 {
+        match state {
+            State::Healthy => 0,
+            State::BrokerDown => 1,
+            State::ZoneDown => all.div_ceil(self.demand.zones),
+        }
+    }
+}
+
+pub(super) fn seconds(span: Span) -> f64 {
+    span.0 as f64 / 1e9
+}
+
+pub(super) fn per_second(records: f64) -> Rate {
+    Rate { records: (records * 1e3).ceil() as u64, per: Span::from_secs(1_000) }
+}
+
+/// Sets a config.
+pub(super) fn set(configs: &mut Properties, name: &str, value: impl ToString) {
+    configs.insert(name.to_owned(), value.to_string());
+}

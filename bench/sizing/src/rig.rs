@@ -1,0 +1,196 @@
+//! Builds and drives the simulated cluster of one experiment.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use trial_bench::session::{BenchSession, BenchStage, Phase, ProgressListener, Timing};
+use trial_bench::simulated::{self, Setup};
+use trial_faults::{Fault, Hosts};
+use trial_node::view::BrokerView;
+use trial_node::{Span, Time, TopicIdPartition};
+use trial_reports::size::State;
+use trial_reports::{BenchInterval, BenchRun};
+use trial_runner::Member;
+use trial_scenarios::write::ClusterSpec;
+use trial_workloads::Pace;
+use trial_world::{Engine, HostId, World};
+
+use super::error::{Result, SizeError, require};
+use super::lab::{Experiment, Lab};
+use super::question::{CONTROLLERS, per_second};
+use super::slice::Slice;
+
+/// Clients connect under a trickle of records, so that no backlog builds up meanwhile.
+const LEAD_IN: Span = Span::from_secs(2);
+const TRICKLE_PER_PRODUCER: f64 = 5.0;
+/// The longest wait for new leaders.
+const FAILOVER_S_MAX: u32 = 600;
+
+/// A simulated cluster with its clients.
+pub(super) struct Rig<'a> {
+    pub lab: &'a Lab<'a>,
+    pub experiment: &'a Experiment,
+    pub session: BenchSession<World<Member>>,
+    stage: BenchStage,
+    /// The number of brokers in the slice.
+    pub brokers: u32,
+    /// The brokers that are down in the experiment's state.
+    pub victims: Vec<HostId>,
+    /// The slice's share of the load, in records per second.
+    pub rate: f64,
+    /// The length of a measurement.
+    pub window: Span,
+}
+
+impl<'a> Rig<'a> {
+    /// Starts a healthy cluster without load. Its brokers stall only when told to.
+    pub fn idle(lab: &'a Lab<'a>, experiment: &'a Experiment) -> Result<Rig<'a>> {
+        if lab.supervisor.is_interrupted() {
+            return Err(SizeError::Interrupted);
+        }
+        let question = &lab.question;
+        let candidate = &experiment.candidate;
+        let Slice { brokers, load, rate, window, .. } = Slice::of(question, experiment);
+        let cluster = ClusterSpec {
+            combined: Some(CONTROLLERS.min(brokers)),
+            ..ClusterSpec::new(brokers, candidate.tuning.configs.broker.clone())
+        };
+        let setup = Setup {
+            zones: question.demand.zones.min(brokers),
+            tls: question.demand.tls,
+            miniature: true,
+            ..Setup::new(cluster, candidate.hardware)
+        };
+        let timing = Timing { interval: window, warmup_max: Span::ZERO, measured: window };
+        let rates = [(TRICKLE_PER_PRODUCER * f64::from(load.producers)).min(rate), rate];
+        let pace = Pace::Stages(
+            rates.map(|rate| trial_workloads::PaceStep::steady(per_second(rate), LEAD_IN)).into(),
+        );
+        let stage = BenchStage { paces: vec![pace], consumes: true, reuse: true, ..BenchStage::default() };
+        let mut session = simulated::form(&setup, &[load], timing, question.seed)?;
+        session.engine.suspend_stalls();
+        let mut rig = Rig { lab, experiment, session, stage, brokers, victims: Vec::new(), rate, window };
+        rig.victims = rig.choose_victims();
+        Ok(rig)
+    }
+
+    /// Starts a cluster in the experiment's state and warms it up. Brokers fail before the load begins,
+    /// because waiting for new leaders then costs next to nothing.
+    pub fn steady(lab: &'a Lab<'a>, experiment: &'a Experiment) -> Result<Rig<'a>> {
+        let mut rig = Rig::idle(lab, experiment)?;
+        if experiment.state != State::Healthy {
+            rig.session.inject(&Fault::Kill(rig.casualties()))?;
+            rig.await_new_leaders()?;
+        }
+        rig.start_load()?;
+        rig.advance(Span(rig.window.0 / 3))?;
+        Ok(rig)
+    }
+
+    pub fn start_load(&mut self) -> Result<()> {
+        self.session.start_stage(&self.stage)?;
+        self.advance(LEAD_IN)?;
+        self.session.engine.spend_credits();
+        Ok(())
+    }
+
+    /// The names of the victims.
+    pub fn casualties(&self) -> Hosts {
+        Hosts::new(self.victims.iter().map(|host| self.session.engine.name(*host).to_owned()).collect())
+    }
+
+    /// Picks the broker or zone with the most replicas, and among equals the one with most brokers and leaders.
+    fn choose_victims(&self) -> Vec<HostId> {
+        let units = match self.experiment.state {
+            State::Healthy => return Vec::new(),
+            State::BrokerDown => self.brokers,
+            State::ZoneDown => self.lab.question.demand.zones,
+        };
+        let mut weights = vec![(0, 0, 0); units as usize];
+        for (host, broker) in self.running().enumerate() {
+            let (replicas, brokers, leaders) = &mut weights[host % units as usize];
+            *brokers += 1;
+            broker.partitions(&mut |partition| {
+                *replicas += u32::from(partition.replicas.contains(&broker.node_id()));
+                *leaders += u32::from(partition.leader == broker.node_id());
+            });
+        }
+        let heaviest = (0..units).min_by_key(|unit| Reverse(weights[*unit as usize])).unwrap_or(0);
+        (heaviest..self.brokers).step_by(units as usize).map(HostId).collect()
+    }
+
+    fn await_new_leaders(&mut self) -> Result<()> {
+        let mut waited = 0;
+        while self.relies_on_casualties() {
+            self.session.skip(Span::from_secs(1))?;
+            waited += 1;
+            require(waited < FAILOVER_S_MAX, "no new leaders within 10 minutes", "check --broker-config")?;
+        }
+        Ok(())
+    }
+
+    /// Returns true while some broker's metadata has a dead broker in an ISR.
+    fn relies_on_casualties(&self) -> bool {
+        let up: Vec<_> = self.running().map(|broker| broker.node_id()).collect();
+        self.running().any(|broker| {
+            let mut relies = false;
+            broker.partitions(&mut |partition| relies |= partition.isr.iter().any(|id| !up.contains(id)));
+            relies
+        })
+    }
+
+    pub fn now(&self) -> Time {
+        self.session.engine.now()
+    }
+
+    pub fn running_hosts(&self) -> Vec<HostId> {
+        (0..self.brokers).map(HostId).filter(|host| self.session.engine.node(*host).is_some()).collect()
+    }
+
+    fn running(&self) -> impl Iterator<Item = &dyn BrokerView> {
+        (0..self.brokers).filter_map(|host| match self.session.engine.node(HostId(host))? {
+            Member::Broker(broker) => Some(&**broker as &dyn BrokerView),
+            Member::Client(_) | Member::Service(_) => None,
+        })
+    }
+
+    /// The records that the slowest running replicas of all partitions lack.
+    pub fn unreplicated(&self) -> u64 {
+        let mut ends: BTreeMap<TopicIdPartition, (i64, i64)> = BTreeMap::new();
+        for broker in self.running() {
+            broker.partitions(&mut |partition| {
+                if partition.replicas.contains(&broker.node_id()) {
+                    let end = broker.replica(partition.id).map_or(0, |replica| replica.log_end_offset.0);
+                    let (lowest, highest) = ends.entry(partition.id).or_insert((end, end));
+                    *lowest = end.min(*lowest);
+                    *highest = end.max(*highest);
+                }
+            });
+        }
+        ends.into_values().map(|(lowest, highest)| highest.abs_diff(lowest)).sum()
+    }
+
+    /// Lets the load run for `length`.
+    pub fn advance(&mut self, length: Span) -> Result<BenchRun> {
+        self.sample(length, 1)
+    }
+
+    /// Lets the load run for `length`, in this many intervals.
+    pub fn sample(&mut self, length: Span, intervals: u64) -> Result<BenchRun> {
+        let interval = Span(length.0.div_ceil(intervals));
+        let run = self.session.measure(&self.stage, length, interval, &mut self.lab)?;
+        if self.lab.supervisor.is_interrupted() { Err(SizeError::Interrupted) } else { Ok(run) }
+    }
+}
+
+impl ProgressListener for &Lab<'_> {
+    fn interval(&mut self, _: &BenchStage, _: Phase, _: &[BenchInterval]) {}
+
+    fn is_interrupted(&self) -> bool {
+        self.supervisor.is_interrupted()
+    }
+
+    fn cpu_ns(&self) -> Option<u64> {
+        None
+    }
+}

@@ -1,0 +1,425 @@
+//! Tests of bounds, prices, the search and the limits. Slow hardware keeps the loads small.
+
+mod disks;
+mod running;
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use trial_node::Span;
+use trial_reports::size::{Limit, Restore, Run, SizeRecord, State, Verdict};
+use trial_scenarios::corpus::Contents;
+use trial_scenarios::machines::{Catalog, MachineType};
+use trial_world::{Allowance, Resource};
+
+use super::candidate::{Candidate, Tuning};
+use super::lab::Lab;
+use super::question::set;
+use super::rig::Rig;
+use super::search::{CandidateSearch, any_that_holds};
+use super::*;
+
+/// Interrupts at the first progress message that starts with `stop_at`.
+struct Script {
+    threads: usize,
+    stop_at: &'static str,
+    stopped: AtomicBool,
+}
+
+impl Supervisor for Script {
+    fn say(&self, what: &str) {
+        self.stopped.fetch_or(what.starts_with(self.stop_at), Ordering::Relaxed);
+    }
+
+    fn is_interrupted(&self) -> bool {
+        self.stopped.load(Ordering::Relaxed)
+    }
+
+    fn threads(&self) -> usize {
+        self.threads
+    }
+}
+
+fn until(stop_at: &'static str) -> Script {
+    Script { threads: 1, stop_at, stopped: AtomicBool::new(false) }
+}
+
+/// Asks for `megabytes` a second in records of 100 kB, on m6i.large with gp3.
+pub(super) fn question(megabytes: f64) -> SizeQuestion {
+    let catalog = Catalog::built_in();
+    SizeQuestion {
+        demand: Demand {
+            rate: megabytes * 10.0,
+            average_share: 1.0,
+            contents: Contents::built_in(100_000),
+            record_bytes: 100_000,
+            compressed: true,
+            keyed: false,
+            replication_factor: 3,
+            retention: Some(Span::from_secs(3_600)),
+            groups: 0,
+            producers: None,
+            consumers: None,
+            tls: false,
+            zones: 3,
+        },
+        goal: Goal { p99: None, survive: State::Healthy, headroom: 0.0, disk_fill: 0.7, budget: None },
+        pins: Pins {
+            machines: vec![catalog.machine("m6i.large").unwrap().clone()],
+            volumes: vec![catalog.volume("gp3").unwrap().clone()],
+            ..Pins::default()
+        },
+        market: Vec::new(),
+        sweeps: Vec::new(),
+        candidates_max: 10,
+        slice_brokers: 12,
+        seed: 1,
+        existing: None,
+    }
+}
+
+pub(super) fn cluster(question: &SizeQuestion, brokers: u32) -> Candidate {
+    let Pins { machines, volumes, .. } = &question.pins;
+    Candidate::new(question, &machines[0], volumes.first(), &Tuning::given(question).unwrap(), brokers)
+}
+
+fn machine(name: &str) -> MachineType {
+    Catalog::built_in().machine(name).unwrap().clone()
+}
+
+fn refusal(question: &SizeQuestion) -> String {
+    question.check().unwrap_err().to_string()
+}
+
+/// A record of `chosen`, concluded as if it had held in every state and then restored at these rates.
+fn concluded(question: &SizeQuestion, chosen: &Candidate, gains: &[f64]) -> SizeRecord {
+    let run = |state| Run { state, ..Run::default() };
+    let restore =
+        |gain: &f64| Restore { run: run(State::BrokerDown), gain_bytes_per_s: *gain, ..Restore::default() };
+    let mut record = SizeRecord {
+        runs: question.states().into_iter().map(run).collect(),
+        restores: gains.iter().map(restore).collect(),
+        space_headroom: chosen.space_capacity(question).map(|fits| fits / question.demand.rate - 1.0),
+        ..SizeRecord::default()
+    };
+    conclusion::draw(question, question, chosen, &mut record);
+    record
+}
+
+fn fewest_brokers(question: &SizeQuestion) -> u32 {
+    bounds::shortlist(question).unwrap().candidates[0].brokers
+}
+
+#[test]
+fn small_disks_set_the_number_of_brokers_and_only_a_slice_is_run() {
+    let mut question = question(200.0);
+    question.demand.retention = None;
+    question.pins.disk_bytes = Some(2_000_000_000_000);
+    // 363 TB on 1.4 TB each, rounded up to three equal zones.
+    assert_eq!(fewest_brokers(&question), 261);
+    let chosen = cluster(&question, 261);
+    assert!(chosen.describe(&question).simulated_brokers < 99);
+    let binding: Vec<_> =
+        basis::rules(&question, &chosen).into_iter().filter(|at| at.binds.is_some()).collect();
+    assert_eq!(binding.iter().map(|at| &at.rule).collect::<Vec<_>>(), ["disks at most 70 % full"]);
+}
+
+#[test]
+fn the_brokers_that_survive_a_zone_must_serve_all_readers() {
+    let mut question = question(100.0);
+    question.demand.groups = 6;
+    // Each sends at most 97.5 MB/s: 800 MB/s in all when healthy, 700 MB/s with two replicas left.
+    assert_eq!(fewest_brokers(&question), 9);
+    question.goal.survive = State::ZoneDown;
+    assert_eq!(fewest_brokers(&question), 12);
+}
+
+#[test]
+fn nearest_replica_reads_save_the_consumers_traffic() {
+    let traffic = |groups, nearest| {
+        let mut question = question(1_073.741_824);
+        question.demand.groups = groups;
+        question.pins.nearest_replica = Some(nearest);
+        let bill = price::bill(&question, &cluster(&question, 48));
+        let usd: f64 = bill.iter().filter(|at| at.item.ends_with("zones")).map(|at| at.usd_per_month).sum();
+        usd as u64 / 100 * 100
+    };
+    // 1 GiB/s costs $51,840 a month each time it crosses: 2 2/3 times, and 2/3 more for a group.
+    assert_eq!([traffic(0, false), traffic(1, false), traffic(1, true)], [138_200, 172_800, 138_200]);
+}
+
+#[test]
+#[ignore = "slow; scripts/soak runs it"]
+fn limits_are_named_in_order_and_confirmed() {
+    for (network, disk, expected) in [(2, 5, ["network", "disk"]), (5, 2, ["disk", "network"])] {
+        let mut question = question(3.0);
+        question.pins.brokers = Some(3);
+        question.pins.hardware.network_bytes_per_s = Some(network * 1_000_000);
+        question.pins.hardware.disk_bytes_per_s = Some(disk * 1_000_000);
+        let record = answer(&question, &until("failing")).unwrap();
+        assert_eq!(record.limits.iter().map(|limit| &limit.key).collect::<Vec<_>>(), expected);
+        assert!(!record.met && record.limits.iter().all(|limit| limit.raised.is_some()), "{record:#?}");
+        assert_eq!((record.runs[0].verdict, record.runs[0].p99_ns), (Verdict::Overloaded, None));
+    }
+}
+
+#[test]
+fn the_search_gives_the_same_cluster_on_any_number_of_threads() {
+    let mut question = question(1.0);
+    question.pins.machines.insert(0, Catalog::built_in().machine("m6i.8xlarge").unwrap().clone());
+    let slow = MachineType {
+        network_bytes_per_s: 2_000_000,
+        burst_bytes_per_s: 0,
+        usd_per_hour: Some(0.07),
+        ..machine("m6i.large")
+    };
+    question.pins.machines.push(slow);
+    question.goal.p99 = Some(Span::from_millis(100));
+    let [one, four] = [1, 4].map(|threads| {
+        let mut search = CandidateSearch::default();
+        search.run(&Lab::new(question.clone(), &Script { threads, ..until("the end") })).unwrap();
+        (search.best.unwrap(), search.failed)
+    });
+    assert_eq!((one.0.machine.name.as_str(), one.0.brokers), ("m6i.large", 3));
+    assert!(!one.1.is_empty());
+    assert_eq!(one, four);
+}
+
+#[test]
+fn an_interrupted_search_answers_with_a_cluster_that_holds() {
+    let mut question = question(1.0);
+    question.pins.machines.push(Catalog::built_in().machine("m6i.8xlarge").unwrap().clone());
+    let record = answer(&question, &until("candidate 1")).unwrap();
+    assert!(record.met && record.answer.starts_with("Interrupted. So far: 3 x m6i.8xlarge"), "{record:#?}");
+}
+
+#[test]
+fn an_impossible_goal_becomes_the_nearest_one() {
+    let mut question = question(0.5);
+    question.goal.p99 = Some(Span::from_micros(100));
+    let script = until("the end");
+    let mut lab = Lab::new(question, &script);
+    any_that_holds(&mut lab).unwrap();
+    assert!((1..50).contains(&lab.question.goal.p99.unwrap().as_millis()), "{:?}", lab.question.goal);
+}
+
+#[test]
+fn the_search_keeps_pinned_settings() {
+    let mut question = question(1.0);
+    set(&mut question.pins.configs.producer, "batch.size", 1_000);
+    let candidate = bounds::shortlist(&question).unwrap().candidates.remove(0);
+    let is_free = |bottleneck: remedy::Bottleneck| {
+        bottleneck.raise(&question, &candidate, &Default::default()).unwrap().is_free(&question)
+    };
+    assert_eq!(candidate.tuning.producer.batch_size, 1_000);
+    assert!(is_free(remedy::Bottleneck::Linger) && !is_free(remedy::Bottleneck::BatchSize));
+}
+
+#[test]
+fn an_outage_ends_as_timeouts_and_spare_bandwidth_allow() {
+    let mut question = question(1.0);
+    question.goal.survive = State::ZoneDown;
+    question.pins.hardware.network_bytes_per_s = Some(11_000_000);
+    let candidate = cluster(&question, 3);
+    let script = until("the end");
+    let lab = Lab::new(question, &script);
+    let waits = interruption::measure(&lab, &candidate).unwrap();
+    assert!(waits.wait_ns.unwrap() > 2 * waits.shortened_ns.unwrap(), "{waits:?}");
+    // An hour of 1 MB/s, with at most 10 MB/s to spare.
+    let restore = restore::unthrottled(&lab, &candidate, State::ZoneDown).unwrap();
+    assert!((360.0..720.0).contains(&restore.extrapolated_empty_s.unwrap()), "{restore:?}");
+}
+
+#[test]
+fn a_throttle_trades_time_for_latency() {
+    let mut question = question(4.0);
+    question.pins.hardware.disk_bytes_per_s = Some(20_000_000);
+    let candidate = cluster(&question, 3);
+    let script = until("the end");
+    let lab = Lab::new(question, &script);
+    let fast = restore::unthrottled(&lab, &candidate, State::BrokerDown).unwrap();
+    let slow = restore::throttled(&lab, &candidate, &fast).unwrap();
+    assert!(slow.run.p99_ns.unwrap() < fast.run.p99_ns.unwrap(), "{slow:?} {fast:?}");
+    assert!(slow.extrapolated_outage_s > fast.extrapolated_outage_s, "{slow:?} {fast:?}");
+}
+
+#[test]
+fn rare_stalls_give_about_the_same_p99_with_every_seed() {
+    let mut question = question(10.0);
+    question.pins.hardware.disk_bytes_per_s = Some(25_000_000);
+    let experiment = cluster(&question, 3).at(State::Healthy, 100.0);
+    let script = until("the end");
+    for seed in 1..=3 {
+        let run = Lab::new(SizeQuestion { seed, ..question.clone() }, &script).run(&experiment).unwrap().run;
+        // The longest stall takes 335 ms, and most records meet none.
+        assert!((130..270).contains(&(run.p99_ns.unwrap() / 1_000_000)), "{run:?}");
+        assert!(run.p50_ns.unwrap() < 20_000_000, "{run:?}");
+    }
+}
+
+#[test]
+fn a_slice_keeps_the_load_of_each_given_producer() {
+    let simulated = [None, Some(10), Some(4), Some(1)].map(|producers| {
+        let mut question = question(100.0);
+        question.demand.producers = producers;
+        slice::simulated_brokers(&question, &cluster(&question, 20))
+    });
+    assert_eq!(simulated, [12, 12, 15, 20]);
+}
+
+#[test]
+fn a_limit_that_must_be_raised_twice_is_named_once() {
+    let mut question = question(6.0);
+    question.pins.brokers = Some(3);
+    question.pins.hardware.network_bytes_per_s = Some(1_000_000);
+    question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
+    let limits = answer(&question, &until("failing")).unwrap().limits;
+    assert_eq!(limits.iter().map(|limit| &limit.key).collect::<Vec<_>>(), ["network", "disk"]);
+    assert_eq!(limits[0].raised.as_ref().unwrap().verdict, Verdict::Holds);
+}
+
+#[test]
+fn a_dearer_machine_is_not_run_with_disks_that_have_failed() {
+    let mut question = question(5.0);
+    question.pins.machines.push(Catalog::built_in().machine("r6i.large").unwrap().clone());
+    question.pins.brokers = Some(3);
+    question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
+    question.goal.p99 = Some(Span::from_millis(200));
+    let mut search = CandidateSearch::default();
+    search.run(&Lab::new(question, &until("the end"))).unwrap();
+    assert!(search.best.is_none() && search.ruled_out > 0 && !search.failed.is_empty());
+    assert!(search.failed.iter().all(|(candidate, _)| candidate.machine.name == "m6i.large"));
+}
+
+#[test]
+fn pauses_of_the_collector_are_told_from_stalls_of_the_disks() {
+    let mut question = question(30.0);
+    question.pins.hardware.cores = Some(1);
+    question.pins.hardware.disk_bytes_per_s = Some(2_000_000_000);
+    question.pins.volumes.clear();
+    question.goal.p99 = Some(Span::from_millis(18));
+    let experiment = cluster(&question, 3).at(State::Healthy, 300.0);
+    let outcome = Lab::new(question, &until("the end")).run(&experiment).unwrap();
+    assert_eq!(outcome.stalled_by, Some(trial_world::StallKind::Collection), "{outcome:?}");
+}
+
+#[test]
+fn a_budget_leaves_out_machines_without_a_price() {
+    let mut question = question(0.5);
+    question.pins.machines.push(MachineType { usd_per_hour: None, ..machine("c5n.2xlarge") });
+    for (budget, met) in [(1_000.0, true), (100.0, false)] {
+        question.goal.budget = Some(budget);
+        let record = answer(&question, &until("candidate 1")).unwrap();
+        assert_eq!((record.met, record.cluster.machine.as_str()), (met, "m6i.large"), "{}", record.answer);
+    }
+}
+
+#[test]
+fn a_load_that_no_slice_can_hold_is_refused() {
+    let mut question = question(1.0);
+    question.pins.brokers = Some(3);
+    question.pins.partitions = Some(2_000_000);
+    assert!(refusal(&question).contains("need 2000000 partitions, but can have 10000"));
+    question.pins.brokers = Some(30);
+    question.pins.partitions = Some(40_000);
+    question.check().unwrap();
+    question.demand.producers = Some(2_000);
+    assert!(refusal(&question).contains("6 of the 30 brokers would need 400 producers"));
+}
+
+#[test]
+fn the_broker_that_fails_holds_replicas() {
+    let mut question = question(0.5);
+    question.pins.partitions = Some(1);
+    let experiment = cluster(&question, 6).at(State::BrokerDown, 5.0);
+    let script = until("the end");
+    for seed in 1..=3 {
+        let lab = Lab::new(SizeQuestion { seed, ..question.clone() }, &script);
+        let mut rig = Rig::steady(&lab, &experiment).unwrap();
+        let written = rig.advance(Span::from_secs(1)).unwrap().machines;
+        assert_eq!(written.iter().filter(|broker| broker.disk_permille > 1).count(), 2, "seed {seed}");
+    }
+}
+
+#[test]
+fn replicas_that_stay_behind_miss_the_goal_but_those_without_a_backlog_do_not() {
+    let mut question = question(1.0);
+    question.goal.survive = State::BrokerDown;
+    let met = |backlog| {
+        let gain = restore::gain(backlog, backlog, Span::from_secs(1), 1e6);
+        concluded(&question, &cluster(&question, 3), &[gain]).met
+    };
+    assert_eq!([0.0, 5e6].map(met), [true, false]);
+}
+
+#[test]
+fn an_interruption_keeps_the_nearest_goal_that_was_met() {
+    let mut question = question(0.5);
+    question.goal.p99 = Some(Span::from_micros(100));
+    let record = answer(&question, &until("trying a lower p99")).unwrap();
+    assert!(record.answer.starts_with("Interrupted. So far: The goal of a p99"), "{}", record.answer);
+}
+
+#[test]
+fn an_interruption_keeps_the_runs_of_a_given_cluster() {
+    let mut question = question(0.5);
+    question.pins.brokers = Some(3);
+    question.goal.survive = State::BrokerDown;
+    let record = answer(&question, &until("running the peak load with a broker down")).unwrap();
+    assert!(
+        !record.met && record.answer.ends_with("but was not run with a broker down."),
+        "{}",
+        record.answer
+    );
+}
+
+#[test]
+fn the_busiest_disk_or_card_decides_whether_a_load_is_carried() {
+    let question = question(0.5);
+    let script = until("the end");
+    let experiment = cluster(&question, 3).at(State::Healthy, 5.0);
+    let lab = Lab::new(question, &script);
+    let calm = Rig::idle(&lab, &experiment).unwrap().advance(Span::from_millis(100)).unwrap();
+    for resource in [Resource::DiskBytes, Resource::NetworkOut] {
+        let mut run = calm.clone();
+        run.machines[0].resources.insert(resource.key().to_owned(), 1_500);
+        assert_eq!([&calm, &run].map(measure::overdraft), [1.0, 1.5]);
+    }
+}
+
+#[test]
+fn a_card_that_can_burst_is_never_slower_than_a_steady_one() {
+    let mut question = question(1.0);
+    question.demand.rate = 1.0;
+    question.demand.record_bytes = 900_000;
+    question.demand.contents = Contents::built_in(900_000);
+    question
+        .pins
+        .configs
+        .broker
+        .extend(candidate::SOCKET_BUFFERS.map(|name| (name.to_owned(), "-1".to_owned())));
+    let p50 = |burst_per_s, burst_for| {
+        let mut candidate = cluster(&question, 3);
+        candidate.hardware.network = Allowance { per_s: 10_000_000, burst_per_s, burst_for };
+        let outcome = Lab::new(question.clone(), &until("the end")).run(&candidate.at(State::Healthy, 1.0));
+        outcome.unwrap().run.p50_ns.unwrap()
+    };
+    let steady = p50(0, Span::ZERO);
+    let brief = p50(1 << 30, Span::ZERO);
+    let lasting = p50(1 << 30, Span::from_secs(60));
+    assert!(brief <= steady && lasting < steady / 4, "{steady} {brief} {lasting}");
+}
+
+#[test]
+fn a_latency_that_no_remedy_reaches_is_not_blamed_on_one_limit() {
+    let question = question(1.0);
+    for (verdict, phrase) in
+        [(Verdict::TooSlow, "no remedy reaches the goal"), (Verdict::Holds, "the limit is CPU")]
+    {
+        let run = |verdict| Run { verdict, ..Run::default() };
+        let limit = Limit { what: "CPU".to_owned(), raised: Some(run(verdict)), ..Limit::default() };
+        let mut record =
+            SizeRecord { runs: vec![run(Verdict::TooSlow)], limits: vec![limit], ..SizeRecord::default() };
+        conclusion::draw(&question, &question, &cluster(&question, 3), &mut record);
+        assert!(record.answer.contains(phrase), "{}", record.answer);
+    }
+}

@@ -1,0 +1,314 @@
+//! Plans a benchmark from flags, a scenario or OpenMessaging files.
+
+mod configs;
+mod error;
+mod request;
+mod wishes;
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use trial_node::Span;
+use trial_openmessaging::Openmessaging;
+use trial_scenarios::corpus::{self, Contents};
+use trial_scenarios::write::ClusterSpec;
+use trial_scenarios::{Machine, Scenario};
+use trial_workloads::{Pace, Rate, WorkloadConfig};
+
+use crate::amounts::is_too_fast;
+use crate::load::{Group, Load, Properties, Topic};
+use crate::question::{BenchQuestion, Side};
+use crate::scenario;
+use crate::simulated::short_retention;
+use configs::{check, drain, is_known, stream};
+
+pub use error::PlanError;
+pub use request::{BenchRequest, Overrides};
+pub use wishes::Wishes;
+
+/// A benchmark to run, independent of how it was specified.
+#[derive(Debug)]
+pub struct BenchPlan {
+    /// The loads. Topic and group names have no prefix until [`BenchPlan::rename`] adds one.
+    pub loads: Vec<Load>,
+    /// The kind of measurement.
+    pub question: BenchQuestion,
+    /// The record payloads.
+    pub contents: Vec<Contents>,
+    /// The brokers, if they are simulated.
+    pub cluster: ClusterSpec,
+    /// A scenario's `[machine]` with its number of racks, if it names a type.
+    pub machine: Option<(Machine, u32)>,
+    /// Measurement time per run, if specified.
+    pub measured: Option<Span>,
+    /// The things that the load's file asks for, and that the benchmark may depart from.
+    pub wishes: Wishes,
+    /// Notes for the report.
+    pub notes: Vec<String>,
+    /// The OpenMessaging driver name, if any, for the result files written in that format.
+    pub driver: Option<String>,
+}
+
+impl BenchPlan {
+    /// Takes the load from the request alone.
+    ///
+    /// # Errors
+    /// [`PlanError`].
+    pub fn of_flags(request: &BenchRequest) -> Result<BenchPlan, PlanError> {
+        let contents = request.contents()?;
+        let cluster = ClusterSpec::new(request.brokers, request.broker_config.clone());
+        Ok(BenchPlan {
+            loads: vec![request.load(&contents)],
+            question: request.question(None),
+            contents: vec![contents],
+            cluster,
+            machine: None,
+            measured: request.duration,
+            wishes: Wishes::default(),
+            notes: Vec::new(),
+            driver: None,
+        })
+    }
+
+    /// Takes the loads from a scenario and ignores its faults. `named` is its path or name as the user typed it.
+    ///
+    /// # Errors
+    /// [`PlanError`].
+    pub fn of_scenario(
+        request: &BenchRequest,
+        named: &str,
+        scenario: &Scenario,
+    ) -> Result<BenchPlan, PlanError> {
+        let values = |bytes: u32| match &request.payload {
+            Some(path) => corpus::read(path, request.size.and_then(|size| u32::try_from(size).ok())),
+            None => Ok(Contents::built_in(bytes)),
+        };
+        let (mut loads, contents) = scenario::loads(scenario, values)
+            .map_err(|error| PlanError::Scenario(named.to_owned(), error))?;
+
+        let count = loads.len() as u64;
+        for load in &mut loads {
+            if !request.is_real && request.backlog.is_none() {
+                for topic in &mut load.topics {
+                    let given = std::mem::replace(&mut topic.config, short_retention());
+                    topic.config.extend(given);
+                }
+            }
+            if let Some(rate) = request.rate {
+                load.pace = Pace::Steady(Rate::per_1000_s((rate.records_per_1000_s() / count).max(1)));
+            }
+            if matches!(load.pace, Pace::Steady(rate) if is_too_fast(rate)) {
+                return Err(PlanError::TooFast { scenario: named.to_owned(), load: load.name.clone() });
+            }
+        }
+
+        let mut notes = Vec::new();
+        if !scenario.faults.is_empty() {
+            notes.push(format!(
+                "The scenario's faults were ignored; use `trial run {}` to inject them.",
+                trial_reports::words::shell_word(named)
+            ));
+        }
+
+        let racks = scenario.cluster.racks.iter().collect::<BTreeSet<_>>().len() as u32;
+        let mut config = trial_scenarios::properties(&scenario.cluster.config);
+        config.extend(request.broker_config.clone());
+        Ok(BenchPlan {
+            loads,
+            question: request.question(Some(BenchQuestion::Latency)),
+            contents,
+            cluster: ClusterSpec {
+                controllers: scenario.cluster.controllers,
+                combined: scenario.cluster.combined,
+                ..ClusterSpec::new(scenario.cluster.nodes, config)
+            },
+            machine: scenario.machine.kind.is_some().then(|| (scenario.machine.clone(), racks)),
+            measured: request.duration,
+            wishes: Wishes { measured: Some(scenario.duration), ..Wishes::default() },
+            notes,
+            driver: None,
+        })
+    }
+
+    /// Takes the load and the question from a workload file and a driver file.
+    ///
+    /// # Errors
+    /// [`PlanError`].
+    pub fn of_openmessaging(
+        request: &BenchRequest,
+        workload: &Path,
+        driver: Option<&Path>,
+    ) -> Result<BenchPlan, PlanError> {
+        let mut described = Openmessaging::read(workload, driver)?;
+        if let Some(id) = &described.client_id {
+            described.producer.insert("client.id".to_owned(), id.clone());
+            described.consumer.insert("client.id".to_owned(), id.clone());
+        }
+
+        let real = request.is_real;
+        let backlog = described.backlog.filter(|_| request.rate.is_none()).map(|backlog| backlog.bytes);
+        let keeps = real || request.backlog.is_some() || backlog.is_some();
+        let topic = |(name, partitions): &(String, u32)| {
+            let mut config = if keeps { Properties::new() } else { short_retention() };
+            config.extend(described.topic_config.clone());
+            config.extend(described.real_topic_config.clone().into_iter().filter(|_| real));
+            let replicas = described.replication_factor.map_or(3.min(request.brokers), u32::from);
+            Topic { name: name.clone(), partitions: *partitions, replication_factor: replicas, config }
+        };
+        let groups = (0..described.subscriptions_per_topic).map(|n| Group {
+            id: Some(format!("sub-{n:03}")),
+            consumers: described.consumers_per_subscription,
+            config: described.consumer.clone(),
+        });
+
+        let rate = request.rate.or(described.rate);
+        let transaction = described.transaction_length(rate);
+        let load = Load {
+            name: described.name.clone(),
+            topics: described.topics.iter().map(topic).collect(),
+            producers: described.producers_per_topic,
+            pace: rate.map_or(Pace::Unlimited, Pace::Steady),
+            keys: described.keys,
+            values: described.contents.corpus.clone(),
+            producer: described.producer.clone(),
+            transaction,
+            groups: groups.collect(),
+        };
+
+        let asked = match (described.backlog, described.rate) {
+            (Some(backlog), Some(rate)) => {
+                let bytes_per_s =
+                    u128::from(rate.records_in(Span::from_secs(1))) * u128::from(described.value_bytes);
+                let seconds = u128::from(backlog.bytes).div_ceil(bytes_per_s.max(1));
+                BenchQuestion::Backlog { after: Span::from_secs(u64::try_from(seconds).unwrap_or(u64::MAX)) }
+            }
+            (_, Some(_)) => BenchQuestion::Latency,
+            (_, None) => BenchQuestion::HighestRate { p99: None },
+        };
+
+        let wishes = Wishes {
+            warmup: described.warmup,
+            measured: described.measured,
+            rate_is_ceiling: request.rate.is_none(),
+        };
+        let notes = described.notes(real, transaction);
+        Ok(BenchPlan {
+            loads: vec![load],
+            question: request.question(Some(asked)),
+            contents: vec![described.contents],
+            cluster: ClusterSpec::new(request.brokers, request.broker_config.clone()),
+            machine: None,
+            // Ignore the file's duration when simulating: a longer run costs real time and does not improve
+            // steady results.
+            measured: request.duration.or(described.measured.filter(|_| real)),
+            wishes,
+            notes,
+            driver: Some(described.driver),
+        })
+    }
+
+    /// Applies the overrides, and checks the clients' configs.
+    ///
+    /// # Errors
+    /// [`PlanError`].
+    pub fn apply(&mut self, overrides: &Overrides) -> Result<(), PlanError> {
+        for load in &mut self.loads {
+            load.producer.extend(overrides.producer.clone());
+            for topic in &mut load.topics {
+                topic.replication_factor = overrides.replication_factor.unwrap_or(topic.replication_factor);
+                topic.config.extend(overrides.topic.clone());
+            }
+            for group in &mut load.groups {
+                group.config.extend(overrides.consumer.clone());
+            }
+            check(load)?;
+        }
+
+        self.check_back_pressure()?;
+        // A config that producers do not know is taken for one of consumers.
+        if let BenchQuestion::Sweep { of: Side::Consumer, setting, .. } = &self.question {
+            let config = Properties::from([(setting.clone(), String::new())]);
+            if !is_known(&drain(config.clone())) {
+                stream(config, None).check().map_err(PlanError::Sweep)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives topics and groups unique names. `prefix` is shared by all parts of a split load; `own` is unique
+    /// to this part.
+    pub fn rename(&mut self, prefix: &str, topic: Option<&str>, own: &str) {
+        for load in &mut self.loads {
+            if load.transaction.is_some() {
+                load.producer
+                    .entry("transactional.id".to_owned())
+                    .or_insert_with(|| format!("{own}-{}", load.name));
+            }
+            for of_load in &mut load.topics {
+                of_load.name = topic.map_or_else(|| format!("{prefix}-{}", of_load.name), str::to_owned);
+            }
+            for id in load.groups.iter_mut().filter_map(|group| group.id.as_mut()) {
+                *id = format!("{prefix}-{id}");
+            }
+        }
+    }
+
+    /// Applies the login and client configs from a properties file. Client configs on the command line take
+    /// precedence. Returns the names of the properties that no client takes.
+    ///
+    /// # Errors
+    /// [`PlanError`].
+    pub fn connect(&mut self, properties: &Properties, login: &Properties) -> Result<Vec<String>, PlanError> {
+        let mut unsupported = Vec::new();
+        for (name, value) in properties {
+            let one = Properties::from([(name.clone(), value.clone())]);
+            let of_producers = is_known(&stream(one.clone(), None));
+            // The benchmark picks its own group ids.
+            let of_consumers = is_known(&drain(one.clone())) && name != "group.id";
+
+            if of_producers {
+                stream(one, None).check().map_err(|error| PlanError::Property(name.clone(), error))?;
+                for load in &mut self.loads {
+                    load.producer.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+            if of_consumers {
+                for group in self.loads.iter_mut().flat_map(|load| &mut load.groups) {
+                    group.config.entry(name.clone()).or_insert_with(|| value.clone());
+                }
+            }
+            if !of_producers && !of_consumers {
+                unsupported.push(name.clone());
+            }
+        }
+
+        for load in &mut self.loads {
+            load.producer.extend(login.clone());
+            for group in &mut load.groups {
+                group.config.extend(login.clone());
+            }
+        }
+        self.check_back_pressure()?;
+        self.loads.iter().try_for_each(check)?;
+        Ok(unsupported)
+    }
+
+    /// Rejects unthrottled runs with `acks=0`.
+    fn check_back_pressure(&self) -> Result<(), PlanError> {
+        let swept = match &self.question {
+            BenchQuestion::Sweep { setting, values, .. } => {
+                setting == "acks" && values.iter().any(|acks| acks == "0")
+            }
+            _ => false,
+        };
+        for load in &self.loads {
+            let no_acks = swept || load.producer.get("acks").is_some_and(|acks| acks == "0");
+            let unthrottled =
+                load.pace == Pace::Unlimited || matches!(self.question, BenchQuestion::HighestRate { .. });
+            if no_acks && unthrottled {
+                return Err(PlanError::NoBackPressure);
+            }
+        }
+        Ok(())
+    }
+}
