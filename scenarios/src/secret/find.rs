@@ -25,6 +25,10 @@ static LEADS: LazyLock<[Regex; 6]> = LazyLock::new(|| {
     .map(compiled)
 });
 
+/// A name and a colon.
+static LABEL: LazyLock<Regex> =
+    LazyLock::new(|| compiled(r#"(?<name>[A-Za-z][A-Za-z0-9_.-]*)["']?[ \t]*:[ \t]*"#));
+
 /// The secrets that their form gives away.
 static FORMS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     [
@@ -58,7 +62,7 @@ fn compiled(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is valid")
 }
 
-/// Returns the places of all secrets, by their start. They may overlap.
+/// Returns the places of all secrets. They may overlap.
 pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
     // A broker's JAAS entry lists its users as `user_alice="password"`.
     let has_users = text.contains("LoginModule");
@@ -74,8 +78,31 @@ pub(super) fn secrets(text: &str) -> Vec<Range<usize>> {
     }
     let forms = FORMS.iter().flat_map(|form| form.captures_iter(text));
     found.extend(forms.filter_map(|form| Some(form.name("secret")?.range())));
-    found.sort_by_key(|secret| (secret.start, std::cmp::Reverse(secret.end)));
     found
+}
+
+/// Returns the places of the secrets that follow their name and a colon, as in YAML and in HTTP's headers.
+pub(super) fn labelled_secrets(text: &str) -> Vec<Range<usize>> {
+    let labels =
+        LABEL.captures_iter(text).filter(|label| is_secret(&label["name"]) && !is_jaas(&label["name"]));
+    labels.map(|label| labelled_value(text, label.get_match().range())).collect()
+}
+
+/// Returns the place of the value behind `label`. Without quotes it takes the rest of the line, and the lines
+/// below that are indented further than the label.
+fn labelled_value(text: &str, label: Range<usize>) -> Range<usize> {
+    let rest = &text[label.end..];
+    if rest.starts_with(['"', '\'']) {
+        return value_at(text, label.end);
+    }
+
+    let column = label.start - text[..label.start].rfind('\n').map_or(0, |newline| newline + 1);
+    let mut lines = rest.split_inclusive('\n');
+    let first = lines.next().map_or(0, str::len);
+    let below = lines.take_while(|line| line.len() - line.trim_start_matches([' ', '\t']).len() > column);
+
+    let length = first + below.map(str::len).sum::<usize>();
+    label.end..label.end + rest[..length].trim_end().len()
 }
 
 /// Returns the places of keys and certificates.

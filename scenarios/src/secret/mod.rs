@@ -9,7 +9,9 @@ mod scenario;
 #[cfg(test)]
 mod tests;
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use trial_text::{folded, properties};
 
@@ -74,10 +76,25 @@ impl Mask {
 
     /// Masks a message or a shell command.
     pub fn text(&self, text: &str) -> String {
+        self.hide(text, find::secrets(text))
+    }
+
+    /// Masks the output of a command, which may also write a secret as `name: value`. [`Mask::text`] leaves that
+    /// form alone, because our own messages name a config in the same way.
+    pub fn command_output(&self, output: &str) -> String {
+        let mut secrets = find::secrets(output);
+        secrets.extend(find::labelled_secrets(output));
+        self.hide(output, secrets)
+    }
+
+    /// Replaces these places of a text. They may overlap.
+    fn hide(&self, text: &str, mut secrets: Vec<Range<usize>>) -> String {
+        secrets.sort_by_key(|secret| (secret.start, Reverse(secret.end)));
+
         let mut masked = String::with_capacity(text.len());
         let mut done = 0;
         let mut hidden = Vec::new();
-        for secret in find::secrets(text) {
+        for secret in secrets {
             if secret.start < done {
                 done = done.max(secret.end);
                 continue;

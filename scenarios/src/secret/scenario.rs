@@ -32,13 +32,18 @@ impl Scenario {
 
     pub(crate) fn masked_file(&self, mask: &Mask) -> Table {
         let mut file = self.file();
-        file.get_mut("about").into_iter().for_each(|about| rewrite(about, |text| mask.text(text)));
+        if let Some(about) = file.get_mut("about") {
+            rewrite(about, |text| mask.text(text));
+        }
+
         for (_, part) in file.iter_mut().filter(|(name, _)| PARTS.contains(&name.as_str())) {
             let entries = match part {
                 Value::Array(entries) => entries.as_mut_slice(),
                 one => std::slice::from_mut(one),
             };
-            entries.iter_mut().filter_map(Value::as_table_mut).for_each(|entry| mask_entry(entry, mask));
+            for entry in entries.iter_mut().filter_map(Value::as_table_mut) {
+                mask_entry(entry, mask);
+            }
         }
         file
     }
@@ -48,8 +53,16 @@ fn mask_entry(entry: &mut Table, mask: &Mask) {
     for (key, value) in entry {
         match key.as_str() {
             "config" | "producer" | "consumer" | "broker_config" => mask_configs(value, mask),
-            "topic_config" => children(value).for_each(|(_, configs)| mask_configs(configs, mask)),
-            "users" => children(value).for_each(|(_, it)| rewrite(it, |text| mask.config("password", text))),
+            "topic_config" => {
+                for (_, configs) in children(value) {
+                    mask_configs(configs, mask);
+                }
+            }
+            "users" => {
+                for (_, password) in children(value) {
+                    rewrite(password, |text| mask.config("password", text));
+                }
+            }
             "sql" => rewrite(value, |script| mask.sql(script)),
             "exec" | "heal" => rewrite(value, |command| mask.text(command)),
             _ => {}
@@ -58,7 +71,9 @@ fn mask_entry(entry: &mut Table, mask: &Mask) {
 }
 
 fn mask_configs(configs: &mut Value, mask: &Mask) {
-    children(configs).for_each(|(name, value)| rewrite(value, |text| mask.config(name, text)));
+    for (name, value) in children(configs) {
+        rewrite(value, |text| mask.config(name, text));
+    }
 }
 
 fn children(table: &mut Value) -> impl Iterator<Item = (&String, &mut Value)> {

@@ -41,6 +41,26 @@ fn free_text_loses_only_its_secrets() {
     }
 }
 
+#[test]
+fn the_output_of_a_command_also_loses_values_behind_a_colon() {
+    for output in [
+        "user: admin\npassword: §\nhost: b1",
+        "  - name: x\n    clientSecret:   § and §\r\n    type: Opaque",
+        "> Authorization: Bearer §",
+        r#"{user: a, "token": "§", port: 1}"#,
+        "data:\n  private.key: |\n    §\n    §\n  user: a",
+    ] {
+        let masked = Mask::default().command_output(&output.replace('§', "S3CR3T"));
+        assert!(!masked.contains("S3CR3T"), "{masked}");
+        assert!(masked.ends_with(output.rsplit('§').next().unwrap()), "{masked}");
+    }
+
+    let key = format!("ssl.key.pem: {PEM}\nok");
+    assert_eq!(Mask::default().command_output(&key), "ssl.key.pem: (hidden)\nok");
+    let harmless = "status: Running\nEnter password:\ntoken: null\nhttp://host:80/a";
+    assert_eq!(Mask::default().command_output(harmless), harmless);
+}
+
 fn scenario() -> Scenario {
     let text = format!(
         r#"
