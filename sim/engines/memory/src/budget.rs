@@ -6,16 +6,16 @@ use trial_text::format::bytes;
 
 /// A limit on the memory of a command, with all its processes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Budget {
+pub struct MemoryBudget {
     /// The limit.
     pub bytes: u64,
     /// The origin of the limit.
-    pub source: Source,
+    pub source: BudgetSource,
 }
 
-/// The origin of a [`Budget`].
+/// The origin of a [`MemoryBudget`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Source {
+pub enum BudgetSource {
     /// `--max-memory`.
     Flag,
     /// The memory that the machine had available at the start.
@@ -28,33 +28,38 @@ pub enum Source {
     DataSegment,
 }
 
-impl Source {
-    pub(crate) const ALL: [Source; 5] =
-        [Source::Flag, Source::Machine, Source::Container, Source::AddressSpace, Source::DataSegment];
+impl BudgetSource {
+    pub(crate) const ALL: [BudgetSource; 5] = [
+        BudgetSource::Flag,
+        BudgetSource::Machine,
+        BudgetSource::Container,
+        BudgetSource::AddressSpace,
+        BudgetSource::DataSegment,
+    ];
 
     fn name(self) -> &'static str {
         match self {
-            Source::Flag => "--max-memory",
-            Source::Machine => "available on this machine",
-            Source::Container => "available in this container",
-            Source::AddressSpace => "ulimit -v",
-            Source::DataSegment => "ulimit -d",
+            BudgetSource::Flag => "--max-memory",
+            BudgetSource::Machine => "available on this machine",
+            BudgetSource::Container => "available in this container",
+            BudgetSource::AddressSpace => "ulimit -v",
+            BudgetSource::DataSegment => "ulimit -d",
         }
     }
 
     /// Names the way to a larger budget.
     pub fn remedy(self) -> &'static str {
         match self {
-            Source::Flag => "raise --max-memory",
-            Source::Machine => "use a larger machine (--max-memory overrides the budget)",
-            Source::Container => "give the container more memory (--max-memory overrides the budget)",
-            Source::AddressSpace => "raise ulimit -v",
-            Source::DataSegment => "raise ulimit -d",
+            BudgetSource::Flag => "raise --max-memory",
+            BudgetSource::Machine => "use a larger machine (--max-memory overrides the budget)",
+            BudgetSource::Container => "give the container more memory (--max-memory overrides the budget)",
+            BudgetSource::AddressSpace => "raise ulimit -v",
+            BudgetSource::DataSegment => "raise ulimit -d",
         }
     }
 }
 
-impl fmt::Display for Budget {
+impl fmt::Display for MemoryBudget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "the memory budget of {} ({})", bytes(self.bytes), self.source.name())
     }
@@ -63,7 +68,7 @@ impl fmt::Display for Budget {
 /// The process has used up its budget.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("Trial reached {0}; lower or shorten the load, or {remedy}", remedy = .0.source.remedy())]
-pub struct OutOfMemory(pub Budget);
+pub struct OutOfMemory(pub MemoryBudget);
 
 /// Something is known not to fit before it starts.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -78,7 +83,7 @@ pub struct TooLarge {
     /// The estimate.
     pub needed_bytes: u64,
     /// The limit that it exceeds.
-    pub budget: Budget,
+    pub budget: MemoryBudget,
     /// A way to need less.
     pub way_out: &'static str,
 }

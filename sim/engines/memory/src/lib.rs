@@ -13,6 +13,6 @@ mod budget;
 mod system;
 mod watch;
 
-pub use budget::{Budget, OutOfMemory, Source, TooLarge};
+pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 pub use system::limits_address_space;
 pub use watch::{WatchError, admit, budget, is_spent, parallel_max, push, share, spent, watch};

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use rustix::process::{Resource, getrlimit};
 
-use crate::{Budget, Source};
+use crate::{BudgetSource, MemoryBudget};
 
 /// The memory of this process, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -18,11 +18,11 @@ pub(crate) struct Usage {
 
 impl Usage {
     /// Returns the figure to which a limit from `source` applies.
-    pub fn against(self, source: Source) -> u64 {
+    pub fn against(self, source: BudgetSource) -> u64 {
         match source {
-            Source::Flag | Source::Machine | Source::Container => self.resident,
-            Source::AddressSpace => self.address_space,
-            Source::DataSegment => self.data_segment,
+            BudgetSource::Flag | BudgetSource::Machine | BudgetSource::Container => self.resident,
+            BudgetSource::AddressSpace => self.address_space,
+            BudgetSource::DataSegment => self.data_segment,
         }
     }
 }
@@ -55,16 +55,18 @@ pub fn limits_address_space() -> bool {
 }
 
 /// Lists the limits that `ulimit` has set.
-pub(crate) fn resource_limits() -> impl Iterator<Item = Budget> {
-    let limits = [(Resource::As, Source::AddressSpace), (Resource::Data, Source::DataSegment)];
-    limits.into_iter().filter_map(|(limit, source)| Some(Budget { bytes: getrlimit(limit).current?, source }))
+pub(crate) fn resource_limits() -> impl Iterator<Item = MemoryBudget> {
+    let limits = [(Resource::As, BudgetSource::AddressSpace), (Resource::Data, BudgetSource::DataSegment)];
+    limits
+        .into_iter()
+        .filter_map(|(limit, source)| Some(MemoryBudget { bytes: getrlimit(limit).current?, source }))
 }
 
 /// Returns the memory that the machine or the container has left. `root` is the root of the file system.
-pub(crate) fn available(root: &Path) -> Option<Budget> {
+pub(crate) fn available(root: &Path) -> Option<MemoryBudget> {
     let machine = field(&root.join("proc/meminfo"), "MemAvailable:");
-    let machine = machine.map(|kib| Budget { bytes: kib * 1024, source: Source::Machine });
-    let container = left_in_groups(root).map(|bytes| Budget { bytes, source: Source::Container });
+    let machine = machine.map(|kib| MemoryBudget { bytes: kib * 1024, source: BudgetSource::Machine });
+    let container = left_in_groups(root).map(|bytes| MemoryBudget { bytes, source: BudgetSource::Container });
 
     machine.into_iter().chain(container).min_by_key(|budget| budget.bytes)
 }
@@ -135,7 +137,7 @@ fn field(file: &Path, name: &str) -> Option<u64> {
 mod tests {
     use super::*;
 
-    fn available_with(files: &[(&str, &str)]) -> Option<(Source, u64)> {
+    fn available_with(files: &[(&str, &str)]) -> Option<(BudgetSource, u64)> {
         let root = tempfile::tempdir().unwrap();
         for (name, text) in [("proc/meminfo", "MemTotal: 16 kB\nMemAvailable:   8 kB\n")].iter().chain(files)
         {
@@ -153,7 +155,7 @@ mod tests {
             ("sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n"),
             ("sys/fs/cgroup/memory.max", "max\n"),
         ];
-        assert_eq!(available_with(&files), Some((Source::Machine, 8_192)));
+        assert_eq!(available_with(&files), Some((BudgetSource::Machine, 8_192)));
     }
 
     #[test]
@@ -166,7 +168,7 @@ mod tests {
             ("sys/fs/cgroup/pod/memory.current", "4900\n"),
             ("sys/fs/cgroup/pod/memory.stat", "anon 900\ninactive_file 3000\nactive_file 1000\n"),
         ];
-        assert_eq!(available_with(&files), Some((Source::Container, 4_100)));
+        assert_eq!(available_with(&files), Some((BudgetSource::Container, 4_100)));
     }
 
     #[test]
@@ -177,6 +179,6 @@ mod tests {
             ("sys/fs/cgroup/memory/memory.usage_in_bytes", "700\n"),
             ("sys/fs/cgroup/memory/memory.stat", "inactive_file 1\ntotal_inactive_file 200\n"),
         ];
-        assert_eq!(available_with(&files), Some((Source::Container, 2_500)));
+        assert_eq!(available_with(&files), Some((BudgetSource::Container, 2_500)));
     }
 }

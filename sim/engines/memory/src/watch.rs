@@ -8,7 +8,7 @@ use std::time::Duration;
 use std::{io, thread};
 
 use crate::system::{self, Statm, Usage};
-use crate::{Budget, OutOfMemory, Source, TooLarge};
+use crate::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 
 /// Tells a child process its part of the budget: its bytes, the budget's bytes and the budget's source.
 const SHARE: &str = "TRIAL_MEMORY_SHARE";
@@ -27,7 +27,7 @@ const SLEEP_MAX: Duration = Duration::from_millis(250);
 
 static WATCH: OnceLock<Watch> = OnceLock::new();
 /// The limit that was reached first. It stays set, because the allocator does not return freed memory at once.
-static SPENT: OnceLock<Budget> = OnceLock::new();
+static SPENT: OnceLock<MemoryBudget> = OnceLock::new();
 /// True once [`SPENT`] is set.
 static IS_SPENT: AtomicBool = AtomicBool::new(false);
 
@@ -51,18 +51,18 @@ struct Watch {
 /// A budget, as it applies to this process.
 #[derive(Clone, Copy, Debug)]
 struct Limit {
-    budget: Budget,
+    budget: MemoryBudget,
     /// This process's part of the budget.
     bytes: u64,
 }
 
 impl Limit {
-    fn whole(budget: Budget) -> Limit {
+    fn whole(budget: MemoryBudget) -> Limit {
         Limit { budget, bytes: budget.bytes }
     }
 
     fn is_on_address_space(self) -> bool {
-        matches!(self.budget.source, Source::AddressSpace | Source::DataSegment)
+        matches!(self.budget.source, BudgetSource::AddressSpace | BudgetSource::DataSegment)
     }
 
     /// The usage at which runs stop.
@@ -75,10 +75,10 @@ impl Limit {
     fn end(self) -> u64 {
         match self.budget.source {
             // Nobody kills the process at this limit, and a report is worth passing it for a moment.
-            Source::Flag => self.bytes.saturating_add(self.bytes / 4),
-            Source::Machine | Source::Container => self.bytes - self.bytes / 50,
+            BudgetSource::Flag => self.bytes.saturating_add(self.bytes / 4),
+            BudgetSource::Machine | BudgetSource::Container => self.bytes - self.bytes / 50,
             // The kernel enforces these.
-            Source::AddressSpace | Source::DataSegment => u64::MAX,
+            BudgetSource::AddressSpace | BudgetSource::DataSegment => u64::MAX,
         }
     }
 
@@ -99,7 +99,8 @@ pub fn watch(flag: Option<u64>, give_up: fn(OutOfMemory) -> !) -> Result<(), Wat
     };
 
     let available = system::available(Path::new("/"));
-    let given = flag.map(|bytes| Limit::whole(Budget { bytes, source: Source::Flag })).or_else(inherited);
+    let given =
+        flag.map(|bytes| Limit::whole(MemoryBudget { bytes, source: BudgetSource::Flag })).or_else(inherited);
     // A larger budget than the system shows is the user's decision: there may be swap space.
     let available = available.filter(|available| given.is_none_or(|given| given.bytes <= available.bytes));
     let of_system = available.into_iter().chain(system::resource_limits()).map(Limit::whole);
@@ -118,8 +119,8 @@ fn inherited() -> Option<Limit> {
     let numbers: Vec<u64> = text.split(' ').map_while(|number| number.parse().ok()).collect();
     let [bytes, whole, source] = numbers[..] else { return None };
 
-    let source = Source::ALL.into_iter().find(|known| *known as u64 == source)?;
-    Some(Limit { bytes, budget: Budget { bytes: whole, source } })
+    let source = BudgetSource::ALL.into_iter().find(|known| *known as u64 == source)?;
+    Some(Limit { bytes, budget: MemoryBudget { bytes: whole, source } })
 }
 
 impl Watch {
@@ -148,13 +149,13 @@ impl Watch {
     }
 
     /// Returns the limit that allows the least resident memory, and that amount.
-    fn tightest(&self) -> Option<(Budget, u64)> {
+    fn tightest(&self) -> Option<(MemoryBudget, u64)> {
         let usage = self.usage();
         self.limits.iter().map(|limit| (limit.budget, limit.resident_max(usage))).min_by_key(|(_, max)| *max)
     }
 }
 
-fn spend(budget: Budget) {
+fn spend(budget: MemoryBudget) {
     SPENT.get_or_init(|| budget);
     IS_SPENT.store(true, Ordering::Release);
 }
@@ -171,7 +172,7 @@ pub fn spent() -> Option<OutOfMemory> {
 }
 
 /// Returns the tightest limit on this process.
-pub fn budget() -> Option<Budget> {
+pub fn budget() -> Option<MemoryBudget> {
     Some(WATCH.get()?.tightest()?.0)
 }
 
@@ -210,7 +211,9 @@ fn claim(bytes: u64) -> bool {
         let usage = watch.usage();
         let passed =
             |limit: &&Limit| usage.against(limit.budget.source).saturating_add(bytes) >= limit.stop();
-        watch.limits.iter().filter(passed).for_each(|limit| spend(limit.budget));
+        for limit in watch.limits.iter().filter(passed) {
+            spend(limit.budget);
+        }
     }
 
     !is_spent()
