@@ -1,6 +1,8 @@
 //! A blocking admin client for inspecting an external cluster and managing a run's topics and groups.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use crate::connect::Reactor;
 use crate::connections::Connections;
@@ -100,6 +102,12 @@ impl ClusterAdmin {
         let runtime = Reactor::new().map_err(|error| ClusterError::Io(error.to_string()))?;
         let (info, connections) = runtime.block_on(Connections::open(bootstrap, security))?;
         Ok(ClusterAdmin { info, connections, runtime })
+    }
+
+    /// Limits the waits for `controller_mutation_rate` while `interrupt` is set: a creation ends at once, and a
+    /// deletion within seconds. The topics that were still waiting then fail with the quota's error.
+    pub fn stop_waiting_on(&mut self, interrupt: Arc<AtomicBool>) {
+        self.connections.interrupt = interrupt;
     }
 
     /// The metadata fetched on connect.

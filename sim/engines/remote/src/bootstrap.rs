@@ -47,12 +47,14 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
         }
         None => address.split_once(':').unwrap_or((address, "")),
     };
+
     if host.is_empty() {
         return Err("the host is missing; write HOST:PORT".to_owned());
     }
     if let Some(odd) = host.chars().find(|c| !c.is_alphanumeric() && !"-._:%".contains(*c)) {
         return Err(format!("a host name cannot contain {odd:?}"));
     }
+
     let port = match port {
         "" => PORT,
         port => match port.parse() {

@@ -33,10 +33,12 @@ impl Trust {
         let to_check = to_check("ssl.truststore.password", self.password.as_ref());
         // Certificates have no passwords of their own.
         let to_check = [to_check.as_str(), ""];
+
         if let Some(entry) = &self.inside {
             return store::authorities(entry.value.as_bytes(), None)
                 .map_err(|error| refused(entry, None, &error, to_check));
         }
+
         // In librdkafka, `probe` selects the system CA certificates.
         let Some(entry) = self.location.as_ref().filter(|entry| entry.value != "probe") else {
             return system_authorities();
@@ -49,6 +51,7 @@ impl Trust {
                 files.filter_map(|file| Some(file.ok()?.path())).filter(|file| file.is_file()).collect()
             }
         };
+
         let mut found = Vec::new();
         for file in &files {
             let bytes = read(file).map_err(|what| at(entry, what))?;
@@ -58,6 +61,7 @@ impl Trust {
                 Err(error) => return Err(refused(entry, Some(file), &error, to_check)),
             }
         }
+
         if found.is_empty() {
             return Err(at(entry, format_args!("there is no certificate in {}", path.display())));
         }
@@ -124,13 +128,15 @@ impl IdentitySettings {
     /// Loads the certificate chain and private key.
     pub fn open(&self) -> Result<Identity, Malformed> {
         let value = |entry: &Option<Entry>| entry.as_ref().map(|entry| entry.value.clone());
-        let (store, key) = (value(&self.password), value(&self.key_password));
+        let store = value(&self.password);
+        let key = value(&self.key_password);
         let passwords = Passwords { store: store.as_deref(), key: key.as_deref() };
         let names = [
             to_check("ssl.keystore.password", self.password.as_ref()),
             to_check("ssl.key.password", self.key_password.as_ref()),
         ];
         let names = [names[0].as_str(), names[1].as_str()];
+
         let (bytes, file) = contents(&self.entry)?;
         let Some(entry) = &self.key else {
             return store::identity(&bytes, passwords).map_err(|error| {
@@ -146,6 +152,7 @@ impl IdentitySettings {
                 refused(&self.entry, file, error, names)
             });
         };
+
         let (key, key_file) = contents(entry)?;
         store::pem_identity(&bytes, &key, passwords.key).map_err(|error| match error {
             StoreError::KeyPassword | StoreError::Empty("private key") => {

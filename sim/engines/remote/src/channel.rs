@@ -14,7 +14,7 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, ol
 
 use crate::connect::{Stream, reach, secure};
 use crate::error::{ConnectFailure, classify_tls_error};
-use crate::login::{Broker, Session};
+use crate::login::{Broker, SaslSession};
 use crate::security::Security;
 use crate::tls::ClientTls;
 
@@ -46,7 +46,7 @@ pub(super) struct Channel {
     received: BytesMut,
     correlation_id: i32,
     /// The login, if it must be renewed.
-    session: Option<Session>,
+    session: Option<SaslSession>,
     /// The APIs and features the broker supports.
     pub about: ApiVersionsResponse,
 }
@@ -59,6 +59,7 @@ impl Channel {
         let secured = timeout(SETUP_TIMEOUT, secure(to, stream, tls)).await;
         let stream = match secured.unwrap_or(Err(ConnectFailure::TimedOut(SETUP_TIMEOUT))) {
             Err(ConnectFailure::NoTls | ConnectFailure::TimedOut(_)) => {
+                // A request without TLS tells a plaintext listener from a port that is not Kafka's.
                 let plain =
                     Channel::begin(reach(to, PROBE_TIMEOUT).await.map(Stream::Plain)?, PROBE_TIMEOUT).await;
                 let closed = || {
@@ -70,6 +71,7 @@ impl Channel {
             }
             stream => stream?,
         };
+
         let mut channel = match Channel::begin(stream, SETUP_TIMEOUT).await {
             Ok(channel) => channel,
             Err(why) if tls.is_none() && speaks_tls(to, &why).await => {
@@ -81,8 +83,9 @@ impl Channel {
             let what = "this is the port of a KRaft controller; use the port of a broker";
             return Err(ConnectFailure::Version(what.to_owned()));
         }
+
         match &security.login {
-            Some(login) => channel.session = Session::begin(login, &to.host, &mut channel).await?,
+            Some(login) => channel.session = SaslSession::begin(login, &to.host, &mut channel).await?,
             None => {
                 // ApiVersions is allowed before authentication, so use Metadata to detect whether SASL is
                 // required.
@@ -185,7 +188,7 @@ impl Channel {
     }
 
     /// Gives up the connection, with its login if that must be renewed.
-    pub fn into_parts(self) -> (Stream, Option<Session>) {
+    pub fn into_parts(self) -> (Stream, Option<SaslSession>) {
         (self.stream, self.session)
     }
 }

@@ -6,7 +6,7 @@ use trial_wire::StrBytes;
 use trial_wire::messages::DescribeConfigsRequest;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 
-use crate::cluster::ClusterAdmin;
+use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, answer};
 use crate::error::ClusterError;
 

@@ -1,6 +1,8 @@
 //! The admin client's pool of broker connections.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
@@ -8,8 +10,8 @@ use trial_node::Endpoint;
 use trial_wire::messages::{ApiVersionsResponse, DescribeLogDirsRequest, MetadataRequest, MetadataResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
+use crate::admin::{BrokerInfo, ClusterInfo, LogDir, TopicInfo};
 use crate::channel::Channel;
-use crate::cluster::{BrokerInfo, ClusterInfo, LogDir, TopicInfo};
 use crate::error::{ClusterError, ConnectError};
 use crate::security::Security;
 use crate::software::Software;
@@ -44,6 +46,8 @@ pub(super) struct Connections {
     pub about: ApiVersionsResponse,
     /// The topics that this client may have created and has not deleted.
     pub created: Vec<String>,
+    /// Set when the user no longer wants to wait.
+    pub interrupt: Arc<AtomicBool>,
     open: BTreeMap<i32, Channel>,
 }
 
@@ -52,24 +56,27 @@ impl Connections {
         bootstrap: &[Endpoint],
         security: &Security,
     ) -> Result<(ClusterInfo, Connections), ClusterError> {
-        let mut first = first_of(bootstrap, security).await?;
+        let (address, mut channel) = first_of(bootstrap, security).await?;
         let lost = |cause| {
-            let error = ConnectError { to: first.0.clone(), cause };
+            let error = ConnectError { to: address.clone(), cause };
             ClusterError::Lost { what: "fetch cluster metadata".to_owned(), error }
         };
-        let metadata = first.1.ask(&MetadataRequest::default().with_topics(None).into()).await;
+        let metadata = channel.ask(&MetadataRequest::default().with_topics(None).into()).await;
         let ResponseKind::Metadata(metadata) = metadata.map_err(lost)? else {
             unreachable!("response type matches the request")
         };
-        let info = cluster_info(&metadata, Software::of(&first.1.about));
+
+        let info = cluster_info(&metadata, Software::of(&channel.about));
         let mut connections = Connections {
             security: security.clone(),
             brokers: info.brokers.iter().map(|broker| (broker.id, broker.endpoint.clone())).collect(),
             controller: metadata.controller_id.0,
-            about: first.1.about,
+            about: channel.about,
             created: Vec::new(),
+            interrupt: Arc::default(),
             open: BTreeMap::new(),
         };
+
         let mut others = JoinSet::new();
         for (broker, to) in connections.brokers.clone() {
             let security = security.clone();
@@ -77,6 +84,7 @@ impl Connections {
                 (broker, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
             });
         }
+
         let mut unreachable = BTreeMap::new();
         while let Some(opened) = others.join_next().await {
             match opened.expect("the connect task does not panic") {
@@ -84,6 +92,7 @@ impl Connections {
                 (broker, Err(error)) => drop(unreachable.insert(broker, error)),
             }
         }
+
         match unreachable.pop_first() {
             Some((broker, error)) => Err(ClusterError::Advertised { broker, error }),
             None => Ok((info, connections)),
@@ -115,6 +124,11 @@ impl Connections {
         let answer = channel.ask(body).await.map_err(lost)?;
         self.open.insert(broker, channel);
         Ok(answer)
+    }
+
+    /// Closes the connection to a broker. The next request opens another.
+    pub fn disconnect(&mut self, broker: i32) {
+        self.open.remove(&broker);
     }
 
     /// Returns true if the broker is connected and supports the API.
@@ -196,7 +210,9 @@ fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterInfo 
         leaderless: topic.partitions.iter().filter(|partition| partition.leader_id.0 < 0).count() as u32,
         internal: topic.is_internal,
     });
-    let (mut brokers, mut topics) = (brokers.collect::<Vec<_>>(), topics.collect::<Vec<_>>());
+
+    let mut brokers: Vec<_> = brokers.collect();
+    let mut topics: Vec<_> = topics.collect();
     brokers.sort_unstable_by_key(|broker| broker.id);
     topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
     ClusterInfo { cluster_id: text(metadata.cluster_id.as_ref()), software, brokers, topics }
@@ -209,6 +225,7 @@ fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brok
         None if security.tls.is_some() => "the client certificate's principal".to_owned(),
         None => "User:ANONYMOUS".to_owned(),
     };
+
     let hint = match code {
         Some(ErrorCode::TopicAuthorizationFailed) => {
             format!(
@@ -243,6 +260,7 @@ fn why(code: Option<ErrorCode>, message: Option<&str>, security: &Security, brok
         Some(ErrorCode::PolicyViolation) => "a cluster policy forbids it".to_owned(),
         _ => String::new(),
     };
+
     match (hint.is_empty(), message) {
         (false, Some(message)) => format!("{hint} (the cluster says: {message})"),
         (false, None) => hint,

@@ -10,7 +10,7 @@ use tokio_rustls::rustls::{self, AlertDescription, CertificateError, InvalidMess
 use trial_node::Endpoint;
 use trial_wire::ErrorCode;
 
-use crate::trust::{Refusal, date};
+use crate::trust::{CertificateRefusal, date};
 
 /// A failed or lost connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -252,7 +252,7 @@ fn certificate(error: &CertificateError) -> String {
                  ssl.endpoint.identification.algorithm to an empty value"
             )
         }
-        CertificateError::Other(other) => match other.0.downcast_ref::<Refusal>() {
+        CertificateError::Other(other) => match other.0.downcast_ref::<CertificateRefusal>() {
             Some(refusal) => refusal.to_string(),
             None => format!("cannot be used: {other}"),
         },

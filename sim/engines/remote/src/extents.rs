@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Offset, TopicPartition};
 use trial_wire::messages::DescribeLogDirsRequest;
 
-use crate::cluster::ClusterAdmin;
+use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, answer};
 use crate::error::ClusterError;
 use crate::offsets::{EARLIEST, LATEST};

@@ -68,7 +68,8 @@ impl Sockets {
         }
 
         let channel = Channel::open(to, &self.security).await?;
-        let (errors, to) = (self.errors.clone(), to.clone());
+        let errors = self.errors.clone();
+        let to = to.clone();
         hand_over(channel, move |cause| note(&errors, to, cause))
     }
 }

@@ -1,19 +1,23 @@
 //! Access to an external Kafka cluster.
 //!
+//! - [`RemoteCluster`] is a command's way to a cluster: its temporary topics and groups, and their [`Cleanup`].
 //! - [`Remote`] is the fabric on which a [`Driver`](trial_net::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
 //! - [`inspect`] quickly checks that the cluster is reachable and describes it.
-//! - [`ClusterAdmin`] creates and cleans up topics, and reports free disk space.
+//! - [`ClusterAdmin`] sends blocking admin requests.
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
 //! - [`Survey`] holds the configs, quotas and groups that [`ClusterAdmin::survey`] reads.
 //! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 
+mod address;
+mod admin;
 mod alarm;
 mod bootstrap;
 mod certificates;
 mod channel;
+mod cleanup;
 mod cluster;
 mod configs;
 mod connect;
@@ -28,20 +32,25 @@ mod offsets;
 mod policy;
 mod security;
 mod software;
+mod space;
 mod store;
 mod survey;
 mod tls;
 mod topics;
 mod trust;
 
+pub use address::ClusterAddress;
+pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, NewTopic, TopicInfo, inspect};
 pub use bootstrap::bootstrap;
-pub use cluster::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, NewTopic, TopicInfo, inspect};
+pub use cleanup::{Cleanup, Leftover};
+pub use cluster::{CLEANUP_PATIENCE, RemoteCluster, prefix};
 pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use extents::{LogExtent, LogExtents};
 pub use fabric::Remote;
 pub use needs::Needs;
-pub use security::{ClientProperties, PropertiesError, Property, Security};
+pub use security::{ClientProperties, ClientProperty, PropertiesError, Security};
 pub use software::Software;
+pub use space::{BrokerSpace, FreeSpace};
 pub use survey::{GroupInfo, QuotaInfo, Survey};
 pub use tls::ClientTls;
 pub use trial_net::pushback::{Pushback, Refusal, Throttles};

@@ -88,7 +88,7 @@ pub(super) trait Broker {
 }
 
 /// The login of one connection, which the broker ends after a time.
-pub(super) struct Session {
+pub(super) struct SaslSession {
     login: Login,
     host: String,
     began: Instant,
@@ -96,13 +96,13 @@ pub(super) struct Session {
     lasts: Duration,
 }
 
-impl Session {
+impl SaslSession {
     /// Logs in. Returns a session if the login must be renewed.
     pub async fn begin(
         login: &Login,
         host: &str,
         broker: &mut impl Broker,
-    ) -> Result<Option<Session>, ConnectFailure> {
+    ) -> Result<Option<SaslSession>, ConnectFailure> {
         handshake(login.mechanism(), broker).await?;
         let accepted = match login {
             Login::Password(password) => password.authenticate(broker).await?,
@@ -114,19 +114,19 @@ impl Session {
         // As in Java, the jitter spreads connections over 85 to 95% of the lifetime.
         let permille = 850 + (random()? % 101) as u64;
         let lasts = Duration::from_micros(lifetime_ms.saturating_mul(permille));
-        Ok(Some(Session { login: login.clone(), host: host.to_owned(), began: Instant::now(), lasts }))
+        Ok(Some(SaslSession { login: login.clone(), host: host.to_owned(), began: Instant::now(), lasts }))
     }
 
-    /// Returns true if the next request must wait for [`Session::renew`]. An idle connection needs no renewal:
+    /// Returns true if the next request must wait for [`SaslSession::renew`]. An idle connection needs no renewal:
     /// a broker accepts one after the session's end too.
     pub fn is_due(&self) -> bool {
         self.began.elapsed() >= self.lasts
     }
 
     /// Logs in again on the same connection.
-    pub async fn renew(&self, broker: &mut impl Broker) -> Result<Option<Session>, ConnectFailure> {
+    pub async fn renew(&self, broker: &mut impl Broker) -> Result<Option<SaslSession>, ConnectFailure> {
         tokio::time::sleep(RENEWAL_GAP.saturating_sub(self.began.elapsed())).await;
-        Session::begin(&self.login, &self.host, broker).await
+        SaslSession::begin(&self.login, &self.host, broker).await
     }
 }
 

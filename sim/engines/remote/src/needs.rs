@@ -11,7 +11,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-use crate::cluster::ClusterAdmin;
+use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, POLL_INTERVAL, answer, text};
 use crate::error::ClusterError;
 use crate::groups::{GROUP, LEAVE_EPOCH};

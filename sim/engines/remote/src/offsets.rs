@@ -10,7 +10,7 @@ use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use trial_wire::messages::{BrokerId, GroupId, ListOffsetsRequest, OffsetCommitRequest, OffsetFetchRequest};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
-use crate::cluster::ClusterAdmin;
+use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, answer, text};
 use crate::error::ClusterError;
 use crate::groups::GROUP;
@@ -59,6 +59,7 @@ impl Connections {
         let what = if timestamp == LATEST { "list end offsets" } else { "list start offsets" };
         let request = metadata_of(topics);
         let answer = answer!(self.ask(self.controller, what, &request.into()).await?, Metadata);
+
         let mut by_leader: BTreeMap<i32, BTreeMap<TopicName, Vec<ListOffsetsPartition>>> = BTreeMap::new();
         for topic in answer.topics {
             if topic.error_code != 0 {
@@ -75,17 +76,20 @@ impl Connections {
                 of_leader.entry(name.clone()).or_default().push(asked);
             }
         }
+
         let mut ends = Offsets::new();
         for (leader, topics) in by_leader {
             if leader < 0 {
                 return Err(self.refused(what.to_owned(), ErrorCode::LeaderNotAvailable.code(), None));
             }
+
             let topics = topics.into_iter().map(|(name, partitions)| {
                 ListOffsetsTopic::default().with_name(name).with_partitions(partitions)
             });
             let request =
                 ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(topics.collect());
             let answer = answer!(self.ask(leader, what, &request.into()).await?, ListOffsets);
+
             for (topic, partition) in
                 answer.topics.iter().flat_map(|topic| topic.partitions.iter().map(move |p| (topic, p)))
             {

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use trial_wire::ErrorCode;
 
-use crate::cluster::NewTopic;
+use crate::admin::NewTopic;
 use crate::connections::{Connections, answer};
 use crate::error::ClusterError;
-use crate::topics::{Change, Outcome, metadata_of};
+use crate::topics::{TopicChange, TopicResult, metadata_of};
 
 /// The replication factor that stands for the cluster's default (KIP-464).
 const DEFAULT_FACTOR: i16 = -1;
@@ -24,7 +24,7 @@ struct Accepted {
     dropped: Vec<String>,
 }
 
-fn objects_to_settings(outcome: &Outcome) -> bool {
+fn objects_to_settings(outcome: &TopicResult) -> bool {
     use ErrorCode::{InvalidConfig, InvalidReplicationFactor, InvalidRequest, PolicyViolation};
     matches!(outcome.error, Some(PolicyViolation | InvalidConfig | InvalidReplicationFactor | InvalidRequest))
 }
@@ -130,9 +130,9 @@ impl Connections {
 
     /// Returns the cluster's reason against the topic's settings, if it has one.
     async fn objection(&mut self, topic: &NewTopic) -> Result<Option<String>, ClusterError> {
-        let outcomes = self.change(Change::Validate(std::slice::from_ref(topic))).await?;
+        let outcomes = self.change(TopicChange::Validate(std::slice::from_ref(topic))).await?;
         match outcomes.iter().find(|outcome| objects_to_settings(outcome)) {
-            Some(Outcome { message: Some(message), .. }) => {
+            Some(TopicResult { message: Some(message), .. }) => {
                 Ok(Some(message.trim_end_matches('.').to_owned()))
             }
             Some(_) => Ok(Some("it gives no reason".to_owned())),

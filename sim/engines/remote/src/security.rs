@@ -56,7 +56,8 @@ impl Security {
         };
         let module = if *mechanism == SaslMechanism::Plain { "Plain" } else { "Scram" };
         let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
-        let (username, password) = (quoted(username), quoted(password));
+        let username = quoted(username);
+        let password = quoted(password);
         let jaas = format!("{module}LoginModule required username=\"{username}\" password=\"{password}\";");
         let configs = [
             ("security.protocol", "SASL_PLAINTEXT"),
@@ -75,12 +76,12 @@ pub struct ClientProperties {
     /// `bootstrap.servers`, if set.
     pub bootstrap: Option<Vec<Endpoint>>,
     /// All other properties, to be passed to producers and consumers.
-    pub rest: BTreeMap<String, Property>,
+    pub rest: BTreeMap<String, ClientProperty>,
 }
 
 /// A property that this module does not use.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Property {
+pub struct ClientProperty {
     /// The value.
     pub value: String,
     /// The line number, counting from 1.
@@ -274,7 +275,7 @@ impl Reader {
             if is_ours(&name) {
                 return Err(unknown(&entry));
             }
-            rest.insert(name, Property { value: entry.value, line: entry.line });
+            rest.insert(name, ClientProperty { value: entry.value, line: entry.line });
         }
         Ok(ClientProperties { security: Security { tls, login }, bootstrap, rest })
     }
@@ -306,6 +307,7 @@ impl Reader {
         if !wanted {
             return Ok(None);
         }
+
         let versions = match &versions {
             None => Versions::default(),
             Some(entry) => Versions::parse(&entry.value).map_err(|what| at(entry, what))?,
@@ -314,6 +316,7 @@ impl Reader {
             None => Suites::default(),
             Some(entry) => Suites::parse(&entry.value).map_err(|what| at(entry, what))?,
         };
+
         let checked = match (&verifies, &names) {
             (Some(entry), _) if entry.value.eq_ignore_ascii_case("false") => Verification::Nothing,
             (Some(entry), _) if !entry.value.eq_ignore_ascii_case("true") => {
@@ -328,11 +331,13 @@ impl Reader {
             },
             _ => Verification::All,
         };
+
         let authorities = if checked == Verification::Nothing { Vec::new() } else { trust.open()? };
         let (identity, line) = match identity {
             None => (None, 0),
             Some(settings) => (Some(settings.open()?), settings.entry.line),
         };
+
         let tls = ClientTls::new(authorities, checked, identity, &versions, &suites);
         tls.map(Some).map_err(|what| Malformed { line, what })
     }

@@ -11,7 +11,7 @@ use trial_wire::messages::{
 };
 use trial_wire::{ApiKey, StrBytes, TopicName};
 
-use crate::cluster::{ClusterAdmin, ClusterInfo};
+use crate::admin::{ClusterAdmin, ClusterInfo};
 use crate::configs::TOPIC;
 use crate::connections::{Connections, answer, text};
 use crate::error::ClusterError;
@@ -76,8 +76,10 @@ impl ClusterAdmin {
     /// Reads as much about the cluster as this client may see.
     pub fn survey(&mut self) -> Survey {
         let info = self.info().clone();
-        let (runtime, cluster) = (&self.runtime, &mut self.connections);
+        let runtime = &self.runtime;
+        let cluster = &mut self.connections;
         let mut unread = Vec::new();
+
         let mut groups = or_empty(runtime.block_on(cluster.consumer_groups()), &mut unread);
         let mut survey = Survey {
             assignments: or_empty(runtime.block_on(cluster.assignments()), &mut unread),
@@ -90,6 +92,7 @@ impl ClusterAdmin {
             info,
             unread,
         };
+
         for group in groups.iter_mut().filter(|group| group.topics.is_empty()) {
             let offsets = or_empty(self.committed_offsets(&group.id), &mut survey.unread);
             group.topics = offsets.keys().map(|tp| tp.topic.to_string()).collect();
@@ -138,7 +141,8 @@ impl Connections {
         info: &ClusterInfo,
         unread: &mut Vec<ClusterError>,
     ) -> Result<BTreeMap<String, Configs>, ClusterError> {
-        let (mut configs, mut refusals) = (BTreeMap::new(), Vec::new());
+        let mut configs = BTreeMap::new();
+        let mut refusals = Vec::new();
         for topics in info.topics.chunks(TOPICS_PER_REQUEST) {
             let resources = topics.iter().map(|topic| resource(TOPIC, &topic.name)).collect();
             let request = DescribeConfigsRequest::default().with_resources(resources).into();
@@ -198,7 +202,8 @@ impl Connections {
             let request = ListGroupsRequest::default().into();
             let listed = answer!(self.ask(broker, "list groups", &request).await?, ListGroups);
             self.accepted("list groups", listed.error_code)?;
-            let (mut modern, mut classic) = (Vec::new(), Vec::new());
+            let mut modern = Vec::new();
+            let mut classic = Vec::new();
             for group in
                 listed.groups.into_iter().filter(|g| matches!(g.protocol_type.as_str(), "consumer" | ""))
             {

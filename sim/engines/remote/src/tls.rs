@@ -99,6 +99,7 @@ impl ClientTls {
         let config = config
             .map_err(|_| "no suite in ssl.cipher.suites works with ssl.enabled.protocols".to_owned())?;
         let config = config.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+
         let has_certificate = identity.is_some();
         let config = match identity {
             None => config.with_no_client_auth(),
@@ -109,13 +110,14 @@ impl ClientTls {
                     }
                     rustls::Error::General(_) => {
                         "the key does not match the certificate or is unsupported; use RSA with \
-                                                  at least 2048 bits, ECDSA P-256 or P-384, or Ed25519"
+                         at least 2048 bits, ECDSA P-256 or P-384, or Ed25519"
                             .to_owned()
                     }
                     error => format!("certificate and key cannot be used: {error}"),
                 })?
             }
         };
+
         Ok(ClientTls { connector: TlsConnector::from(Arc::new(config)), has_certificate })
     }
 

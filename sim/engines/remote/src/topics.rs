@@ -1,5 +1,6 @@
 //! Creates and deletes topics on an external cluster.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
@@ -10,17 +11,19 @@ use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest, MetadataRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use crate::cluster::NewTopic;
+use crate::admin::NewTopic;
 use crate::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer, text};
 use crate::error::ClusterError;
 
 /// The longest that one change waits for `controller_mutation_rate`. At one partition a second, that pays
 /// for 900 partitions.
 const THROTTLED_MAX: Duration = Duration::from_secs(15 * 60);
+/// The longest that a deletion still waits after an interrupt.
+const INTERRUPTED_DELETION_MAX: Duration = Duration::from_secs(5);
 
 /// A request to the controller about several topics.
 #[derive(Clone, Copy)]
-pub(super) enum Change<'a> {
+pub(super) enum TopicChange<'a> {
     Create(&'a [NewTopic]),
     /// Asks if the topics could be created.
     Validate(&'a [NewTopic]),
@@ -28,25 +31,25 @@ pub(super) enum Change<'a> {
 }
 
 /// The controller's answer about one topic.
-pub(super) struct Outcome {
+pub(super) struct TopicResult {
     pub topic: String,
     pub error: Option<ErrorCode>,
     pub message: Option<StrBytes>,
 }
 
-impl Change<'_> {
+impl TopicChange<'_> {
     /// Builds the request for the topics that are not `done`.
-    fn request(self, done: &[Outcome]) -> RequestKind {
+    fn request(self, done: &[TopicResult]) -> RequestKind {
         let is_open = |name: &str| done.iter().all(|outcome| outcome.topic != name);
         let timeout_ms = CHANGE_MAX.as_millis() as i32;
 
         match self {
-            Change::Create(topics) | Change::Validate(topics) => CreateTopicsRequest::default()
+            TopicChange::Create(topics) | TopicChange::Validate(topics) => CreateTopicsRequest::default()
                 .with_topics(topics.iter().filter(|topic| is_open(&topic.name)).map(creatable).collect())
-                .with_validate_only(matches!(self, Change::Validate(_)))
+                .with_validate_only(matches!(self, TopicChange::Validate(_)))
                 .with_timeout_ms(timeout_ms)
                 .into(),
-            Change::Delete(names) => {
+            TopicChange::Delete(names) => {
                 let names = names.iter().filter(|name| is_open(name));
                 let topics = names.map(|name| DeleteTopicState::default().with_name(Some(topic_name(name))));
                 DeleteTopicsRequest::default()
@@ -65,7 +68,10 @@ impl Connections {
     }
 
     /// Asks for the topics, and remembers those that may exist now.
-    pub(super) async fn ask_to_create(&mut self, topics: &[NewTopic]) -> Result<Vec<Outcome>, ClusterError> {
+    pub(super) async fn ask_to_create(
+        &mut self,
+        topics: &[NewTopic],
+    ) -> Result<Vec<TopicResult>, ClusterError> {
         if topics.is_empty() {
             return Ok(Vec::new());
         }
@@ -73,14 +79,14 @@ impl Connections {
         // The topics may come into being although the answer is lost.
         let earlier = self.created.len();
         self.created.extend(topics.iter().map(|topic| topic.name.clone()));
-        let outcomes = self.change(Change::Create(topics)).await?;
+        let outcomes = self.change(TopicChange::Create(topics)).await?;
 
         self.created.splice(earlier.., may_exist(&outcomes));
         Ok(outcomes)
     }
 
     /// Waits for the leaders of new topics. If one topic has failed, deletes the others.
-    pub(super) async fn finish_creation(&mut self, outcomes: &[Outcome]) -> Result<(), ClusterError> {
+    pub(super) async fn finish_creation(&mut self, outcomes: &[TopicResult]) -> Result<(), ClusterError> {
         let created = may_exist(outcomes);
         let result = match self.first_failure("create", outcomes) {
             Ok(()) => self.await_leaders(&created).await,
@@ -95,21 +101,30 @@ impl Connections {
     }
 
     pub async fn delete_topics(&mut self, names: &[String]) -> Result<(), ClusterError> {
+        let failures = self.ask_to_delete(names).await?;
+        self.first_failure("delete", &failures)
+    }
+
+    /// Deletes topics, and returns the results of those that stay.
+    pub(super) async fn ask_to_delete(&mut self, names: &[String]) -> Result<Vec<TopicResult>, ClusterError> {
         if names.is_empty() {
-            return Ok(());
+            return Ok(Vec::new());
         }
-        let mut stay = self.change(Change::Delete(names)).await?;
+        let mut stay = self.change(TopicChange::Delete(names)).await?;
         stay.retain(|outcome| !matches!(outcome.error, None | Some(ErrorCode::UnknownTopicOrPartition)));
 
         self.created
             .retain(|name| !names.contains(name) || stay.iter().any(|outcome| outcome.topic == *name));
-        self.first_failure("delete", &stay)
+        Ok(stay)
     }
 
     /// Sends a change until each topic has a final answer. It waits out quotas (KIP-599) and follows the
-    /// controller, as Java's admin client does.
-    pub(super) async fn change(&mut self, change: Change<'_>) -> Result<Vec<Outcome>, ClusterError> {
-        let what = if matches!(change, Change::Delete(_)) { "delete topics" } else { "create topics" };
+    /// controller, as Java's admin client does. If it has to give up, the latest answers stand.
+    pub(super) async fn change(&mut self, change: TopicChange<'_>) -> Result<Vec<TopicResult>, ClusterError> {
+        let (what, mut grace) = match change {
+            TopicChange::Delete(_) => ("delete topics", INTERRUPTED_DELETION_MAX),
+            _ => ("create topics", Duration::ZERO),
+        };
         let began = Instant::now();
         let mut throttled = Duration::ZERO;
         let mut done = Vec::new();
@@ -119,32 +134,52 @@ impl Connections {
             let response = self.ask(self.controller, what, &change.request(&done)).await?;
             let throttle = Duration::from_millis(throttle_time_ms(&response).try_into().unwrap_or(0));
             throttled += throttle;
-            let is_late = throttled > THROTTLED_MAX || began.elapsed() > CHANGE_MAX * 2 + throttled;
 
-            let mut retries = false;
+            let mut open = Vec::new();
             for mut outcome in outcomes(response) {
                 // A creation that timed out may have gone on.
                 if outcome.error == Some(ErrorCode::TopicAlreadyExists) && timed_out.contains(&outcome.topic)
                 {
                     outcome.error = None;
                 }
-                match outcome.error.filter(|_| !is_late) {
-                    Some(ErrorCode::RequestTimedOut) => timed_out.push(outcome.topic),
-                    Some(ErrorCode::ThrottlingQuotaExceeded | ErrorCode::NotController) => {}
-                    _ => {
-                        done.push(outcome);
-                        continue;
+                match outcome.error {
+                    Some(ErrorCode::RequestTimedOut) => {
+                        timed_out.push(outcome.topic.clone());
+                        open.push(outcome);
                     }
+                    Some(ErrorCode::ThrottlingQuotaExceeded | ErrorCode::NotController) => open.push(outcome),
+                    _ => done.push(outcome),
                 }
-                retries = true;
             }
-            if !retries {
+            if open.is_empty() {
                 return Ok(done);
             }
 
-            sleep(throttle.max(POLL_INTERVAL)).await;
+            let is_late = throttled > THROTTLED_MAX || began.elapsed() > CHANGE_MAX * 2 + throttled;
+            if is_late || !self.wait(throttle.max(POLL_INTERVAL), &mut grace).await {
+                // The broker does not read from a throttled connection.
+                self.disconnect(self.controller);
+                done.append(&mut open);
+                return Ok(done);
+            }
             self.find_controller(what).await?;
         }
+    }
+
+    /// Waits for `length`, and returns true if it did. After an interrupt it only does so if the rest fits into
+    /// `grace`, which is then that much shorter.
+    async fn wait(&self, length: Duration, grace: &mut Duration) -> bool {
+        let mut left = length;
+        while !left.is_zero() && !self.interrupt.load(Ordering::Relaxed) {
+            let step = left.min(POLL_INTERVAL);
+            sleep(step).await;
+            left -= step;
+        }
+
+        let Some(rest) = grace.checked_sub(left) else { return false };
+        *grace = rest;
+        sleep(left).await;
+        true
     }
 
     /// Looks the controller up again. Under ZooKeeper, no other broker changes topics.
@@ -154,7 +189,7 @@ impl Connections {
         Ok(())
     }
 
-    pub(super) fn first_failure(&self, verb: &str, outcomes: &[Outcome]) -> Result<(), ClusterError> {
+    pub(super) fn first_failure(&self, verb: &str, outcomes: &[TopicResult]) -> Result<(), ClusterError> {
         let Some((outcome, error)) = outcomes.iter().find_map(|outcome| Some((outcome, outcome.error?)))
         else {
             return Ok(());
@@ -201,7 +236,7 @@ impl Connections {
     }
 }
 
-fn may_exist(outcomes: &[Outcome]) -> Vec<String> {
+fn may_exist(outcomes: &[TopicResult]) -> Vec<String> {
     let found =
         outcomes.iter().filter(|outcome| matches!(outcome.error, None | Some(ErrorCode::RequestTimedOut)));
     found.map(|outcome| outcome.topic.clone()).collect()
@@ -219,8 +254,9 @@ fn creatable(topic: &NewTopic) -> CreatableTopic {
         .with_configs(configs.collect())
 }
 
-fn outcomes(response: ResponseKind) -> Vec<Outcome> {
-    let outcome = |topic, code, message| Outcome { topic, error: ErrorCode::try_from_code(code), message };
+fn outcomes(response: ResponseKind) -> Vec<TopicResult> {
+    let outcome =
+        |topic, code, message| TopicResult { topic, error: ErrorCode::try_from_code(code), message };
     match response {
         ResponseKind::CreateTopics(created) => {
             let topics = created.topics.into_iter();

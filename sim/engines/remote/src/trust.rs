@@ -24,7 +24,7 @@ use webpki::{EndEntityCert, KeyUsage, RawPublicKeyEntity, VerifiedPath};
 use x509_cert::der::{Any, Decode, Encode};
 use x509_cert::{Certificate, Version};
 
-pub(super) use refusal::Refusal;
+pub(super) use refusal::CertificateRefusal;
 
 /// The checks to run on a broker's certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,7 +81,7 @@ impl Verifier {
             }
         }
         let issuer = leaf.tbs_certificate().issuer().to_string();
-        Err(refusal.unwrap_or(Refusal::Untrusted { issuer }).into())
+        Err(refusal.unwrap_or(CertificateRefusal::Untrusted { issuer }).into())
     }
 
     /// The trusted certificates that one of the peer's certificates names as its issuer.
@@ -109,22 +109,27 @@ impl Verifier {
         anchor: TrustAnchor<'_>,
         authority: &Certificate,
         now: UnixTime,
-    ) -> Result<(), Refusal> {
+    ) -> Result<(), CertificateRefusal> {
         let leaf = parsed(der)?;
-        let refused = |error| Refusal::of_webpki(error, &leaf);
+        let refused = |error| CertificateRefusal::of_webpki(error, &leaf);
         let end_entity = EndEntityCert::try_from(der).map_err(refused)?;
 
         let anchors = [anchor];
-        let (algorithms, usage) = (self.algorithms.all, KeyUsage::server_auth());
+        let algorithms = self.algorithms.all;
+        let usage = KeyUsage::server_auth();
         let path = end_entity.verify_for_usage(algorithms, &anchors, between, now, usage, None, None);
         rules::check_path(&leaf, &intermediates(&path.map_err(refused)?)?, authority)
     }
 
     /// Checks a certificate that `webpki` rejects for a server, and that `authority` must have signed itself.
-    fn check_directly_signed(&self, leaf: &Certificate, authority: &Certificate) -> Result<(), Refusal> {
+    fn check_directly_signed(
+        &self,
+        leaf: &Certificate,
+        authority: &Certificate,
+    ) -> Result<(), CertificateRefusal> {
         let content = leaf.tbs_certificate();
         if content.issuer() != authority.tbs_certificate().subject() {
-            return Err(Refusal::Indirect { issuer: content.issuer().to_string() });
+            return Err(CertificateRefusal::Indirect { issuer: content.issuer().to_string() });
         }
 
         let id = Any::encode_from(leaf.signature_algorithm())?;
@@ -132,12 +137,12 @@ impl Verifier {
         let algorithms: Vec<_> =
             all.filter(|algorithm| *algorithm.signature_alg_id() == *id.value()).collect();
         if algorithms.is_empty() {
-            return Err(Refusal::Algorithm);
+            return Err(CertificateRefusal::Algorithm);
         }
 
-        let signature = leaf.signature().as_bytes().ok_or(Refusal::Malformed)?;
+        let signature = leaf.signature().as_bytes().ok_or(CertificateRefusal::Malformed)?;
         if !verifies(&public_key(authority)?, &algorithms, &content.to_der()?, signature) {
-            return Err(Refusal::Signature);
+            return Err(CertificateRefusal::Signature);
         }
         rules::check_path(leaf, &[], authority)
     }
@@ -172,7 +177,7 @@ impl ServerCertVerifier for Verifier {
         let algorithms = mapping.map_or(&[][..], |(_, algorithms)| algorithms);
         match verifies(&public_key(&parsed(cert)?)?, algorithms, message, dss.signature()) {
             true => Ok(HandshakeSignatureValid::assertion()),
-            false => Err(Refusal::Key.into()),
+            false => Err(CertificateRefusal::Key.into()),
         }
     }
 
@@ -184,7 +189,7 @@ impl ServerCertVerifier for Verifier {
     ) -> Result<HandshakeSignatureValid, Error> {
         let key = public_key(&parsed(cert)?)?;
         verify_tls13_signature_with_raw_key(message, &key, dss, &self.algorithms)
-            .map_err(|_| Refusal::Key.into())
+            .map_err(|_| CertificateRefusal::Key.into())
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
@@ -192,15 +197,15 @@ impl ServerCertVerifier for Verifier {
     }
 }
 
-fn parsed(certificate: &CertificateDer<'_>) -> Result<Certificate, Refusal> {
+fn parsed(certificate: &CertificateDer<'_>) -> Result<Certificate, CertificateRefusal> {
     Ok(Certificate::from_der(certificate)?)
 }
 
-fn intermediates(path: &VerifiedPath<'_>) -> Result<Vec<Certificate>, Refusal> {
+fn intermediates(path: &VerifiedPath<'_>) -> Result<Vec<Certificate>, CertificateRefusal> {
     path.intermediate_certificates().map(|certificate| parsed(&certificate.der())).collect()
 }
 
-fn public_key(certificate: &Certificate) -> Result<SubjectPublicKeyInfoDer<'static>, Refusal> {
+fn public_key(certificate: &Certificate) -> Result<SubjectPublicKeyInfoDer<'static>, CertificateRefusal> {
     Ok(certificate.tbs_certificate().subject_public_key_info().to_der()?.into())
 }
 
@@ -218,7 +223,8 @@ fn verifies(
 fn check_time(certificate: &Certificate, time: UnixTime) -> Result<(), Error> {
     let validity = certificate.tbs_certificate().validity();
     let at = |time: x509_cert::time::Time| UnixTime::since_unix_epoch(time.to_unix_duration());
-    let (not_before, not_after) = (at(validity.not_before), at(validity.not_after));
+    let not_before = at(validity.not_before);
+    let not_after = at(validity.not_after);
     if time > not_after {
         return Err(CertificateError::ExpiredContext { time, not_after }.into());
     }

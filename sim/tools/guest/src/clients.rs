@@ -57,6 +57,7 @@ impl ClientSettings {
                 Some(bytes) => corpus(bytes),
                 None => Corpus::new(vec![bytes::Bytes::new()]),
             };
+
             for client in 0..workload.clients() {
                 let told = workload.client(&ClientContext {
                     legacy: false,
@@ -90,6 +91,7 @@ impl ClientSettings {
             ]
             .map(|(name, value)| (name.to_owned(), value.to_owned())),
         );
+
         let topics = scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
         let workloads = topics.zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
             Arc::new(ConsumeWorkload {
@@ -100,6 +102,7 @@ impl ClientSettings {
                 config: config.clone(),
             })
         });
+
         let config = ClientConfig {
             behavior: Behavior::default(),
             client_id: StrBytes::from_string(format!("{}auditor", self.prefix)),

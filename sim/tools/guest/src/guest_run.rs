@@ -6,7 +6,7 @@ use std::time::Duration;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_remote::{ClusterAdmin, ClusterError, Pushback, Remote};
+use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, MachineProfile, Observer, Platform};
 
@@ -14,7 +14,7 @@ use trial_runner::Member;
 use trial_runner::hosts::{self, HostPlan};
 use trial_runner::{Finished, Run, RunError, unfinished_at};
 
-use crate::admin_task::{Address, AdminTask};
+use crate::admin_task::AdminTask;
 use crate::injected::{CommandEvent, CommandEventKind, InjectedCommands};
 use crate::{GuestError, GuestProgress, needs, readers};
 
@@ -39,21 +39,21 @@ const NO_HOST: &str = "";
 pub(crate) type ClientRun = Run<Driver<Member, Remote>>;
 
 /// The reason a run stops early.
-pub(crate) enum Stop {
+pub(crate) enum EarlyEnd {
     /// The user asked to end the run early.
     BrokenOff,
     /// The run failed or the user aborted it.
     Failed(GuestError),
 }
 
-impl From<RunError> for Stop {
-    fn from(error: RunError) -> Stop {
-        Stop::Failed(error.into())
+impl From<RunError> for EarlyEnd {
+    fn from(error: RunError) -> EarlyEnd {
+        EarlyEnd::Failed(error.into())
     }
 }
 
 /// A delay that a quota imposed.
-pub(crate) struct Throttled {
+pub(crate) struct QuotaDelay {
     until: Time,
     quota: &'static str,
 }
@@ -62,7 +62,7 @@ pub(crate) struct Throttled {
 pub(crate) struct GuestRun<'a> {
     pub run: ClientRun,
     pub commands: InjectedCommands,
-    pub address: Address,
+    pub address: ClusterAddress,
     /// The client that rereads all topics at the end, and its first consumer number.
     pub auditor: (HostPlan, u32),
     /// The groups whose committed offsets are checked.
@@ -74,7 +74,7 @@ pub(crate) struct GuestRun<'a> {
     /// Connection errors and when each was last logged.
     pub connection_errors: BTreeMap<String, Time>,
     /// The latest throttle.
-    pub throttled: Option<Throttled>,
+    pub throttled: Option<QuotaDelay>,
     /// The work that a quota kept a run with findings from finishing.
     pub unfinished: Option<String>,
 }
@@ -92,18 +92,18 @@ impl GuestRun<'_> {
             self.note(span, what);
         }
         match outcome {
-            Err(Stop::Failed(error)) if self.run.stopped.is_none() => Err(error),
+            Err(EarlyEnd::Failed(error)) if self.run.stopped.is_none() => Err(error),
             _ => ended.and_then(|()| self.finished()),
         }
     }
 
-    fn run_phases(&mut self) -> Result<(), Stop> {
+    fn run_phases(&mut self) -> Result<(), EarlyEnd> {
         let settle = self.run.scenario.settle();
         let recovered = self.load().and_then(|()| self.drain());
         let timeout = if self.broken_off { INTERRUPTED_TIMEOUT } else { settle };
         let mut pending = match recovered {
             Ok(pending) => pending,
-            Err(Stop::BrokenOff) => {
+            Err(EarlyEnd::BrokenOff) => {
                 self.listener.say("interrupted: stopping clients and checking results");
                 self.break_off()?;
                 Vec::new()
@@ -119,9 +119,10 @@ impl GuestRun<'_> {
                 quota = quota.or(self.binding_quota().filter(|_| !behind.is_empty()));
                 pending.extend(behind);
             }
-            Err(Stop::BrokenOff) => {}
+            Err(EarlyEnd::BrokenOff) => {}
             Err(stop) => return Err(stop),
         }
+
         let groups = self.groups.clone();
         let committed = self.ask(timeout, move |admin| {
             let mut all = BTreeMap::new();
@@ -134,9 +135,10 @@ impl GuestRun<'_> {
         match committed {
             Ok(Ok(offsets)) => self.run.watch.checkers.committed_offsets(offsets),
             Ok(Err(error)) => pending.push(format!("cannot fetch committed offsets: {error}")),
-            Err(Stop::BrokenOff) => {}
+            Err(EarlyEnd::BrokenOff) => {}
             Err(stop) => return Err(stop),
         }
+
         if self.broken_off {
             self.run.watch.checkers.interrupted();
         }
@@ -146,7 +148,7 @@ impl GuestRun<'_> {
 
     /// Lets the checkers finish. Work that is `pending` because of a `quota` is no failure of the cluster, but
     /// it leaves the run without a verdict unless harm was found.
-    fn judge(&mut self, pending: Vec<String>, quota: Option<&str>) -> Result<(), Stop> {
+    fn judge(&mut self, pending: Vec<String>, quota: Option<&str>) -> Result<(), EarlyEnd> {
         let unfinished = pending.first().cloned().unwrap_or_default();
         let blamed: Vec<_> = pending.into_iter().filter(|_| quota.is_none()).map(Into::into).collect();
         self.run.watch.checkers.finish(self.run.world.now(), &blamed);
@@ -161,7 +163,7 @@ impl GuestRun<'_> {
             self.unfinished = Some(why);
             return Ok(());
         }
-        Err(Stop::Failed(GuestError::Unfit(format!("the run cannot be judged: {why}"))))
+        Err(EarlyEnd::Failed(GuestError::Unfit(format!("the run cannot be judged: {why}"))))
     }
 
     fn has_found_harm(&self) -> bool {
@@ -170,7 +172,7 @@ impl GuestRun<'_> {
     }
 
     /// Runs the clients until `until`, polling commands, connection errors and interrupts.
-    fn run_until(&mut self, until: Time) -> Result<(), Stop> {
+    fn run_until(&mut self, until: Time) -> Result<(), EarlyEnd> {
         loop {
             let now = self.run.world.now();
             self.listener.progress(now, self.run.planned());
@@ -182,9 +184,9 @@ impl GuestRun<'_> {
                 1 if self.broken_off => {}
                 1 => {
                     self.broken_off = true;
-                    return Err(Stop::BrokenOff);
+                    return Err(EarlyEnd::BrokenOff);
                 }
-                _ => return Err(Stop::Failed(GuestError::Interrupted)),
+                _ => return Err(EarlyEnd::Failed(GuestError::Interrupted)),
             }
             if now >= until {
                 return Ok(());
@@ -194,7 +196,7 @@ impl GuestRun<'_> {
     }
 
     /// Runs the load and the fault schedule.
-    fn load(&mut self) -> Result<(), Stop> {
+    fn load(&mut self) -> Result<(), EarlyEnd> {
         self.run.begin();
         while let Some(moment) = self.run.moments.front().copied() {
             self.run_until(moment.at)?;
@@ -205,11 +207,12 @@ impl GuestRun<'_> {
     }
 
     /// Injects or heals one scheduled fault.
-    fn pass(&mut self, moment: Moment) -> Result<(), Stop> {
+    fn pass(&mut self, moment: Moment) -> Result<(), EarlyEnd> {
         let entry = self.run.plan.entries[moment.entry].clone();
         match (&entry.fault, moment.what) {
             (Fault::Exec(commands), FaultAction::Inject) => {
-                let (now, span) = (self.run.world.now(), self.run.spans.len());
+                let now = self.run.world.now();
+                let span = self.run.spans.len();
                 self.listener.say(&entry.fault.to_string());
                 self.run.spans.push(FaultSpan {
                     from_ns: now.0,
@@ -220,9 +223,11 @@ impl GuestRun<'_> {
                 let injected =
                     FaultEntry::once(Span(moment.at.0), Fault::Exec(commands.clone()), entry.lasts);
                 self.run.injected.entries.push(injected);
+
                 let started = Moment { at: now, ..moment };
-                let failed = self.commands.inject(started, commands, entry.lasts.is_some(), span);
-                failed.into_iter().for_each(|event| self.take(event));
+                if let Some(failure) = self.commands.inject(started, commands, entry.lasts.is_some(), span) {
+                    self.take(failure);
+                }
             }
             (Fault::Exec(_), FaultAction::Heal) => self.commands.heal(self.run.world.now(), moment),
             (fault, FaultAction::Inject) => {
@@ -275,7 +280,7 @@ impl GuestRun<'_> {
     }
 
     /// Adds throttles to the timeline, and ends the run if the cluster refuses what the clients do.
-    fn heed_pushback(&mut self) -> Result<(), Stop> {
+    fn heed_pushback(&mut self) -> Result<(), EarlyEnd> {
         let now = self.run.world.now();
         let Pushback { refusal, throttles } =
             self.run.watch.pushback.replace(Pushback::default()).unwrap_or_default();
@@ -291,7 +296,7 @@ impl GuestRun<'_> {
                 self.run.watch.timeline.note(now, NO_HOST, "quota", what);
             }
             let until = self.throttled.as_ref().map_or(now, |earlier| earlier.until).max(now + delay);
-            self.throttled = Some(Throttled { until, quota });
+            self.throttled = Some(QuotaDelay { until, quota });
         }
 
         // A fault command may take rights away on purpose, and a scenario may count on the refusal.
@@ -302,7 +307,7 @@ impl GuestRun<'_> {
             Some(refusal)
                 if !has_struck && !has_findings && !needs::expects(&self.run.scenario, refusal.code) =>
             {
-                Err(Stop::Failed(refusal.into()))
+                Err(EarlyEnd::Failed(refusal.into()))
             }
             _ => Ok(()),
         }
@@ -321,12 +326,13 @@ impl GuestRun<'_> {
     }
 
     /// Waits for clients to recover and catch up. Returns anything still pending when `settle` expires.
-    fn drain(&mut self) -> Result<Vec<String>, Stop> {
+    fn drain(&mut self) -> Result<Vec<String>, EarlyEnd> {
         self.listener.say("waiting for consumers to catch up");
         let deadline = self.run.world.now() + self.run.scenario.settle();
         let mut quiet_since = None;
         loop {
-            let (now, pending) = (self.run.world.now(), self.pending());
+            let now = self.run.world.now();
+            let pending = self.pending();
             let is_quiet = pending.is_empty() && self.run.watch.checkers.all_acked_are_read();
             quiet_since = quiet_since.filter(|_| is_quiet).or(is_quiet.then_some(now));
             if quiet_since.is_some_and(|since| now.since(since) >= QUIET) || now >= deadline {
@@ -364,7 +370,7 @@ impl GuestRun<'_> {
         &mut self,
         timeout: Span,
         ask: impl Fn(&mut ClusterAdmin) -> Result<T, ClusterError> + Send + 'static,
-    ) -> Result<Result<T, ClusterError>, Stop> {
+    ) -> Result<Result<T, ClusterError>, EarlyEnd> {
         let admin_task = AdminTask::send(&self.address, Duration::from_nanos(timeout.0), ask);
         loop {
             if let Some(answer) = admin_task.answer() {
@@ -376,19 +382,21 @@ impl GuestRun<'_> {
 
     /// Rereads every topic with a fresh consumer, to catch records that were lost after being read. Returns a
     /// message for each read that did not finish.
-    fn audit(&mut self, timeout: Span) -> Result<Vec<String>, Stop> {
+    fn audit(&mut self, timeout: Span) -> Result<Vec<String>, EarlyEnd> {
         let topics =
             self.run.scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect::<Vec<_>>();
         let ends = match self.ask(timeout, move |admin| admin.end_offsets(&topics))? {
             Ok(ends) => ends,
             Err(error) => return Ok(vec![format!("the audit cannot fetch end offsets: {error}")]),
         };
+
         let (HostPlan { name, config }, first) = self.auditor.clone();
         self.run.watch.checkers.audit(first);
         self.run.watch.add_host(name.clone());
         let spec = HostSpec { name, ports: vec![], profile: MachineProfile::default(), config };
         let host = self.run.world.add_host(spec);
         self.run.world.start(host, &mut self.run.watch);
+
         let deadline = self.run.world.now() + timeout;
         loop {
             let read = self.audited(host, &ends);
@@ -397,7 +405,9 @@ impl GuestRun<'_> {
             if behind.is_empty() || self.run.world.now() >= deadline {
                 let behind =
                     behind.iter().map(|tp| format!("the audit cannot read {tp} to its end")).collect();
-                read.into_iter().for_each(|tp| self.run.watch.checkers.audited(tp));
+                for tp in read {
+                    self.run.watch.checkers.audited(tp);
+                }
                 return Ok(behind);
             }
             self.run_until(self.run.world.now() + STEP)?;
@@ -413,13 +423,13 @@ impl GuestRun<'_> {
     }
 
     /// Stops the load and heals all faults early.
-    fn break_off(&mut self) -> Result<(), Stop> {
+    fn break_off(&mut self) -> Result<(), EarlyEnd> {
         self.run.moments.clear();
         self.commands.heal_all(self.run.world.now());
         while !self.run.active.is_empty() {
             self.run.heal_active(0)?;
         }
-        self.shut_down_clients(true).map_err(Stop::Failed)
+        self.shut_down_clients(true).map_err(EarlyEnd::Failed)
     }
 
     /// Shuts all clients down cleanly: they flush, commit and leave their groups. The checkers see this only
@@ -430,13 +440,14 @@ impl GuestRun<'_> {
     }
 
     fn finished(self) -> Result<Finished, GuestError> {
-        let (mut run, broken_off, failed) = (self.run, self.broken_off, self.failed_commands);
+        let GuestRun { mut run, broken_off, failed_commands: failed, unfinished, .. } = self;
         let history = run.watch.history.take().filter(|_| run.stopped.is_none()).unwrap_or_default();
         let read_uncommitted = hosts::load(&run.scenario).read_uncommitted;
         run.watch.keep_traces();
         let has_commands = run.plan.entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_)));
         let planned = run.planned();
         let mut record = run.record()?;
+
         if has_commands {
             // If a fault command failed, a passing run would prove nothing.
             let found = match &failed[..] {
@@ -449,13 +460,14 @@ impl GuestRun<'_> {
             };
             expect(&mut record, "every fault command exits with code 0", failed.is_empty(), found);
         }
-        if let Some(why) = self.unfinished {
+        if let Some(why) = unfinished {
             expect(&mut record, "the clients finish their work", false, why);
         }
         if broken_off {
             let found = format!("interrupted; the planned duration was {planned}");
             expect(&mut record, "the run completes", false, found);
         }
+
         Ok(Finished {
             record,
             samples: None,

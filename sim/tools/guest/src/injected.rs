@@ -1,9 +1,11 @@
 //! Tracks `exec` faults from injection until they are healed.
 
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
 use trial_faults::{Commands, Moment};
 use trial_node::{Span, Time};
 
-use crate::shell::{self, Ended, Task};
+use crate::shell::{self, Ended, RunningCommand};
 
 /// Maximum time a heal command waits for the fault command, which may never exit.
 const WAIT_MAX: Span = Span::from_secs(30);
@@ -15,11 +17,11 @@ struct Injected {
     /// The fault's index in the timeline.
     span: usize,
     /// The fault command, while it runs.
-    fault_task: Option<Task>,
+    fault_task: Option<RunningCommand>,
     /// The heal command, until it starts.
     heal: Option<String>,
     /// The heal command, while it runs.
-    heal_task: Option<Task>,
+    heal_task: Option<RunningCommand>,
     /// True if the fault lasts until healed, even after its command exits.
     lasts: bool,
     /// The time at which healing became due.
@@ -42,16 +44,32 @@ pub(crate) enum CommandEventKind {
     Over,
 }
 
-/// All active `exec` faults.
+/// All active `exec` faults. Clones share them.
+#[derive(Clone)]
 pub(crate) struct InjectedCommands {
     environment: Vec<(&'static str, String)>,
-    list: Vec<Injected>,
+    list: Arc<Mutex<Vec<Injected>>>,
 }
 
 impl InjectedCommands {
     /// Creates an empty set whose commands get these environment variables.
     pub fn new(environment: Vec<(&'static str, String)>) -> InjectedCommands {
-        InjectedCommands { environment, list: Vec::new() }
+        InjectedCommands { environment, list: Arc::default() }
+    }
+
+    fn list(&self) -> MutexGuard<'_, Vec<Injected>> {
+        self.list.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns a function that does what [`InjectedCommands::leave`] does, and blocks all later calls for good.
+    pub fn last_resort(&self) -> Box<dyn FnOnce() + Send> {
+        let commands = self.clone();
+        Box::new(move || {
+            let mut list = commands.list();
+            // The times only appear in descriptions, which nobody will read.
+            commands.leave_each(&mut list, Time::MAX);
+            std::mem::forget(list);
+        })
     }
 
     /// Starts a fault's command. `span` is the fault's index in the timeline.
@@ -62,10 +80,12 @@ impl InjectedCommands {
         lasts: bool,
         span: usize,
     ) -> Option<CommandEvent> {
+        // The lock comes first, so that no command starts unknown to the last resort.
+        let mut list = self.list();
         let started = shell::start(&commands.run, &self.environment, moment.at);
         let heal = commands.heal.clone();
         let (fault_task, failed) = either(started, span);
-        self.list.push(Injected { moment, span, fault_task, heal, heal_task: None, lasts, due: None });
+        list.push(Injected { moment, span, fault_task, heal, heal_task: None, lasts, due: None });
         failed
     }
 
@@ -73,20 +93,23 @@ impl InjectedCommands {
     /// [`WAIT_MAX`].
     pub fn heal(&mut self, now: Time, moment: Moment) {
         let id = |moment: &Moment| (moment.entry, moment.repetition);
-        let of_moment = self.list.iter_mut().filter(|injected| id(&injected.moment) == id(&moment));
-        of_moment.for_each(|injected| injected.due = Some(now));
+        for injected in self.list().iter_mut().filter(|injected| id(&injected.moment) == id(&moment)) {
+            injected.due = Some(now);
+        }
     }
 
     /// Marks every fault for healing.
     pub fn heal_all(&mut self, now: Time) {
-        self.list.iter_mut().for_each(|injected| injected.due = injected.due.or(Some(now)));
+        for injected in self.list().iter_mut() {
+            injected.due.get_or_insert(now);
+        }
     }
 
     /// Reaps finished commands and starts those that are due.
     pub fn poll(&mut self, now: Time) -> Vec<CommandEvent> {
         let mut events = Vec::new();
         let environment = &self.environment;
-        self.list.retain_mut(|injected| {
+        self.list().retain_mut(|injected| {
             let span = injected.span;
             for task in [&mut injected.fault_task, &mut injected.heal_task] {
                 if let Some(ended) = task.as_mut().and_then(|task| task.ended(now)) {
@@ -94,6 +117,7 @@ impl InjectedCommands {
                     events.push(CommandEvent { span, what: CommandEventKind::Ended(ended) });
                 }
             }
+
             if let Some(due) = injected.due {
                 let has_waited = injected.fault_task.is_none() || now.since(due) >= WAIT_MAX;
                 match (&mut injected.heal, &mut injected.fault_task) {
@@ -107,6 +131,7 @@ impl InjectedCommands {
                     _ => {}
                 }
             }
+
             let goes_on = injected.fault_task.is_some()
                 || injected.heal_task.is_some()
                 || (injected.lasts && injected.due.is_none());
@@ -121,8 +146,12 @@ impl InjectedCommands {
     /// Terminates fault commands and starts any remaining heal commands. Running heal commands are reported
     /// but not killed, since one may be a restarted server.
     pub fn leave(&mut self, now: Time) -> Vec<(usize, String)> {
+        self.leave_each(&mut self.list(), now)
+    }
+
+    fn leave_each(&self, list: &mut [Injected], now: Time) -> Vec<(usize, String)> {
         let mut left = Vec::new();
-        for injected in &mut self.list {
+        for injected in list {
             if let Some(fault_task) = &mut injected.fault_task {
                 fault_task.terminate();
             }
@@ -141,7 +170,10 @@ impl InjectedCommands {
 }
 
 /// Splits a start result into a task or a failure event.
-fn either(started: Result<Task, Ended>, span: usize) -> (Option<Task>, Option<CommandEvent>) {
+fn either(
+    started: Result<RunningCommand, Ended>,
+    span: usize,
+) -> (Option<RunningCommand>, Option<CommandEvent>) {
     match started {
         Ok(task) => (Some(task), None),
         Err(ended) => (None, Some(CommandEvent { span, what: CommandEventKind::Ended(ended) })),
@@ -213,9 +245,9 @@ mod tests {
         all.inject(moment(0), &commands("sleep 60", Some("echo healed")), true, 0);
         all.heal(Time::ZERO, moment(0));
         assert_eq!(all.poll(Time::ZERO), []);
-        assert!(all.list[0].heal_task.is_none());
+        assert!(all.list()[0].heal_task.is_none());
         assert_eq!(all.poll(Time::ZERO + WAIT_MAX), []);
-        assert!(all.list[0].heal_task.is_some());
+        assert!(all.list()[0].heal_task.is_some());
         all.leave(Time::ZERO);
         let mut all = told(&mut all, 3);
         all.sort_unstable();

@@ -1,8 +1,8 @@
 //! Runs a scenario's clients against a real cluster and applies the client-side checkers.
 //!
 //! ```text
-//! Scenario -> Plan: prefixed names, exec and client faults, client-side checkers
-//!    -> ClusterResources: creates topics; deletes topics and groups on drop
+//! Scenario -> GuestPlan: prefixed names, exec and client faults, client-side checkers
+//!    -> RemoteCluster: creates the topics, and deletes topics and groups afterwards
 //!    -> GuestRun: a Run without brokers on Driver<Member, Remote>: load, faults, drain, audit, verdict
 //! ```
 //!
@@ -22,49 +22,41 @@ mod injected;
 mod needs;
 mod plan;
 mod readers;
-mod resources;
 mod shell;
 mod space;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
+use std::time::Duration;
 
 use bytes::Bytes;
 use trial_checkers::{Checkers, Load};
 use trial_client::Namespace;
-use trial_net::engine::Driver;
-use trial_node::{Endpoint, RunMark, Time};
-use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, Remote, Security};
+use trial_node::{RunMark, Time};
+use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, RemoteCluster, prefix};
 use trial_reports::GuestRecord;
 use trial_scenarios::corpus::CorpusError;
 use trial_scenarios::{CheckerSelection, Scenario};
-use trial_world::{Engine, HostSpec, MachineProfile, WorldConfig};
+use trial_world::{Engine, HostSpec, MachineProfile};
 
-use trial_runner::Member;
 use trial_runner::RunObserver;
 use trial_runner::hosts;
 use trial_runner::{Finished, Run, RunError, with_values};
 
-use admin_task::Address;
 use clients::ClientSettings;
 use guest_run::GuestRun;
 use injected::InjectedCommands;
-use plan::Plan;
-use resources::ClusterResources;
+use plan::GuestPlan;
+
+/// The time for which the clean-up is retried. The cluster may still be recovering from a fault.
+const CLEANUP_PATIENCE: Duration = Duration::from_secs(60);
 
 /// Options for a run against a real cluster.
 #[derive(Clone, Debug)]
 pub struct GuestOptions {
-    /// The bootstrap servers. Must not be empty.
-    pub bootstrap: Vec<Endpoint>,
-    /// TLS and SASL settings.
-    pub security: Security,
     /// Scenario topics that already exist on the cluster. They are used as is and not deleted.
     pub existing: BTreeSet<String>,
     /// A unique run id, used in resource names and in records.
     pub mark: RunMark,
-    /// The current wall-clock time in milliseconds since the Unix epoch.
-    pub wall_ms: i64,
     /// Seed for the clients' randomness.
     pub seed: u64,
     /// File name and text to take record values from. Defaults to the built-in text.
@@ -83,6 +75,10 @@ pub trait GuestProgress {
 
     /// The number of interrupts so far. One ends the run early with a verdict; two abort it.
     fn interrupts(&self) -> u32;
+
+    /// Receives a function to call, from any thread, if the process has to exit before the run has ended. It starts
+    /// the `heal` commands of the active faults, and blocks the run for good so that it injects no more.
+    fn on_sudden_exit(&mut self, heal: Box<dyn FnOnce() + Send>);
 }
 
 /// An error that prevented a verdict.
@@ -100,9 +96,6 @@ pub enum GuestError {
     /// The scenario does not fit the cluster.
     #[error("{0}")]
     Unfit(String),
-    /// Socket setup failed.
-    #[error("cannot set up sockets: {0}")]
-    Io(#[from] io::Error),
     /// The clients could not continue.
     #[error(transparent)]
     Run(#[from] RunError),
@@ -110,7 +103,7 @@ pub enum GuestError {
     #[error("interrupted before the run could be checked")]
     Interrupted,
     /// The run failed, and so did its cleanup.
-    #[error("{error}\nleft behind on the cluster: {}", left.join("; "))]
+    #[error("{error}\nleft behind on the cluster: {}", left.join("\n  "))]
     LeftBehind {
         /// The original error.
         error: Box<GuestError>,
@@ -126,84 +119,15 @@ pub enum GuestError {
 /// See [`GuestError`]. An invariant violation is not an error.
 pub fn run_on_cluster(
     scenario: Scenario,
-    options: GuestOptions,
+    cluster: &mut RemoteCluster,
+    options: &GuestOptions,
     listener: &mut dyn GuestProgress,
 ) -> Result<Finished, GuestError> {
-    let mut admin = ClusterAdmin::connect(&options.bootstrap, &options.security)?;
-    let look = admin.info().clone();
-    let bootstrap = options.bootstrap.iter().map(written).collect::<Vec<_>>().join(",");
-    listener.say(&format!("{} at {bootstrap}", look.software));
-    let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };
-    let mut plan = Plan::new(scenario, &namespace, &look).map_err(GuestError::Unfit)?;
-    let needs = needs::of(&plan.scenario);
+    let outcome = set_up(scenario, cluster, options, listener).and_then(GuestRun::execute);
 
-    for topic in &namespace.existing {
-        check_retention(&mut admin, &plan, topic)?;
-    }
-    // Without permission to describe log directories, skip the disk space check.
-    let dirs = admin.log_dirs().unwrap_or_default();
-    if let Some(lacks) = space::lacking(space::planned(&plan.scenario), &look, &dirs) {
-        return Err(GuestError::Unfit(lacks));
-    }
-    admin.check_services(&needs)?;
-
-    let common = ClientSettings {
-        bootstrap: options.bootstrap.clone(),
-        login: options.security.client_configs(),
-        mark: options.mark,
-        prefix: namespace.prefix.clone(),
-    };
-    let load = with_values(options.corpus.as_ref(), |values| common.load(&plan.scenario, values))?;
-    let load = load.map_err(|misfit| GuestError::Unfit(misfit.what))?;
-
-    // Add the discovered brokers in case the bootstrap servers go down.
-    let mut known = options.bootstrap.clone();
-    known.extend(look.brokers.iter().map(|broker| broker.endpoint.clone()));
-    let address = Address { bootstrap: known, security: options.security.clone() };
-    let audit_group = namespace.id("audit");
-    let mut groups: Vec<String> = plan.groups.iter().map(|(group, _)| group.clone()).collect();
-    groups.extend((!namespace.existing.is_empty()).then(|| audit_group.clone()));
-    let mut resources = ClusterResources::new(address.clone());
-
-    let outcome = (|| {
-        listener.say("creating topics");
-        let notes = resources.create(&mut admin, &mut plan.topics, groups)?;
-        if !notes.is_empty() {
-            plan.adopt_topics(notes);
-            plan.topics.iter().try_for_each(|topic| check_retention(&mut admin, &plan, &topic.name))?;
-        }
-        admin.check_topics(&needs)?;
-        begin_at_the_end(&mut admin, &plan, &namespace, &audit_group)?;
-        let guest = GuestRecord {
-            bootstrap: bootstrap.clone(),
-            cluster_id: look.cluster_id.clone(),
-            software: look.software.to_string(),
-            brokers: look.brokers.len() as u32,
-            prefix: namespace.prefix.clone(),
-            not_judged: plan.not_judged.clone(),
-            skipped: plan.skipped.clone(),
-            left_behind: Vec::new(),
-        };
-        let is_existing = |topic: &str| namespace.existing.contains(topic).then(|| audit_group.clone());
-        let environment =
-            vec![("TRIAL_BOOTSTRAP", bootstrap.clone()), ("TRIAL_PREFIX", namespace.prefix.clone())];
-        let guest_run = GuestRun {
-            auditor: common.auditor(&plan.scenario, is_existing),
-            groups: plan.groups.iter().map(|(group, _)| group.clone()).collect(),
-            run: clients_run(&plan, &options, load, guest)?,
-            commands: InjectedCommands::new(environment),
-            address,
-            listener: &mut *listener,
-            broken_off: false,
-            failed_commands: Vec::new(),
-            connection_errors: BTreeMap::new(),
-            throttled: None,
-            unfinished: None,
-        };
-        guest_run.execute()
-    })();
     listener.say("deleting topics and groups");
-    let left = resources.leave();
+    let left: Vec<String> = cluster.clean_up(CLEANUP_PATIENCE).iter().map(ToString::to_string).collect();
+
     match outcome {
         Ok(mut finished) => {
             if let Some(guest) = &mut finished.record.guest {
@@ -216,8 +140,83 @@ pub fn run_on_cluster(
     }
 }
 
+/// Checks that the scenario fits the cluster, creates its topics and builds its clients.
+fn set_up<'a>(
+    scenario: Scenario,
+    cluster: &mut RemoteCluster,
+    options: &GuestOptions,
+    listener: &'a mut dyn GuestProgress,
+) -> Result<GuestRun<'a>, GuestError> {
+    let bootstrap = cluster.address().servers();
+    listener.say(&format!("{} at {bootstrap}", cluster.info().software));
+    let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };
+    let mut plan = GuestPlan::new(scenario, &namespace, cluster.info()).map_err(GuestError::Unfit)?;
+
+    let needs = needs::of(&plan.scenario);
+    for topic in &namespace.existing {
+        check_retention(cluster.admin(), &plan, topic)?;
+    }
+    check_disk_space(cluster, &plan)?;
+    cluster.admin().check_services(&needs)?;
+
+    let common = ClientSettings {
+        bootstrap: cluster.address().bootstrap.clone(),
+        login: cluster.address().security.client_configs(),
+        mark: options.mark,
+        prefix: namespace.prefix.clone(),
+    };
+    let load = with_values(options.corpus.as_ref(), |values| common.load(&plan.scenario, values))?;
+    let load = load.map_err(|misfit| GuestError::Unfit(misfit.what))?;
+
+    listener.say("creating topics");
+    create_topics(cluster, &mut plan)?;
+    let audit_group = namespace.id("audit");
+    let groups: Vec<String> = plan.groups.iter().map(|reader| reader.group.clone()).collect();
+    cluster.add_temporary_groups(groups.clone());
+    cluster.add_temporary_groups((!namespace.existing.is_empty()).then(|| audit_group.clone()));
+    cluster.admin().check_topics(&needs)?;
+    begin_at_the_end(cluster.admin(), &plan, &namespace, &audit_group)?;
+
+    let environment = vec![("TRIAL_BOOTSTRAP", bootstrap), ("TRIAL_PREFIX", namespace.prefix.clone())];
+    let commands = InjectedCommands::new(environment);
+    listener.on_sudden_exit(commands.last_resort());
+
+    let is_existing = |topic: &str| namespace.existing.contains(topic).then(|| audit_group.clone());
+    Ok(GuestRun {
+        auditor: common.auditor(&plan.scenario, is_existing),
+        groups,
+        run: clients_run(&plan, cluster, options, load)?,
+        commands,
+        address: cluster.known_address().clone(),
+        listener,
+        broken_off: false,
+        failed_commands: Vec::new(),
+        connection_errors: BTreeMap::new(),
+        throttled: None,
+        unfinished: None,
+    })
+}
+
+/// Refuses a run that could fill a broker's disk.
+fn check_disk_space(cluster: &mut RemoteCluster, plan: &GuestPlan) -> Result<(), GuestError> {
+    let Some(fullest) = cluster.free_space().fullest() else { return Ok(()) };
+    let lacks = space::lacking(space::planned(&plan.scenario), cluster.brokers(), fullest);
+    lacks.map_or(Ok(()), |lacks| Err(GuestError::Unfit(lacks)))
+}
+
+/// Creates the plan's topics, and makes it describe them as the cluster has allowed them.
+fn create_topics(cluster: &mut RemoteCluster, plan: &mut GuestPlan) -> Result<(), GuestError> {
+    let notes = cluster.create_temporary_topics(&mut plan.topics)?;
+    if notes.is_empty() {
+        return Ok(());
+    }
+
+    plan.adopt_topics(notes);
+    plan.topics.iter().try_for_each(|topic| check_retention(cluster.admin(), plan, &topic.name))
+}
+
 /// Refuses a topic that may drop records before they are checked.
-fn check_retention(admin: &mut ClusterAdmin, plan: &Plan, topic: &str) -> Result<(), GuestError> {
+fn check_retention(admin: &mut ClusterAdmin, plan: &GuestPlan, topic: &str) -> Result<(), GuestError> {
     let run = plan.scenario.duration + plan.scenario.settle().times(2);
     // Without permission to read the configs, trust the topic.
     let configs = admin.topic_configs(topic).unwrap_or_default();
@@ -227,13 +226,14 @@ fn check_retention(admin: &mut ClusterAdmin, plan: &Plan, topic: &str) -> Result
 /// Commits the end offsets of existing topics, so the run's groups skip older records.
 fn begin_at_the_end(
     admin: &mut ClusterAdmin,
-    plan: &Plan,
+    plan: &GuestPlan,
     namespace: &Namespace,
     audit_group: &str,
 ) -> Result<(), ClusterError> {
     for topic in &namespace.existing {
         let ends = admin.end_offsets(std::slice::from_ref(topic))?;
-        let readers = plan.groups.iter().filter(|(_, of)| of == topic).map(|(group, _)| group.as_str());
+        let readers =
+            plan.groups.iter().filter(|reader| reader.topic == *topic).map(|reader| reader.group.as_str());
         for group in readers.chain([audit_group]) {
             admin.commit_offsets(group, &ends)?;
         }
@@ -243,41 +243,39 @@ fn begin_at_the_end(
 
 /// Builds the run and its clients without starting them.
 fn clients_run(
-    plan: &Plan,
+    plan: &GuestPlan,
+    cluster: &RemoteCluster,
     options: &GuestOptions,
     load: Vec<hosts::HostPlan>,
-    guest: GuestRecord,
 ) -> Result<guest_run::ClientRun, GuestError> {
-    let mut config = WorldConfig::new(options.seed);
-    config.wall_start_ms = options.wall_ms;
-    let mut world: Driver<Member, Remote> = Driver::new(&config, Remote::new(&options.security)?);
+    let (mut world, config) = cluster.engine(options.seed)?;
     let names: Vec<String> = load.iter().map(|host| host.name.clone()).collect();
     for hosts::HostPlan { name, config } in load {
         world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
     }
+
     let scenario = plan.scenario.clone();
     let CheckerSelection::Named(judged) = &scenario.expect.checkers else {
         unreachable!("the plan names them")
     };
     let mut checkers = Checkers::new(Some(judged)).expect("checker names were validated");
-    checkers.describe(Load { wall_start_ms: options.wall_ms, ..hosts::load(&scenario) });
+    checkers.describe(Load { wall_start_ms: config.wall_start_ms, ..hosts::load(&scenario) });
+
     let mut watch = RunObserver::new(checkers, names, 0, Time::ZERO + scenario.warmup);
     watch.pushback = Some(Pushback::default());
     watch.history = options.history.then(Vec::new);
+
     let mut run = Run::of(scenario, options.seed, plan.faults.clone(), world, watch);
-    run.guest = Some(guest);
+    run.guest = Some(GuestRecord {
+        bootstrap: cluster.address().servers(),
+        cluster_id: cluster.info().cluster_id.clone(),
+        software: cluster.info().software.to_string(),
+        brokers: cluster.brokers(),
+        prefix: prefix(options.mark),
+        not_judged: plan.not_judged.clone(),
+        skipped: plan.skipped.clone(),
+        left_behind: Vec::new(),
+    });
     run.demands_violations = plan.demands_harm;
     Ok(run)
-}
-
-fn written(at: &Endpoint) -> String {
-    let host = at.host.as_str();
-    if host.contains(':') { format!("[{host}]:{}", at.port) } else { format!("{host}:{}", at.port) }
-}
-
-/// Returns the prefix for a run's topics, groups and transactional ids.
-pub fn prefix(mark: RunMark) -> String {
-    const DIGITS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
-    let digits = (0..8).map(|place| char::from(DIGITS[(mark.0 >> (place * 5)) as usize % 32]));
-    format!("trial-{}-", digits.collect::<String>())
 }

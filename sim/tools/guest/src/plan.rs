@@ -21,15 +21,15 @@ const NAME_MAX: usize = 249;
 const CLIENT_ERROR: &str = "client-error";
 
 /// A scenario adapted to a real cluster.
-pub(crate) struct Plan {
+pub(crate) struct GuestPlan {
     /// The scenario with prefixed names and no brokers.
     pub scenario: Scenario,
     /// The `exec` faults and client faults.
     pub faults: FaultPlan,
     /// The topics to create.
     pub topics: Vec<NewTopic>,
-    /// Each group and the topic it reads.
-    pub groups: Vec<(String, String)>,
+    /// The groups that read the topics.
+    pub groups: Vec<Subscription>,
     /// Skipped parts of the scenario, with reasons.
     pub skipped: Vec<String>,
     /// Checkers skipped because they need broker internals.
@@ -38,18 +38,31 @@ pub(crate) struct Plan {
     pub demands_harm: bool,
 }
 
-impl Plan {
+/// A group and the topic that it reads.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) struct Subscription {
+    pub group: String,
+    pub topic: String,
+}
+
+impl GuestPlan {
     /// Adapts `scenario` to the cluster.
     ///
     /// # Errors
     /// A message explaining why the scenario cannot run there and how to fix it.
-    pub fn new(mut scenario: Scenario, namespace: &Namespace, look: &ClusterInfo) -> Result<Plan, String> {
+    pub fn new(
+        mut scenario: Scenario,
+        namespace: &Namespace,
+        cluster: &ClusterInfo,
+    ) -> Result<GuestPlan, String> {
         if !scenario.queries.is_empty() {
             return Err("[[query]] is checked against simulated brokers' logs; use `trial sql --bootstrap`"
                 .to_owned());
         }
-        let existing = existing_topics(&scenario, namespace, look)?;
+
+        let existing = existing_topics(&scenario, namespace, cluster)?;
         let mut skipped = skipped_settings(&scenario);
+
         let clients = plan::host_names(&scenario).split_off(scenario.cluster.servers() as usize);
         let mut faults = FaultPlan::default();
         for entry in scenario.faults.drain(..) {
@@ -61,16 +74,18 @@ impl Plan {
                 }
             }
         }
+
         let not_judged = judge_by_clients(&mut scenario, &mut skipped)?;
 
         let mut topics = Vec::new();
         let defaults = topic_defaults(&scenario);
         for topic in scenario.topics.iter_mut().map(|topic| topic.get_mut()) {
             if let Some(found) = existing.get(&topic.name) {
-                (topic.partitions, topic.replication_factor) = (found.partitions, found.replicas);
+                topic.partitions = found.partitions;
+                topic.replication_factor = found.replicas;
                 topic.config.clear();
             } else {
-                topics.push(new_topic(topic, namespace, &defaults, look, &mut skipped)?);
+                topics.push(new_topic(topic, namespace, &defaults, cluster, &mut skipped)?);
             }
             topic.name = namespace.topic(&topic.name);
         }
@@ -91,19 +106,20 @@ impl Plan {
             if let Some(group) = workload.consumer().and_then(|consumer| consumer.group) {
                 let topic =
                     workload.pipeline().map_or_else(|| workload.topics()[0], |pipeline| pipeline.from);
-                groups.push((group.to_owned(), topic.to_owned()));
+                groups.push(Subscription { group: group.to_owned(), topic: topic.to_owned() });
             }
         }
         for pipeline in &mut scenario.expect.pipelines {
             pipeline.group = namespace.id(&pipeline.group);
         }
+
         scenario.cluster.config.clear();
         scenario.cluster.nodes = 0;
         scenario.cluster.controllers = 0;
         scenario.cluster.mend.clear();
         scenario.expect.shows.clear();
         scenario.nemesis = None;
-        Ok(Plan { scenario, faults, topics, groups, skipped, not_judged, demands_harm })
+        Ok(GuestPlan { scenario, faults, topics, groups, skipped, not_judged, demands_harm })
     }
 
     /// Makes the scenario describe the topics as they were created, so that the checkers expect of them no
@@ -143,7 +159,7 @@ fn drop_expected_harm(expect: &mut Expect, skipped: &mut Vec<String>) {
 fn existing_topics(
     scenario: &Scenario,
     namespace: &Namespace,
-    look: &ClusterInfo,
+    cluster: &ClusterInfo,
 ) -> Result<BTreeMap<String, TopicInfo>, String> {
     let mut existing = BTreeMap::new();
     for name in &namespace.existing {
@@ -155,8 +171,8 @@ fn existing_topics(
                 meant(nearest(name, known()))
             ));
         }
-        let there = || look.topics.iter().map(|topic| topic.name.as_str());
-        let Some(found) = look.topics.iter().find(|topic| &topic.name == name) else {
+        let there = || cluster.topics.iter().map(|topic| topic.name.as_str());
+        let Some(found) = cluster.topics.iter().find(|topic| &topic.name == name) else {
             let near = meant(nearest(name, there()));
             return Err(format!(
                 "topic {name}: the cluster has no such topic, or you are not authorized to see it{near}"
@@ -198,6 +214,7 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
     if !config.is_empty() {
         skipped.push(format!("cluster.config {}: the real brokers' settings apply", config.join(", ")));
     }
+
     let Network { latency, jitter, bandwidth } = Network::default();
     let network = &scenario.network;
     for (is_there, what) in [
@@ -293,10 +310,11 @@ fn new_topic(
     topic: &mut Topic,
     namespace: &Namespace,
     defaults: &BTreeMap<String, Value>,
-    look: &ClusterInfo,
+    cluster: &ClusterInfo,
     skipped: &mut Vec<String>,
 ) -> Result<NewTopic, String> {
-    let (name, brokers) = (namespace.topic(&topic.name), look.brokers.len());
+    let name = namespace.topic(&topic.name);
+    let brokers = cluster.brokers.len();
     if name.len() > NAME_MAX {
         return Err(format!(
             "topic {:?}: the name is too long with the prefix {}",
@@ -311,9 +329,11 @@ fn new_topic(
             if brokers == 1 { "" } else { "s" }
         ));
     }
+
     if !topic.assignments.is_empty() {
         skipped.push(format!("topic {}: assignments: the cluster places the replicas", topic.name));
     }
+
     let mut config = defaults.clone();
     config.append(&mut topic.config);
     for (key, value) in RETAIN_ALL {
@@ -323,14 +343,16 @@ fn new_topic(
             skipped.push(format!("topic {}: {key}: {why}", topic.name));
         }
     }
+
     // Since 4.1, Kafka accepts small segments only under this name.
     let is_small = |size: &Value| size.text().parse().is_ok_and(|size: u32| size < MIN_SEGMENT_BYTES);
-    if look.software.release >= Some("4.1")
+    if cluster.software.release >= Some("4.1")
         && config.get("segment.bytes").is_some_and(is_small)
         && let Some(size) = config.remove("segment.bytes")
     {
         config.entry("internal.segment.bytes".to_owned()).or_insert(size);
     }
+
     topic.config = config;
     Ok(NewTopic {
         name,
@@ -348,7 +370,7 @@ mod tests {
 
     use super::*;
 
-    fn look(brokers: i32, release: &'static str) -> ClusterInfo {
+    fn cluster(brokers: i32, release: &'static str) -> ClusterInfo {
         let broker = |id| BrokerInfo { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
         ClusterInfo {
             cluster_id: String::new(),
@@ -358,14 +380,18 @@ mod tests {
         }
     }
 
-    fn plan(scenario: &str, look: &ClusterInfo) -> Result<Plan, String> {
+    fn plan(scenario: &str, cluster: &ClusterInfo) -> Result<GuestPlan, String> {
         let scenario = catalog::load(scenario).expect("it is in the catalog").expect("valid input");
-        Plan::new(scenario, &Namespace { prefix: "trial-1-".to_owned(), existing: Default::default() }, look)
+        GuestPlan::new(
+            scenario,
+            &Namespace { prefix: "trial-1-".to_owned(), existing: Default::default() },
+            cluster,
+        )
     }
 
     #[test]
     fn simulator_only_features_are_skipped_with_a_reason() {
-        let plan = plan("leader-crash", &look(3, "4.1")).expect("it fits");
+        let plan = plan("leader-crash", &cluster(3, "4.1")).expect("it fits");
         let expected = [
             "fault at 20s, cut the power of leader of orders-0: requires a simulated cluster; use an exec fault instead",
             "expect.reached controller-fenced-broker, leader-elected, isr-expanded: requires a simulated cluster",
@@ -386,7 +412,7 @@ mod tests {
     #[test]
     fn small_segments_get_the_name_that_the_cluster_accepts() {
         for (release, name) in [("4.0", "segment.bytes"), ("4.1", "internal.segment.bytes")] {
-            let plan = plan("retention-under-load", &look(3, release)).expect("it fits");
+            let plan = plan("retention-under-load", &cluster(3, release)).expect("it fits");
             let sizes = plan.topics[0].configs.keys().filter(|name| name.ends_with("segment.bytes"));
             assert_eq!(sizes.collect::<Vec<_>>(), [name]);
         }
@@ -394,15 +420,18 @@ mod tests {
 
     #[test]
     fn keeps_client_faults_and_lists_groups() {
-        let plan = plan("pipeline-client-kill", &look(3, "4.1")).expect("it fits");
+        let plan = plan("pipeline-client-kill", &cluster(3, "4.1")).expect("it fits");
         assert!(plan.faults.entries.len() > 1);
         assert!(plan.faults.entries.iter().all(|entry| matches!(entry.fault, Fault::Kill(_))));
-        assert_eq!(plan.groups[0], ("trial-1-billing".to_owned(), "trial-1-orders".to_owned()));
+        assert_eq!(
+            plan.groups[0],
+            Subscription { group: "trial-1-billing".to_owned(), topic: "trial-1-orders".to_owned() }
+        );
     }
 
     #[test]
     fn records_are_retained_until_the_audit() {
-        let plan = plan("retention-under-load", &look(3, "4.1")).expect("it fits");
+        let plan = plan("retention-under-load", &cluster(3, "4.1")).expect("it fits");
         assert!(
             plan.skipped.iter().any(|what| what.ends_with("records must be retained for the final audit"))
         );
@@ -429,8 +458,8 @@ mod tests {
     #[test]
     fn rejects_a_cluster_that_is_too_small() {
         let refused =
-            |scenario: &str, look: &ClusterInfo| plan(scenario, look).err().expect("it does not fit");
-        let small = refused("leader-crash", &look(1, "4.1"));
+            |scenario: &str, cluster: &ClusterInfo| plan(scenario, cluster).err().expect("it does not fit");
+        let small = refused("leader-crash", &cluster(1, "4.1"));
         assert_eq!(
             small,
             "topic orders: replication_factor = 3, but the cluster has 1 broker; lower it, or use a larger cluster"
@@ -439,13 +468,13 @@ mod tests {
 
     #[test]
     fn no_harm_is_demanded_of_a_healthy_cluster() {
-        let unclean = plan("unclean-election", &look(3, "4.1")).expect("it fits");
+        let unclean = plan("unclean-election", &cluster(3, "4.1")).expect("it fits");
         assert!(
             !unclean.demands_harm && unclean.scenario.expect.violations.contains(&"lost-write".to_owned())
         );
         assert!(unclean.skipped.iter().any(|what| what.starts_with("expect.violations lost-write: without")));
 
-        let kills = plan("semantics-table", &look(3, "4.1")).expect("it fits");
+        let kills = plan("semantics-table", &cluster(3, "4.1")).expect("it fits");
         let pipelines = &kills.scenario.expect.pipelines;
         assert!(pipelines.iter().all(|pipeline| pipeline.lost_min.or(pipeline.duplicated_min).is_none()));
         assert_eq!(pipelines[2].outputs_min, Some(5000));

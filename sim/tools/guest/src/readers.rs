@@ -18,6 +18,7 @@ pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
             consumers.extend(client.view().consumers.into_iter().map(|consumer| (consumer.number, consumer)));
         }
     }
+
     let mut missing: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
     let mut read: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
     // Hosts are numbered in workload order.
@@ -27,12 +28,14 @@ pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
         let hosts = next_host..next_host + workload.clients();
         next_host = hosts.end;
         let Some(consumer) = workload.consumer() else { continue };
+
         let struck = hosts.clone().filter(|host| run.is_struck(HostId(*host))).count();
         // Group members take over a failed member's partitions; manually assigned consumers do not.
         let excused = if consumer.group.is_some() { struck == hosts.len() } else { struck > 0 };
         if excused {
             continue;
         }
+
         let topic = workload.pipeline().map_or_else(|| workload.topics()[0], |pipeline| pipeline.from);
         let who = match consumer.group {
             Some(group) => format!("group {group}"),
@@ -41,12 +44,14 @@ pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
         let partitions = run.scenario.topics.iter().map(|topic| topic.get_ref()).find(|t| t.name == topic);
         let all = 0..partitions.map_or(0, |topic| topic.partitions as i32);
         missing.entry((who.clone(), topic)).or_default().extend(all);
+
         let of_workload = consumers.range(numbers.consumer..numbers.consumer + workload.clients());
         let at_the_end = of_workload
             .flat_map(|(_, consumer)| &consumer.partitions)
             .filter(|p| p.position.is_some() && p.end_offset.is_some() && p.position >= p.end_offset);
         read.entry((who, topic)).or_default().extend(at_the_end.map(|p| p.tp.partition));
     }
+
     for (key, partitions) in read {
         let missing = missing.get_mut(&key).expect("both have the same keys");
         *missing = missing.difference(&partitions).copied().collect();

@@ -5,12 +5,13 @@ use std::io::{self, Read, Seek, SeekFrom};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use trial_node::{Span, Time};
+use trial_scenarios::secret::Mask;
 
 /// The number of trailing output bytes to keep.
 const OUTPUT_MAX: u64 = 4_000;
 
 /// A running command.
-pub(crate) struct Task {
+pub(crate) struct RunningCommand {
     command: String,
     child: Child,
     /// A file rather than a pipe, because a server started by the command inherits it and keeps writing after
@@ -34,7 +35,11 @@ pub(crate) struct Ended {
 ///
 /// # Errors
 /// A failed [`Ended`] if the command cannot be started.
-pub(crate) fn start(command: &str, environment: &[(&str, String)], now: Time) -> Result<Task, Ended> {
+pub(crate) fn start(
+    command: &str,
+    environment: &[(&str, String)],
+    now: Time,
+) -> Result<RunningCommand, Ended> {
     let begin = || {
         let output = tempfile::tempfile()?;
         let mut shell = shell(command);
@@ -44,7 +49,7 @@ pub(crate) fn start(command: &str, environment: &[(&str, String)], now: Time) ->
     };
     let command = command.trim().to_owned();
     match begin() {
-        Ok((child, output)) => Ok(Task { command, child, output, began: now, is_over: false }),
+        Ok((child, output)) => Ok(RunningCommand { command, child, output, began: now, is_over: false }),
         Err(error) => {
             let error: io::Error = error;
             Err(Ended { succeeded: false, what: format!("`{command}` cannot be started: {error}") })
@@ -68,7 +73,7 @@ fn shell(command: &str) -> Command {
     shell
 }
 
-impl Task {
+impl RunningCommand {
     /// Returns the result if the command has exited.
     pub fn ended(&mut self, now: Time) -> Option<Ended> {
         let how = self.child.try_wait().transpose()?;
@@ -78,7 +83,8 @@ impl Task {
             Ok(status) => format!("with {status}"),
             Err(error) => error.to_string(),
         };
-        let (took, said) = (self.took(now), self.said());
+        let took = self.took(now);
+        let said = self.said();
         Some(Ended { succeeded, what: format!("`{}` ended after {took} {how}{said}", self.command) })
     }
 
@@ -98,7 +104,8 @@ impl Task {
 
     /// Describes a command that is still running.
     pub fn still_runs(&mut self, now: Time) -> String {
-        let (took, said) = (self.took(now), self.said());
+        let took = self.took(now);
+        let said = self.said();
         format!("`{}` is still running after {took} and was left alone{said}", self.command)
     }
 
@@ -107,7 +114,7 @@ impl Task {
         format!("{}.{} s", ns / 1_000_000_000, ns / 100_000_000 % 10)
     }
 
-    /// Returns the end of the output as a single line.
+    /// Returns the end of the output as a single line, without secrets.
     fn said(&mut self) -> String {
         let mut said = Vec::new();
         let len = self.output.seek(SeekFrom::End(0)).unwrap_or(0);
@@ -117,7 +124,10 @@ impl Task {
 
         // If the cut fell into a PEM block, nothing would recognize the rest of it as a key.
         let cut_block = said.find("-----END ").filter(|end| !said[..*end].contains("-----BEGIN "));
-        let said = &said[cut_block.unwrap_or(0)..];
+        // Nor would the rest of a line that has lost its `password:`.
+        let cut_line = said.trim_end().find('\n').filter(|_| len > OUTPUT_MAX);
+        let said = Mask::default().command_output(&said[cut_block.or(cut_line).unwrap_or(0)..]);
+
         let lines: Vec<&str> = said.lines().map(str::trim_end).filter(|line| !line.is_empty()).collect();
         if read.is_err() || lines.is_empty() { String::new() } else { format!(": {}", lines.join(" / ")) }
     }
@@ -148,6 +158,21 @@ mod tests {
             (ended.succeeded, ended.what.as_str()),
             (false, "`false` ended after 1.5 s with exit status: 1")
         );
+    }
+
+    #[test]
+    fn secrets_in_the_output_are_hidden() {
+        let ended = run("printf 'user: a\\npass%s: %s\\nok' word $((6*7))");
+        assert!(ended.what.ends_with(": user: a / password: (hidden) / ok"), "{ended:?}");
+    }
+
+    #[test]
+    fn the_rest_of_a_secret_that_was_cut_is_dropped() {
+        let key = "echo -----BEGIN KEY-----; seq 1000000 1001000; echo -----END KEY-----; echo ok";
+        assert!(run(key).what.ends_with("0: -----END KEY----- / ok"), "{:?}", run(key));
+
+        let line = "printf 'token: '; seq -s '' 1000000 1001000; echo ok";
+        assert!(run(line).what.ends_with("0: ok"), "{:?}", run(line));
     }
 
     #[test]

@@ -1,8 +1,8 @@
-//! Checks that the brokers have enough disk space for a run.
+//! Estimates the disk space that a run needs.
 
 use std::collections::BTreeMap;
 
-use trial_remote::{ClusterInfo, LogDir};
+use trial_remote::BrokerSpace;
 use trial_scenarios::Scenario;
 use trial_text::format::bytes;
 
@@ -24,6 +24,7 @@ pub(crate) fn planned(scenario: &Scenario) -> u64 {
         let bytes = of_topic.entry(workload.topics()[0]).or_default();
         *bytes = bytes.saturating_add(records.saturating_mul(each));
     }
+
     // A pipeline writes as much as it reads, and pipelines can be chained.
     let written = of_topic.clone();
     for _ in scenario.pipelines() {
@@ -35,6 +36,7 @@ pub(crate) fn planned(scenario: &Scenario) -> u64 {
         }
         of_topic = next;
     }
+
     let topics = scenario.topics.iter().map(|topic| topic.get_ref());
     let bytes = topics.map(|topic| {
         let one = of_topic.get(topic.name.as_str()).copied().unwrap_or(0);
@@ -43,31 +45,22 @@ pub(crate) fn planned(scenario: &Scenario) -> u64 {
     bytes.fold(0, u64::saturating_add)
 }
 
-/// Returns an error message if a broker lacks space for its share of `planned` bytes. Brokers that do not
-/// report free space are assumed to have enough.
-pub(crate) fn lacking(planned: u64, look: &ClusterInfo, dirs: &[LogDir]) -> Option<String> {
-    let each = planned / (look.brokers.len() as u64).max(1);
-    look.brokers.iter().find_map(|broker| {
-        let of_broker = dirs.iter().filter(|dir| dir.broker == broker.id);
-        let usable = of_broker.map(|dir| dir.usable).sum::<Option<u64>>().filter(|usable| *usable < each)?;
-        // Skip brokers that reported no directories.
-        dirs.iter().any(|dir| dir.broker == broker.id).then(|| {
-            format!(
-                "the run may write {} to each broker, but broker {} has room for {}; free up space, or \
-                 reduce the duration, rate or record size",
-                bytes(each),
-                broker.id,
-                bytes(usable)
-            )
-        })
+/// Returns an error message if the `fullest` of so many brokers lacks space for its share of `planned` bytes.
+pub(crate) fn lacking(planned: u64, brokers: u32, fullest: BrokerSpace) -> Option<String> {
+    let each = planned / u64::from(brokers.max(1));
+    (fullest.usable_bytes < each).then(|| {
+        format!(
+            "the run may write {} to each broker, but broker {} has room for {}; free up space, or reduce the \
+             duration, rate or record size",
+            bytes(each),
+            fullest.broker,
+            bytes(fullest.usable_bytes)
+        )
     })
 }
 
 #[cfg(test)]
 mod tests {
-    use trial_node::Endpoint;
-    use trial_remote::{BrokerInfo, Software};
-
     use super::*;
 
     const SCENARIO: &str = r#"
@@ -96,20 +89,10 @@ group = "billing"
 
     #[test]
     fn a_broker_without_room_is_named() {
-        let broker = |id| BrokerInfo { id, endpoint: Endpoint::new("kafka", 9092), rack: None };
-        let look = ClusterInfo {
-            cluster_id: String::new(),
-            software: Software { release: None, or_newer: false, zookeeper: false },
-            brokers: vec![broker(1), broker(2)],
-            topics: vec![],
-        };
-        let dir =
-            |broker, usable| LogDir { broker, path: "/data".to_owned(), total: usable, usable, used: 0 };
-        let dirs = |second| [dir(1, Some(5_000)), dir(2, second), dir(2, Some(100))];
-        assert_eq!(lacking(10_000, &look, &dirs(Some(4_900))), None);
-        assert_eq!(lacking(10_000, &look, &dirs(None)), None, "brokers before Kafka 3.3 do not say");
-        assert_eq!(lacking(10_000, &look, &[]), None, "who may not know is not told");
-        let lacks = lacking(10_000, &look, &dirs(Some(4_899))).expect("there is too little");
+        let second = |usable_bytes| BrokerSpace { broker: 2, usable_bytes };
+        assert_eq!(lacking(10_000, 2, second(5_000)), None);
+
+        let lacks = lacking(10_000, 2, second(4_999)).expect("there is too little");
         assert!(
             lacks.starts_with("the run may write 5.00 kB to each broker, but broker 2 has room for"),
             "{lacks}"

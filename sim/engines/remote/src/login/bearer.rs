@@ -23,7 +23,7 @@ pub(crate) const COMMAND: &str = "sasl.oauthbearer.token.command";
 const OPAQUE_REFRESH: Duration = Duration::from_secs(60);
 
 /// The origin of tokens.
-pub(crate) enum Source {
+pub(crate) enum TokenSource {
     Provider(Box<Provider>),
     Command(String),
     File(PathBuf),
@@ -42,7 +42,7 @@ pub(crate) struct Refresh {
 
 enum Tokens {
     /// Fetching starts with the first login, so that merely reading a properties file runs and sends nothing.
-    Fetched { source: Arc<Source>, refresh: Refresh, latest: OnceLock<Renewed<Token>> },
+    Fetched { source: Arc<TokenSource>, refresh: Refresh, latest: OnceLock<Renewed<Token>> },
     /// MSK's tokens are signed anew for each login.
     Signed(Iam),
 }
@@ -54,7 +54,7 @@ pub(crate) struct Bearer {
 }
 
 impl Bearer {
-    pub fn new(source: Source, refresh: Refresh, extensions: BTreeMap<String, String>) -> Bearer {
+    pub fn new(source: TokenSource, refresh: Refresh, extensions: BTreeMap<String, String>) -> Bearer {
         let tokens = Tokens::Fetched { source: Arc::new(source), refresh, latest: OnceLock::new() };
         Bearer { tokens, extensions }
     }
@@ -126,16 +126,16 @@ impl Refresh {
     }
 }
 
-impl Source {
+impl TokenSource {
     async fn fetch(&self) -> Result<Lease<Token>, String> {
         let (origin, text) = match self {
-            Source::Provider(provider) => return provider.fetch().await,
-            Source::Command(command) => {
+            TokenSource::Provider(provider) => return provider.fetch().await,
+            TokenSource::Command(command) => {
                 (format!("the output of {COMMAND}"), command::output(COMMAND, command).await?)
             }
-            Source::File(path) => (path.display().to_string(), command::file(path)?),
-            Source::Fixed(token) => ("oauth.access.token".to_owned(), token.clone()),
-            Source::Unsecured(unsecured) => ("the unsecured token".to_owned(), unsecured.issue()),
+            TokenSource::File(path) => (path.display().to_string(), command::file(path)?),
+            TokenSource::Fixed(token) => ("oauth.access.token".to_owned(), token.clone()),
+            TokenSource::Unsecured(unsecured) => ("the unsecured token".to_owned(), unsecured.issue()),
         };
         Token::read(&text).map_err(|what| format!("{origin} {what}"))
     }

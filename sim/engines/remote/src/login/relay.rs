@@ -17,7 +17,7 @@ use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
-use super::{Broker, Session};
+use super::{Broker, SaslSession};
 use crate::channel::{CLIENT_ID, Channel};
 use crate::connect::Stream;
 use crate::error::ConnectFailure;
@@ -75,7 +75,7 @@ impl Upstream {
     async fn pass_requests(
         mut self,
         mut client: impl AsyncBufRead + Unpin,
-        session: Session,
+        session: SaslSession,
     ) -> Result<(), ConnectFailure> {
         let mut session = Some(session);
         while let Ok(length) = client.read_u32().await {

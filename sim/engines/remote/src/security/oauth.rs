@@ -10,7 +10,7 @@ use trial_text::properties::{Entry, Malformed};
 
 use super::sasl::{self, CLIENT_HANDLER, LOGIN_HANDLER, class, missing};
 use super::{Reader, at, unknown};
-use crate::login::bearer::{Bearer, COMMAND, Refresh, Source};
+use crate::login::bearer::{Bearer, COMMAND, Refresh, TokenSource};
 use crate::login::environment::Environment;
 use crate::login::http::{Http, Patience, Url};
 use crate::login::provider::{Client, Field, Provider};
@@ -123,7 +123,7 @@ pub(super) fn read(
     settings.add_unsecured_config()?;
 
     let source = match command {
-        Some(command) => Source::Command(command.value),
+        Some(command) => TokenSource::Command(command.value),
         None => settings.source(has_class("JwtBearerJwtRetriever"))?,
     };
     Ok(Bearer::new(source, settings.refresh()?, settings.extensions()?))
@@ -207,33 +207,33 @@ impl Settings<'_> {
         Ok(file.or(self.option(name)?.map(Field::Secret)))
     }
 
-    fn source(&mut self, is_jwt_bearer: bool) -> Result<Source, Malformed> {
+    fn source(&mut self, is_jwt_bearer: bool) -> Result<TokenSource, Malformed> {
         let metadata = self.file.take(&["sasl.oauthbearer.metadata.authentication.type"]);
         if let Some(entry) = metadata.filter(|entry| !entry.value.eq_ignore_ascii_case("none")) {
             return Err(needs_command(&entry, "this is not supported"));
         }
 
         match self.secret("oauth.access.token")? {
-            Some(Field::File(path)) => return Ok(Source::File(path)),
-            Some(Field::Secret(token) | Field::Public(token)) => return Ok(Source::Fixed(token)),
+            Some(Field::File(path)) => return Ok(TokenSource::File(path)),
+            Some(Field::Secret(token) | Field::Public(token)) => return Ok(TokenSource::Fixed(token)),
             None => {}
         }
 
         let Some(endpoint) = self.take(&[ENDPOINT], &["oauth.token.endpoint.uri"])? else {
             let none =
                 || missing(format!("OAUTHBEARER needs a source of tokens; add {ENDPOINT} or {COMMAND}"));
-            return self.unsecured()?.map(Source::Unsecured).ok_or_else(none);
+            return self.unsecured()?.map(TokenSource::Unsecured).ok_or_else(none);
         };
         if let Some(path) = endpoint.value.strip_prefix("file:") {
             let path = path.strip_prefix("//localhost").or(path.strip_prefix("//")).unwrap_or(path);
-            return Ok(Source::File(PathBuf::from(
+            return Ok(TokenSource::File(PathBuf::from(
                 percent_decode_str(path).decode_utf8_lossy().into_owned(),
             )));
         }
 
         let url = Url::parse(&endpoint.value).map_err(|what| at(&endpoint, what))?;
         let http = self.http(url)?;
-        Ok(Source::Provider(Box::new(self.provider(http, is_jwt_bearer)?)))
+        Ok(TokenSource::Provider(Box::new(self.provider(http, is_jwt_bearer)?)))
     }
 
     fn provider(&mut self, http: Http, is_jwt_bearer: bool) -> Result<Provider, Malformed> {

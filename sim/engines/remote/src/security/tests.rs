@@ -44,7 +44,7 @@ fn other_properties_are_returned_with_line_numbers() {
     let ClientProperties { security, bootstrap, rest } = read(text).expect("the data is complete");
     assert_eq!((security.protocol(), security.client_configs().len()), ("PLAINTEXT", 0));
     assert_eq!(bootstrap, Some(vec![Endpoint::new("a", 1), Endpoint::new("b", 9092)]));
-    let property = |value: &str, line| Property { value: value.to_owned(), line };
+    let property = |value: &str, line| ClientProperty { value: value.to_owned(), line };
     let expected = [("acks", property("1", 6)), ("linger.ms", property("5", 3))];
     assert_eq!(rest, expected.map(|(name, property)| (name.to_owned(), property)).into());
 }

@@ -33,12 +33,14 @@ pub(super) fn read(bytes: &[u8], password: Option<&str>) -> Result<Jks, StoreErr
             return Err(StoreError::StorePassword);
         }
     }
+
     let mut fields = Fields(content);
-    fields.u32()?;
+    let _magic = fields.u32()?;
     let version = fields.u32()?;
     if version != 1 && version != 2 {
         return Err(StoreError::Malformed(format!("unsupported JKS version {version}")));
     }
+
     let mut store = Jks::default();
     for _ in 0..fields.u32()? {
         let tag = fields.u32()?;
@@ -90,7 +92,9 @@ fn decrypt(protected: &[u8], password: &[u8]) -> Result<Vec<u8>, StoreError> {
     let mut pad: [u8; DIGEST] = *salt;
     for block in key.chunks_mut(DIGEST) {
         pad = Sha1::new().chain_update(password).chain_update(pad).finalize().into();
-        block.iter_mut().zip(pad).for_each(|(byte, pad)| *byte ^= pad);
+        for (byte, pad) in block.iter_mut().zip(pad) {
+            *byte ^= pad;
+        }
     }
     let digest = Sha1::new().chain_update(password).chain_update(&key).finalize();
     if digest.as_slice() == checksum { Ok(key) } else { Err(StoreError::KeyPassword) }

@@ -14,7 +14,7 @@ use x509_cert::ext::pkix::name::GeneralName;
 use x509_cert::ext::pkix::{NameConstraints, SubjectAltName};
 
 use super::rules::extension;
-use super::{Refusal, parsed};
+use super::{CertificateRefusal, parsed};
 
 const COMMON_NAME: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.5.4.3");
 const EMAIL_ADDRESS: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.1");
@@ -42,12 +42,15 @@ pub(super) fn check_host(der: &CertificateDer<'_>, host: &ServerName<'_>) -> Res
 
 /// Holds all names of `certificate` to the constraints of `issuer`. A constraint that applies and cannot be
 /// evaluated, such as one on directory names, refuses.
-pub(super) fn check_constraints(issuer: &Certificate, certificate: &Certificate) -> Result<(), Refusal> {
+pub(super) fn check_constraints(
+    issuer: &Certificate,
+    certificate: &Certificate,
+) -> Result<(), CertificateRefusal> {
     let Some(constraints) = extension::<NameConstraints>(issuer)? else { return Ok(()) };
     let permitted = constraints.permitted_subtrees.unwrap_or_default();
     let excluded = constraints.excluded_subtrees.unwrap_or_default();
     if permitted.iter().chain(&excluded).any(|subtree| subtree.minimum != 0 || subtree.maximum.is_some()) {
-        return Err(Refusal::NameConstraints);
+        return Err(CertificateRefusal::NameConstraints);
     }
 
     for name in all_names(certificate)? {
@@ -56,18 +59,18 @@ pub(super) fn check_constraints(issuer: &Certificate, certificate: &Certificate)
         let mut excluded = excluded.iter().map(|subtree| &subtree.base).filter(applies);
         let is_permitted = permitted.peek().is_none() || permitted.any(|base| is_within(&name, base));
         if !is_permitted || excluded.any(|base| may_overlap(&name, base)) {
-            return Err(Refusal::NameConstraints);
+            return Err(CertificateRefusal::NameConstraints);
         }
     }
     Ok(())
 }
 
-fn alternative_names(certificate: &Certificate) -> Result<Vec<GeneralName>, Refusal> {
+fn alternative_names(certificate: &Certificate) -> Result<Vec<GeneralName>, CertificateRefusal> {
     Ok(extension::<SubjectAltName>(certificate)?.map(|names| names.0).unwrap_or_default())
 }
 
 /// The alternative names, the subject, and the names that the subject implies.
-fn all_names(certificate: &Certificate) -> Result<Vec<GeneralName>, Refusal> {
+fn all_names(certificate: &Certificate) -> Result<Vec<GeneralName>, CertificateRefusal> {
     let mut names = alternative_names(certificate)?;
     let is_host =
         |name: &str| name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_*".contains(&byte));

@@ -10,7 +10,7 @@ use super::date;
 
 /// A reason to refuse a certificate. The text continues "the broker's certificate ...".
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub(crate) enum Refusal {
+pub(crate) enum CertificateRefusal {
     #[error(
         "is signed by {issuer:?}, which is not trusted here; add that authority's certificate with \
          ssl.truststore.location (or ssl.ca.location)"
@@ -60,38 +60,38 @@ pub(crate) enum Refusal {
 /// The key types that `ring` verifies.
 const KEYS: &str = "RSA with 2048 to 8192 bits, ECDSA P-256 or P-384, or Ed25519";
 
-impl Refusal {
+impl CertificateRefusal {
     /// Translates `webpki`'s verdict on a chain. The leaf's own dates have been checked before.
-    pub(super) fn of_webpki(error: webpki::Error, leaf: &Certificate) -> Refusal {
+    pub(super) fn of_webpki(error: webpki::Error, leaf: &Certificate) -> CertificateRefusal {
         use webpki::Error as Webpki;
         match error {
             Webpki::UnknownIssuer => {
-                Refusal::Untrusted { issuer: leaf.tbs_certificate().issuer().to_string() }
+                CertificateRefusal::Untrusted { issuer: leaf.tbs_certificate().issuer().to_string() }
             }
-            Webpki::EndEntityUsedAsCa => Refusal::IntermediateNoAuthority,
-            Webpki::PathLenConstraintViolated => Refusal::PathLength,
-            Webpki::NameConstraintViolation => Refusal::NameConstraints,
-            Webpki::RequiredEkuNotFoundContext(_) => Refusal::Purpose,
-            Webpki::UnsupportedCriticalExtension => Refusal::Extension,
-            Webpki::CertExpired { not_after, .. } => Refusal::IntermediateExpired(not_after),
-            Webpki::CertNotValidYet { not_before, .. } => Refusal::IntermediateEarly(not_before),
-            Webpki::InvalidSignatureForPublicKey => Refusal::Signature,
+            Webpki::EndEntityUsedAsCa => CertificateRefusal::IntermediateNoAuthority,
+            Webpki::PathLenConstraintViolated => CertificateRefusal::PathLength,
+            Webpki::NameConstraintViolation => CertificateRefusal::NameConstraints,
+            Webpki::RequiredEkuNotFoundContext(_) => CertificateRefusal::Purpose,
+            Webpki::UnsupportedCriticalExtension => CertificateRefusal::Extension,
+            Webpki::CertExpired { not_after, .. } => CertificateRefusal::IntermediateExpired(not_after),
+            Webpki::CertNotValidYet { not_before, .. } => CertificateRefusal::IntermediateEarly(not_before),
+            Webpki::InvalidSignatureForPublicKey => CertificateRefusal::Signature,
             Webpki::UnsupportedSignatureAlgorithmContext(_)
-            | Webpki::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => Refusal::Algorithm,
-            Webpki::BadDer | Webpki::BadDerTime | Webpki::TrailingData(_) => Refusal::Malformed,
-            other => Refusal::Other(other),
+            | Webpki::UnsupportedSignatureAlgorithmForPublicKeyContext(_) => CertificateRefusal::Algorithm,
+            Webpki::BadDer | Webpki::BadDerTime | Webpki::TrailingData(_) => CertificateRefusal::Malformed,
+            other => CertificateRefusal::Other(other),
         }
     }
 }
 
-impl From<x509_cert::der::Error> for Refusal {
-    fn from(_: x509_cert::der::Error) -> Refusal {
-        Refusal::Malformed
+impl From<x509_cert::der::Error> for CertificateRefusal {
+    fn from(_: x509_cert::der::Error) -> CertificateRefusal {
+        CertificateRefusal::Malformed
     }
 }
 
-impl From<Refusal> for Error {
-    fn from(refusal: Refusal) -> Error {
+impl From<CertificateRefusal> for Error {
+    fn from(refusal: CertificateRefusal) -> Error {
         CertificateError::Other(OtherError(Arc::new(refusal))).into()
     }
 }

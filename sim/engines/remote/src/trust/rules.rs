@@ -12,7 +12,7 @@ use x509_cert::ext::pkix::{
 };
 use x509_cert::{Certificate, Version};
 
-use super::{Refusal, names};
+use super::{CertificateRefusal, names};
 
 const SERVER_AUTH: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.3.6.1.5.5.7.3.1");
 /// OpenSSL's `nsCertType`.
@@ -31,7 +31,7 @@ pub(super) fn check_path(
     leaf: &Certificate,
     between: &[Certificate],
     authority: &Certificate,
-) -> Result<(), Refusal> {
+) -> Result<(), CertificateRefusal> {
     let chain: Vec<&Certificate> = once(leaf).chain(between).collect();
     for certificate in &chain {
         check_form(certificate)?;
@@ -52,7 +52,7 @@ pub(super) fn check_path(
 }
 
 /// Refuses what Java does not even parse.
-pub(super) fn check_form(certificate: &Certificate) -> Result<(), Refusal> {
+pub(super) fn check_form(certificate: &Certificate) -> Result<(), CertificateRefusal> {
     let content = certificate.tbs_certificate();
     let all = extensions(certificate);
     let repeats = |(at, one): (usize, &Extension)| all[..at].iter().any(|other| other.extn_id == one.extn_id);
@@ -63,20 +63,21 @@ pub(super) fn check_form(certificate: &Certificate) -> Result<(), Refusal> {
         || (content.version() != Version::V3 && !all.is_empty())
         || content.signature() != certificate.signature_algorithm()
         || all.iter().enumerate().any(repeats);
-    if is_malformed { Err(Refusal::Malformed) } else { Ok(()) }
+    if is_malformed { Err(CertificateRefusal::Malformed) } else { Ok(()) }
 }
 
 /// Returns true for a certificate with `CA:TRUE`.
-pub(super) fn is_authority(certificate: &Certificate) -> Result<bool, Refusal> {
+pub(super) fn is_authority(certificate: &Certificate) -> Result<bool, CertificateRefusal> {
     Ok(extension::<BasicConstraints>(certificate)?.is_some_and(|constraints| constraints.ca))
 }
 
 /// Decodes an extension, if the certificate has it.
-pub(super) fn extension<'a, T>(certificate: &'a Certificate) -> Result<Option<T>, Refusal>
+pub(super) fn extension<'a, T>(certificate: &'a Certificate) -> Result<Option<T>, CertificateRefusal>
 where
     T: Decode<'a> + AssociatedOid,
 {
-    let found = certificate.tbs_certificate().get_extension::<T>().map_err(|_| Refusal::Malformed)?;
+    let found =
+        certificate.tbs_certificate().get_extension::<T>().map_err(|_| CertificateRefusal::Malformed)?;
     Ok(found.map(|(_critical, value)| value))
 }
 
@@ -84,41 +85,49 @@ fn extensions(certificate: &Certificate) -> &[Extension] {
     certificate.tbs_certificate().extensions().map_or(&[], Vec::as_slice)
 }
 
-fn check_extensions(certificate: &Certificate) -> Result<(), Refusal> {
+fn check_extensions(certificate: &Certificate) -> Result<(), CertificateRefusal> {
     let is_unsupported = |one: &Extension| {
         (one.critical && !ENFORCED.contains(&one.extn_id)) || POLICIES.contains(&one.extn_id)
     };
-    if extensions(certificate).iter().any(is_unsupported) { Err(Refusal::Extension) } else { Ok(()) }
+    if extensions(certificate).iter().any(is_unsupported) {
+        Err(CertificateRefusal::Extension)
+    } else {
+        Ok(())
+    }
 }
 
-fn check_purposes(leaf: &Certificate) -> Result<(), Refusal> {
+fn check_purposes(leaf: &Certificate) -> Result<(), CertificateRefusal> {
     if extension::<ExtendedKeyUsage>(leaf)?.is_some_and(|purposes| !purposes.0.contains(&SERVER_AUTH)) {
-        return Err(Refusal::Purpose);
+        return Err(CertificateRefusal::Purpose);
     }
 
     if let Some(kind) = extensions(leaf).iter().find(|one| one.extn_id == NETSCAPE_TYPE)
         && BitString::from_der(kind.extn_value.as_bytes())?.bits().nth(NETSCAPE_SERVER) != Some(true)
     {
-        return Err(Refusal::Purpose);
+        return Err(CertificateRefusal::Purpose);
     }
 
     // In every cipher suite that rustls has, the server signs.
     match extension::<KeyUsage>(leaf)? {
-        Some(usage) if !usage.digital_signature() => Err(Refusal::KeyUsage),
+        Some(usage) if !usage.digital_signature() => Err(CertificateRefusal::KeyUsage),
         _ => Ok(()),
     }
 }
 
 /// A v1 certificate has no flags. Only a trusted one gets here, since `webpki` takes no v1 intermediate.
-fn check_may_sign(issuer: &Certificate) -> Result<(), Refusal> {
+fn check_may_sign(issuer: &Certificate) -> Result<(), CertificateRefusal> {
     let content = issuer.tbs_certificate();
     let is_ca = content.version() == Version::V1 || is_authority(issuer)?;
     let signs = extension::<KeyUsage>(issuer)?.is_none_or(|usage| usage.key_cert_sign());
-    if is_ca && signs { Ok(()) } else { Err(Refusal::NoAuthority { issuer: content.subject().to_string() }) }
+    if is_ca && signs {
+        Ok(())
+    } else {
+        Err(CertificateRefusal::NoAuthority { issuer: content.subject().to_string() })
+    }
 }
 
 /// Java picks the trusted CA by the key id and serial number that a certificate gives for its issuer.
-fn check_named_issuer(certificate: &Certificate, authority: &Certificate) -> Result<(), Refusal> {
+fn check_named_issuer(certificate: &Certificate, authority: &Certificate) -> Result<(), CertificateRefusal> {
     let Some(named) = extension::<AuthorityKeyIdentifier>(certificate)? else { return Ok(()) };
     let content = authority.tbs_certificate();
 
@@ -126,5 +135,5 @@ fn check_named_issuer(certificate: &Certificate, authority: &Certificate) -> Res
     let is_other_key = key_ids.is_some_and(|(named, own)| named != own.0);
     let serial = named.authority_cert_serial_number.filter(|_| content.version() == Version::V3);
     let is_other_serial = serial.is_some_and(|serial| serial != *content.serial_number());
-    if is_other_key || is_other_serial { Err(Refusal::Signature) } else { Ok(()) }
+    if is_other_key || is_other_serial { Err(CertificateRefusal::Signature) } else { Ok(()) }
 }

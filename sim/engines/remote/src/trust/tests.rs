@@ -106,20 +106,20 @@ fn verify(chain: &[&Made], trusted: &[&Made], host: &str) -> Result<(), Error> {
 }
 
 #[track_caller]
-fn refusal(chain: &[&Made], trusted: &Made) -> Refusal {
+fn refusal(chain: &[&Made], trusted: &Made) -> CertificateRefusal {
     match verify(chain, &[trusted], HOST) {
         Err(Error::InvalidCertificate(CertificateError::Other(other))) => {
-            other.0.downcast_ref::<Refusal>().unwrap().clone()
+            other.0.downcast_ref::<CertificateRefusal>().unwrap().clone()
         }
         other => panic!("{other:?}"),
     }
 }
 
 /// The refusal for a chain through `issuer`: `ordinary`, unless the leaf's form allows no intermediate at all.
-fn through(issuer: &str, form: Form, ordinary: Refusal) -> Refusal {
+fn through(issuer: &str, form: Form, ordinary: CertificateRefusal) -> CertificateRefusal {
     match form {
         Form::Ordinary | Form::CommonName => ordinary,
-        Form::V1 | Form::Authority => Refusal::Indirect { issuer: format!("CN={issuer}") },
+        Form::V1 | Form::Authority => CertificateRefusal::Indirect { issuer: format!("CN={issuer}") },
     }
 }
 
@@ -136,7 +136,7 @@ fn self_made_certificates_are_accepted() {
         assert_eq!(verify(&[&leaf], &[&leaf], HOST), Ok(()), "{form:?}");
 
         assert!(verify(&[&leaf], &[&root], "other").is_err(), "{form:?}");
-        assert_eq!(refusal(&[&leaf, &root], &namesake), Refusal::Signature, "{form:?}");
+        assert_eq!(refusal(&[&leaf, &root], &namesake), CertificateRefusal::Signature, "{form:?}");
     }
 }
 
@@ -158,8 +158,11 @@ fn name_constraints_hold_for_every_form() {
     let team = authority("The team", Some(&root), permitting(domain("team.test")));
     for form in FORMS {
         let leaf = server(form, HOST, &team);
-        assert_eq!(refusal(&[&leaf, &team], &root), through("The team", form, Refusal::NameConstraints));
-        assert_eq!(refusal(&[&leaf], &team), Refusal::NameConstraints, "{form:?}");
+        assert_eq!(
+            refusal(&[&leaf, &team], &root),
+            through("The team", form, CertificateRefusal::NameConstraints)
+        );
+        assert_eq!(refusal(&[&leaf], &team), CertificateRefusal::NameConstraints, "{form:?}");
 
         for (host, is_inside) in [("a.team.test", true), ("Team.test", true), ("steam.test", false)] {
             assert_eq!(
@@ -215,7 +218,10 @@ fn path_length_holds_for_every_form() {
     let extra = authority("One more", Some(&last), |_| {});
     for form in FORMS {
         let leaf = server(form, HOST, &extra);
-        assert_eq!(refusal(&[&leaf, &extra, &last], &root), through("One more", form, Refusal::PathLength));
+        assert_eq!(
+            refusal(&[&leaf, &extra, &last], &root),
+            through("One more", form, CertificateRefusal::PathLength)
+        );
     }
 }
 
@@ -224,7 +230,7 @@ fn issuers_need_key_cert_sign() {
     let root = root();
     let issuer =
         authority("No signer", Some(&root), |params| params.key_usages = vec![KeyUsagePurpose::CrlSign]);
-    let expected = Refusal::NoAuthority { issuer: "CN=No signer".to_owned() };
+    let expected = CertificateRefusal::NoAuthority { issuer: "CN=No signer".to_owned() };
     for form in FORMS {
         let leaf = server(form, HOST, &issuer);
         assert_eq!(refusal(&[&leaf, &issuer], &root), through("No signer", form, expected.clone()));
@@ -238,10 +244,13 @@ fn a_servers_certificate_signs_nothing() {
     let other = server(Form::Ordinary, "other", &root);
     for form in FORMS {
         let leaf = server(form, HOST, &other);
-        assert_eq!(refusal(&[&leaf], &other), Refusal::NoAuthority { issuer: "CN=other".to_owned() });
+        assert_eq!(
+            refusal(&[&leaf], &other),
+            CertificateRefusal::NoAuthority { issuer: "CN=other".to_owned() }
+        );
         assert_eq!(
             refusal(&[&leaf, &other], &root),
-            through("other", form, Refusal::IntermediateNoAuthority)
+            through("other", form, CertificateRefusal::IntermediateNoAuthority)
         );
     }
 }
@@ -254,18 +263,21 @@ fn the_leafs_extensions_are_checked() {
             refusal(&[&server_with(form, HOST, &root, change)], &root)
         };
         let client = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        assert_eq!(refused(Box::new(|params| params.extended_key_usages = client)), Refusal::Purpose);
+        assert_eq!(
+            refused(Box::new(|params| params.extended_key_usages = client)),
+            CertificateRefusal::Purpose
+        );
         let encipher = vec![KeyUsagePurpose::KeyEncipherment];
-        assert_eq!(refused(Box::new(|params| params.key_usages = encipher)), Refusal::KeyUsage);
+        assert_eq!(refused(Box::new(|params| params.key_usages = encipher)), CertificateRefusal::KeyUsage);
 
         let unknown = custom(&[1, 2, 3, 4], &[5, 0], true);
-        assert_eq!(refused(Box::new(unknown)), Refusal::Extension);
+        assert_eq!(refused(Box::new(unknown)), CertificateRefusal::Extension);
         let netscape_client = custom(&[2, 16, 840, 1, 113_730, 1, 1], &[3, 2, 7, 0x80], false);
-        assert_eq!(refused(Box::new(netscape_client)), Refusal::Purpose);
+        assert_eq!(refused(Box::new(netscape_client)), CertificateRefusal::Purpose);
         let explicit_policy = custom(&[2, 5, 29, 36], &[0x30, 3, 0x80, 1, 0], false);
-        assert_eq!(refused(Box::new(explicit_policy)), Refusal::Extension);
+        assert_eq!(refused(Box::new(explicit_policy)), CertificateRefusal::Extension);
         let other_key_id = custom(&[2, 5, 29, 35], &[0x30, 3, 0x80, 1, 7], false);
-        assert_eq!(refused(Box::new(other_key_id)), Refusal::Signature);
+        assert_eq!(refused(Box::new(other_key_id)), CertificateRefusal::Signature);
     }
 }
 
@@ -280,7 +292,7 @@ fn expired_certificates_are_refused() {
 
     let old = authority("The old", Some(&root), expire);
     let leaf = server(Form::Ordinary, HOST, &old);
-    assert!(matches!(refusal(&[&leaf, &old], &root), Refusal::IntermediateExpired(_)));
+    assert!(matches!(refusal(&[&leaf, &old], &root), CertificateRefusal::IntermediateExpired(_)));
 }
 
 #[test]

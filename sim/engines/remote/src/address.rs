@@ -1,0 +1,71 @@
+//! The way to a cluster, and admin requests that survive its failures.
+
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use trial_node::Endpoint;
+use trial_wire::ErrorCode;
+
+use crate::admin::ClusterAdmin;
+use crate::error::ClusterError;
+use crate::security::Security;
+
+/// The delay between retries.
+const RETRY_BACKOFF: Duration = Duration::from_millis(500);
+
+/// A cluster's bootstrap servers and the settings that its clients need.
+#[derive(Clone, Debug)]
+pub struct ClusterAddress {
+    /// The bootstrap servers. Must not be empty.
+    pub bootstrap: Vec<Endpoint>,
+    /// TLS and SASL settings.
+    pub security: Security,
+    /// Further producer and consumer configs.
+    pub client_configs: BTreeMap<String, String>,
+    /// The properties file that holds these settings, quoted for a shell.
+    pub command_config: Option<String>,
+}
+
+impl ClusterAddress {
+    /// Formats the bootstrap servers as a value of `bootstrap.servers`.
+    pub fn servers(&self) -> String {
+        let written = |at: &Endpoint| match at.host.as_str() {
+            ipv6 if ipv6.contains(':') => format!("[{ipv6}]:{}", at.port),
+            host => format!("{host}:{}", at.port),
+        };
+        self.bootstrap.iter().map(written).collect::<Vec<_>>().join(",")
+    }
+
+    /// Runs `ask` on a new connection, and again after each transient error until `timeout` expires.
+    ///
+    /// # Errors
+    /// The last [`ClusterError`].
+    #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
+    pub fn ask<T>(
+        &self,
+        timeout: Duration,
+        mut ask: impl FnMut(&mut ClusterAdmin) -> Result<T, ClusterError>,
+    ) -> Result<T, ClusterError> {
+        let deadline = Instant::now() + timeout;
+        loop {
+            let admin = ClusterAdmin::connect(&self.bootstrap, &self.security);
+            match admin.and_then(|mut admin| ask(&mut admin)) {
+                Err(error) if is_transient(&error) && Instant::now() < deadline => {
+                    thread::sleep(RETRY_BACKOFF)
+                }
+                answer => return answer,
+            }
+        }
+    }
+}
+
+pub(crate) fn is_transient(error: &ClusterError) -> bool {
+    match error {
+        // The request has already waited for the quota as long as it may.
+        ClusterError::Refused { code: Some(ErrorCode::ThrottlingQuotaExceeded), .. } => false,
+        ClusterError::Refused { code, .. } => code.is_some_and(|code| code.is_retriable()),
+        // A failed broker will either come back or drop out of the metadata.
+        _ => true,
+    }
+}
