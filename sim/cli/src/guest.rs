@@ -2,47 +2,40 @@
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::Instant;
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
-use trial_guest::{GuestOptions, GuestProgress, prefix, run_on_cluster};
-use trial_node::{Endpoint, RunMark, Time};
-use trial_remote::{ClientProperties, Security, bootstrap};
+use trial_guest::{GuestOptions, GuestProgress, run_on_cluster};
+use trial_node::{RunMark, Time};
 use trial_reports::words::shell_word;
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 
 use crate::args::Run;
-use crate::out::complain;
+use crate::remote::{self, RemoteArgs};
 use crate::repeat::path_word;
+
+/// The flags that only a simulated cluster obeys.
+const SIMULATED_ONLY: [&str; 6] =
+    ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"];
 
 /// Flags for running against a real cluster.
 #[derive(Debug, Args)]
+#[command(mut_args = RemoteArgs::adapt(
+    |bootstrap| bootstrap.help_heading("A real cluster").conflicts_with_all(SIMULATED_ONLY).help(
+        "Run the scenario's clients in real time against the Kafka cluster at these addresses, using \
+         client-side checkers only. Topics and groups get unique names and are deleted afterwards. Inject \
+         faults with shell commands: exec = \"...\""
+    ),
+    |config| config.help_heading("A real cluster").conflicts_with_all(SIMULATED_ONLY),
+))]
 pub struct GuestArgs {
-    /// Run the scenario's clients in real time against the Kafka cluster at these addresses, using
-    /// client-side checkers only. Topics and groups get unique names and are deleted afterwards. Inject
-    /// faults with shell commands: exec = "...".
-    #[arg(
-        long,
-        visible_alias = "bootstrap-server",
-        value_name = "HOST:PORT,...",
-        help_heading = "A real cluster",
-        conflicts_with_all = ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"]
-    )]
-    pub bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL). --bootstrap overrides its bootstrap.servers.
-    #[arg(
-        long,
-        value_name = "FILE",
-        help_heading = "A real cluster",
-        conflicts_with_all = ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"]
-    )]
-    pub command_config: Option<PathBuf>,
+    #[command(flatten)]
+    pub remote: RemoteArgs,
     /// Use the cluster's existing topic instead of creating this scenario topic. The records written to it
     /// are not deleted. Can be repeated.
     #[arg(long, value_name = "TOPIC", value_delimiter = ',', help_heading = "A real cluster")]
@@ -52,50 +45,36 @@ pub struct GuestArgs {
 impl GuestArgs {
     /// Returns true if the flags name a real cluster.
     pub fn is_real(&self) -> bool {
-        self.bootstrap.is_some() || self.command_config.is_some()
+        self.remote.is_given()
     }
 
     /// Formats the flags for a command line, each with a leading space.
     pub fn written(&self) -> String {
-        let bootstrap = self.bootstrap.iter().map(|at| format!(" --bootstrap {}", shell_word(at)));
-        let config = self.command_config.iter().map(|file| format!(" --command-config {}", path_word(file)));
+        let bootstrap = self.remote.bootstrap.iter().map(|at| format!(" --bootstrap {}", shell_word(at)));
+        let config =
+            self.remote.command_config.iter().map(|file| format!(" --command-config {}", path_word(file)));
         let topics = self.topic.iter().map(|topic| format!(" --topic {}", shell_word(topic)));
         bootstrap.chain(config).chain(topics).collect()
     }
 }
 
-/// Reads `--bootstrap` and `--command-config`.
-pub fn address(list: Option<&str>, config: Option<&Path>) -> Result<(Vec<Endpoint>, Security)> {
-    let file = config.map(ClientProperties::read).transpose()?.unwrap_or_default();
-    let bootstrap = match list {
-        Some(list) => bootstrap(list).map_err(|what| anyhow!("--bootstrap: {what}"))?,
-        None => file
-            .bootstrap
-            .context("--command-config: the file has no bootstrap.servers; add --bootstrap HOST:PORT")?,
-    };
-    Ok((bootstrap, file.security))
-}
-
 /// Runs a scenario against the cluster given on the command line.
 pub fn execute(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::Bytes)>) -> Result<Finished> {
-    let guest = &run.guest;
-    let (bootstrap, security) = address(guest.bootstrap.as_deref(), guest.command_config.as_deref())?;
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
+    let began = Instant::now();
+    let mut cluster = run.guest.remote.connect()?;
     let options = GuestOptions {
-        bootstrap,
-        security,
-        existing: guest.topic.iter().cloned().collect(),
+        existing: run.guest.topic.iter().cloned().collect(),
         // Zero means unmarked.
         mark: RunMark(RandomState::new().build_hasher().finish().max(1)),
-        wall_ms: i64::try_from(wall.as_millis()).context("the system clock is out of range")?,
         seed: run.seed,
         corpus,
         history: run.history.is_some(),
     };
-    let mut progress = TerminalProgress::new(run.json, &prefix(options.mark))?;
-    let began = Instant::now();
-    let finished = run_on_cluster(scenario, options, &mut progress);
+
+    let mut progress = TerminalProgress::new(run.json)?;
+    let finished = run_on_cluster(scenario, &mut cluster, &options, &mut progress);
     progress.bar.finish_and_clear();
+
     let mut finished = finished?;
     finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
     finished.record.commit = env!("TRIAL_COMMIT").to_owned();
@@ -110,17 +89,18 @@ struct TerminalProgress {
 
 impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C ends the run early and the second aborts it.
-    /// The third exits without deleting the topics and groups that start with `prefix`.
-    fn new(quiet: bool, prefix: &str) -> Result<TerminalProgress> {
+    /// The third exits without the clean-up.
+    fn new(quiet: bool) -> Result<TerminalProgress> {
         let interrupts = Arc::new(AtomicU32::new(0));
-        let (count, prefix) = (interrupts.clone(), prefix.to_owned());
+        let count = interrupts.clone();
         ctrlc::set_handler(move || {
+            remote::interrupt().store(true, Ordering::Relaxed);
             if count.fetch_add(1, Ordering::Relaxed) >= 2 {
-                complain!("left behind on the cluster: topics and groups whose names begin with {prefix}");
-                std::process::exit(130);
+                remote::exit_interrupted();
             }
         })
         .context("cannot install the signal handler")?;
+
         let bar = if quiet || !std::io::stderr().is_terminal() {
             ProgressBar::hidden()
         } else {
@@ -143,5 +123,9 @@ impl GuestProgress for TerminalProgress {
 
     fn interrupts(&self) -> u32 {
         self.interrupts.load(Ordering::Relaxed)
+    }
+
+    fn on_sudden_exit(&mut self, heal: Box<dyn FnOnce() + Send>) {
+        remote::heal_on_exit(heal);
     }
 }

@@ -89,6 +89,7 @@ fn exit_if_allocation_fails(code: i32) -> Result<()> {
 
 fn give_up(reason: OutOfMemory) -> ! {
     try_complaint(&format!("error: {reason}"));
+    crate::remote::leave();
     std::process::exit(crate::BAD_INPUT.into())
 }
 

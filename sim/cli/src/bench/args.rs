@@ -7,6 +7,8 @@ use trial_bench::amounts;
 use trial_node::Span;
 use trial_node::config::plain_value;
 
+use crate::remote::RemoteArgs;
+
 /// The default of `--brokers`.
 pub const BROKERS: u32 = 3;
 
@@ -23,24 +25,24 @@ Examples:
 
 Rates: 50000/s, 200k/s, 3000/min. Sizes: 100B, 1KiB, 64kB. Times: 250ms, 30s, 1m30s.
 Exit codes: 0 measured, 1 no run was sustained, 2 bad input.")]
+#[command(mut_args = RemoteArgs::adapt(
+    |bootstrap| bootstrap
+        .help_heading("Target")
+        .conflicts_with("machine")
+        .help("Measure the Kafka cluster at these addresses instead of a simulated one"),
+    |config| config
+        .help_heading("Target")
+        .conflicts_with("serve")
+        .help("A properties file with connection settings (TLS, SASL) and other client configs"),
+))]
 pub struct Bench {
     /// Take the load from a scenario file (.toml) or from OpenMessaging Benchmark workload and driver files
     /// (.yaml).
     #[arg(value_name = "FILE")]
     pub files: Vec<PathBuf>,
 
-    /// Measure the Kafka cluster at these addresses instead of a simulated one.
-    #[arg(
-        long,
-        visible_alias = "bootstrap-server",
-        value_name = "HOST:PORT,...",
-        conflicts_with = "machine",
-        help_heading = "Target"
-    )]
-    pub bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL) and other client configs.
-    #[arg(long, value_name = "FILE", conflicts_with = "serve", help_heading = "Target")]
-    pub command_config: Option<PathBuf>,
+    #[command(flatten)]
+    pub remote: RemoteArgs,
     /// Use this existing topic instead of a temporary one. The records written to it are not deleted.
     #[arg(long, value_name = "TOPIC", requires = "bootstrap", conflicts_with_all = ["topics", "partitions", "replication_factor", "topic_config"], help_heading = "Target")]
     pub topic: Option<String>,
@@ -174,7 +176,7 @@ pub struct Bench {
 impl Bench {
     /// Returns true if the target is an external cluster.
     pub fn is_real(&self) -> bool {
-        self.bootstrap.is_some() || self.command_config.is_some() || self.rabbitmq.is_some()
+        self.remote.is_given() || self.rabbitmq.is_some()
     }
 }
 
@@ -211,7 +213,7 @@ fn ramp(text: &str) -> Result<(u64, u64), String> {
 fn share(text: &str) -> Result<(u32, u32), String> {
     let wrong = || "expected a part number and a total, as in 2/4".to_owned();
     let (part, of) = text.split_once('/').ok_or_else(wrong)?;
-    let (part, of): (u32, u32) =
-        (part.trim().parse().map_err(|_| wrong())?, of.trim().parse().map_err(|_| wrong())?);
+    let part: u32 = part.trim().parse().map_err(|_| wrong())?;
+    let of: u32 = of.trim().parse().map_err(|_| wrong())?;
     if (1..=of).contains(&part) && of <= 1_000 { Ok((part, of)) } else { Err(wrong()) }
 }

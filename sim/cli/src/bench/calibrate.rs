@@ -1,5 +1,6 @@
 //! `trial calibrate`: fits a machine profile to a real cluster.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -7,18 +8,24 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
+use trial_bench::load::Properties;
+use trial_bench::scenario::Cluster;
 use trial_bench::session::{ProgressListener, Session};
+use trial_bench::simulated::Setup;
 use trial_node::Span;
+use trial_remote::RemoteCluster;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
+use trial_scenarios::machines::Fleet;
 use trial_text::format::{bytes, span};
 use trial_world::Hardware;
 
 use super::machine::MachineFlags;
 use super::progress::TerminalProgress;
-use super::real::{self, RemoteCluster};
+use super::real::{self, BenchCluster};
 use crate::input;
 use crate::out::say;
+use crate::remote::RemoteArgs;
 
 /// A probe produces as much as fits into half of the free space, within these bounds.
 const PROBE_BYTES: (u64, u64) = (256 << 20, 8 << 30);
@@ -32,18 +39,13 @@ Examples:
   trial bench --machines calibrated.csv --machine calibrated               simulate those machines
 
 Exit codes: 0 done, 2 bad input or a cluster that has other users.")]
+#[command(mut_args = RemoteArgs::adapt(
+    |bootstrap| bootstrap.required_unless_present("command_config").help("The Kafka cluster to measure"),
+    |config| config.help("A properties file with connection settings (TLS, SASL)"),
+))]
 pub struct Calibrate {
-    /// The Kafka cluster to measure.
-    #[arg(
-        long,
-        visible_alias = "bootstrap-server",
-        value_name = "HOST:PORT,...",
-        required_unless_present = "command_config"
-    )]
-    bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL).
-    #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    remote: RemoteArgs,
     /// The time under load, for all probes together.
     #[arg(long, value_name = "TIME", default_value = "6m", value_parser = amounts::span)]
     duration: Span,
@@ -69,16 +71,18 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let mut table = Machine::default();
     let fleet = args.hardware.apply(&mut table)?;
     let base = table.catalog()?.machine(&fleet.name)?.clone();
-    let mut cluster = RemoteCluster::connect(args.command_config.as_deref(), args.bootstrap.as_deref())?;
+
+    let mut cluster = BenchCluster::connect(&args.remote)?;
     let budget = announce(args, &mut cluster)?;
     if args.dry_run {
         return Ok(true);
     }
-    if let Some(sign) = cluster.other_users().filter(|_| !args.despite_other_users) {
+    if let Some(sign) = other_users(&mut cluster.remote).filter(|_| !args.despite_other_users) {
         bail!(
             "the cluster may have other users ({sign}), so no load was sent; use an idle cluster, or pass --despite-other-users"
         );
     }
+
     let mut progress = TerminalProgress::new(false, true)?;
     let mut measured = [Measurement { bytes_per_s: 0, client_bound: false }; 4];
     for (probe, measurement) in Probe::ALL.into_iter().zip(&mut measured) {
@@ -86,12 +90,15 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
             .with_context(|| format!("the {} probe", probe.name()))?;
         ensure!(!progress.is_interrupted(), "interrupted; no profile was written");
     }
+
     progress.say("fitting");
-    let calibration = calibrate::fit(&cluster.simulation(&fleet), measured)?;
+    let calibration = calibrate::fit(&simulation(&cluster.remote, &fleet), measured)?;
     progress.done();
+
     let source =
         format!("trial calibrate of {}, {}", base.name, humantime::format_rfc3339_seconds(SystemTime::now()));
     input::write("--out", &args.out, &calibration.machine(&base, args.name.clone(), source).to_csv())?;
+
     summarize(&base.name, &fleet.brokers, &calibration, measured[3]);
     let file = args.out.display().to_string();
     say!("\n  use it  trial bench --machines {} --machine {}", shell_word(&file), shell_word(&args.name));
@@ -112,18 +119,41 @@ fn check(args: &Calibrate) -> Result<()> {
     Ok(())
 }
 
+/// Names a sign that someone else uses the cluster.
+fn other_users(cluster: &mut RemoteCluster) -> Option<String> {
+    if let Some(topic) = cluster.info().topics.iter().find(|topic| !topic.internal) {
+        return Some(format!("topic {:?}", topic.name));
+    }
+    match (cluster.admin().groups(), cluster.admin().log_dirs()) {
+        (Ok(groups), Ok(_)) => groups.first().map(|group| format!("group {group:?}")),
+        _ => Some("this login may not describe the cluster".to_owned()),
+    }
+}
+
+/// Returns a simulated cluster of the same shape, on the machines of `fleet`.
+fn simulation(real: &RemoteCluster, fleet: &Fleet) -> Setup {
+    let racks: BTreeSet<_> = real.info().brokers.iter().map(|broker| &broker.rack).collect();
+    let cluster = Cluster::new(real.brokers(), Properties::new());
+    Setup {
+        zones: racks.len().min(9) as u32,
+        tls: real.address().security.tls().is_some(),
+        ..Setup::on(cluster, fleet)
+    }
+}
+
 /// Decides how much each probe may write, and says so.
-fn announce(args: &Calibrate, cluster: &mut RemoteCluster) -> Result<Budget> {
+fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
     let brokers = cluster.brokers();
     let probes = Probe::ALL.len() as u64;
     // At worst, one broker has a replica of everything.
-    let room = cluster.room(1).map_or(PROBE_BYTES.1, |room| room / 2 / probes);
+    let room = cluster.remote.free_space().room(1).map_or(PROBE_BYTES.1, |room| room / 2 / probes);
     ensure!(
         room >= PROBE_BYTES.0,
         "each broker needs {} of free disk space",
         bytes(PROBE_BYTES.0 * 2 * probes)
     );
     let budget = Budget { time: Span(args.duration.0 / probes), bytes: room.min(PROBE_BYTES.1) };
+
     say!("{}", cluster.name());
     say!(
         "Each probe writes to a temporary topic as fast as it can, for {} or until it has written:",
@@ -138,15 +168,14 @@ fn announce(args: &Calibrate, cluster: &mut RemoteCluster) -> Result<Budget> {
 
 fn run(
     probe: Probe,
-    cluster: &mut RemoteCluster,
+    cluster: &mut BenchCluster,
     budget: Budget,
     progress: &mut TerminalProgress,
 ) -> Result<Measurement> {
     let mut loads = vec![probe.load(&real::prefix(), cluster.brokers())];
     loads[0].producer.extend(cluster.login());
     cluster.create_topics(&mut loads)?;
-    let mut session =
-        Session::new(cluster.engine()?, cluster.bootstrap.clone(), loads, calibrate::TIMING, (0, 1));
+    let mut session = Session::new(cluster.engine()?, cluster.bootstrap(), loads, calibrate::TIMING, (0, 1));
     let measurement = calibrate::measure(&mut session, budget, progress)?;
     drop(session);
     cluster.clean();
@@ -160,10 +189,13 @@ fn summarize(base: &str, before: &Hardware, calibration: &Calibration, check: Me
         [(base, before, calibration.check_before), fitted]
     {
         let error = 100.0 * (predicted as f64 / check.bytes_per_s.max(1) as f64 - 1.0);
-        let (fsync, speed) = (span(disk.latency.0), bytes_rate(disk.bytes.per_s as f64));
+        let fsync = span(disk.latency.0);
+        let speed = bytes_rate(disk.bytes.per_s as f64);
         say!("  {name:<16} {cpu_percent:>7} % {fsync:>9} {speed:>10} {error:>+13.0} %");
     }
     say!("\nThe check ran at {} and was not used for the fit.", bytes_rate(check.bytes_per_s as f64));
     say!("Cores, memory, network and IOPS are not measured; they come from {base} and --machine-config.");
-    calibration.notes.iter().for_each(|note| say!("note: {note}"));
+    for note in &calibration.notes {
+        say!("note: {note}");
+    }
 }

@@ -9,6 +9,7 @@ use trial_node::Span;
 use trial_text::quantity;
 
 use crate::bench::{setting, sweep};
+use crate::remote::RemoteArgs;
 
 /// `trial size`.
 #[derive(Debug, Args)]
@@ -183,15 +184,17 @@ pub struct SettingFlags {
 }
 
 #[derive(Debug, Args)]
+#[command(mut_args = RemoteArgs::adapt(
+    |bootstrap| bootstrap.help(
+        "Read brokers, topics, rates and sizes from this cluster, without loading it. Flags replace what is read"
+    ),
+    |config| config.help("A properties file with connection settings (TLS, SASL)"),
+))]
 pub struct RunningFlags {
-    /// Read brokers, topics, rates and sizes from this cluster, without loading it. Flags replace what is read.
-    #[arg(long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,...")]
-    pub bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL).
-    #[arg(long, value_name = "FILE", requires = "bootstrap")]
-    pub command_config: Option<PathBuf>,
+    #[command(flatten)]
+    pub remote: RemoteArgs,
     /// The time over which to measure the cluster's rate.
-    #[arg(long, default_value = "10s", value_name = "TIME", value_parser = time, requires = "bootstrap")]
+    #[arg(long, default_value = "10s", value_name = "TIME", value_parser = time, requires = RemoteArgs::GROUP)]
     pub sample: Span,
 }
 

@@ -11,7 +11,6 @@ use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
 use trial_bench::size::{Existing, Supervisor, answer};
 use trial_node::Span;
-use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
 use trial_reports::size::{to_text, write};
 use trial_scenarios::machines::Catalog;
 
@@ -32,19 +31,26 @@ struct Terminal {
 
 /// Answers the question. Returns true if the goal is met.
 pub fn size(flags: &Size) -> Result<bool> {
-    flags.report.iter().for_each(|folder| crate::stale::remove_report(folder, "size.json"));
+    if let Some(folder) = &flags.report {
+        crate::stale::remove_report(folder, "size.json");
+    }
+
     let mut catalog = Catalog::built_in();
     flags.cluster.machines.iter().try_for_each(|file| catalog.add_file(file)).context("--machines")?;
-    catalog.notes().iter().for_each(|note| crate::out::complain!("note: {note}"));
+    for note in catalog.notes() {
+        crate::out::complain!("note: {note}");
+    }
     let pins = question::pins(flags, &catalog)?;
     ensure!(
-        flags.running.bootstrap.is_none() || pins.machines.len() == 1,
+        !flags.running.remote.is_given() || pins.machines.len() == 1,
         "Kafka's protocol shows neither CPU nor disk speed; name the brokers' machine type, as in --machine m6i.xlarge"
     );
+
     let folder = flags.report.clone().or_else(|| (!flags.json).then(|| free_folder("size")));
     if let Some(folder) = &folder {
         input::report_folder(folder.ancestors().find(|folder| folder.exists()).unwrap_or(Path::new(".")))?;
     }
+
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get);
     let progress = TerminalProgress::new(flags.json, false)?;
     let threads = flags.jobs.map_or_else(cores, usize::from).min(trial_memory::parallel_max(RUN_BYTES));
@@ -52,8 +58,15 @@ pub fn size(flags: &Size) -> Result<bool> {
     let existing = read_cluster(&flags.running, &terminal)?;
     let record = answer(&question::question(flags, &catalog, pins, existing)?, &terminal);
     terminal.progress.done();
-    let mut record =
-        record.map_err(|error| trial_memory::spent().map_or_else(|| anyhow!(error), Into::into))?;
+
+    let spent = trial_memory::spent();
+    let mut record = record.map_err(|error| match spent {
+        Some(reason) => anyhow!(reason).context("no cluster was run to its end"),
+        None => anyhow!(error),
+    })?;
+    if let Some(reason) = spent.filter(|_| record.interrupted) {
+        record.rests_on.insert(0, format!("The search is incomplete: {reason}."));
+    }
     env!("TRIAL_COMMIT").clone_into(&mut record.commit);
 
     let mut summary = to_text(&record);
@@ -69,20 +82,25 @@ pub fn size(flags: &Size) -> Result<bool> {
 /// Reads the cluster at `--bootstrap`, if there is one.
 #[allow(clippy::disallowed_methods, reason = "a real cluster's rate is measured in real time")]
 fn read_cluster(flags: &RunningFlags, terminal: &Terminal) -> Result<Option<Existing>> {
-    let Some(servers) = &flags.bootstrap else { return Ok(None) };
-    let servers = bootstrap(servers).map_err(|what| anyhow!("--bootstrap: {what}"))?;
-    let file = flags.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
-    let mut admin = ClusterAdmin::connect(&servers, &file.security)?;
+    if !flags.remote.is_given() {
+        return Ok(None);
+    }
+    let mut cluster = flags.remote.connect()?;
+    let admin = cluster.admin();
     let mut survey = admin.survey();
     let dirs = admin.log_dirs().map_err(|error| survey.unread.push(error)).unwrap_or_default();
-    let (begun, before) = (Instant::now(), admin.log_extents()?);
+
+    let begun = Instant::now();
+    let before = admin.log_extents()?;
     while begun.elapsed() < Duration::from_nanos(flags.sample.0) && !terminal.is_interrupted() {
         terminal.say("measuring the cluster's rate");
         std::thread::sleep(Duration::from_millis(100));
     }
-    let (apart, after) = (Span(begun.elapsed().as_nanos() as u64), admin.log_extents()?);
+    let apart = Span(begun.elapsed().as_nanos() as u64);
+    let after = admin.log_extents()?;
+
     let mut existing = Existing::new(&survey, &dirs, [&before, &after], apart);
-    existing.tls = file.security.tls().is_some();
+    existing.tls = cluster.address().security.tls().is_some();
     Ok(Some(existing))
 }
 

@@ -22,7 +22,9 @@ const OWN_MACHINE: &str = "onprem-nvme";
 /// Returns the choices that the flags make.
 pub fn pins(Size { cluster, settings, .. }: &Size, catalog: &Catalog) -> Result<Pins> {
     ensure!(cluster.disk_latency <= Some(Span::from_secs(10)), "--disk-latency: must be at most 10s");
-    let (mut machines, mut volumes) = (machines(cluster, catalog)?, catalog.volumes().to_vec());
+
+    let mut machines = machines(cluster, catalog)?;
+    let mut volumes = catalog.volumes().to_vec();
     if let Some(name) = &cluster.volume {
         let volume = catalog.volume(name).context("--volume")?;
         machines.retain(|machine| machine.local.is_none() && machine.provider == volume.provider);
@@ -33,20 +35,26 @@ pub fn pins(Size { cluster, settings, .. }: &Size, catalog: &Catalog) -> Result<
         );
         volumes = vec![volume.clone()];
     }
-    let (acks, codec) = (settings.acks.as_deref(), settings.codec.as_deref());
+
+    let acks = settings.acks.as_deref();
+    let codec = settings.codec.as_deref();
     for (name, flag) in producer_properties(acks, codec, &[])? {
         let same = |value: &str| value.replace("-1", "all").eq_ignore_ascii_case(&flag.replace("-1", "all"));
         let agree = settings.producer_config.iter().all(|(other, value)| *other != name || same(value));
         ensure!(agree, "a flag sets {name}={flag}, but --producer-config has another value; remove one");
     }
+
     for (flag, given) in [
         ("--producer-config", &settings.producer_config),
         ("--consumer-config", &settings.consumer_config),
         ("--topic-config", &settings.topic_config),
         ("--broker-config", &settings.broker_config),
     ] {
-        crate::bench::repeated(flag, given).iter().for_each(|note| crate::out::complain!("note: {note}"));
+        for note in crate::bench::repeated(flag, given) {
+            crate::out::complain!("note: {note}");
+        }
     }
+
     Ok(Pins {
         machines,
         volumes,
@@ -84,6 +92,7 @@ fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>>
             .map(|name| catalog.machine(name).cloned().context("--machine"))
             .collect();
     }
+
     if flags.cores.is_some() || flags.memory.is_some() || flags.network.is_some() {
         ensure!(
             flags.provider.is_none(),
@@ -91,7 +100,9 @@ fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>>
         );
         return Ok(vec![catalog.machine(OWN_MACHINE)?.clone()]);
     }
-    let (provider, built_in) = (flags.provider.as_deref().unwrap_or(PROVIDER), Catalog::built_in());
+
+    let provider = flags.provider.as_deref().unwrap_or(PROVIDER);
+    let built_in = Catalog::built_in();
     let mut machines = catalog.machines().to_vec();
     machines.retain(|machine| {
         let is_added = !built_in.machines().contains(machine);
@@ -103,6 +114,7 @@ fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>>
         "--provider {provider}: choose one of {}",
         Vec::from_iter(known).join(", ")
     );
+
     // The price of a machine with local disks is for those disks and no others.
     if flags.disk_size.or(flags.disk_speed).is_some() && machines.iter().any(|at| at.local.is_none()) {
         machines.retain(|machine| machine.local.is_none());
@@ -117,8 +129,11 @@ pub fn question(
     existing: Option<Existing>,
 ) -> Result<Question> {
     let existing = existing.map(|read| read.replaced_by(flags.load.replication_factor, flags.load.retention));
-    existing.iter().for_each(|existing| existing.fill_in(&mut pins));
+    if let Some(existing) = &existing {
+        existing.fill_in(&mut pins);
+    }
     let demand = demand(flags, &pins, existing.as_ref())?;
+
     let is_redundant = demand.replication_factor > 1 && pins.brokers.is_none_or(|brokers| brokers >= 3);
     let survive = match flags.goal.survive {
         Some(Failure::Zone) => State::ZoneDown,
@@ -158,6 +173,7 @@ fn demand(
         }
         None => "no load is given; add --rate, as in --rate 200MB/s or --rate 60k/s",
     })?;
+
     let read_size = existing.and_then(|read| read.value_bytes);
     let contents = match &load.payload {
         Some(path) => corpus::read(path, load.size.map(|size| size as u32)).context("--payload")?,
@@ -170,6 +186,7 @@ fn demand(
         Flow::Bytes(bytes) => bytes / record_bytes as f64,
         Flow::Records(records) => records,
     };
+
     let three = pins.brokers.map_or(3, |brokers| brokers.min(3));
     let in_cloud = pins.machines.iter().any(|machine| machine.usd_per_hour.is_some());
     let zones = match goal.survive {
@@ -177,6 +194,7 @@ fn demand(
         _ if in_cloud => three,
         _ => 1,
     };
+
     Ok(Demand {
         rate: records(rate),
         average_share: load.average.map_or(1.0, |average| records(average) / records(rate)),
