@@ -1,5 +1,6 @@
 //! The reasons why a statement fails.
 
+use trial_memory::OutOfMemory;
 use trial_node::OpenError;
 use trial_remote::ClusterError;
 use trial_runner::RunError;
@@ -26,6 +27,10 @@ pub enum Error {
     Simulation(#[from] RunError),
     #[error(transparent)]
     Engine(#[from] WorldError),
+    #[error(transparent)]
+    OutOfMemory(#[from] OutOfMemory),
+    #[error("left behind on the cluster: {}", left.join("\n  "))]
+    LeftBehind { left: Vec<String> },
     #[error("{context}: {error}")]
     At { context: String, error: Box<Error> },
     #[error("cannot {action}: {why}")]
@@ -54,6 +59,10 @@ impl Error {
     /// Returns the error without its place in the script.
     pub fn cause(&self) -> &Error {
         if let Error::At { error, .. } = self { error.cause() } else { self }
+    }
+
+    pub(crate) fn is_out_of_memory(&self) -> bool {
+        matches!(self.cause(), Error::OutOfMemory(_) | Error::Simulation(RunError::OutOfMemory(_)))
     }
 
     pub(crate) fn at(self, context: String) -> Error {

@@ -26,6 +26,8 @@ const LATEST: i64 = -1;
 pub(crate) struct Link {
     pub cluster: Box<dyn Cluster>,
     pub interrupt: Arc<AtomicBool>,
+    /// True during the clean-up, which must go on although the memory budget is spent.
+    pub is_closing: bool,
     /// The partition counts as of the last [`Link::list_topics`].
     pub topics: BTreeMap<String, u32>,
 }
@@ -42,7 +44,9 @@ impl Link {
         console
     }
 
+    /// Fails if the user or the memory budget ends the statement.
     pub fn check_interrupt(&self) -> Result<(), Error> {
+        trial_memory::spent().filter(|_| !self.is_closing).map_or(Ok(()), Err)?;
         if self.interrupt.swap(false, Ordering::Relaxed) { Err(Error::Interrupted) } else { Ok(()) }
     }
 
@@ -83,7 +87,9 @@ impl Link {
 
     /// Creates a topic, and returns a note on each setting that was left to the cluster.
     pub fn create_topic(&mut self, topic: trial_sql::NewTopic) -> Result<Vec<String>, Error> {
-        if let Some(notes) = self.cluster.create_as_allowed(&topic)? {
+        let created = self.cluster.create_as_allowed(&topic);
+        self.check_interrupt()?;
+        if let Some(notes) = created? {
             return self.propagate(|known| known.contains_key(&topic.name)).map(|()| notes);
         }
 
@@ -97,6 +103,17 @@ impl Link {
         let action = format!("create the topic `{}`", topic.name);
         self.call(&action, vec![AdminCall::CreateTopics(vec![new])], PATIENCE)?;
         self.propagate(|known| known.contains_key(&topic.name)).map(|()| Vec::new())
+    }
+
+    /// Lets a real cluster fill in the settings of a query's internal topics that it refuses. Returns a note on each.
+    pub fn prepare_application(
+        &mut self,
+        group: &str,
+        topics: &mut [trial_remote::NewTopic],
+    ) -> Result<Vec<String>, Error> {
+        let notes = self.cluster.prepare_application(group, topics);
+        self.check_interrupt()?;
+        notes
     }
 
     /// Deletes those of the topics that exist.

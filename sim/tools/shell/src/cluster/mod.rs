@@ -5,7 +5,7 @@ mod simulated;
 
 use trial_node::{Now, Time};
 use trial_query::Instance;
-use trial_remote::Needs;
+use trial_remote::{Needs, NewTopic};
 
 use crate::Error;
 use crate::console::Console;
@@ -47,6 +47,17 @@ pub(crate) trait Cluster {
     /// each. Returns `None` if the cluster has no such policy.
     fn create_as_allowed(&mut self, _topic: &trial_sql::NewTopic) -> Result<Option<Vec<String>>, Error> {
         Ok(None)
+    }
+
+    /// Creates a query's internal topics in the same way, and marks them and its group for [`Cluster::clean_up`].
+    /// Without such a policy the query's instance creates them.
+    fn prepare_application(&mut self, _group: &str, _topics: &mut [NewTopic]) -> Result<Vec<String>, Error> {
+        Ok(Vec::new())
+    }
+
+    /// Deletes whatever is left of the session's groups and internal topics.
+    fn clean_up(&mut self) -> Result<(), Error> {
+        Ok(())
     }
 
     /// Deletes groups that would outlive the session.

@@ -3,11 +3,9 @@
 use std::ops::ControlFlow;
 
 use trial_net::engine::Driver;
-use trial_node::{Endpoint, Now, Time};
-use trial_remote::{ClusterAdmin, ClusterError, Needs, NewTopic, Remote, Security};
-use trial_world::{
-    Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step, WorldConfig,
-};
+use trial_node::{Now, Time};
+use trial_remote::{CLEANUP_PATIENCE, Needs, NewTopic, Remote, RemoteCluster};
+use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step};
 
 use super::Cluster;
 use crate::Error;
@@ -16,28 +14,24 @@ use crate::console::{Access, CLIENT_ID, Console};
 pub(crate) struct Real {
     driver: Driver<Console, Remote>,
     host: HostId,
-    admin: ClusterAdmin,
+    cluster: RemoteCluster,
 }
 
 impl Real {
-    pub fn connect(
-        bootstrap: Vec<Endpoint>,
-        security: &Security,
-        seed: u64,
-        wall_ms: i64,
-    ) -> Result<Real, Error> {
-        let fabric = Remote::new(security).map_err(|error| ClusterError::Io(error.to_string()))?;
-        let admin = ClusterAdmin::connect(&bootstrap, security)?;
-        let mut driver =
-            Driver::new(&WorldConfig { wall_start_ms: wall_ms, ..WorldConfig::new(seed) }, fabric);
+    pub fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, Error> {
+        let address = cluster.address();
+        let (mut driver, _) = cluster.engine(seed)?;
         let host = driver.add_host(HostSpec {
             name: CLIENT_ID.to_owned(),
             ports: Vec::new(),
             profile: MachineProfile::default(),
-            config: Console::new(Access { bootstrap, login: security.client_configs() })?,
+            config: Console::new(Access {
+                bootstrap: address.bootstrap.clone(),
+                login: address.security.client_configs(),
+            })?,
         });
         driver.start(host, &mut Ignore);
-        Ok(Real { driver, host, admin })
+        Ok(Real { driver, host, cluster })
     }
 }
 
@@ -59,8 +53,8 @@ impl Cluster for Real {
     }
 
     fn check(&mut self, needs: &Needs) -> Result<(), Error> {
-        self.admin.check_services(needs)?;
-        Ok(self.admin.check_topics(needs)?)
+        self.cluster.admin().check_services(needs)?;
+        Ok(self.cluster.admin().check_topics(needs)?)
     }
 
     fn create_as_allowed(&mut self, topic: &trial_sql::NewTopic) -> Result<Option<Vec<String>>, Error> {
@@ -70,11 +64,21 @@ impl Cluster for Real {
             replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
             configs: topic.configs.clone().into_iter().collect(),
         };
-        Ok(Some(self.admin.create_topics_as_allowed(&mut [new])?))
+        Ok(Some(self.cluster.admin().create_topics_as_allowed(&mut [new])?))
+    }
+
+    fn prepare_application(&mut self, group: &str, topics: &mut [NewTopic]) -> Result<Vec<String>, Error> {
+        self.cluster.add_temporary_groups([group.to_owned()]);
+        Ok(self.cluster.create_temporary_topics(topics)?)
+    }
+
+    fn clean_up(&mut self) -> Result<(), Error> {
+        let left = Vec::from_iter(self.cluster.clean_up(CLEANUP_PATIENCE).iter().map(ToString::to_string));
+        if left.is_empty() { Ok(()) } else { Err(Error::LeftBehind { left }) }
     }
 
     fn delete_groups(&mut self, groups: &[String]) -> Result<(), Error> {
-        Ok(self.admin.delete_groups(groups)?)
+        Ok(self.cluster.admin().delete_groups(groups)?)
     }
 }
 

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use trial_node::{Endpoint, RunMark, Span, Time};
-use trial_remote::Security;
+use trial_node::{RunMark, Span, Time};
+use trial_remote::RemoteCluster;
 use trial_scenarios::Scenario;
 use trial_sql::{Catalog, Insert, Statement, StatementText};
 use trial_streams::Plan;
@@ -85,33 +85,37 @@ impl Session {
         catalog.set_service_id("prompt_");
         let cluster = Simulated::start(scenario, options.seed)?;
         let mut session = Session::new(Box::new(cluster), catalog, options);
-        while at.is_none() && !session.link.cluster.is_load_over() {
-            session.link.step(Time::MAX)?;
+        match session.run_scenario(at) {
+            Err(error) if error.is_out_of_memory() => {
+                let reached = session.link.now();
+                Err(error.at(format!("the scenario ran until {reached}, so an earlier --at would fit")))
+            }
+            result => result.map(|()| session),
         }
-        session.link.run_until(Time::ZERO + at.unwrap_or_default())?;
-        Ok(session)
     }
 
-    /// Connects to a cluster. `wall_ms` is the current time in milliseconds since the epoch.
+    fn run_scenario(&mut self, at: Option<Span>) -> Result<(), Error> {
+        while at.is_none() && !self.link.cluster.is_load_over() {
+            self.link.step(Time::MAX)?;
+        }
+        self.link.run_until(Time::ZERO + at.unwrap_or_default())
+    }
+
+    /// Opens a session on a real cluster.
     ///
     /// # Errors
-    /// If a broker cannot be reached or refuses the login.
-    pub fn connect(
-        bootstrap: Vec<Endpoint>,
-        security: &Security,
-        wall_ms: i64,
-        options: Options,
-    ) -> Result<Session, Error> {
+    /// If its clients cannot be set up.
+    pub fn connect(cluster: RemoteCluster, options: Options) -> Result<Session, Error> {
         let mut catalog = Catalog::default();
-        catalog.set_service_id(trial_guest::prefix(RunMark(options.seed)));
-        let cluster = Real::connect(bootstrap, security, options.seed, wall_ms)?;
+        catalog.set_service_id(trial_remote::prefix(RunMark(options.seed)));
+        let cluster = Real::start(cluster, options.seed)?;
         Ok(Session::new(Box::new(cluster), catalog, options))
     }
 
     fn new(cluster: Box<dyn Cluster>, catalog: Catalog, options: Options) -> Session {
         let Options { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } = options;
         Session {
-            link: Link { cluster, interrupt, topics: BTreeMap::new() },
+            link: Link { cluster, interrupt, is_closing: false, topics: BTreeMap::new() },
             output: Output::new(format, terminal),
             plans: catalog.queries().map(|query| (query.id.clone(), Plan::clone(&query.plan))).collect(),
             catalog,
@@ -175,7 +179,13 @@ impl Session {
     /// # Errors
     /// If something is left behind.
     pub fn close(mut self) -> Result<(), Error> {
-        if self.simulated_time().is_some() { Ok(()) } else { self.terminate(&self.own_queries()) }
+        if self.simulated_time().is_some() {
+            return Ok(());
+        }
+
+        self.link.is_closing = true;
+        let terminated = self.terminate(&self.own_queries());
+        self.link.cluster.clean_up().and(terminated)
     }
 
     fn execute(&mut self, text: &StatementText<'_>) -> Result<Flow, Error> {

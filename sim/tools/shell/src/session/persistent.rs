@@ -5,7 +5,7 @@ use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, Settings, transactional_id};
 use trial_remote::Needs;
 use trial_sql::{NewTopic, Query, Source};
-use trial_streams::{Plan, TopicKind};
+use trial_streams::{PartitionCounts, Plan, TopicKind};
 
 use super::Session;
 use crate::Error;
@@ -60,7 +60,7 @@ impl Session {
     ) -> Result<(), Error> {
         let plan = Plan::clone(&query.plan);
         let new = |name: &str| sink.as_ref().filter(|topic| topic.name == name).map(|topic| topic.partitions);
-        plan.partition_counts(|name| self.link.topics.get(name).copied().or(new(name)))?;
+        let counts = plan.partition_counts(|name| self.link.topics.get(name).copied().or(new(name)))?;
         let needs = self.needs(&plan)?;
         self.link.cluster.check(&needs)?;
 
@@ -84,6 +84,7 @@ impl Session {
             other => self.finish(other.as_slice())?,
         }
         sink.map_or(Ok(()), |topic| self.create_topic(topic))?;
+        self.create_internal_topics(&plan, &counts)?;
         self.link.work().instances.insert(plan.application_id().to_owned(), instance);
         self.plans.insert(query.id.clone(), plan);
         if let Err(error) = self.await_start(&query.id) {
@@ -99,6 +100,29 @@ impl Session {
 
     pub(super) fn create_topic(&mut self, topic: NewTopic) -> Result<(), Error> {
         for note in self.link.create_topic(topic)? {
+            self.output.warn(&note);
+        }
+        Ok(())
+    }
+
+    /// Creates the internal topics ahead of the instance, which could only repeat a request that a policy refuses.
+    fn create_internal_topics(&mut self, plan: &Plan, counts: &PartitionCounts) -> Result<(), Error> {
+        let settings = self.settings()?;
+        let mut missing = Vec::new();
+        for (topic, partitions) in plan.topics().iter().zip(&counts.topics) {
+            if topic.kind == TopicKind::External || self.link.topics.contains_key(&topic.name) {
+                continue;
+            }
+            let configs = topic.configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
+            missing.push(trial_remote::NewTopic {
+                name: topic.name.clone(),
+                partitions: partitions.cast_signed(),
+                replication_factor: settings.replication_factor,
+                configs: configs.chain(settings.topic.clone()).collect(),
+            });
+        }
+
+        for note in self.link.prepare_application(plan.application_id(), &mut missing)? {
             self.output.warn(&note);
         }
         Ok(())

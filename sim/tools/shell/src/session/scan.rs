@@ -58,6 +58,11 @@ impl Session {
         }
         match result {
             Err(Error::Interrupted) if self.is_attended && scan.follows => Ok(()),
+            // The rows so far are right. Totals and rankings would not be, so they are never printed.
+            Err(error) if error.is_out_of_memory() => {
+                self.output.end_with("; incomplete: stopped at the memory budget");
+                Err(error)
+            }
             other => other,
         }
     }
