@@ -6,10 +6,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
 use trial_import::{Failure, Imported, Options, PARTITIONS_DEFAULT};
-use trial_remote::ClusterAdmin;
 
+use crate::input;
 use crate::out::{complain, say};
-use crate::{guest, input};
+use crate::remote::RemoteArgs;
 
 /// `trial import`.
 #[derive(Debug, Args)]
@@ -23,6 +23,7 @@ Examples:
   kubectl get kafka,kafkanodepool,kafkatopic -o yaml | trial import - > mine.toml
 
 Reads no records, changes nothing and copies no secrets. Notes say what was assumed or left out.")]
+#[command(mut_args = RemoteArgs::adapt(|bootstrap| bootstrap.help("Read the running cluster at these addresses"), |config| config))]
 pub struct Import {
     /// Brokers' properties, compose files, resources for Strimzi or Confluent, values for Bitnami's chart,
     /// Terraform files for Amazon MSK, folders of these, or - for standard input.
@@ -32,12 +33,8 @@ pub struct Import {
         conflicts_with_all = ["bootstrap", "command_config"]
     )]
     files: Vec<PathBuf>,
-    /// Read the running cluster at these addresses.
-    #[arg(long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,...")]
-    bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL). --bootstrap overrides its bootstrap.servers.
-    #[arg(long, value_name = "FILE")]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    remote: RemoteArgs,
     /// Write the scenario to this file instead of standard output.
     #[arg(long, short, alias = "out", value_name = "FILE")]
     output: Option<PathBuf>,
@@ -81,15 +78,14 @@ pub fn import(import: &Import) -> Result<bool> {
         variables: shell_variables(),
     };
     let imported = if import.files.is_empty() {
-        let (at, security) = guest::address(import.bootstrap.as_deref(), import.command_config.as_deref())?;
-        trial_import::from_survey(ClusterAdmin::connect(&at, &security)?.survey(), &options)?
+        trial_import::from_survey(import.remote.connect()?.admin().survey(), &options)?
     } else {
         trial_import::from_files(&import.files, &options)?
     };
     match import.output.as_deref().filter(|file| *file != "-") {
         Some(file) => {
             let mut inputs =
-                import.files.iter().chain(&import.command_config).flat_map(|path| path.canonicalize());
+                import.files.iter().chain(&import.remote.command_config).flat_map(|path| path.canonicalize());
             let is_input = file.canonicalize().is_ok_and(|file| inputs.any(|input| input == file));
             ensure!(!is_input, "--output {}: this is one of the inputs; choose another name", file.display());
             input::write("--output", file, &imported.toml)?;

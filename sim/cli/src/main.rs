@@ -22,6 +22,7 @@ mod manual;
 mod memory;
 mod monitoring;
 mod out;
+mod remote;
 mod repeat;
 mod replay;
 mod run;

@@ -62,7 +62,8 @@ impl RemoteArgs {
     }
 
     fn address(&self) -> Result<ClusterAddress> {
-        let file = self.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
+        let file =
+            self.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
         let bootstrap = match &self.bootstrap {
             Some(list) => bootstrap(list).map_err(|what| anyhow!("--bootstrap: {what}"))?,
             None => file

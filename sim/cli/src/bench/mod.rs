@@ -7,6 +7,7 @@ mod plan;
 mod progress;
 mod rabbitmq;
 mod real;
+mod served;
 mod unheeded;
 mod wishes;
 
@@ -23,8 +24,10 @@ use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, Targe
 
 use crate::input;
 use crate::out::{complain, say};
+use crate::remote::RemoteArgs;
 use plan::Plan;
-use real::{RemoteCluster, Served};
+use real::BenchCluster;
+use served::Served;
 
 pub use args::{Bench, setting, sweep};
 pub use calibrate::{Calibrate, calibrate};
@@ -66,9 +69,10 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         rabbitmq::measure(bench, &plan, address)?
     } else if bench.serve {
         let served = Served::start(&plan.cluster)?;
-        load_real(bench, &mut plan, Some(&served.bootstrap), TargetKind::Served)?
+        let remote = RemoteArgs { bootstrap: Some(served.bootstrap.clone()), command_config: None };
+        load_real(bench, &mut plan, &remote, TargetKind::Served)?
     } else if bench.is_real() {
-        load_real(bench, &mut plan, bench.bootstrap.as_deref(), TargetKind::Real)?
+        load_real(bench, &mut plan, &bench.remote, TargetKind::Real)?
     } else {
         simulate(bench, &plan)?
     };
@@ -96,14 +100,14 @@ fn timing(bench: &Bench, plan: &Plan, (interval, measured): (Span, Span)) -> Tim
 }
 
 /// Measures a cluster over real sockets.
-fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
+fn load_real(bench: &Bench, plan: &mut Plan, remote: &RemoteArgs, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
-    let mut cluster = RemoteCluster::connect(bench.command_config.as_deref(), at)?;
+    let mut cluster = BenchCluster::connect(remote)?;
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
-    plan.connect(&cluster.properties, &cluster.login())?;
+    plan.connect(&cluster.remote.address().client_configs, &cluster.login())?;
     if bench.replication_factor.is_none() {
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
         topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
@@ -114,7 +118,7 @@ fn load_real(bench: &Bench, plan: &mut Plan, at: Option<&str>, kind: TargetKind)
     cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
-    let mut session = Session::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
+    let mut session = Session::new(engine, cluster.bootstrap(), plan.loads.clone(), timing, share);
     let answer = wishes::answer(plan, |question| session.ask(question, !bench.no_reuse, &mut progress));
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {

@@ -24,11 +24,11 @@ impl TerminalProgress {
     /// Shows progress if stderr is a terminal. The first Ctrl-C stops the measurement cleanly; the second
     /// exits immediately.
     pub fn new(quiet: bool, real: bool) -> Result<TerminalProgress> {
-        let interrupted = Arc::new(AtomicBool::new(false));
+        let interrupted = crate::remote::interrupt();
         let flag = interrupted.clone();
         ctrlc::set_handler(move || {
             if flag.swap(true, Ordering::Relaxed) {
-                std::process::exit(130);
+                crate::remote::exit_interrupted();
             }
         })
         .context("cannot install the signal handler")?;

@@ -73,4 +73,3 @@ impl Drop for Served {
         self.process.wait().ok();
     }
 }
-

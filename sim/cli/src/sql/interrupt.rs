@@ -8,9 +8,6 @@ use anyhow::{Context, Result};
 
 use crate::out;
 
-/// The exit code a shell reports for a process killed by SIGINT.
-pub const INTERRUPTED: i32 = 128 + 2;
-
 const TICK: Duration = Duration::from_millis(10);
 /// The ticks that a session gets to notice the flag. On a real cluster it has something to clean up.
 const SIMULATED_TICKS: u32 = 100;
@@ -31,12 +28,7 @@ pub fn install(flag: Arc<AtomicBool>, has_prompt: bool, is_simulated: bool) -> R
             );
         }
 
-        if !is_simulated {
-            out::try_complaint(
-                "warning: the session is too busy to clean up; its groups and internal topics may remain",
-            );
-        }
-        std::process::exit(INTERRUPTED);
+        crate::remote::exit_interrupted();
     };
     ctrlc::set_handler(handler).context("cannot install the signal handler")
 }

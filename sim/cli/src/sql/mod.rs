@@ -5,22 +5,22 @@ mod lines;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::{ErrorKind, IsTerminal, Write};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::RecvTimeoutError;
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::Span;
 use trial_scenarios::{BARE, Scenario};
 use trial_shell::{Error, Flow, Options, Session, Terminal};
 use trial_text::quantity::parse_span;
 
+use crate::input;
 use crate::out::{self, complain};
-use crate::{guest, input};
-use interrupt::INTERRUPTED;
+use crate::remote::{self, INTERRUPTED, RemoteArgs};
 use lines::{Lines, Typed};
 
 /// The time between two looks at the input and the interrupt flag.
@@ -36,6 +36,10 @@ Examples:
   trial sql --bootstrap broker:9092                 a real cluster, or `trial serve`
 
 Exit codes: 0 every statement succeeded, 1 a running query failed, 2 a statement or other input is wrong.")]
+#[command(mut_args = RemoteArgs::adapt(
+    |bootstrap| bootstrap.conflicts_with_all(["at", "seed"]).help("Use the running cluster at these addresses"),
+    |config| config.conflicts_with_all(["at", "seed"]),
+))]
 pub struct Sql {
     /// A built-in scenario or .toml file to simulate, or a .sql script. [default: three empty brokers]
     scenario: Option<String>,
@@ -67,12 +71,8 @@ pub struct Sql {
     /// Seed of the simulation.
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = crate::args::seed, allow_negative_numbers = true)]
     seed: u64,
-    /// Use the running cluster at these addresses.
-    #[arg(long, visible_alias = "bootstrap-server", value_name = "HOST:PORT,...", conflicts_with_all = ["at", "seed"])]
-    bootstrap: Option<String>,
-    /// A properties file with connection settings (TLS, SASL). --bootstrap overrides its bootstrap.servers.
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["at", "seed"])]
-    command_config: Option<PathBuf>,
+    #[command(flatten)]
+    remote: RemoteArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -102,7 +102,7 @@ impl Sql {
 
 /// Runs a session. A failure is reported before the cleanup, which may be slow, and then ends the process.
 pub fn sql(args: &Sql) -> Result<bool> {
-    let interrupt = Arc::new(AtomicBool::new(false));
+    let interrupt = remote::interrupt();
     let output_error = Arc::new(OnceLock::new());
     let mut session = open(args, &interrupt, &output_error)?;
     interrupt::install(interrupt.clone(), args.has_prompt(), session.simulated_time().is_some())?;
@@ -155,7 +155,7 @@ fn open(
         seed: args.seed,
     };
     let named = args.scenario.as_ref().filter(|_| args.script().is_none());
-    if args.bootstrap.is_none() && args.command_config.is_none() {
+    if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
         let (file, text) = named.map_or_else(bare, |named| input::served_text(named))?;
         return Ok(Session::simulated(Scenario::to_serve(&file, &text)?, args.at, options)?);
@@ -165,10 +165,8 @@ fn open(
             "{named}: a scenario is simulated, so it cannot go with --bootstrap; pass statements with -e or --file"
         );
     }
-    let (bootstrap, security) = guest::address(args.bootstrap.as_deref(), args.command_config.as_deref())?;
-    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
     let options = Options { seed: RandomState::new().build_hasher().finish(), ..options };
-    Ok(Session::connect(bootstrap, &security, wall.as_millis().try_into()?, options)?)
+    Ok(Session::connect(args.remote.connect()?, options)?)
 }
 
 fn converse(args: &Sql, session: &mut Session, interrupt: &AtomicBool) -> Result<()> {

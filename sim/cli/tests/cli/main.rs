@@ -21,6 +21,7 @@ mod output;
 mod ports;
 mod queries;
 mod query_results;
+mod real_cluster;
 mod relay;
 mod released;
 mod secrets;

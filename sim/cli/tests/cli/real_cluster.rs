@@ -74,7 +74,8 @@ fn assert_says(output: &Output, code: i32, parts: &[&str]) {
 /// Starts a relay on which `refuse` answers some requests. The receiver hears of each.
 fn refusing(cluster: &Cluster, refuse: fn(&RequestKind) -> Option<ResponseKind>) -> (String, Receiver<()>) {
     let (tell, told) = channel();
-    let answer = move |request: &RequestKind, _| refuse(request).inspect(|_| tell.send(()).unwrap_or_default());
+    let answer =
+        move |request: &RequestKind, _| refuse(request).inspect(|_| tell.send(()).unwrap_or_default());
     (relay_with(cluster, answer, |_, _| {}), told)
 }
 
@@ -92,7 +93,8 @@ fn every_command_says_the_same_of_a_file_without_an_address() {
     std::fs::write(folder.join("client.properties"), "security.protocol=PLAINTEXT").unwrap();
 
     for command in ["run leader-crash", "bench", "calibrate", "size --machine m6i.xlarge", "import", "sql"] {
-        let output = trial_in(&folder).args(command.split(' ')).arg("--command-config=client.properties").output();
+        let output =
+            trial_in(&folder).args(command.split(' ')).arg("--command-config=client.properties").output();
         assert_says(&output.unwrap(), 2, &["the file has no bootstrap.servers; add --bootstrap"]);
     }
 }
@@ -126,7 +128,12 @@ fn an_interrupted_clean_up_names_the_command_that_completes_it() {
         let topic = DeletableTopicResult::default()
             .with_name(delete.topics[0].name.clone())
             .with_error_code(ErrorCode::ThrottlingQuotaExceeded.code());
-        Some(DeleteTopicsResponse::default().with_throttle_time_ms(THROTTLE_MS).with_responses(vec![topic]).into())
+        Some(
+            DeleteTopicsResponse::default()
+                .with_throttle_time_ms(THROTTLE_MS)
+                .with_responses(vec![topic])
+                .into(),
+        )
     });
     let process = start(&folder, &["run", "orders.toml"], &address);
     refusals.recv_timeout(PATIENCE).unwrap();
@@ -159,7 +166,10 @@ fn a_process_that_gives_up_for_memory_heals_and_cleans_up() {
     assert_says(&output, 2, &["error: Trial reached the memory budget"]);
     cluster.assert_empty("");
     // The heal command outlives the process.
-    let wait = Command::new("sh").args(["-c", "until [ -e healed ]; do sleep 0.1; done"]).current_dir(&folder).spawn();
+    let wait = Command::new("sh")
+        .args(["-c", "until [ -e healed ]; do sleep 0.1; done"])
+        .current_dir(&folder)
+        .spawn();
     finish(wait.unwrap());
 }
 
@@ -171,10 +181,12 @@ fn run_on_lossy_broker(test: &str, hinder: fn(&mut ResponseKind, u32)) -> Value 
     let repeated = first.clone();
     let produced = AtomicU32::new(0);
 
-    let answer =
-        move |request: &RequestKind, _| repeated.get().cloned().filter(|_| matches!(request, RequestKind::Produce(_)));
+    let answer = move |request: &RequestKind, _| {
+        repeated.get().cloned().filter(|_| matches!(request, RequestKind::Produce(_)))
+    };
     let address = relay_with(&cluster, answer, move |_, response| {
-        if matches!(response, ResponseKind::Produce(produce) if produce.responses[0].partition_responses[0].error_code == 0) {
+        if matches!(response, ResponseKind::Produce(produce) if produce.responses[0].partition_responses[0].error_code == 0)
+        {
             first.get_or_init(|| response.clone());
             produced.fetch_add(1, Ordering::Relaxed);
         }
@@ -200,7 +212,11 @@ fn a_quota_does_not_hide_a_lost_write() {
             }
         }
     });
-    assert!(record["expectations"].to_string().contains("a quota (consumer_byte_rate"), "{}", record["expectations"]);
+    assert!(
+        record["expectations"].to_string().contains("a quota (consumer_byte_rate"),
+        "{}",
+        record["expectations"]
+    );
 }
 
 #[test]
@@ -209,7 +225,8 @@ fn a_refusal_does_not_hide_a_lost_write() {
         if let ResponseKind::Produce(produce) = response
             && produced > 2
         {
-            produce.responses[0].partition_responses[0].error_code = ErrorCode::TopicAuthorizationFailed.code();
+            produce.responses[0].partition_responses[0].error_code =
+                ErrorCode::TopicAuthorizationFailed.code();
         }
     });
     assert!(record["failed_records"].as_u64() > Some(0));
