@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time, TraceEvent};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
-use crate::admin::{Admin, AdminCall, AdminConfig, OffsetReset, Resetter};
+use crate::admin::{Admin, AdminCall, AdminConfig, ElectionType, OffsetReset, Resetter};
 use crate::errors;
 
 use super::app::App;
@@ -82,6 +82,8 @@ pub(super) struct Operator {
     /// The scheduled time of the call under way.
     asking_due: Option<Time>,
     resetter: Option<Resetter>,
+    /// True if the call under way is an unclean election.
+    elects_unclean: bool,
 }
 
 impl Operator {
@@ -99,6 +101,7 @@ impl Operator {
             asking: None,
             asking_due: None,
             resetter: None,
+            elects_unclean: false,
         })
     }
 }
@@ -124,6 +127,8 @@ impl App for Operator {
             let config = AdminConfig { api_timeout, via, ..self.config.clone() };
             let admin = Admin::new(config, self.client_id.clone(), self.bootstrap.clone());
             let mut admin = admin.expect("a process that was opened has bootstrap servers");
+            self.elects_unclean =
+                matches!(call, Operation::Call(AdminCall::ElectLeaders(ElectionType::Unclean, _)));
             self.resetter = match call {
                 Operation::Call(call) => {
                     admin.call(now, call);
@@ -143,7 +148,7 @@ impl App for Operator {
             Some(outcome) => outcome.err().map(|error| format!("reset_offsets: {error}")),
             None => match admin.answers().next() {
                 Some((_, Err(error))) => Some(error.to_string()),
-                Some((_, Ok(response))) => refusal(&response),
+                Some((_, Ok(response))) => refusal(&response, self.elects_unclean),
                 None => return,
             },
         };
@@ -170,9 +175,9 @@ impl App for Operator {
     }
 }
 
-/// Describes the first error in an admin response. Election results are ignored, since an unnecessary
-/// election is not a failure.
-fn refusal(response: &ResponseKind) -> Option<String> {
+/// Describes the first error in an admin response. An unnecessary election is not a failure. Nor is a
+/// preferred one that has to leave a partition with the leader it has.
+fn refusal(response: &ResponseKind, elects_unclean: bool) -> Option<String> {
     let (code, message) = match response {
         ResponseKind::AlterPartitionReassignments(response) => {
             let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
@@ -203,6 +208,13 @@ fn refusal(response: &ResponseKind) -> Option<String> {
         ResponseKind::DeleteRecords(response) => {
             let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
             (partitions.find(|partition| partition.error_code != 0)?.error_code, &None)
+        }
+        ResponseKind::ElectLeaders(response) if elects_unclean => {
+            let partitions =
+                response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+            let mut all = std::iter::once((response.error_code, &None))
+                .chain(partitions.map(|partition| (partition.error_code, &partition.error_message)));
+            all.find(|(code, _)| ![0, ErrorCode::ElectionNotNeeded.code()].contains(code))?
         }
         ResponseKind::UnregisterBroker(response) => (response.error_code, &response.error_message),
         _ => return None,
