@@ -35,6 +35,8 @@ impl From<SimulatedError> for SizeError {
     fn from(error: SimulatedError) -> SizeError {
         match error {
             SimulatedError::Scenario(error) => SizeError::ClusterConfig(error),
+            // Like any run that the budget stops, it leaves the answer so far standing.
+            SimulatedError::OutOfMemory(_) => SizeError::Interrupted,
             other => SizeError::Cluster(other),
         }
     }
