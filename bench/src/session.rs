@@ -313,6 +313,7 @@ impl<E: Engine<Member>> Session<E> {
     ) -> Result<BenchRun, SessionError> {
         let begun = self.engine.now();
         self.meter.begin_stage(begun);
+        let mut start = self.begin_measurement(0, progress);
         let mut series: Vec<Vec<BenchInterval>> = vec![Vec::new(); self.loads.len()];
         let mut steady = warmup_max == Span::ZERO;
         // Even the shortest warm-up lasts until the first acknowledgement.
@@ -336,11 +337,15 @@ impl<E: Engine<Member>> Session<E> {
                     warm_at.max(self.engine.now() + self.timing.interval.times(steady::COMPARED as u64));
             }
         }
-        let (from, first) = (self.engine.now(), series.first().map_or(0, Vec::len));
-        let cpu_before = progress.cpu_ns();
-        let brokers = self.usage(|member| matches!(member, Member::Broker(_)));
-        let clients = self.usage(|member| matches!(member, Member::Client(_)));
-        self.meter.begin();
+        // After a warm-up that piled-up requests have cut short, the producers are still catching up with their
+        // schedule. That moment alone would show a higher rate than was offered, so the whole stage is measured.
+        if !self.excess.ends_warm_up() {
+            for interval in series.iter_mut().flatten() {
+                interval.measured = false;
+            }
+            start = self.begin_measurement(series.first().map_or(0, Vec::len), progress);
+        }
+        let MeasurementStart { from, first, cpu_before, brokers, clients } = start;
         let latest = match end {
             End::After(length) => from + length,
             End::Read { most } => from + most,
@@ -390,6 +395,18 @@ impl<E: Engine<Member>> Session<E> {
             run.state = worse(run.state, RunState::Overloaded);
         }
         Ok(run)
+    }
+
+    /// Resets the totals, and notes the counters that cannot be reset.
+    fn begin_measurement(&mut self, first: usize, progress: &dyn ProgressListener) -> MeasurementStart {
+        self.meter.begin();
+        MeasurementStart {
+            from: self.engine.now(),
+            first,
+            cpu_before: progress.cpu_ns(),
+            brokers: self.usage(|member| matches!(member, Member::Broker(_))),
+            clients: self.usage(|member| matches!(member, Member::Client(_))),
+        }
     }
 
     /// Returns the usage so far of each simulated machine that runs a `wanted` node.
@@ -468,6 +485,16 @@ impl<E: Engine<Member>> Session<E> {
             _ => ClientView::default(),
         }
     }
+}
+
+/// The moment at which a measurement began, and the counters at that time.
+struct MeasurementStart {
+    from: Time,
+    /// The index of its first interval.
+    first: usize,
+    cpu_before: Option<u64>,
+    brokers: Vec<(HostId, Usage)>,
+    clients: Vec<(HostId, Usage)>,
 }
 
 /// Returns true if consumers are reading the newest records.
