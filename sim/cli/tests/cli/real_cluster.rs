@@ -288,3 +288,39 @@ fn sql_says_how_far_it_got_within_the_memory_budget() {
     assert_says(&sql(&[]), 2, &["the scenario ran until", "memory budget"]);
     assert_says(&sql(&["--at", "6s"]), 2, &["rows; incomplete: stopped at the memory budget)"]);
 }
+
+#[test]
+fn size_says_that_the_memory_budget_has_ended_its_search() {
+    let arguments = "size --rate 20MB/s --machine m6i.xlarge --brokers 3 --max-memory 32MB";
+    let output = trial_in(&folder("size-memory")).args(arguments.split(' ')).output().unwrap();
+    assert_says(&output, 2, &["no cluster was run to its end", "memory budget"]);
+}
+
+#[test]
+fn a_benchmark_without_acknowledgements_sends_no_more_than_it_offers() {
+    let arguments = "bench --acks 0 --rate 5M/s --json --max-memory 2GB";
+    let output = trial_in(&folder("acks-rate")).args(arguments.split(' ')).output().unwrap();
+
+    let record: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let run = &record["runs"][0];
+    let per_s =
+        run["loads"][0]["acked_records"].as_f64().unwrap() * 1e9 / run["measured_ns"].as_f64().unwrap();
+    assert!(per_s > 1e6 && per_s <= 5e6, "{}", record["answer"]);
+}
+
+#[test]
+fn a_failed_unclean_election_is_reported() {
+    let folder = folder("unclean-refused");
+    let scenario = r#"
+        duration = "20s"
+        cluster = { nodes = 3 }
+        topic = [{ name = "orders", partitions = 3, replication_factor = 1 }]
+        fault = [{ at = "6s", restart = "broker-1", for = "6s" }]
+        admin = [{ at = "10s", elect_unclean = ["orders"] }, { at = "19s", elect_unclean = ["orders"] }]
+    "#;
+    std::fs::write(folder.join("s.toml"), scenario).unwrap();
+
+    let said = text(&trial_in(&folder).args(["run", "s.toml"]).output().unwrap().stdout);
+    assert_eq!(said.matches("ELIGIBLE_LEADERS_NOT_AVAILABLE").count(), 1, "{said}");
+    assert!(!said.contains("ELECTION_NOT_NEEDED"), "{said}");
+}
