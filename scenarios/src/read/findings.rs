@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use trial_service::Manifest;
+
 use super::lenient::ReadError;
 use super::tree::{Content, Node};
 use crate::text::{explain, of_key};
@@ -40,9 +42,23 @@ pub(super) struct Findings {
     pub notes: Vec<(usize, String)>,
     /// The client properties that have no effect.
     pub ignored: BTreeSet<String>,
+    /// The services that the file may use.
+    pub services: Vec<Manifest>,
+    /// The service whose entries are being read.
+    pub reading: Option<Manifest>,
 }
 
 impl Findings {
+    /// Returns the keys that services add to the struct `table`, and the field after which messages list them.
+    pub fn keys_of_services(&self, table: &str) -> (Vec<&'static str>, &'static str) {
+        let services = self.services.iter().filter(|_| self.reading.is_none());
+        match table {
+            "Scenario" => (services.map(|service| service.table).collect(), "workload"),
+            "Expect" => (services.map(|service| service.plural).collect(), "pipelines"),
+            _ => (Vec::new(), ""),
+        }
+    }
+
     pub fn reject(&mut self, node: &mut Node, what: String) {
         node.rejected = true;
         self.problems.push((node.at, what));

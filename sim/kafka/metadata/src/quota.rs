@@ -81,13 +81,17 @@ pub fn quota_of(
     if image.quotas().is_empty() {
         return None;
     }
+
     let name = |name: &StrBytes| Some(QuotaName::Named(name.clone()));
-    let (named_user, named_client) = (name(user), name(client_id));
+    let named_user = name(user);
+    let named_client = name(client_id);
     let default = Some(QuotaName::Default);
     let lookup = |user: &Option<QuotaName>, client_id: &Option<QuotaName>| {
         let entity = QuotaEntity { user: user.clone(), client_id: client_id.clone(), ip: None };
         image.quotas().get(&entity)?.get(key.name().as_bytes()).copied()
     };
+
+    // Kafka's order of precedence, most specific first.
     let levels = [
         (&named_user, &named_client),
         (&named_user, &default),

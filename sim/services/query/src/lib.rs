@@ -1,5 +1,6 @@
 //! Runs a plan on a cluster the way Kafka Streams does.
 //!
+//! - [`Queries`] is the service behind a scenario's `[[query]]`.
 //! - An [`Instance`] is one `KafkaStreams` object with one thread. It speaks only Kafka's protocol.
 //! - A [`QueryNode`] is a process of a scenario: a server with instances, or a client that sends pull queries.
 //! - [`audit`] checks a run's results against the brokers' logs.
@@ -15,17 +16,23 @@ mod inserts;
 mod instance;
 mod journal;
 mod node;
+pub mod properties;
 mod pull;
+mod report;
+mod service;
 mod settings;
 mod state_directory;
 mod task;
 mod topics;
 mod view;
+mod watcher;
 
 pub use inserts::{InsertWorkload, InsertedRow};
 pub use instance::{Instance, InstanceConfig, transactional_id};
 pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
+pub use report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
+pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs};
 pub use settings::Settings;
 pub use task::TaskId;
 pub use view::{InstanceView, Role, State, StoreView, TaskView};

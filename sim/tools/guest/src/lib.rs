@@ -29,16 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
-use trial_checkers::{Checkers, Load};
-use trial_client::Namespace;
 use trial_node::{RunMark, Time};
 use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, RemoteCluster, prefix};
 use trial_reports::GuestRecord;
+use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
-use trial_scenarios::{CheckerSelection, Scenario};
-use trial_world::{Engine, HostSpec, MachineProfile};
+use trial_workloads::Namespace;
 
-use trial_runner::RunObserver;
 use trial_runner::hosts;
 use trial_runner::{Finished, Run, RunError, with_values};
 
@@ -248,24 +245,11 @@ fn clients_run(
     options: &GuestOptions,
     load: Vec<hosts::HostPlan>,
 ) -> Result<guest_run::ClientRun, GuestError> {
-    let (mut world, config) = cluster.engine(options.seed)?;
-    let names: Vec<String> = load.iter().map(|host| host.name.clone()).collect();
-    for hosts::HostPlan { name, config } in load {
-        world.add_host(HostSpec { name, ports: vec![], profile: MachineProfile::default(), config });
-    }
+    let (world, config) = cluster.engine(options.seed)?;
+    let mut run = Run::of_clients(plan.scenario.clone(), &config, plan.faults.clone(), world, load);
+    run.watch.pushback = Some(Pushback::default());
+    run.watch.first_mut().history = options.history.then(Vec::new);
 
-    let scenario = plan.scenario.clone();
-    let CheckerSelection::Named(judged) = &scenario.expect.checkers else {
-        unreachable!("the plan names them")
-    };
-    let mut checkers = Checkers::new(Some(judged)).expect("checker names were validated");
-    checkers.describe(Load { wall_start_ms: config.wall_start_ms, ..hosts::load(&scenario) });
-
-    let mut watch = RunObserver::new(checkers, names, 0, Time::ZERO + scenario.warmup);
-    watch.pushback = Some(Pushback::default());
-    watch.history = options.history.then(Vec::new);
-
-    let mut run = Run::of(scenario, options.seed, plan.faults.clone(), world, watch);
     run.guest = Some(GuestRecord {
         bootstrap: cluster.address().servers(),
         cluster_id: cluster.info().cluster_id.clone(),

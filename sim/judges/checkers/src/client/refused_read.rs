@@ -3,10 +3,10 @@
 use crate::cause::Scope;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "refused-read",
+    property: Property::RefusedRead,
     about: "Consumers never read a record that was not sent or whose send definitely failed.",
     source: "Jepsen's Kafka workload: aborted read",
 };
@@ -33,6 +33,7 @@ impl ClientProperty for RefusedRead {
                     Some(sent) if sent.refused => "definitely failed",
                     Some(_) => return,
                 };
+
                 out.report_in(
                     Scope::Clients(tp),
                     at,
@@ -45,6 +46,7 @@ impl ClientProperty for RefusedRead {
             Event::Failed { id, error, ambiguous: false } => {
                 let Some((slot, offset)) = sent.and_then(SentRecord::read) else { return };
                 let (tp, _) = history.partition(slot);
+
                 out.report_in(
                     Scope::Clients(tp),
                     at,

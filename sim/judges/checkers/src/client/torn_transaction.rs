@@ -5,10 +5,10 @@ use trial_node::Time;
 use crate::client::transactions::State;
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
-use crate::{ClientProperty, PropertyInfo};
+use crate::{ClientProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "torn-transaction",
+    property: Property::TornTransaction,
     about: "At the end of the run, either all or none of a transaction's records are visible with \
             read_committed, whether or not the client learned the outcome.",
     source: "KIP-98, atomic writes to several partitions",
@@ -28,6 +28,7 @@ impl ClientProperty for TornTransaction {
             if !matches!(transaction.state, State::Committed | State::Unknown | State::Committing) {
                 continue;
             }
+
             let mut there = Vec::new();
             let mut missing = Vec::new();
             for id in &transaction.sent {
@@ -45,6 +46,7 @@ impl ClientProperty for TornTransaction {
                     (None, _) => {}
                 }
             }
+
             if let (Some(first), Some(absent)) = (there.first(), missing.first()) {
                 out.report(
                     at,

@@ -5,10 +5,10 @@ use trial_node::{LeaderEpoch, Time};
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "committed-regression",
+    property: Property::CommittedRegression,
     about: "The newest leader's log never ends below the true high watermark (the highest any replica has \
             reported), and a leader's high watermark never decreases within its epoch.",
     source: "KIP-101; KAFKA-3428",
@@ -32,6 +32,7 @@ impl ClusterProperty for CommittedRegression {
         if !now.head.leader || epoch < *newest {
             return;
         }
+
         let same_term = before.leader && before.leader_epoch == epoch;
         if now.head.log_end_offset < committed.end && (before.log_end_offset >= committed.end || !same_term) {
             out.report_in(
@@ -43,6 +44,7 @@ impl ClusterProperty for CommittedRegression {
                 )],
             );
         }
+
         if same_term && now.head.high_watermark < before.high_watermark {
             out.report_in(
                 Scope::Replicas(change.name),

@@ -6,10 +6,10 @@ use trial_node::{LeaderEpoch, NodeId, Time};
 
 use crate::model::{Change, ClusterModel, ReplicaChanges, Slot};
 use crate::violation::Findings;
-use crate::{ClusterProperty, PropertyInfo};
+use crate::{ClusterProperty, Property, PropertyInfo};
 
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
-    name: "one-leader",
+    property: Property::OneLeader,
     about: "A partition has at most one leader per leader epoch.",
     source: "KIP-101; KIP-631",
 };
@@ -25,7 +25,8 @@ impl ClusterProperty for OneLeader {
     }
 
     fn changed(&mut self, at: Time, _: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
-        let (before, now) = (change.before, &change.now.head);
+        let before = change.before;
+        let now = &change.now.head;
         if !now.leader || (before.leader && before.leader_epoch == now.leader_epoch) {
             return;
         }

@@ -13,7 +13,7 @@ use trial_wire::{Batch, ErrorCode, StrBytes};
 use super::committed::Waiter;
 use super::produce::{Rejection, TOPIC_ID_VERSION};
 use super::timers::Timer;
-use super::{Output, ReplicaContext, ReplicaManager};
+use super::{ReplicaContext, ReplicaManager, ReplicaOutput};
 use crate::Token;
 
 /// Identifies a verification request to a transaction coordinator.
@@ -96,7 +96,7 @@ impl ReplicaManager {
     /// Verifies that a coordinator's partition is part of a producer's open transaction, before
     /// [`ReplicaManager::append_own`] writes to it for TxnOffsetCommit.
     ///
-    /// Emits [`Output::Verified`], which stays valid until the producer's next marker. Succeeds immediately
+    /// Emits [`ReplicaOutput::Verified`], which stays valid until the producer's next marker. Succeeds immediately
     /// if the transaction is already open in the partition, or if `transaction.partition.verification.enable`
     /// is off and the partition need not be added.
     pub fn verify_own(
@@ -109,22 +109,24 @@ impl ReplicaManager {
         waiter: Waiter,
     ) {
         if !self.asks_coordinator(support) {
-            return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result: Ok(()) });
         }
         if self.is_fenced(tp, (producer_id, producer_epoch)) {
             let result = Err(ErrorCode::InvalidProducerEpoch);
-            return self.after.outputs.push_back(Output::Verified { waiter, result });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
         }
+
         // Offset commits have no sequence numbers.
         let write = FirstWrite { sequence: -1, bumps_epoch: self.bumps_epoch(support) };
         let Some(partition) = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader()) else {
             let result = Err(ErrorCode::NotCoordinator);
-            return self.after.outputs.push_back(Output::Verified { waiter, result });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
         };
         let guard = partition.log.begin_verification(producer_id, producer_epoch, write, ctx.now.wall_ms);
         let Some(guard) = guard else {
-            return self.after.outputs.push_back(Output::Verified { waiter, result: Ok(()) });
+            return self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result: Ok(()) });
         };
+
         let asked = vec![GuardedPartition { tp, guard }];
         let verification = PendingVerification {
             producer_id,
@@ -136,7 +138,7 @@ impl ReplicaManager {
         self.ask(transactional_id.clone(), verification);
     }
 
-    /// Handles the per-partition results of an [`Output::VerifyTransaction`]. Omitted partitions count as
+    /// Handles the per-partition results of a [`ReplicaOutput::VerifyTransaction`]. Omitted partitions count as
     /// `Ok`.
     ///
     /// Pass NETWORK_EXCEPTION if there was no response, and COORDINATOR_NOT_AVAILABLE if the coordinator is
@@ -158,6 +160,7 @@ impl ReplicaManager {
             let at = ctx.now.mono + self.config.add_partitions_to_txn_retry_backoff;
             return self.timers.set(at, Timer::Verify(id));
         }
+
         let verification = self.verifications.waiting.remove(&id).expect("the entry was just looked up");
         let mut refused = Vec::new();
         for &GuardedPartition { tp, guard } in &verification.asked {
@@ -174,10 +177,11 @@ impl ReplicaManager {
                 ),
             }
         }
+
         match verification.requester {
             Requester::Own(waiter) => {
                 let result = refused.first().map_or(Ok(()), |(_, code)| Err(own_error(*code)));
-                self.after.outputs.push_back(Output::Verified { waiter, result });
+                self.after.outputs.push_back(ReplicaOutput::Verified { waiter, result });
             }
             Requester::Produce(unverified) => {
                 let UnverifiedProduce { token, version, request, .. } = *unverified;
@@ -189,6 +193,7 @@ impl ReplicaManager {
                 self.append_produce(ctx, token, version, request, refused);
             }
         }
+
         self.settle(ctx);
     }
 
@@ -221,6 +226,7 @@ impl ReplicaManager {
         let Some(transactional_id) = wanted.map(|id| id.0.clone()) else {
             return Ok(Some(unverified.request));
         };
+
         let mut producer = None;
         let mut asked = Vec::new();
         for topic in &unverified.request.topic_data {
@@ -235,24 +241,32 @@ impl ReplicaManager {
                 if !header.is_transactional() || header.producer_id < 0 {
                     continue;
                 }
-                let own = (ProducerId(header.producer_id), ProducerEpoch(header.producer_epoch));
+
+                let producer_id = ProducerId(header.producer_id);
+                let epoch = ProducerEpoch(header.producer_epoch);
+                let own = (producer_id, epoch);
                 if *producer.get_or_insert(own) != own {
                     return Err((ErrorCode::InvalidProducerIdMapping, unverified.request));
                 }
+
                 let tp = TopicIdPartition { topic_id, partition: data.index };
                 // The append rejects a stale epoch.
                 if self.is_fenced(tp, own) {
                     continue;
                 }
+
                 let write =
                     FirstWrite { sequence: header.base_sequence, bumps_epoch: self.bumps_epoch(support) };
                 let partition = self.partitions.get_mut(&tp).filter(|partition| partition.is_leader());
                 let Some(partition) = partition else { continue };
-                if let Some(guard) = partition.log.begin_verification(own.0, own.1, write, ctx.now.wall_ms) {
+                if let Some(guard) =
+                    partition.log.begin_verification(producer_id, epoch, write, ctx.now.wall_ms)
+                {
                     asked.push(GuardedPartition { tp, guard });
                 }
             }
         }
+
         let Some((producer_id, producer_epoch)) = producer.filter(|_| !asked.is_empty()) else {
             return Ok(Some(unverified.request));
         };
@@ -290,7 +304,7 @@ impl ReplicaManager {
             let partition = self.partitions.get(&asked.tp)?;
             Some(TopicPartition { topic: partition.topic.clone(), partition: asked.tp.partition })
         });
-        self.after.outputs.push_back(Output::VerifyTransaction {
+        self.after.outputs.push_back(ReplicaOutput::VerifyTransaction {
             id,
             transactional_id,
             producer_id: verification.producer_id,
@@ -308,7 +322,8 @@ impl ReplicaManager {
         else {
             return;
         };
-        let (token, version) = (unverified.token, unverified.version);
+        let token = unverified.token;
+        let version = unverified.version;
         let verified = self.verify_unverified(ctx, *unverified);
         self.continue_produce(ctx, token, version, verified);
     }

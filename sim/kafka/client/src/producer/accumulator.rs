@@ -55,7 +55,8 @@ struct Batches(VecDeque<(BatchId, ProducerBatch)>);
 impl Batches {
     fn find(&self, id: BatchId) -> Option<usize> {
         // The id gives the index directly, unless batches completed out of order.
-        let place = id.0.checked_sub(self.0.front()?.0.0)? as usize;
+        let (first, _) = self.0.front()?;
+        let place = id.0.checked_sub(first.0)? as usize;
         match self.0.get(place) {
             Some((there, _)) if *there == id => Some(place),
             _ => self.0.binary_search_by_key(&id, |(id, _)| *id).ok(),
@@ -316,6 +317,7 @@ impl Accumulator {
             return Err(BufferFull);
         }
         self.free -= charge;
+
         self.last_id += 1;
         let id = BatchId(self.last_id);
         let mut batch = ProducerBatch::new(slot, now, self.config.compression, charge);
@@ -324,8 +326,13 @@ impl Accumulator {
         }
         match template {
             Some(template) => batch.use_template(template),
-            None => self.spares.pop().into_iter().for_each(|buffer| batch.use_buffer(buffer)),
+            None => {
+                if let Some(buffer) = self.spares.pop() {
+                    batch.use_buffer(buffer);
+                }
+            }
         }
+
         let queue = self.queue_mut(slot);
         queue.waiting.push_back(id);
         queue.used = true;
@@ -430,7 +437,8 @@ impl Accumulator {
     pub fn reenqueue(&mut self, id: BatchId) {
         let batch = self.batches.get_mut(id).expect("the batch exists");
         batch.queued = true;
-        let (slot, sequence) = (batch.slot, batch.sequence);
+        let slot = batch.slot;
+        let sequence = batch.sequence;
         let TopicQueues { queues, .. } = &mut self.topics[slot.topic.0];
         let waiting = &mut queues[slot.partition].waiting;
         let earlier =
@@ -452,7 +460,9 @@ impl Accumulator {
             self.expiry.set(part.created + self.config.delivery_timeout, *id);
             self.batches.push(*id, part);
         }
-        ids.iter().rev().for_each(|id| self.reenqueue(*id));
+        for id in ids.iter().rev() {
+            self.reenqueue(*id);
+        }
         ids
     }
 

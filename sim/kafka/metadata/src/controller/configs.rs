@@ -24,7 +24,7 @@ const APPEND: i8 = 2;
 const SUBTRACT: i8 = 3;
 
 /// The result of altering one resource, shared by both APIs.
-struct Outcome {
+struct AlterResult {
     /// The resource type and name.
     resource: (i8, StrBytes),
     error_code: i16,
@@ -41,7 +41,7 @@ impl QuorumController {
         let (records, outcomes) =
             self.alter_each(request.validate_only, &request.resources, named, |c| self.alter_resource(c));
         let responses =
-            outcomes.into_iter().map(|Outcome { resource: (kind, name), error_code, error_message }| {
+            outcomes.into_iter().map(|AlterResult { resource: (kind, name), error_code, error_message }| {
                 AlterConfigsResourceResponse::default()
                     .with_resource_type(kind)
                     .with_resource_name(name)
@@ -58,7 +58,7 @@ impl QuorumController {
         let (records, outcomes) =
             self.alter_each(request.validate_only, &request.resources, named, |c| self.replace_configs(c));
         let responses =
-            outcomes.into_iter().map(|Outcome { resource: (kind, name), error_code, error_message }| {
+            outcomes.into_iter().map(|AlterResult { resource: (kind, name), error_code, error_message }| {
                 ReplacedResourceResponse::default()
                     .with_resource_type(kind)
                     .with_resource_name(name)
@@ -76,12 +76,13 @@ impl QuorumController {
         changes: &[C],
         resource: impl Fn(&C) -> (i8, StrBytes),
         alter: impl Fn(&C) -> Result<Vec<MetadataRecord>, ApiError>,
-    ) -> (Vec<MetadataRecord>, Vec<Outcome>) {
+    ) -> (Vec<MetadataRecord>, Vec<AlterResult>) {
         let mut records = Vec::new();
         let mut outcomes = Vec::with_capacity(changes.len());
         let mut seen = BTreeSet::new();
         let repeated: BTreeSet<_> =
             changes.iter().map(&resource).filter(|it| !seen.insert(it.clone())).collect();
+
         for change in changes {
             let resource = resource(change);
             let altered = if !repeated.contains(&resource) {
@@ -97,8 +98,9 @@ impl QuorumController {
                 }
                 Err(error) => (error.code(), error.message()),
             };
-            outcomes.push(Outcome { resource, error_code, error_message });
+            outcomes.push(AlterResult { resource, error_code, error_message });
         }
+
         self.clear_eligible(&mut records);
         if validate_only {
             records.clear();
@@ -135,6 +137,7 @@ impl QuorumController {
             |config: &AlterableConfig| config.value.is_none() && config.config_operation != DELETE;
         check_entries(change.configs.iter().map(|config| (&config.name, lacks_value(config))))?;
         let resource = parse_resource(change.resource_type, &change.resource_name)?;
+
         let mut records = Vec::new();
         let mut values = self.image.config(&resource).cloned().unwrap_or_default();
         for config in &change.configs {
@@ -145,6 +148,7 @@ impl QuorumController {
                 Some(value) => values.insert(config.name.clone(), value.clone()),
                 None => values.remove(&config.name),
             };
+
             // Write broker configs even if unchanged, so brokers can reload what they refer to (KAFKA-14136).
             if value.as_ref() != current
                 || matches!(resource, ConfigResource::Broker(_) | ConfigResource::BrokerDefault)
@@ -156,6 +160,7 @@ impl QuorumController {
                 });
             }
         }
+
         self.check_overrides(&resource, &values)?;
         self.check_exists(&resource)?;
         Ok(records)
@@ -192,7 +197,8 @@ fn new_value(
     config: &AlterableConfig,
     current: Option<&StrBytes>,
 ) -> Result<Option<StrBytes>, ApiError> {
-    let (name, scope) = (&config.name, ConfigScope::of(resource));
+    let name = &config.name;
+    let scope = ConfigScope::of(resource);
     let operation = match config.config_operation {
         DELETE => return Ok(None),
         SET => return Ok(config.value.clone()),
@@ -219,7 +225,8 @@ fn new_value(
 /// Rejects repeated names and missing values. Each entry is a name and whether its value is missing.
 fn check_entries<'a>(entries: impl Iterator<Item = (&'a StrBytes, bool)>) -> Result<(), ApiError> {
     let refuse = |what| Err(ApiError::new(ErrorCode::InvalidRequest, what));
-    let (mut seen, mut null) = (BTreeSet::new(), Vec::new());
+    let mut seen = BTreeSet::new();
+    let mut null = Vec::new();
     for (name, lacks_value) in entries {
         if !seen.insert(name) {
             return refuse("Error due to duplicate config keys".to_owned());

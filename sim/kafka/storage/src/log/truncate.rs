@@ -6,7 +6,7 @@
 
 use trial_node::{Disk, DiskError, KnownBug, Offset};
 
-use super::{ReadError, UnifiedLog};
+use super::{LogReadError, UnifiedLog};
 use crate::segment::LogSegment;
 
 impl UnifiedLog {
@@ -26,6 +26,7 @@ impl UnifiedLog {
         if self.config.behavior.has_bug(KnownBug::EmptyEpochKept) && offset >= self.log_end_offset {
             return Ok(false);
         }
+
         // Truncate epochs even if no records are removed: a leader that never appended may have left an epoch
         // that starts at the log end offset.
         let epochs_changed = self.epochs.truncate_from_end(offset);
@@ -35,6 +36,7 @@ impl UnifiedLog {
             }
             return Ok(false);
         }
+
         let start = self.log_start_offset;
         self.truncate_records(disk, offset).map_err(|error| self.unreadable(error))?;
         if self.log_end_offset < start && start <= offset {
@@ -43,24 +45,28 @@ impl UnifiedLog {
             self.truncate_fully_and_start_at(disk, start)?;
             return Ok(true);
         }
+
         if self.epochs.truncate_from_end(self.log_end_offset) || epochs_changed {
             self.epochs.save(disk, &self.folder)?;
         }
         Ok(true)
     }
 
-    fn truncate_records(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), ReadError> {
+    fn truncate_records(&mut self, disk: &mut dyn Disk, offset: Offset) -> Result<(), LogReadError> {
         // Removing a marker reopens its transaction.
         let replay = !self.producers.producers().is_empty()
             || self.has_markers_of_expired(disk, offset, self.log_end_offset);
         self.producers.retain_snapshots(disk, &self.folder, |snapshot| snapshot <= offset)?;
+
         let keep = self.segment_of(offset) + 1;
+        // Newest first, so that the remaining segments never have a hole between them.
         for segment in self.segments.drain(keep..).rev() {
             segment.delete(disk, &self.folder)?;
         }
         disk.sync_folder(&self.folder)?;
         self.names_dirty = false;
         self.tail.clear();
+
         let interval = self.config.index_interval_bytes;
         self.active_mut().truncate_to(disk, offset, interval)?;
         // This can be below `offset` if compaction left a gap. Using `offset` would leave a hole before the
@@ -71,6 +77,7 @@ impl UnifiedLog {
         self.cleaned_to = self.cleaned_to.min(self.log_end_offset);
         self.update_high_watermark(self.high_watermark);
         self.truncations += 1;
+
         if replay {
             self.reload_producers(disk)?;
         } else {
@@ -159,9 +166,9 @@ impl UnifiedLog {
 
     /// Converts a read error to a disk error. The batch was valid when the log was opened, so the device
     /// corrupted it.
-    pub(super) fn unreadable(&self, error: ReadError) -> DiskError {
+    pub(super) fn unreadable(&self, error: LogReadError) -> DiskError {
         match error {
-            ReadError::Disk(error @ (DiskError::NotFound { .. } | DiskError::Failed { .. })) => error,
+            LogReadError::Disk(error @ (DiskError::NotFound { .. } | DiskError::Failed { .. })) => error,
             error => DiskError::Corrupt { path: self.folder.clone(), what: error.to_string() },
         }
     }

@@ -8,7 +8,7 @@ use super::Catalog;
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Slot;
 use crate::functions::{Zone, calendar};
-use crate::syntax::{Name, Property, unit_ms};
+use crate::syntax::{Name, WithProperty, unit_ms};
 
 /// The properties of every `CREATE`.
 pub const COMMON: &[&str] = &[
@@ -28,7 +28,7 @@ pub const COMMON: &[&str] = &[
 ];
 
 pub struct With<'a> {
-    entries: &'a [Property],
+    entries: &'a [WithProperty],
     /// The source of the settings that are defaults.
     session: &'a Catalog,
     /// The place to blame for a missing property.
@@ -36,8 +36,8 @@ pub struct With<'a> {
 }
 
 impl<'a> With<'a> {
-    pub fn new(entries: &'a [Property], known: &[&str], session: &'a Catalog, at: usize) -> Result<Self> {
-        for (index, Property { name: Name { text, at }, .. }) in entries.iter().enumerate() {
+    pub fn new(entries: &'a [WithProperty], known: &[&str], session: &'a Catalog, at: usize) -> Result<Self> {
+        for (index, WithProperty { name: Name { text, at }, .. }) in entries.iter().enumerate() {
             ensure!(
                 text != "KEY",
                 *at,
@@ -128,6 +128,7 @@ impl<'a> With<'a> {
                 &schema.columns().map(|column| &*column.name).collect::<Vec<_>>(),
             ));
         };
+
         let format = match (&column.ty, self.get("TIMESTAMP_FORMAT")) {
             (Type::BigInt | Type::Timestamp, None) => None,
             (Type::String, Some(format)) => {
@@ -139,6 +140,7 @@ impl<'a> With<'a> {
                 "`{name}` is {ty}; a timestamp column is BIGINT or TIMESTAMP without TIMESTAMP_FORMAT, or STRING with it"
             ),
         };
+
         let slot =
             index.checked_sub(schema.key.len()).map_or(Slot::of_key(index, schema.key.len()), Slot::Value);
         Ok(Some(TimestampColumn { name, slot, format }))

@@ -8,14 +8,17 @@ use super::sources::{check_writable, is_legal_name};
 use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Expr;
-use crate::planner::{Analysis, Planned, Sink};
-use crate::syntax::{Create, Name, Property, Select};
-use crate::{PullQuery, PushQuery, Query, Source, SourceKind, Statement};
+use crate::planner::{Planned, QueryAnalysis, Sink};
+use crate::statement::ranking_of;
+use crate::syntax::{Create, Name, Select, WithProperty};
+use crate::{Caveat, FinalResults, PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {
-        let (name, at) = (&create.name.text, create.name.at);
+        let name = &create.name.text;
+        let at = create.name.at;
         let with = With::new(&create.properties, COMMON, self, at)?;
+
         let analysis = self.analyze_persistent(select)?;
         match (create.kind, analysis.kind()) {
             (SourceKind::Stream, SourceKind::Table) => {
@@ -26,21 +29,25 @@ impl Catalog {
             }
             _ => {}
         }
+
         let (sink, values) = self.define_sink(name, &with, &analysis, sql)?;
         self.check_name(create, &sink)?;
         let create_topic =
             self.new_topic(&sink, &with, select.window.and_then(|window| window.retention_ms))?;
+
         let old = self.creator(name);
         let stem = if create.kind == SourceKind::Stream { "CSAS" } else { "CTAS" };
         let id = old
             .map_or_else(|| self.next_id(&format!("{stem}_{}", name.to_uppercase())), |old| old.id.clone());
         let query = self.plan_query(id, &analysis, values, sink, sql, true)?;
+
         let keeps_state = old.is_none_or(|old| old.sources == query.sources && old.state == query.state);
         ensure!(
             keeps_state,
             at,
             "the new query has other sources or state than the old one; create it under a new name"
         );
+
         let replaces = old.map(|old| old.id.clone());
         self.register(&query.sink);
         Ok(Statement::Persistent { query: self.start(query), create_topic, replaces })
@@ -50,10 +57,11 @@ impl Catalog {
         &self,
         name: &str,
         with: &With,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         sql: &str,
     ) -> Result<(Source, Vec<Expr>)> {
-        let ((schema, values), first) = (analysis.sink_columns()?, &analysis.inputs[0].source);
+        let (schema, values) = analysis.sink_columns()?;
+        let first = &analysis.inputs[0].source;
         let prefix = self.setting("ksql.output.topic.name.prefix").unwrap_or_default().to_owned();
         let topic = with.get("KAFKA_TOPIC").map_or(prefix + name, |topic| topic.text.clone());
         let sink = Source {
@@ -75,11 +83,12 @@ impl Catalog {
     pub(super) fn insert_select(
         &mut self,
         name: &Name,
-        properties: &[Property],
+        properties: &[WithProperty],
         select: &Select,
         sql: &str,
     ) -> Result<Statement> {
-        let (sink, at) = (self.live_source(name)?, name.at);
+        let sink = self.live_source(name)?;
+        let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
             sink.kind == SourceKind::Stream,
@@ -87,6 +96,7 @@ impl Catalog {
             "a query can only insert into a stream, and `{}` is a table; use CREATE TABLE ... AS SELECT",
             sink.name
         );
+
         let analysis = self.analyze_persistent(select)?;
         ensure!(
             analysis.kind() == SourceKind::Stream,
@@ -99,6 +109,7 @@ impl Catalog {
             "the keys of `{}` and of the query are not windowed alike",
             sink.name
         );
+
         let (schema, mut values) = analysis.sink_columns()?;
         let fits = |from: &[Column], to: &[Column], accepts: fn(&Type, &Type) -> bool| {
             from.len() == to.len()
@@ -118,17 +129,19 @@ impl Catalog {
             sink.name,
             sink.schema
         );
+
         for (value, column) in values.iter_mut().zip(&sink.schema.value) {
             let is_lossless =
                 value.constant().is_some() || common_type(&value.ty, &column.ty).as_ref() == Some(&column.ty);
             ensure!(is_lossless, value.at, "{} may not fit into `{column}`; use CAST", value.ty);
             convert(value, &column.ty)?;
         }
+
         let query = self.plan_query(self.insert_id(properties, at)?, &analysis, values, sink, sql, false)?;
         Ok(Statement::Persistent { query: self.start(query), create_topic: None, replaces: None })
     }
 
-    fn insert_id(&self, properties: &[Property], at: usize) -> Result<String> {
+    fn insert_id(&self, properties: &[WithProperty], at: usize) -> Result<String> {
         let Some(id) = With::new(properties, &["QUERY_ID"], self, at)?.get("QUERY_ID") else {
             return Ok(self.next_id("INSERTQUERY"));
         };
@@ -146,26 +159,34 @@ impl Catalog {
         ids.find(|id| self.queries().all(|query| query.id != *id)).unwrap_or_default()
     }
 
-    fn analyze_persistent(&self, select: &Select) -> Result<Analysis> {
+    fn analyze_persistent(&self, select: &Select) -> Result<QueryAnalysis> {
         if let Some(key) = select.order_by.first() {
             bail!(
                 key.node.at,
                 "a persistent query never ends, so it cannot be sorted; put ORDER BY ... LIMIT in the SELECT that reads its result, or keep a ranking with TOPK over a table"
             );
         }
-        let analysis = Analysis::new(select, self)?;
+        let analysis = QueryAnalysis::new(select, self)?;
         ensure!(select.limit.is_none(), select.at, "a persistent query never ends; remove LIMIT");
+
+        // A single group over all windows would have each key once per window.
+        let grouping = match analysis.inputs[0].source.window {
+            Some(_) => "WINDOWSTART AS since and GROUP BY WINDOWSTART, for one row per window",
+            None => "GROUP BY, with a constant for a single group",
+        };
         ensure!(
             analysis.grouping().is_none() || !analysis.keys.is_empty(),
             select.at,
-            "a table needs a key; add GROUP BY, with a constant for a single group"
+            "a table needs a key; add {grouping}"
         );
+
         let only_aggregates = analysis.grouping().is_some() && analysis.joins.is_empty();
         for Source { name, kind, window, topic, .. } in analysis.inputs.iter().map(|input| &input.source) {
             ensure!(
                 *kind == SourceKind::Stream || window.is_none() || only_aggregates,
                 select.from.name.at,
-                "a persistent query can only aggregate the windowed table `{name}`, as with GROUP BY WINDOWSTART; to follow its updates, create a stream over its topic `{topic}` with WINDOW_TYPE and WINDOW_SIZE"
+                "a persistent query can only aggregate the windowed table `{name}`, without a join; rank it with {}; to copy or join its updates, but not to rank them, create a stream over its topic `{topic}` with WINDOW_TYPE and WINDOW_SIZE",
+                ranking_of(name, true)
             );
         }
         Ok(analysis)
@@ -174,7 +195,7 @@ impl Catalog {
     fn plan_query(
         &self,
         id: String,
-        analysis: &Analysis,
+        analysis: &QueryAnalysis,
         values: Vec<Expr>,
         sink: Source,
         sql: &str,
@@ -186,6 +207,14 @@ impl Catalog {
             analysis.plan(self.application_id(&format!("query_{id}")), values, target)?;
         let sources = analysis.inputs.iter().map(|input| input.source.name.clone()).collect();
         let store = view.as_ref().map(|view| view.store.into());
+
+        let caveat = self.caveat(analysis);
+        let final_results = match &caveat {
+            Some(Caveat::OpenWindows { table, .. }) => {
+                self.creator(table).and_then(|feeder| FinalResults::new(analysis, feeder))
+            }
+            _ => None,
+        };
         Ok(Query {
             id,
             sql: sql.into(),
@@ -196,7 +225,8 @@ impl Catalog {
             view,
             state,
             creates_sink,
-            caveat: self.caveat(analysis),
+            caveat,
+            final_results,
         })
     }
 
@@ -208,20 +238,22 @@ impl Catalog {
     }
 
     pub(super) fn select(&self, select: &Select) -> Result<Statement> {
-        let (mut analysis, until_end) = (Analysis::new(select, self)?, select.emit.is_none());
+        let mut analysis = QueryAnalysis::new(select, self)?;
+        let until_end = select.emit.is_none();
         if until_end {
             ensure!(
                 select.joins.is_empty() && select.partition_by.is_empty(),
                 select.at,
                 "a pull query cannot join or repartition; add EMIT CHANGES, or use CREATE ... AS SELECT"
             );
-            if let Some(Query { id, view: Some(view), .. }) = self.creator(&select.from.name.text)
+            if let Some(query @ Query { view: Some(view), .. }) = self.creator(&select.from.name.text)
                 && analysis.grouping().is_none()
             {
-                return PullQuery::new(&analysis, id, view).map(Statement::Pull);
+                return PullQuery::new(&analysis, query, view).map(Statement::Pull);
             }
             analysis.skip_empty_groups();
         }
+
         analysis.skip_empty_events();
         let sink =
             Sink { topic: PushQuery::TOPIC, key: &Codec::INTERNAL, value: &Codec::INTERNAL, timestamp: None };
@@ -229,6 +261,7 @@ impl Catalog {
         let plan = analysis
             .plan(self.application_id(&format!("transient_{}", self.statements_executed)), values, sink)?
             .plan;
+
         Ok(Statement::Push(PushQuery {
             plan,
             columns: analysis.columns(),

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use toml::{Table, Value};
-use trial_client::Rate;
 use trial_faults::Target;
 use trial_node::{Span, TopicPartition};
+use trial_workloads::Rate;
 
 use super::case::Case;
 use super::search::{Edit, chunks, edit};
@@ -61,10 +61,12 @@ pub(super) fn lower_rates(case: &Case) -> Vec<Edit> {
     edits
 }
 
-/// Drops workloads, queries, admin steps, ACLs and topics.
+/// Drops workloads, services, admin steps, ACLs and topics.
 pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
-    for list in ["workload", "query", "admin", "acl", "topic"] {
+    let services =
+        Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
+    for list in [&["workload"], &services[..], &["admin", "acl", "topic"]].concat() {
         edits.extend(chunks(tables(&case.file, list).count()).map(|range| {
             edit(move |case| {
                 if let Some(Value::Array(entries)) = case.file.get_mut(list) {

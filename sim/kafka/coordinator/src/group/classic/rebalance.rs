@@ -8,9 +8,9 @@ use trial_wire::messages::join_group_response::JoinGroupResponseMember;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::Timer;
-use super::group::{ClassicGroup, InitialDelay, State};
+use super::group::{ClassicGroup, ClassicGroupState, InitialDelay};
 use super::join::refusal;
-use crate::Record;
+use crate::CoordinatorRecord;
 use crate::group::context::{AfterAppend, GroupContext};
 
 impl ClassicGroup {
@@ -27,13 +27,16 @@ impl ClassicGroup {
     }
 
     /// Starts a rebalance, or tries to complete the join phase if one is under way.
-    pub(super) fn rebalance_or_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    pub(super) fn rebalance_or_complete_join(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+    ) -> Option<CoordinatorRecord> {
         if self.state.is_preparing() { self.maybe_complete_join(ctx) } else { self.prepare_rebalance(ctx) }
     }
 
     /// Starts a rebalance, which requires every member to rejoin.
-    pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
-        if self.state == State::CompletingRebalance {
+    pub(super) fn prepare_rebalance(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
+        if self.state == ClassicGroupState::CompletingRebalance {
             self.refuse_assignments(ctx, ErrorCode::RebalanceInProgress);
         }
         self.pending_sync.clear();
@@ -43,10 +46,10 @@ impl ClassicGroup {
             let remaining = self.rebalance_timeout() - delay;
             ctx.schedule(self.timer(Timer::Join), delay);
             let initial = Some(InitialDelay { delay, remaining, new_member_added: false });
-            self.enter(ctx, State::PreparingRebalance { initial });
+            self.enter(ctx, ClassicGroupState::PreparingRebalance { initial });
             return None;
         }
-        self.enter(ctx, State::PreparingRebalance { initial: None });
+        self.enter(ctx, ClassicGroupState::PreparingRebalance { initial: None });
         if self.all_joined() {
             return self.complete_join(ctx);
         }
@@ -55,8 +58,11 @@ impl ClassicGroup {
     }
 
     /// Completes the join phase if all members have joined. An initial rebalance always waits out its delay.
-    pub(super) fn maybe_complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
-        if self.state == (State::PreparingRebalance { initial: None }) && self.all_joined() {
+    pub(super) fn maybe_complete_join(
+        &mut self,
+        ctx: &mut GroupContext<'_, '_>,
+    ) -> Option<CoordinatorRecord> {
+        if self.state == (ClassicGroupState::PreparingRebalance { initial: None }) && self.all_joined() {
             return self.complete_join(ctx);
         }
         None
@@ -84,29 +90,36 @@ impl ClassicGroup {
 
     /// Starts the next generation with the members that joined. Static members stay until their session
     /// expires (KIP-345). Returns a record if the group is now empty.
-    fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
+    fn complete_join(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
         ctx.out.timers.cancel(&self.timer(Timer::Join));
-        let missing = |member: &super::member::Member| member.join.is_none() && member.instance_id.is_none();
+
+        let missing = |member: &super::member::ClassicGroupMember| {
+            member.join.is_none() && member.instance_id.is_none()
+        };
         let gone: Vec<_> =
             self.members.iter().filter(|(_, member)| missing(member)).map(|(id, _)| id.clone()).collect();
         for id in gone {
             self.remove(ctx, &id);
         }
+
         if !self.elect_joined_leader() && !self.members.is_empty() {
             // Only static members remain and none has joined. Keep waiting until their sessions expire.
             ctx.schedule(self.timer(Timer::Join), self.rebalance_timeout());
             return None;
         }
+
         // The generation is an INT32 starting at 0, so in practice it never wraps.
         self.generation = self.generation.wrapping_add(1).max(0);
         self.pending_sync.clear();
         self.protocol = self.select_protocol();
         self.subscribed_topics = self.compute_subscribed_topics();
+
         if self.members.is_empty() {
-            self.enter(ctx, State::Empty);
+            self.enter(ctx, ClassicGroupState::Empty);
             return Some(self.record(|_, member| member.assignment.clone()));
         }
-        self.enter(ctx, State::CompletingRebalance);
+
+        self.enter(ctx, ClassicGroupState::CompletingRebalance);
         ctx.out.trace(TraceEvent::GroupRebalanced {
             group: self.id.clone(),
             generation: self.generation,
@@ -170,8 +183,8 @@ impl ClassicGroup {
         }
     }
 
-    fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
-        let State::PreparingRebalance { initial } = &mut self.state else { return None };
+    fn join_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
+        let ClassicGroupState::PreparingRebalance { initial } = &mut self.state else { return None };
         match initial {
             Some(delay) if delay.new_member_added && delay.remaining.0 > 0 => {
                 let next = ctx.config.initial_rebalance_delay.min(delay.remaining);
@@ -186,8 +199,9 @@ impl ClassicGroup {
     }
 
     /// Removes members that joined but never sent SyncGroup.
-    fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<Record> {
-        let in_generation = matches!(self.state, State::CompletingRebalance | State::Stable);
+    fn sync_timed_out(&mut self, ctx: &mut GroupContext<'_, '_>) -> Option<CoordinatorRecord> {
+        let in_generation =
+            matches!(self.state, ClassicGroupState::CompletingRebalance | ClassicGroupState::Stable);
         if !in_generation || self.pending_sync.is_empty() {
             return None;
         }
@@ -201,7 +215,7 @@ impl ClassicGroup {
         &mut self,
         ctx: &mut GroupContext<'_, '_>,
         member_id: &StrBytes,
-    ) -> Option<Record> {
+    ) -> Option<CoordinatorRecord> {
         if self.pending_join.contains(member_id) {
             self.remove(ctx, member_id);
         } else if self.members.get(member_id).is_some_and(|member| !member.is_exempt_from_heartbeats()) {

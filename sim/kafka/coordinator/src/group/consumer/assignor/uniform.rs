@@ -21,7 +21,7 @@ pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,
 ) -> BTreeMap<&'a str, Partitions> {
-    let mut plan = Plan::new(members, topics);
+    let mut plan = DraftAssignment::new(members, topics);
     for topic in 0..plan.topics.len() {
         plan.keep_and_fill(topic);
     }
@@ -43,15 +43,15 @@ struct Topic {
     owners: Vec<Option<usize>>,
 }
 
-struct Plan<'a> {
+struct DraftAssignment<'a> {
     ids: Vec<&'a str>,
     /// The partition count of each member.
     loads: Vec<usize>,
     topics: Vec<Topic>,
 }
 
-impl<'a> Plan<'a> {
-    fn new(members: &Subscribers<'a>, counts: &PartitionCounts) -> Plan<'a> {
+impl<'a> DraftAssignment<'a> {
+    fn new(members: &Subscribers<'a>, counts: &PartitionCounts) -> DraftAssignment<'a> {
         let mut loads = vec![0; members.len()];
         let mut topics: Vec<Topic> = counts
             .iter()
@@ -62,6 +62,7 @@ impl<'a> Plan<'a> {
                     if !member.topics.contains(&id) {
                         continue;
                     }
+
                     subscribers.push(index);
                     let first = TopicIdPartition { topic_id: id, partition: 0 };
                     let last = TopicIdPartition { topic_id: id, partition: i32::MAX };
@@ -77,6 +78,7 @@ impl<'a> Plan<'a> {
             })
             .filter(|topic| !topic.subscribers.is_empty())
             .collect();
+
         // Topics with the most partitions per subscriber go first; they are the hardest to balance later.
         topics.sort_by(|a, b| {
             let per_subscriber = |x: &Topic, y: &Topic| x.owners.len() * y.subscribers.len();
@@ -85,7 +87,8 @@ impl<'a> Plan<'a> {
                 .then(a.subscribers.len().cmp(&b.subscribers.len()))
                 .then(a.id.cmp(&b.id))
         });
-        Plan { ids: members.keys().copied().collect(), loads, topics }
+
+        DraftAssignment { ids: members.keys().copied().collect(), loads, topics }
     }
 
     /// Assigns unowned partitions to the least loaded subscribers.

@@ -1,0 +1,39 @@
+//! The properties that a scenario can select: those of the checkers, and those that services bring.
+
+use trial_node::{Property, PropertyInfo};
+
+use crate::{CheckerSelection, Scenario, Services};
+
+/// Lists every property of the `trial` binary, in the order of `trial list --checkers`.
+pub fn all_properties() -> impl Iterator<Item = &'static PropertyInfo> {
+    Services::built_in().properties().into_iter()
+}
+
+/// Finds one of [`all_properties`] by its exact name.
+pub fn property_named(name: &str) -> Option<Property> {
+    all_properties().map(|info| info.property).find(|property| property.name() == name)
+}
+
+impl Services {
+    /// Lists the properties of Kafka, and then those of these services.
+    pub(crate) fn properties(&self) -> Vec<&'static PropertyInfo> {
+        trial_checkers::PROPERTIES
+            .iter()
+            .chain(self.manifests().flat_map(|service| service.properties))
+            .collect()
+    }
+}
+
+impl Scenario {
+    /// Lists the properties that `expect.checkers` selects. A checked scenario names no unknown one.
+    pub fn checked_properties(&self) -> Vec<Property> {
+        let all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
+        match &self.expect.checkers {
+            CheckerSelection::All => all,
+            CheckerSelection::Named(names) => names
+                .iter()
+                .filter_map(|name| all.iter().copied().find(|property| property.name() == name))
+                .collect(),
+        }
+    }
+}

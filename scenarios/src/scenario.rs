@@ -1,0 +1,161 @@
+//! The top level of a scenario file.
+
+use serde::Deserialize;
+use toml::Spanned;
+use trial_faults::FaultEntry;
+use trial_node::{Behavior, Span, Time};
+use trial_text::quantity;
+use trial_workloads::Workload;
+
+use crate::check::Problems;
+use crate::read::ReadOptions;
+use crate::services::DeployedService;
+use crate::tables::acl::AclEntry;
+use crate::tables::cluster::number;
+use crate::{AdminEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants};
+
+/// A cluster with its topics, workloads, faults and expected results.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Scenario {
+    /// The scenario's name: any line of text. Defaults to the name of the file.
+    #[serde(default)]
+    pub name: String,
+    /// A one-sentence description.
+    #[serde(default)]
+    pub about: String,
+    /// The simulated time at which producers stop, counted from the start of the run. The run then drains
+    /// until the cluster has recovered and all records are read, or `settle` expires.
+    #[serde(with = "quantity::span")]
+    pub duration: Span,
+    /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
+    #[serde(default = "five_seconds", with = "quantity::span")]
+    pub warmup: Span,
+    /// Time allowed for recovery after `duration` and the last fault. By default it is 3 minutes more than
+    /// the longest client timeout, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
+    #[serde(default, with = "quantity::span::option")]
+    pub settle: Option<Span>,
+    /// The brokers.
+    pub cluster: Cluster,
+    /// CPU, disk and NIC costs of the brokers' machines. Zero by default.
+    #[serde(default)]
+    pub machine: Machine,
+    /// The network between all hosts.
+    #[serde(default)]
+    pub network: Network,
+    /// Topics to create before the load starts.
+    #[serde(rename = "topic", default)]
+    pub topics: Vec<Spanned<Topic>>,
+    /// Initial ACLs. Requires an authorizer.
+    #[serde(rename = "acl", default)]
+    pub acls: Vec<Spanned<AclEntry>>,
+    /// The client workloads.
+    #[serde(rename = "workload", default)]
+    pub workloads: Vec<Spanned<Workload>>,
+    /// The services that the file uses. Each reads a table of its own.
+    #[serde(skip)]
+    pub services: Vec<DeployedService>,
+    /// The options with which the file was read, for reading an edited copy.
+    #[serde(skip)]
+    pub(crate) read_with: ReadOptions,
+    /// Faults to inject.
+    #[serde(rename = "fault", default)]
+    pub faults: Vec<Spanned<FaultEntry>>,
+    /// Random faults.
+    pub nemesis: Option<NemesisEntry>,
+    /// Scheduled admin operations.
+    #[serde(default)]
+    pub admin: Vec<Spanned<AdminEntry>>,
+    /// Protocol variants the scenario can run in. By default there is only one.
+    #[serde(default)]
+    pub variants: Variants,
+    /// The selected variant: the first of [`Scenario::variants`] until [`Scenario::choose`] changes it.
+    #[serde(skip)]
+    pub(crate) variant: Variant,
+    /// Expected results. By default, all checkers must pass.
+    #[serde(default)]
+    pub expect: Expect,
+    /// True when replaying a session that the first release recorded.
+    #[serde(skip)]
+    pub legacy: bool,
+    /// The faults that `--without-fault` took out.
+    #[serde(skip)]
+    pub removed_faults: crate::RemovedFaults,
+    /// The client properties that were accepted but have no effect.
+    #[serde(skip)]
+    pub(crate) ignored_properties: Vec<String>,
+    /// Notes on the places that can be read in two ways.
+    #[serde(skip)]
+    pub(crate) doubts: Vec<String>,
+    /// The file's text, rewritten if it uses other spellings than the documented ones.
+    #[serde(skip)]
+    pub(crate) source: String,
+}
+
+impl Scenario {
+    /// The behavior of the scenario's brokers and clients.
+    pub fn behavior(&self) -> Behavior {
+        let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
+        base.mending(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
+    }
+
+    /// The earliest simulated time at which the run can end.
+    pub fn planned_end(&self) -> Time {
+        (Time::ZERO + self.duration).max(self.plan().last_heal())
+    }
+
+    /// The time allowed for recovery; see [`Scenario::settle`](#structfield.settle).
+    pub fn settle(&self) -> Span {
+        const TIMEOUTS: [&str; 8] = [
+            "commit.interval.ms",
+            "max.task.idle.ms",
+            "delivery.timeout.ms",
+            "max.poll.interval.ms",
+            "metadata.max.age.ms",
+            "request.timeout.ms",
+            "session.timeout.ms",
+            "transaction.timeout.ms",
+        ];
+        let configs = self
+            .workloads
+            .iter()
+            .map(|w| w.get_ref())
+            .flat_map(|w| [w.producer().map(|role| role.config), w.consumer().map(|role| role.config)]);
+        let longest_ms = configs
+            .flatten()
+            .chain(self.inventories().flat_map(|inventory| &inventory.client_configs))
+            .flat_map(|config| TIMEOUTS.map(|key| number(config, key)))
+            .max()
+            .flatten();
+        let longest_ms = if self.legacy { 0 } else { longest_ms.unwrap_or(0).clamp(305_000, 3_600_000) };
+        self.settle.unwrap_or(Span::from_millis(longest_ms) + Span::from_secs(180))
+    }
+
+    pub(crate) fn check_header(&self, problems: &mut Problems) {
+        if self.name.trim().is_empty() || self.name.contains(char::is_control) {
+            let what = format!("name {:?}: must be one line of text", self.name);
+            problems.add("name", what);
+        }
+        if self.duration <= self.warmup {
+            let shown = |span: Span| if span == Span::ZERO { "0s".to_owned() } else { span.to_string() };
+            let (duration, warmup) = (shown(self.duration), shown(self.warmup));
+            let what = format!("duration {duration} must be longer than warmup {warmup}");
+            problems.add("duration", what);
+        }
+    }
+
+    /// Checks the start time of a fault or an admin step, unless `duration` itself is at fault.
+    pub(crate) fn too_late(&self, at: Span) -> Option<(String, String)> {
+        let duration = self.duration;
+        (at >= duration && duration > self.warmup).then(|| {
+            (
+                "at".to_owned(),
+                format!("scheduled at {at}, but must start before the load ends (duration {duration})"),
+            )
+        })
+    }
+}
+
+fn five_seconds() -> Span {
+    Span::from_secs(5)
+}

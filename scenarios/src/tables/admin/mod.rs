@@ -1,0 +1,307 @@
+//! The `[[admin]]` table: elections, reassignments, and changes to topics, configs and quotas.
+
+mod check;
+mod placement;
+mod reset;
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use trial_client::NewTopic;
+use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
+use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
+use trial_node::config::{Value, properties};
+use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_text::{nearest, quantity};
+use trial_wire::{StrBytes, TopicName};
+use trial_workloads::{Operation, ScheduledCall};
+
+use crate::check::unknown_topic;
+use crate::plan::{broker_names, topic_name};
+use crate::text::meant;
+use crate::{Scenario, Topic};
+
+pub use placement::assignments;
+pub use reset::ResetEntry;
+
+/// The client id that stands for the default quota, as in Kafka's tools.
+const DEFAULT_CLIENT: &str = "<default>";
+
+/// Admin operations to send at a given time through Kafka's admin API.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AdminEntry {
+    /// Time since the start of the run.
+    #[serde(with = "quantity::span")]
+    pub at: Span,
+    /// The broker to send the requests to. By default the admin client chooses. `delete_records` always goes to
+    /// the leader.
+    pub via: Option<String>,
+    /// The time after which the operator gives up on an operation, which may still take effect. Defaults to 60 s.
+    #[serde(default, with = "quantity::span::option")]
+    pub timeout: Option<Span>,
+    /// Topics to delete.
+    #[serde(default)]
+    pub delete_topics: Vec<String>,
+    /// Topics to create, as their `[[topic]]` describes them. Unless a step deletes such a topic first, it does
+    /// not exist until now.
+    #[serde(default)]
+    pub create_topics: Vec<String>,
+    /// The new total number of partitions for each topic.
+    #[serde(default)]
+    pub add_partitions: BTreeMap<String, u32>,
+    /// Partitions to reassign (KIP-455) and their target brokers, preferred leader first.
+    #[serde(default)]
+    pub reassign: BTreeMap<String, Vec<String>>,
+    /// Partitions whose ongoing reassignment should be cancelled.
+    #[serde(default)]
+    pub cancel_reassignment: Vec<String>,
+    /// Cluster-wide broker configs, by their Kafka names.
+    #[serde(default)]
+    pub broker_config: BTreeMap<String, Value>,
+    /// Configs for each topic, by their Kafka names.
+    #[serde(default)]
+    pub topic_config: BTreeMap<String, BTreeMap<String, Value>>,
+    /// Per-second quotas for each client id, by their Kafka names. `<default>` applies to clients without
+    /// their own quota, and 0 removes a quota.
+    #[serde(default)]
+    pub client_quota: BTreeMap<String, BTreeMap<String, u32>>,
+    /// For each partition or topic, the offset before which records are deleted. -1 stands for the high watermark.
+    #[serde(default)]
+    pub delete_records: BTreeMap<String, i64>,
+    /// Partitions or topics that, where leaderless, should elect any live replica, even one that lacks records.
+    #[serde(default)]
+    pub elect_unclean: Vec<String>,
+    /// A broker to unregister, as `kafka-cluster unregister` does.
+    pub unregister_broker: Option<String>,
+    /// Groups whose offsets to move, as `kafka-consumer-groups --reset-offsets` does.
+    #[serde(default)]
+    pub reset_offsets: Vec<ResetEntry>,
+}
+
+/// A validation error: the source text to point at, and the message.
+pub(crate) type EntryError = (String, String);
+
+impl AdminEntry {
+    /// Lists the entry's operations in the order in which they run.
+    fn operations(&self, scenario: &Scenario) -> Vec<Operation> {
+        let resets = self.reset_offsets.iter().filter_map(|reset| reset.request(scenario, self.at).ok());
+        self.calls(scenario)
+            .into_iter()
+            .map(Operation::Call)
+            .chain(resets.map(Operation::ResetOffsets))
+            .collect()
+    }
+
+    /// Converts the entry to admin client calls.
+    fn calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
+        let brokers = &broker_names(scenario);
+        let mut calls = self.topic_calls(scenario);
+        let moves = self.reassign.iter().map(|(name, target)| (name, Some(node_ids(brokers, target))));
+        let cancelled = self.cancel_reassignment.iter().map(|name| (name, None));
+        let partitions: Vec<_> = moves
+            .chain(cancelled)
+            .filter_map(|(name, target)| Some((parse_partition(name).ok()?, target)))
+            .collect();
+        if !partitions.is_empty() {
+            calls.push(AdminCall::Reassign(partitions));
+        }
+        let mut resources = Vec::new();
+        if !self.broker_config.is_empty() {
+            resources.push((ConfigResource::Broker(StrBytes::new()), changes(&self.broker_config)));
+        }
+        resources.extend(self.topic_config.iter().map(|(topic, config)| {
+            (ConfigResource::Topic(TopicName(StrBytes::from_string(topic.clone()))), changes(config))
+        }));
+        if !resources.is_empty() {
+            calls.push(AdminCall::AlterConfigs(resources));
+        }
+        let quotas = self.client_quota.iter().flat_map(|(client_id, quotas)| {
+            quotas.iter().map(move |(key, value)| AlterQuota {
+                client_id: (client_id != DEFAULT_CLIENT).then(|| StrBytes::from_string(client_id.clone())),
+                key: StrBytes::from_string(key.clone()),
+                value: (*value > 0).then_some(*value),
+            })
+        });
+        let quotas: Vec<_> = quotas.collect();
+        if !quotas.is_empty() {
+            calls.push(AdminCall::AlterQuotas(quotas));
+        }
+        calls.extend(self.delete_records.iter().flat_map(|(name, before)| {
+            partitions_at(scenario, name, self.at)
+                .into_iter()
+                .map(|tp| AdminCall::DeleteRecords(tp, Offset(*before)))
+        }));
+        if !self.elect_unclean.is_empty() {
+            let partitions =
+                self.elect_unclean.iter().flat_map(|name| partitions_at(scenario, name, self.at));
+            calls.push(AdminCall::ElectLeaders(ElectionType::Unclean, Some(partitions.collect())));
+        }
+        calls.extend(
+            node_ids(brokers, self.unregister_broker.as_slice()).into_iter().map(AdminCall::UnregisterBroker),
+        );
+        calls
+    }
+
+    /// Returns the calls that delete, create and grow topics, in that order.
+    fn topic_calls(&self, scenario: &Scenario) -> Vec<AdminCall> {
+        let mut calls = Vec::new();
+        if !self.delete_topics.is_empty() {
+            calls.push(AdminCall::DeleteTopics(
+                self.delete_topics.iter().map(|name| topic_name(name)).collect(),
+            ));
+        }
+        if !self.create_topics.is_empty() {
+            let topics = self.create_topics.iter().filter_map(|name| declared(scenario, name));
+            calls.push(AdminCall::CreateTopics(topics.map(|topic| new_topic(scenario, topic)).collect()));
+        }
+        if !self.add_partitions.is_empty() {
+            let totals = self.add_partitions.iter().map(|(name, total)| (topic_name(name), *total as i32));
+            calls.push(AdminCall::CreatePartitions(totals.collect()));
+        }
+        calls
+    }
+}
+
+impl Scenario {
+    /// Returns the topics that exist before the load starts: all but those whose first step creates them.
+    pub fn initial_topics(&self) -> impl Iterator<Item = &Topic> {
+        self.topics.iter().map(|topic| topic.get_ref()).filter(|topic| {
+            let first = |names: fn(&AdminEntry) -> &[String]| {
+                let steps = self.admin.iter().map(|step| step.get_ref());
+                steps.filter(|step| names(step).contains(&topic.name)).map(|step| step.at).min()
+            };
+            let deleted = first(|step| &step.delete_topics);
+            first(|step| &step.create_topics).is_none_or(|created| deleted.is_some_and(|at| at <= created))
+        })
+    }
+}
+
+/// Returns the partitions that the topic called `name` has at time `at`, or else the partition of that name.
+fn partitions_at(scenario: &Scenario, name: &str, at: Span) -> Vec<TopicPartition> {
+    let Some(initial) = initial_partitions(scenario, name) else {
+        let partition = parse_partition(name).ok();
+        return partition
+            .filter(|tp| initial_partitions(scenario, &tp.topic).is_some())
+            .into_iter()
+            .collect();
+    };
+    let steps = || scenario.admin.iter().map(|step| step.get_ref()).filter(|step| step.at <= at);
+    let creations = steps().filter(|step| step.create_topics.iter().any(|topic| topic == name));
+    let created = creations.map(|step| step.at).max();
+    let totals =
+        steps().filter(|step| Some(step.at) >= created).filter_map(|step| step.add_partitions.get(name));
+    // The bound keeps an absurd count, which is refused elsewhere, from filling the memory.
+    let count = totals.copied().fold(initial, u32::max).min(1_000_000);
+    (0..count as i32).map(|index| TopicPartition::new(name.to_owned(), index)).collect()
+}
+
+/// Returns the number of partitions that a declared or internal topic is created with.
+fn initial_partitions(scenario: &Scenario, name: &str) -> Option<u32> {
+    scenario.partition_counts().find_map(|(topic, count)| (topic == name).then_some(count))
+}
+
+/// Returns the error for a name that is neither a declared nor an internal topic.
+fn no_such_topic(scenario: &Scenario, name: &str) -> Option<EntryError> {
+    let topics: Vec<String> = scenario.partition_counts().map(|(topic, _)| topic).collect();
+    Some((name.to_owned(), unknown_topic(name, || topics.iter().map(String::as_str))?))
+}
+
+fn unknown_topic_or_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
+    let no_topic = no_such_topic(scenario, name)?;
+    if parse_partition(name).is_ok() { unknown_partition(scenario, name) } else { Some(no_topic) }
+}
+
+fn declared<'a>(scenario: &'a Scenario, name: &str) -> Option<&'a Topic> {
+    scenario.topics.iter().map(|topic| topic.get_ref()).find(|topic| topic.name == name)
+}
+
+/// Describes a scenario's topic to the admin client.
+pub fn new_topic(scenario: &Scenario, topic: &Topic) -> NewTopic {
+    let brokers = broker_names(scenario);
+    NewTopic {
+        name: topic_name(&topic.name),
+        partitions: topic.partitions as i32,
+        replication_factor: topic.replication_factor as i16,
+        assignments: topic.assignments.iter().map(|replicas| node_ids(&brokers, replicas)).collect(),
+        configs: properties(&topic.config),
+    }
+}
+
+/// Returns the most partitions that a topic has at any time in the run.
+pub(crate) fn most_partitions(scenario: &Scenario, topic: &str, initial: u32) -> u32 {
+    let totals = scenario.admin.iter().filter_map(|entry| entry.get_ref().add_partitions.get(topic));
+    totals.copied().fold(initial, u32::max)
+}
+
+/// Maps broker names to node ids.
+pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
+    let id =
+        |name: &String| brokers.iter().zip(1..).find(|(broker, _)| *broker == name).map(|(_, id)| NodeId(id));
+    names.iter().filter_map(id).collect()
+}
+
+/// Validates a replica list.
+pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<EntryError> {
+    for (i, name) in names.iter().enumerate() {
+        if !brokers.contains(name) {
+            let near = nearest(name, brokers.iter().map(String::as_str));
+            return Some((name.clone(), format!("there is no broker {name:?}{}", meant(near))));
+        }
+        if names[..i].contains(name) {
+            return Some((name.clone(), format!("broker {name:?} is listed twice")));
+        }
+    }
+    names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()))
+}
+
+fn unknown_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
+    match parse_partition(name) {
+        Ok(tp) => scenario.names().unknown_partition(&tp),
+        Err(what) => Some((name.to_owned(), what)),
+    }
+}
+
+fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
+    let change = |(name, value): (String, String)| AlterConfig {
+        name: StrBytes::from_string(name),
+        value: Some(StrBytes::from_string(value)),
+    };
+    properties(config).into_iter().map(change).collect()
+}
+
+/// Returns the operator's admin calls and their times: the `[[admin]]` entries plus the fault plan's
+/// preferred leader elections. Simultaneous elections share one call.
+pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
+    let plan = scenario.plan();
+    let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
+    for moment in plan.schedule().into_iter().filter(|moment| moment.what == FaultAction::Inject) {
+        if let Fault::TransferLeadership(Leadership::Partition(tp)) = &plan.entries[moment.entry].fault {
+            elections.entry(moment.at).or_default().push(tp.clone());
+        }
+    }
+    let mut calls: Vec<ScheduledCall> = elections
+        .into_iter()
+        .map(|(at, partitions)| ScheduledCall {
+            at,
+            call: Operation::Call(AdminCall::ElectLeaders(ElectionType::Preferred, Some(partitions))),
+            via: None,
+            timeout: None,
+        })
+        .collect();
+    let brokers = broker_names(scenario);
+    for entry in scenario.admin.iter().map(|entry| entry.get_ref()) {
+        let (at, timeout) = (Time::ZERO + entry.at, entry.timeout);
+        let via = node_ids(&brokers, entry.via.as_slice()).pop();
+        calls.extend(entry.operations(scenario).into_iter().map(|call| ScheduledCall {
+            at,
+            call,
+            via,
+            timeout,
+        }));
+    }
+    calls
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,175 @@
+//! The `[expect]` table.
+
+use std::collections::BTreeMap;
+
+use serde::Deserialize;
+use trial_checkers::CauseKind;
+use trial_client::errors;
+use trial_node::{KafkaFault, Span, TraceEvent};
+use trial_text::{nearest, quantity};
+
+use crate::Scenario;
+use crate::check::Problems;
+use crate::text::meant;
+
+/// The conditions a run must meet to pass.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Expect {
+    /// `"all"`, or the names of the properties to check.
+    #[serde(default)]
+    pub checkers: CheckerSelection,
+    /// Properties this scenario is meant to violate. All of them must be violated, and no others.
+    #[serde(default)]
+    pub violations: Vec<String>,
+    /// Causes whose violations do not fail the run: `"power-loss"`, `"unclean-election"`, the name of a known
+    /// fault of Kafka, or `"kafka-faults"` for all of those faults.
+    #[serde(default, deserialize_with = "crate::causes::cause_list")]
+    pub allow: Vec<CauseKind>,
+    /// Known faults of Kafka that must strike unless they are mended. Their violations do not fail the run.
+    #[serde(default, deserialize_with = "crate::causes::fault_list")]
+    pub shows: Vec<KafkaFault>,
+    /// Trace event kinds that must occur after the load starts.
+    #[serde(default)]
+    pub reached: Vec<String>,
+    /// Alerts that must fire, by their names in the rules of `--alerts`.
+    #[serde(default)]
+    pub alerts: Vec<String>,
+    /// The longest time from a fault until each of `alerts` fires.
+    #[serde(default, with = "quantity::span::option")]
+    pub alerts_within: Option<Span>,
+    /// Alerts that must not fire.
+    #[serde(default)]
+    pub alerts_silent: Vec<String>,
+    /// The built-in exporter whose names the alert rules and metrics have, such as `"strimzi"`. `--exporter` wins.
+    #[serde(default)]
+    pub exporter: Option<String>,
+    /// Expected pipeline results, by group.
+    #[serde(default)]
+    pub pipelines: Vec<ExpectedPipeline>,
+    /// The minimum number of acknowledged records.
+    pub acked_min: Option<u64>,
+    /// The minimum number of failed records, by Kafka error name.
+    #[serde(default)]
+    pub failed_min: BTreeMap<String, u64>,
+    /// The maximum number of acknowledged records that may be lost, regardless of `acks`.
+    pub lost_max: Option<u64>,
+    /// The maximum number of extra copies of records in the log.
+    pub duplicated_max: Option<u64>,
+    /// The maximum number of records that follow one which their producer sent later.
+    pub out_of_order_max: Option<u64>,
+    /// The maximum number of times that a group reads a record it has read before.
+    pub read_again_max: Option<u64>,
+    /// The longest allowed outage of a partition, a consumer group or the quorum.
+    #[serde(default, with = "quantity::span::option")]
+    pub outage_max: Option<Span>,
+    /// Like `outage_max`, but counts only the time in which producers waited for a partition.
+    #[serde(default, with = "quantity::span::option")]
+    pub write_outage_max: Option<Span>,
+    /// The most time that any one partition may spend without a working leader, over the whole run.
+    #[serde(default, with = "quantity::span::option")]
+    pub leaderless_max: Option<Span>,
+    /// Upper limit on p99 produce latency. A number without a unit is in simulated milliseconds.
+    #[serde(default, deserialize_with = "milliseconds")]
+    pub p99_ms_max: Option<Span>,
+}
+
+/// Expected results for one pipeline.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ExpectedPipeline {
+    /// The pipeline's `group.id`.
+    pub group: String,
+    /// The minimum number of records written. Defaults to 1, including for pipelines not listed here,
+    /// unless input expired before the pipeline read it.
+    pub outputs_min: Option<u64>,
+    /// The minimum number of records lost.
+    pub lost_min: Option<u64>,
+    /// The minimum number of records written more than once.
+    pub duplicated_min: Option<u64>,
+    /// The maximum number of records lost.
+    pub lost_max: Option<u64>,
+    /// The maximum number of records written more than once.
+    pub duplicated_max: Option<u64>,
+}
+
+/// The checkers to run.
+#[derive(Clone, Debug, Default)]
+pub enum CheckerSelection {
+    /// Every checker.
+    #[default]
+    All,
+    /// Only the named checkers.
+    Named(Vec<String>),
+}
+
+impl<'de> Deserialize<'de> for CheckerSelection {
+    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        #[derive(Deserialize)]
+        #[serde(untagged, expecting = "checkers: either \"all\" or a list of names")]
+        enum Form {
+            Word(String),
+            Names(Vec<String>),
+        }
+        match Form::deserialize(deserializer)? {
+            Form::Word(word) if word == "all" => Ok(CheckerSelection::All),
+            Form::Word(word) => Err(serde::de::Error::custom(format!(
+                "checkers: {word:?} is neither \"all\" nor a list of names, as in [\"lost-write\"]"
+            ))),
+            Form::Names(names) => Ok(CheckerSelection::Named(names)),
+        }
+    }
+}
+
+/// Reads a duration, or a number of milliseconds.
+fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<Span>, D::Error> {
+    let text = String::deserialize(deserializer)?;
+    let count = || Some(Span(quantity::parse_count(&text)?.saturating_mul(1_000_000)));
+    quantity::parse_span(&text)
+        .or_else(|error| quantity::parse_span(&format!("{text} ms")).ok().or_else(count).ok_or(error))
+        .map(Some)
+        .map_err(serde::de::Error::custom)
+}
+
+impl Scenario {
+    pub(crate) fn check_expect(&self, problems: &mut Problems) {
+        let expect = &self.expect;
+        let known = self.read_with.services.properties();
+        let properties = || known.iter().map(|info| info.name());
+        let named = match &expect.checkers {
+            CheckerSelection::All => &[][..],
+            CheckerSelection::Named(names) => names,
+        };
+        for name in named.iter().chain(&expect.violations) {
+            if !properties().any(|p| p == name) {
+                let what = format!("there is no checker {name:?}{}", meant(nearest(name, properties())));
+                problems.add(&format!("\"{name}\""), what);
+            }
+        }
+        for pipeline in &expect.pipelines {
+            let groups = || self.workloads.iter().filter_map(|w| Some(w.get_ref().pipeline()?.group));
+            let group = &pipeline.group;
+            if !groups().any(|g| g == group) {
+                let what = format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
+                problems.add("pipelines", what);
+            }
+        }
+        for error in expect.failed_min.keys() {
+            if !errors::names().any(|name| name == error) {
+                let what =
+                    format!("unknown client error {error:?}{}", meant(nearest(error, errors::names())));
+                problems.add(error, what);
+            }
+        }
+        for kind in &expect.reached {
+            if !TraceEvent::KINDS.contains(&kind.as_str()) {
+                let meant = match nearest(kind, TraceEvent::KINDS) {
+                    None => format!("; expected one of {}", TraceEvent::KINDS.join(", ")),
+                    near => meant(near),
+                };
+                let what = format!("there is no event {kind:?}{meant}");
+                problems.add(&format!("\"{kind}\""), what);
+            }
+        }
+    }
+}

@@ -1,0 +1,175 @@
+//! Varies a scenario's cluster with the seed, and writes down what a run drew as a scenario of its own.
+//!
+//! Variations edit the scenario's TOML and parse it again. They are therefore validated like any file, and
+//! can be saved as one.
+
+mod optional;
+
+use toml::{Table, Value};
+use trial_faults::FaultPlan;
+use trial_node::{Rng, Span};
+
+use super::Aspect;
+use crate::Scenario;
+use crate::change::table;
+use crate::plan::broker_names;
+
+/// Broker configs that belong together, with the percentage of seeds that set them and their ranges. They
+/// make a short run reach states that take hours with Kafka's defaults.
+const SETTINGS: &[(u64, &[ConfigRange])] = &[
+    (50, &[("metadata.log.max.record.bytes.between.snapshots", 500, 20_000)]),
+    (95, &[("offsets.topic.num.partitions", 1, 4), ("transaction.state.log.num.partitions", 1, 4)]),
+    (33, &[("log.flush.interval.messages", 1, 1)]),
+    (33, &[("log.roll.ms", 1_000, 8_000), ("log.cleaner.backoff.ms", 500, 5_000)]),
+    (33, &[("log.flush.offset.checkpoint.interval.ms", 500, 5_000)]),
+    (25, &[("replica.fetch.max.bytes", 1_000, 20_000)]),
+    (25, &[("max.incremental.fetch.session.cache.slots", 0, 4)]),
+    (33, &[("leader.imbalance.check.interval.seconds", 1, 10)]),
+    (50, &[("transaction.abort.timed.out.transaction.cleanup.interval.ms", 300, 3_000)]),
+];
+
+/// Like [`SETTINGS`], for short timeouts. A cluster on a slow network could never meet them.
+const TIMEOUTS: &[(u64, &[ConfigRange])] = &[
+    (75, &[("broker.session.timeout.ms", 1_500, 4_000), ("broker.heartbeat.interval.ms", 300, 500)]),
+    (75, &[("replica.lag.time.max.ms", 1_000, 5_000)]),
+    (
+        50,
+        &[
+            ("controller.quorum.fetch.timeout.ms", 700, 2_000),
+            ("controller.quorum.election.timeout.ms", 300, 1_000),
+        ],
+    ),
+];
+const SLOW_NETWORK: Span = Span::from_millis(25);
+
+/// A config's name, and its lowest and highest value.
+type ConfigRange = (&'static str, u64, u64);
+
+impl Scenario {
+    /// Replaces the scenario's faults with random ones, and drops the expectations that depended on them.
+    #[must_use]
+    pub fn under_nemesis(self) -> Scenario {
+        self.edited(|file| {
+            file.remove("fault");
+            file.remove("settle");
+            table(file, "expect").retain(|key, _| key == "checkers" || key == "allow");
+            table(file, "nemesis");
+        })
+    }
+
+    /// Draws the aspects in `nemesis.vary`. Configs and latencies that the file sets are kept. Disks only get a
+    /// latency if the engine `models_costs`.
+    #[must_use]
+    pub fn varied(self, seed: u64, models_costs: bool) -> Scenario {
+        let aspects = self.nemesis.as_ref().map(|nemesis| nemesis.vary.clone()).unwrap_or_default();
+        aspects.into_iter().fold(self, |scenario, aspect| {
+            let rng = &mut Rng::named(seed, &format!("vary {aspect:?}"));
+            scenario.edited(|file| match aspect {
+                Aspect::Topology => vary_topology(&scenario, file, rng),
+                Aspect::Latency => vary_latency(file, models_costs, rng),
+                Aspect::Settings => vary_settings(&scenario, table(file, "cluster"), rng),
+                Aspect::Quorum => optional::vary_quorum(table(file, "cluster"), rng),
+                Aspect::Logs => optional::vary_logs(file, rng),
+                Aspect::Clients => optional::vary_clients(file, rng),
+                Aspect::Operations => optional::vary_operations(&scenario, file, rng),
+            })
+        })
+    }
+
+    /// Writes a scenario without a nemesis that injects `plan`. Unlike a seed, it keeps its meaning when Trial
+    /// changes.
+    pub fn with_plan(&self, plan: &FaultPlan) -> String {
+        let mut file = self.masked_file(&self.mask());
+        file.remove("nemesis");
+        file.remove("fault");
+        format!("{file}\n{}", plan.to_toml())
+    }
+
+    /// Applies `edit`, unless the result contradicts something that the file sets.
+    fn edited(&self, edit: impl FnOnce(&mut Table)) -> Scenario {
+        let mut file = self.file();
+        edit(&mut file);
+        if self.machine.kind.is_some() {
+            // A named machine stays as it is.
+            *table(&mut file, "machine") = self.machine.given();
+        }
+        match self.read_edited(&file.to_string(), false) {
+            Ok(edited) => Scenario { variant: self.variant, legacy: self.legacy, ..edited },
+            Err(_) => self.clone(),
+        }
+    }
+}
+
+/// Adds up to two brokers, and moves a partition during the run.
+fn vary_topology(scenario: &Scenario, file: &mut Table, rng: &mut Rng) {
+    let mut grown = scenario.clone();
+    grown.cluster.nodes += rng.pick(&[0, 0, 1, 2]);
+    let cluster = table(file, "cluster");
+    cluster.insert("nodes".to_owned(), grown.cluster.nodes.into());
+    if let Some(racks) = cluster.get_mut("racks") {
+        let in_turn = scenario.cluster.racks.iter().cycle().take(grown.cluster.nodes as usize);
+        *racks = in_turn.cloned().collect::<Vec<_>>().into();
+    }
+    if !scenario.admin.is_empty() || scenario.topics.is_empty() || rng.chance(1, 2) {
+        return;
+    }
+    file.insert("admin".to_owned(), vec![reassignment(&grown, rng)].into());
+}
+
+/// Draws an admin step that moves a partition.
+fn reassignment(scenario: &Scenario, rng: &mut Rng) -> Table {
+    let topic = rng.pick(&scenario.topics).get_ref();
+    let partition = format!("{}-{}", topic.name, rng.below(topic.partitions.into()));
+    let mut brokers = broker_names(scenario);
+    let replicas: Vec<String> = (0..topic.replication_factor)
+        .map(|_| brokers.swap_remove(rng.below(brokers.len() as u64) as usize))
+        .collect();
+    step(scenario, "reassign", [(partition, replicas.into())], rng)
+}
+
+/// Writes an admin step for a random time during the load.
+fn step(
+    scenario: &Scenario,
+    operation: &str,
+    targets: impl IntoIterator<Item = (String, Value)>,
+    rng: &mut Rng,
+) -> Table {
+    let at = rng.between(scenario.warmup.as_millis(), scenario.duration.as_millis());
+    let mut step = Table::from_iter([("at".to_owned(), format!("{at}ms").into())]);
+    table(&mut step, operation).extend(targets);
+    step
+}
+
+fn vary_latency(file: &mut Table, models_costs: bool, rng: &mut Rng) {
+    let network = table(file, "network");
+    network.entry("latency").or_insert((*rng.pick(&["100us", "500us", "2ms", "10ms"])).into());
+    network.entry("jitter").or_insert((*rng.pick(&["0s", "200us", "2ms", "10ms"])).into());
+    if models_costs && rng.chance(1, 3) {
+        table(file, "machine").entry("fsync").or_insert((*rng.pick(&["50us", "200us", "1ms"])).into());
+    }
+}
+
+fn vary_settings(scenario: &Scenario, cluster: &mut Table, rng: &mut Rng) {
+    let config = table(cluster, "config");
+    let is_quick = scenario.network.latency + scenario.network.jitter < SLOW_NETWORK;
+    draw_configs(config, TIMEOUTS.iter().filter(|_| is_quick).chain(SETTINGS), rng);
+    if rng.chance(1, 4) {
+        table(cluster, "features").entry("eligible.leader.replicas.version").or_insert(0.into());
+    }
+}
+
+/// Sets some of the `groups` of configs, except those that `config` has already.
+fn draw_configs(
+    config: &mut Table,
+    groups: impl IntoIterator<Item = &'static (u64, &'static [ConfigRange])>,
+    rng: &mut Rng,
+) {
+    for (percent, group) in groups {
+        if rng.chance(*percent, 100) && !group.iter().any(|(name, ..)| config.contains_key(*name)) {
+            let drawn = group
+                .iter()
+                .map(|(name, low, high)| ((*name).to_owned(), Value::from(rng.between(*low, *high) as i64)));
+            config.extend(drawn);
+        }
+    }
+}

@@ -1,0 +1,131 @@
+//! `trial campaign`: runs, continues or merges a campaign and prints its results.
+
+mod args;
+mod summary;
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use trial_campaign::Pool;
+use trial_campaign::campaign::{Campaign, Group, Setup, Shard, Summary, alerts_digest, with_random_faults};
+use trial_campaign::command::absolute;
+use trial_campaign::shrink::Shrinker;
+use trial_runner::footprint::Footprint;
+use trial_runner::spec::ScenarioSource;
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_text::format::counted;
+
+pub use self::args::CampaignArgs;
+use self::args::{Merge, ResultArgs};
+use crate::input;
+use crate::out::status::Status;
+use crate::out::{complain, say, stale};
+use crate::version::BUILD;
+
+/// Runs or merges a campaign. Returns true if every run passed and none is missing.
+pub fn campaign(args: &CampaignArgs) -> Result<bool> {
+    let (results, opened) = match &args.merge {
+        Some(Merge::Merge { folders, results }) => (results, merge(folders, results)),
+        None => (&args.results, open(args)),
+    };
+    let mut campaign = opened.inspect_err(|error| report_bad_input(results, error))?;
+    let mut pool = results.effort.pool()?;
+    let mut status = Status::new();
+
+    if args.merge.is_none() {
+        search(args, &mut campaign, &mut pool, &mut status)?;
+    }
+    // Outside a merge, only the memory budget leaves a gap.
+    let is_stopped =
+        args.merge.is_none() && !campaign.summary().gaps.is_empty() && campaign.summary().failed == 0;
+
+    campaign.compare_results(&mut pool)?;
+    if !results.no_shrink {
+        let progress = &mut |size| status.show(format!("shrinking: {size}"));
+        campaign.shrink(&mut Shrinker { pool: &mut pool, runs_max: results.effort.shrink_runs, progress })?;
+    }
+    drop(status);
+
+    if results.json {
+        say!("{}", serde_json::to_string(campaign.summary())?);
+    } else {
+        summary::print(&campaign, is_stopped);
+    }
+    ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
+    Ok(campaign.summary().passed())
+}
+
+fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
+    let folder = results.report.as_deref().unwrap_or(Path::new("trial-report/merged"));
+    Ok(Campaign::merge(folders, &BUILD, folder, results.junit.as_deref())?)
+}
+
+fn open(args: &CampaignArgs) -> Result<Campaign> {
+    let named = args.scenario.as_deref().unwrap_or_default();
+    let seeds = args.seed_range();
+    let spec = args.choices.applied_to(RunSpec::new(input::source(named)?, seeds.first));
+    let scenario = spec.scenario()?;
+    if let Some(note) = input::duration::note_if_long(&scenario, &spec.engine) {
+        complain!("note: {named}: {note}");
+    }
+
+    let folder = args.results.report.clone().unwrap_or_else(|| {
+        let shard = args.shard.map_or(String::new(), |shard| format!("-{shard}"));
+        format!("trial-report/{}-campaign{shard}", input::report_name(named, &scenario.name)).into()
+    });
+
+    let (scenario, dropped) = with_random_faults(scenario, spec.variant);
+    if !dropped.is_empty() {
+        complain!(
+            "note: {named}: random faults replace {}; add a [nemesis] table to keep that",
+            dropped.join(", ")
+        );
+    }
+
+    // Whatever would refuse every seed should do so before the folder is touched.
+    let source = ScenarioSource::File { path: named.to_owned(), text: scenario.clone() };
+    let random = RunSpec { alerts: spec.alerts.clone(), ..RunSpec::new(source, seeds.first) };
+    let files = Preloaded { corpus: None, exporter: args.choices.alerts.labels.exporter.clone() };
+    let prepared = PreparedRun::new(&random, files, Capture::default())?;
+    Footprint::of(&prepared.scenario, None).admit()?;
+
+    let setup = Setup {
+        build: BUILD.clone(),
+        scenario,
+        first_seed: seeds.first,
+        shard: Some(args.shard.unwrap_or(Shard::WHOLE)),
+        guided: !args.unguided,
+        alerts: spec.alerts.located(&absolute),
+        alerts_digest: alerts_digest(prepared.options.monitoring.as_ref()),
+    };
+    ensure!(setup.runs_up_to(seeds.last) > 0, "there are more shards than seeds; raise --seeds");
+    Ok(Campaign::open(&folder, setup, args.results.junit.as_deref(), args.fresh)?)
+}
+
+/// Keeps CI from publishing stale results.
+fn report_bad_input(results: &ResultArgs, error: &anyhow::Error) {
+    if let Some(junit) = &results.junit {
+        stale::report_bad_input(junit, "campaign", &format!("{error:#}"));
+    }
+}
+
+fn search(args: &CampaignArgs, campaign: &mut Campaign, pool: &mut Pool, status: &mut Status) -> Result<()> {
+    if campaign.summary().runs > 0 {
+        let runs = counted(campaign.summary().runs, "run");
+        complain!("continuing after {runs} in {}; --fresh starts over", campaign.folder().display());
+    }
+
+    let last = args.seed_range().last;
+    let total =
+        if last == u64::MAX { String::new() } else { format!(" of {}", campaign.setup().runs_up_to(last)) };
+    let mut announced = 0;
+    let progress = &mut |summary: &Summary| {
+        for Group { seeds, failure, repeat, .. } in &summary.groups[announced..] {
+            status.announce(&format!("seed {}: {failure}; repeat: {repeat}", seeds[0]));
+        }
+        announced = summary.groups.len();
+        status.show(format!("{}{total} runs, {} failed", summary.runs, summary.failed));
+    };
+    Ok(campaign.run(pool, last, args.time.unwrap_or(Duration::MAX), progress)?)
+}

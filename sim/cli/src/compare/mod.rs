@@ -1,0 +1,87 @@
+//! `trial compare`: compares benchmark reports and checks `--fail-if` conditions.
+
+mod args;
+mod runs;
+
+use anyhow::{Context, Result, bail, ensure};
+use serde::Serialize;
+use trial_explain::Parting;
+use trial_reports::{Checked, Comparison, Side, check, compare_html, compare_text};
+
+pub use self::args::CompareArgs;
+use self::runs::{are_repeatable, needs_running, runs};
+use crate::input;
+use crate::out::{complain, say};
+
+/// The `--json` output.
+#[derive(Serialize)]
+struct JsonOutput<'a> {
+    #[serde(flatten)]
+    comparison: &'a Comparison,
+    failed: &'a [String],
+    undecided: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    parting: Option<Parting>,
+}
+
+/// Compares the reports. Returns true if no `--fail-if` condition is met.
+pub fn compare(args: &CompareArgs) -> Result<bool> {
+    ensure!(
+        args.reports.len() > 1 || !args.fail_if.is_empty() || needs_running(args),
+        "nothing to compare; pass a second report, or a condition such as --fail-if 'p99 > 20ms'"
+    );
+    if let Some(file) = &args.html {
+        input::writable("--html", file)?;
+    }
+
+    let (sides, parting) = sides(args)?;
+    let comparison = match (trial_reports::compare(&sides), &parting) {
+        // A session without workloads has no figures, but can still part from another.
+        (Err(_), Some(parting)) if args.fail_if.is_empty() && args.html.is_none() => {
+            let json = serde_json::json!({ "schema": "trial.compare/1", "parting": parting });
+            say!("{}", if args.json { json.to_string() } else { parting.to_string() });
+            return Ok(true);
+        }
+        (comparison, _) => comparison?,
+    };
+    let Checked { holds, undecided } = check(&sides, &args.fail_if)?;
+    if let Some(file) = &args.html {
+        input::write("--html", file, &compare_html(&comparison))?;
+    }
+
+    if args.json {
+        let printed = JsonOutput { comparison: &comparison, failed: &holds, undecided: &undecided, parting };
+        say!("{}", serde_json::to_string(&printed).context("cannot serialize the comparison")?);
+    } else {
+        say!("{}", compare_text(&comparison).trim_end());
+        if let Some(parting) = &parting {
+            say!("\n{parting}");
+        }
+    }
+
+    for line in &holds {
+        complain!("failed: {line}");
+    }
+    match &undecided[..] {
+        _ if !holds.is_empty() => Ok(false),
+        [] => Ok(true),
+        lines => bail!("--fail-if {}", lines.join("\n       --fail-if ")),
+    }
+}
+
+/// Loads the figures to compare. For two runs, also finds where they part.
+fn sides(args: &CompareArgs) -> Result<(Vec<Side>, Option<Parting>)> {
+    if needs_running(args) {
+        return runs(args).map(|(sides, parting)| (sides, Some(parting)));
+    }
+    let side = |path: &std::path::PathBuf| {
+        let records = trial_reports::read_bench(path)?;
+        Ok(Side { name: path.display().to_string(), records })
+    };
+    let sides = args.reports.iter().map(side).collect::<Result<Vec<Side>>>()?;
+
+    let repeated = are_repeatable(args).then(|| runs(args)).transpose();
+    let repeated =
+        repeated.inspect_err(|error| complain!("note: cannot show where the runs part: {error:#}"));
+    Ok((sides, repeated.ok().flatten().map(|(_, parting)| parting)))
+}

@@ -1,0 +1,26 @@
+//! The flags that name the run which `why`, `inspect`, `debug` and `compare` look into.
+
+use clap::Args;
+
+use super::{ChangeArgs, VariantArgs};
+
+/// Flags that name a run.
+#[derive(Clone, Debug, Default, Args)]
+pub struct PastRunArgs {
+    /// A report folder, a scenario, or a session from `trial serve --record`. [default: the newest report in
+    /// trial-report]
+    pub run: Option<String>,
+    /// The seed. [default: that of the report or session, or 1]
+    #[arg(long, value_name = "N", value_parser = super::seed, allow_negative_numbers = true)]
+    pub seed: Option<u64>,
+    #[command(flatten)]
+    pub variant: VariantArgs,
+    /// Fix these known faults of Apache Kafka, or `all` of them.
+    #[arg(long, value_name = "FAULT,...", value_delimiter = ',')]
+    pub mend: Vec<String>,
+    /// Replace the scenario's faults with random ones, drawn from the seed.
+    #[arg(long)]
+    pub nemesis: bool,
+    #[command(flatten)]
+    pub changes: ChangeArgs,
+}

@@ -1,0 +1,182 @@
+//! Finds the run that the command line names, and its saved recording.
+
+use std::fs::{self, File};
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::{Context, Result, bail};
+use trial_explain::{Archive, Recording};
+use trial_reports::RunRecord;
+use trial_runner::spec::Changes;
+use trial_runner::{Detail, RunSpec};
+use trial_scenarios::Variant;
+use trial_server::session::SessionFile;
+
+use super::recipe::{self, Recipe};
+use crate::flags::PastRunArgs;
+use crate::out::complain;
+use crate::out::report::RECORD;
+use crate::{input, rerun};
+
+const REPORTS: &str = "trial-report";
+const RECORDINGS: &str = "trial-report/.recordings";
+/// The number of recordings that are kept.
+const RECORDINGS_MAX: usize = 8;
+
+/// A run to look into.
+pub struct PastRun {
+    /// The run's inputs, as a recipe holds them.
+    pub spec: RunSpec,
+    /// The record that the repeated run should match.
+    original: Option<PathBuf>,
+}
+
+impl PastRun {
+    /// Resolves the flags that name a run.
+    pub fn find(args: &PastRunArgs) -> Result<PastRun> {
+        let named = args.run.clone().map_or_else(newest_report, Ok)?;
+        let path = Path::new(&named);
+        let folder = report_folder(path);
+        let found = match folder {
+            Some(folder) => of_report(folder)?.into_spec()?,
+            None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
+            None => {
+                let spec = RunSpec::new(input::source(&named)?, 1);
+                recipe::stored(&spec, &spec.unedited_scenario()?)
+            }
+        };
+
+        let seed = args.seed.unwrap_or(found.seed);
+        let wanted = args.variant.variant();
+        let variant = Variant {
+            group_protocol: wanted.group_protocol.or(found.variant.group_protocol),
+            transaction_version: wanted.transaction_version.or(found.variant.transaction_version),
+        };
+        let changes = args.changes.added_to(Changes {
+            nemesis: args.nemesis,
+            mend: args.mend.clone(),
+            ..Changes::default()
+        });
+
+        let is_same = seed == found.seed && wanted == Variant::default() && changes == Changes::default();
+        let original = folder.filter(|_| is_same).map(|folder| folder.join(RECORD));
+        Ok(PastRun { spec: rerun::changed(RunSpec { seed, variant, ..found }, changes)?, original })
+    }
+
+    /// Returns the whole recording.
+    pub fn load(&self) -> Result<(Recording, RunRecord)> {
+        self.read(&Archive::load)
+    }
+
+    /// Reads from the saved recording. If there is none, or it is damaged, the run is recorded first.
+    pub fn read<T>(&self, read: &dyn Fn(&mut Archive<File>) -> io::Result<T>) -> Result<T> {
+        let path = self.archive_path()?;
+        let mut read = |mut archive: Archive<File>| Ok((read(&mut archive)?, archive));
+        let (value, archive) = match File::open(&path).and_then(Archive::open).and_then(&mut read) {
+            Ok(found) => found,
+            Err(_) => read(self.record(&path)?).context("cannot read the recording")?,
+        };
+
+        if let Some(record) = &self.original
+            && fs::read_to_string(record).is_ok_and(|text| !text.contains(archive.trace_hash()))
+        {
+            complain!(
+                "note: {}: repeating the run gives another trace hash; has Trial or an input changed?",
+                record.display()
+            );
+        }
+        Ok(value)
+    }
+
+    fn record(&self, path: &Path) -> Result<Archive<File>> {
+        let finished = rerun::run(&self.spec, Detail::Full)?;
+        let recording = finished.recording.expect("a whole run with all detail has a recording");
+        let write = |file| Archive::create(file, &recording, &finished.record);
+
+        let save = || {
+            fs::create_dir_all(RECORDINGS)?;
+            for old in newest_first(RECORDINGS, "").iter().skip(RECORDINGS_MAX - 1) {
+                // Another process may have removed it already.
+                fs::remove_file(old).ok();
+            }
+            let (file, temporary) = tempfile::NamedTempFile::new_in(RECORDINGS)?.into_parts();
+            let archive = write(file)?;
+            temporary.persist(path)?;
+            Ok(archive)
+        };
+        save().or_else(|error: io::Error| {
+            complain!("note: {RECORDINGS}: {error}; the next look will repeat the run again");
+            tempfile::tempfile().and_then(write).context("cannot write the recording")
+        })
+    }
+
+    /// Names the recording after all that determines it: the spec, its files and this binary.
+    fn archive_path(&self) -> Result<PathBuf> {
+        let mut hasher = DefaultHasher::new();
+        (serde_json::to_string(&self.spec)?, env!("TRIAL_COMMIT")).hash(&mut hasher);
+        for file in
+            [&self.spec.session, &self.spec.corpus, &std::env::current_exe().ok()].into_iter().flatten()
+        {
+            (fs::metadata(file).map(|it| it.len()).ok(), modified(file)).hash(&mut hasher);
+        }
+        Ok(Path::new(RECORDINGS).join(format!("{:016x}", hasher.finish())))
+    }
+}
+
+/// Returns the folder of a run's report, if `path` is one or names its page or record.
+pub fn report_folder(path: &Path) -> Option<&Path> {
+    let is_inside = ["report.html", RECORD, recipe::FILE].iter().any(|name| path.ends_with(name));
+    Some(if is_inside { path.parent()? } else { path }).filter(|folder| folder.join(RECORD).is_file())
+}
+
+/// Returns true if the file is, or is named like, a recorded session.
+pub fn is_session(path: &Path) -> bool {
+    path.extension().is_some_and(|it| it == "trial") || (path.is_file() && SessionFile::open(path).is_ok())
+}
+
+fn of_report(folder: &Path) -> Result<Recipe> {
+    let read = |name| fs::read_to_string(folder.join(name));
+    let damaged = |name| format!("{}: cannot be read; run the scenario again", folder.join(name).display());
+    if let Ok(text) = read(recipe::FILE) {
+        return serde_json::from_str(&text).with_context(|| damaged(recipe::FILE));
+    }
+
+    let record: RunRecord = serde_json::from_str(&read(RECORD)?).with_context(|| damaged(RECORD))?;
+    let folder = folder.display();
+    match read("scenario.toml") {
+        _ if record.in_real_time() => {
+            bail!("{folder}: a run in real time cannot be repeated; pass its scenario instead")
+        }
+        _ if record.outside.is_some() => {
+            bail!("{folder}: this needs the clients' input; pass a session from `trial serve --record`")
+        }
+        Ok(scenario) => Ok(Recipe::of_record(&record, scenario)),
+        Err(_) => {
+            bail!("{folder}: the report lacks its scenario; pass the scenario with --seed {}", record.seed)
+        }
+    }
+}
+
+fn newest_report() -> Result<String> {
+    let newest = newest_first(REPORTS, RECORD).into_iter().next();
+    let newest = newest.with_context(|| {
+        format!("there is no report in {REPORTS}; name a scenario, a report folder or a session")
+    })?;
+    complain!("note: using {}", newest.display());
+    Ok(newest.display().to_string())
+}
+
+/// Lists a folder's entries by the age of the file `inside` each, or by their own age if that is empty.
+fn newest_first(folder: &str, inside: &str) -> Vec<PathBuf> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
+    let age = |path: &Path| if inside.is_empty() { modified(path) } else { modified(&path.join(inside)) };
+    let mut dated: Vec<_> = entries.filter_map(|path| Some((age(&path)?, path))).collect();
+    dated.sort();
+    dated.into_iter().rev().map(|(_, path)| path).collect()
+}
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    fs::metadata(path).and_then(|it| it.modified()).ok()
+}

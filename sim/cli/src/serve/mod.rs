@@ -1,0 +1,267 @@
+//! `trial serve`: exposes a simulated cluster to real Kafka clients.
+
+mod args;
+mod data_dir;
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+use anyhow::{Context, Error, Result, ensure};
+use trial_node::Span;
+use trial_reports::RunRecord;
+use trial_runner::footprint::Footprint;
+use trial_runner::prometheus::Monitoring;
+use trial_runner::spec::{AlertSpec, ScenarioSource};
+use trial_runner::{Capture, Detail, Preloaded, PreparedRun, Run, RunSpec};
+use trial_scenarios::secret::Mask;
+use trial_scenarios::{RemovedFaults, Scenario};
+use trial_server::session::{Entry, Journal, Outcome, Password, RecordError, Recorded, SessionHeader};
+use trial_server::{BrokerListeners, CertificateLogin, Cluster, ServedRun, Server, ServerStats, Tls};
+
+pub use self::args::ServeArgs;
+use crate::out::{complain, repeat, report, say};
+use crate::version::BUILD;
+use crate::{input, rerun};
+
+/// The time between the readings behind lag in seconds and other metrics that compare two moments.
+const SAMPLING: Span = Span::from_secs(5);
+/// Time a panicking process waits for its recording to be written.
+const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
+
+/// Serves the cluster until interrupted. Returns true if the run passed.
+pub fn serve(args: &ServeArgs) -> Result<bool> {
+    let began = Instant::now();
+    without_huge_pages();
+    let (spec, written) = spec(args)?;
+    let header = SessionHeader::new(&spec, &BUILD, wall_clock_ms()?);
+    let prepared = prepare(args, &spec)?;
+    let scenario = prepared.scenario.clone();
+
+    let mut served = ServedRun::new(prepared, header.wall_start_ms)?;
+    // Holds the folder's lock until we return.
+    let data = args.data_dir.as_ref().map(|folder| data_dir::keep_in(folder, &scenario, &mut served));
+    let data = data.transpose().context("--data-dir")?;
+    let mut ports = Ports::bind(args, &served.run)?;
+
+    // Earlier results are replaced only once the cluster can be served.
+    let folder = args.report.clone().unwrap_or_else(|| default_folder(args, &scenario));
+    report::prepare(&folder)?;
+    let journal = args.record.as_deref().map(|file| create_journal(file, &header)).transpose()?;
+
+    // Form the cluster and create its topics at full speed.
+    let warm = served.run.warm();
+    served.run.run_until(warm)?;
+    if data.is_some() {
+        served.run.settle()?;
+    }
+
+    ports.announce(&served.run, &scenario, &written);
+    served.run.leave_memory_to_caller();
+    let users = Password::pair(&written.cluster.users, &scenario.cluster.users);
+    let (served, stats, journal) = run_server(&mut ports.server, served, journal, users, args)?;
+
+    say!("\nClients disconnected. Finishing the scenario and running the checks.");
+    let (events, hash) = served.run.position();
+    let mut record = served.run.finish(&mut |_| ())?.record;
+    BUILD.stamp(&mut record, began.elapsed());
+    let outcome = match record.stopped {
+        // A replay would not stop at the same event, so it is compared where the clients left.
+        Some(_) => Outcome { events, hash, passed: false },
+        None => Outcome::of(&record),
+    };
+
+    // A recording that cannot be written does not cost the report.
+    let recorded = journal
+        .zip(args.record.as_deref())
+        .map_or(Ok(()), |(journal, file)| close_journal(journal, file, outcome));
+    let session = args.record.as_ref().filter(|file| file.is_file() && recorded.is_ok());
+    let replay = session.map(|file| rerun::of_session(file, &spec)).transpose()?;
+    let html = report::attach(replay.as_ref(), &mut record, Some(&folder))
+        .and_then(|()| report::write(&record, &folder));
+    recorded?;
+
+    print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
+    crate::memory::passed(&record)
+}
+
+/// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.
+fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
+    let (path, text) = match &args.scenario {
+        Some(named) if named == "demo" => ("demo.toml".to_owned(), trial_scenarios::DEMO.to_owned()),
+        Some(named) => input::served_text(named)?,
+        None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
+    };
+    let written = Scenario::to_serve(&path, &text)?;
+
+    let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
+    let text = written.masked_text(&mask);
+    let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };
+    Ok((RunSpec { variant: args.variant.variant(), ..RunSpec::new(source, args.seed) }, written))
+}
+
+fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {
+    let capture = Capture { detail: Detail::Samples, ..Capture::default() };
+    let mut prepared = PreparedRun::new(spec, Preloaded::default(), capture)?;
+
+    let labels = args.labels.spec();
+    ensure!(
+        args.metrics.is_some() || labels == AlertSpec::default(),
+        "--exporter, --kubernetes and --metrics-label need --metrics ADDRESS:PORT"
+    );
+    let monitoring = labels.monitoring(&prepared.scenario, args.labels.exporter.clone())?;
+    // The live page reads the metrics too.
+    if args.metrics.is_some() || args.control.is_some() {
+        prepared.options.monitoring = Some(Monitoring { interval: Some(SAMPLING), ..monitoring });
+    }
+
+    Footprint::of(&prepared.scenario, None).admit()?;
+    Ok(prepared)
+}
+
+fn wall_clock_ms() -> Result<i64> {
+    let wall = SystemTime::now().duration_since(UNIX_EPOCH).context("the system clock is set before 1970")?;
+    i64::try_from(wall.as_millis()).context("the system clock is out of range")
+}
+
+fn default_folder(args: &ServeArgs, scenario: &Scenario) -> PathBuf {
+    let name = input::report_name(args.scenario.as_deref().unwrap_or_default(), &scenario.name);
+    format!("trial-report/{name}-served-{}", args.seed).into()
+}
+
+/// The server, and the addresses that it has besides the brokers'.
+struct Ports {
+    server: Server,
+    control: Option<SocketAddr>,
+    metrics: Vec<SocketAddr>,
+}
+
+impl Ports {
+    fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
+        let mut server = Server::bind(args.listen, broker_listeners(run)).context("--listen")?;
+        if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
+            server.enable_tls(Tls::open(cert, key, args.tls_client_ca.as_deref()).context("TLS")?);
+        }
+        server.stop_on_signals().context("cannot install the signal handler")?;
+
+        let control = args.control.map(|address| server.control(address).context("--control")).transpose()?;
+        let targets = run.scrape_targets().iter().map(|target| target.labels.clone()).collect();
+        let metrics =
+            args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
+        Ok(Ports { server, control, metrics: metrics.unwrap_or_default() })
+    }
+
+    /// Prints the addresses, and the notes on the scenario as it was `written`.
+    fn announce(&self, run: &Run, scenario: &Scenario, written: &Scenario) {
+        let addresses = self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>();
+        say!("bootstrap.servers={}", addresses.join(","));
+        if let Some(control) = self.control {
+            say!("control=http://{control}");
+        }
+
+        input::print_notes(&scenario.name, written);
+        if !scenario.expect.alerts.is_empty() || !scenario.expect.alerts_silent.is_empty() {
+            complain!("note: the alerts in [expect] are not checked here; use `trial run --alerts FILE`");
+        }
+        for (target, address) in run.scrape_targets().iter().zip(&self.metrics) {
+            say!("metrics.{}=http://{address}/metrics", target.name);
+        }
+
+        say!("{}: {}", scenario.name, scenario.about);
+        if let Some(control) = self.control {
+            say!("Open http://{control} in a browser to watch the cluster and break it.");
+        }
+        say!("Ctrl-C stops the cluster and writes the report.");
+    }
+}
+
+fn broker_listeners(run: &Run) -> BrokerListeners {
+    let mut broker_listeners = BrokerListeners::open(run.bootstrap());
+    let config = run.broker_config();
+    broker_listeners.before_login =
+        (!config.sasl_enabled_mechanisms.is_empty()).then_some(config.sasl_server_max_receive_size);
+    if run.is_secured() {
+        broker_listeners.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
+        broker_listeners.certified =
+            Some(CertificateLogin { port: trial_broker::TLS_PORT, login: trial_broker::tls_login });
+    }
+    broker_listeners
+}
+
+/// Serves clients until the server is stopped.
+fn run_server(
+    server: &mut Server,
+    mut cluster: ServedRun,
+    journal: Option<Journal>,
+    users: BTreeMap<String, Password>,
+    args: &ServeArgs,
+) -> Result<(ServedRun, ServerStats, Option<Journal>)> {
+    let Some(journal) = journal else {
+        let stats = server.run(&mut cluster, args.time_scale)?;
+        cluster.cancel_manual_faults().map_err(Error::msg)?;
+        return Ok((cluster, stats, None));
+    };
+
+    let brokers = cluster.run.bootstrap();
+    let mut recorded = Recorded::new(cluster, journal, brokers, users);
+    let stats = match server.run(&mut recorded, args.time_scale) {
+        Ok(stats) => stats,
+        Err(RecordError::Cluster(error)) => return Err(error.into()),
+        // The session ends here, and closing the journal gives the reason.
+        Err(RecordError::Journal) => ServerStats::default(),
+    };
+    recorded.cancel_manual_faults().map_err(Error::msg)?;
+    let (cluster, journal) = recorded.end();
+    Ok((cluster, stats, Some(journal)))
+}
+
+fn create_journal(file: &Path, header: &SessionHeader) -> Result<Journal> {
+    let journal = Journal::create(file, header.to_json());
+    let journal = journal.with_context(|| format!("--record {}: cannot be written", file.display()))?;
+    flush_journal_on_panic();
+    Ok(journal)
+}
+
+fn close_journal(journal: Journal, file: &Path, outcome: Outcome) -> Result<()> {
+    // `close` reports any write error.
+    let _written = journal.put(vec![Entry::Outcome(outcome)]);
+    journal.close().with_context(|| {
+        format!("--record {}: write failed; the part already recorded can be replayed", file.display())
+    })
+}
+
+/// Gives the journal thread time to write before a panic aborts the process. The input that caused the panic
+/// is already queued, and a replay needs it.
+#[allow(clippy::disallowed_methods, reason = "the process aborts after this sleep")]
+fn flush_journal_on_panic() {
+    let tell = std::panic::take_hook();
+    std::panic::set_hook(Box::new(move |about| {
+        tell(about);
+        std::thread::sleep(PANIC_FLUSH_DELAY);
+    }));
+}
+
+fn print_results(record: &RunRecord, html: PathBuf, stats: &ServerStats, spec: &RunSpec) {
+    crate::summary::print_summary(record, Some(html));
+    for (why, count) in &stats.refused {
+        say!("  refused       {count} connections: {why}");
+    }
+    for (why, count) in &stats.unsent {
+        say!("  not sent      {count} responses, their connections closed: {why}");
+    }
+    if spec.session.is_some() {
+        say!("  repeat        {}", repeat::replay_command(spec));
+    }
+}
+
+/// Disables transparent huge pages. A served cluster keeps everything clients send, so it constantly touches
+/// new memory, and the kernel zeroes a whole cold huge page on each fault. In a VM, that took most of the
+/// Produce time, against a fifth with small pages. If the call fails, the server is only slower.
+#[cfg(target_os = "linux")]
+fn without_huge_pages() {
+    rustix::thread::disable_transparent_huge_pages(true).ok();
+}
+
+#[cfg(not(target_os = "linux"))]
+fn without_huge_pages() {}

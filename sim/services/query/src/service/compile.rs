@@ -1,0 +1,202 @@
+//! Compiles the SQL of a `[[query]]`.
+
+use std::collections::BTreeMap;
+
+use trial_node::OpenError;
+use trial_node::config::{Value, properties};
+use trial_service::{NewTopic, Problem, ScenarioView, Spanned};
+use trial_sql::{Catalog, Caveat, Insert, Statement};
+use trial_streams::{COMPILER_SETTINGS, Plan};
+use trial_workloads::topic_name;
+
+use super::{Application, QueryEntry};
+use crate::{InsertedRow, Settings};
+
+const NOTHING_TO_RUN: &str =
+    "nothing to run; add CREATE STREAM ... AS SELECT or CREATE TABLE ... AS SELECT to `sql`";
+const NOT_PERSISTENT: &str =
+    "nobody would see this query's rows; put CREATE STREAM name AS or CREATE TABLE name AS before it";
+const INTERACTIVE: &str = "this statement only works in `trial sql`; remove it";
+
+/// Fills in the entry's program, and adds the topics that its statements create to `topics`.
+pub(super) fn compile(
+    entry: &mut Spanned<QueryEntry>,
+    plans: &[Plan],
+    scenario: &dyn ScenarioView,
+    topics: &mut Vec<NewTopic>,
+) -> Result<(), Problem> {
+    let compiler = Compiler {
+        scenario,
+        topics,
+        from: entry.span().start,
+        entry: entry.get_mut(),
+        catalog: Catalog::default(),
+        unused_settings: Vec::new(),
+    };
+    compiler.run(plans)
+}
+
+struct Compiler<'a> {
+    scenario: &'a dyn ScenarioView,
+    topics: &'a mut Vec<NewTopic>,
+    /// The entry's offset in the file.
+    from: usize,
+    entry: &'a mut QueryEntry,
+    catalog: Catalog,
+    /// The names from the `SET` statements since the last query.
+    unused_settings: Vec<String>,
+}
+
+impl Compiler<'_> {
+    fn run(mut self, plans: &[Plan]) -> Result<(), Problem> {
+        self.catalog.set_service_id(format!("{}_", self.entry.name));
+        self.catalog.set_clock(self.scenario.wall_start_ms());
+        self.catalog.set_topics(
+            self.topics.iter().map(|topic| (topic.name.clone(), topic.partitions)).collect::<Vec<_>>(),
+        );
+        for (name, value) in properties(&self.entry.config) {
+            let fixed = self.catalog.fix_setting(&name, &value);
+            fixed.map_err(|why| Problem {
+                from: self.from,
+                what: format!("config {name}: {why}"),
+                key: name,
+            })?;
+        }
+
+        for text in trial_sql::split(&self.entry.sql.clone()) {
+            let statement = self.catalog.execute(&text);
+            let statement = statement
+                .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
+            self.add(statement, text.line())?;
+        }
+        if let Some(plan) = plans.iter().find(|plan| plan.application_id() == self.entry.name) {
+            let application = self.application(plan, 1)?;
+            self.entry.program.applications.push(application);
+            self.unused_settings.clear();
+        }
+        for name in std::mem::take(&mut self.unused_settings) {
+            Settings::check_name(&name).map_err(|error| self.setting_error(&error))?;
+            self.note(&format!("SET '{name}' has no effect, since no query follows it"));
+        }
+
+        self.entry.program.catalog = std::mem::take(&mut self.catalog);
+        if self.entry.program.applications.is_empty() { Err(self.at_line(0, NOTHING_TO_RUN)) } else { Ok(()) }
+    }
+
+    fn add(&mut self, statement: Statement, line: usize) -> Result<(), Problem> {
+        match statement {
+            Statement::CreateSource { create_topic, .. } => self.create(create_topic),
+            Statement::Persistent { query, create_topic, replaces: None } => {
+                self.create(create_topic);
+                let application = self.application(&query.plan, line)?;
+                self.unused_settings.clear();
+                // A scenario's load keeps closing the windows of all partitions, unlike a few inserted rows.
+                let has_load = self.scenario.has_workloads();
+                match &query.caveat {
+                    Some(Caveat::OpenWindows { .. }) if has_load => {}
+                    Some(caveat) => self.note(&format!("{}: {caveat}", query.sink.name)),
+                    None => {}
+                }
+
+                let application =
+                    Application { id: query.id, sql: query.sql, sink: Some(query.sink), ..application };
+                self.entry.program.applications.push(application);
+            }
+            Statement::Pull(pull) => self.entry.program.pulls.push(pull),
+            Statement::Insert(Insert { topic, key, value, timestamp }) => {
+                self.entry.program.rows.push(InsertedRow {
+                    topic: topic_name(&topic),
+                    key,
+                    value,
+                    timestamp,
+                });
+            }
+            Statement::Set { name, value: Some(value) } => self.note_setting(name, &value),
+            Statement::Set { name, value: None } => {
+                Settings::check_name(&name).map_err(|error| self.setting_error(&error))?
+            }
+            Statement::Done(_) => {}
+            Statement::Push(_) => return Err(self.at_line(line, NOT_PERSISTENT)),
+            _ => return Err(self.at_line(line, INTERACTIVE)),
+        }
+        Ok(())
+    }
+
+    fn note_setting(&mut self, name: String, value: &str) {
+        let standard = Settings::standard_name(&name);
+        match properties(&self.entry.config).get(&standard) {
+            Some(given) if given != value => {
+                self.note(&format!("SET '{name}' has no effect, since `config` overrides it"))
+            }
+            _ if COMPILER_SETTINGS.contains(&standard.as_str()) => {}
+            _ => self.unused_settings.push(name),
+        }
+    }
+
+    fn note(&mut self, text: &str) {
+        self.entry.program.notes.push(format!("query {}: {text}", self.entry.name));
+    }
+
+    fn setting_error(&self, error: &OpenError) -> Problem {
+        let key = if let OpenError::Config { key, .. } = error { key.clone() } else { String::new() };
+        Problem { from: self.from, key, what: error.to_string() }
+    }
+
+    /// The default for new topics: the brokers' if the file sets one, or else the highest among its topics.
+    fn replication_factor(&self) -> u32 {
+        let given =
+            self.scenario.broker_config("default.replication.factor").and_then(|factor| factor.parse().ok());
+        given
+            .or(self.topics.iter().map(|topic| topic.replication_factor).max())
+            .unwrap_or(3)
+            .min(self.scenario.broker_count())
+            .max(1)
+    }
+
+    fn create(&mut self, topic: Option<trial_sql::NewTopic>) {
+        let Some(trial_sql::NewTopic { name, partitions, replicas, configs }) = topic else { return };
+        let replication_factor = replicas.map_or(self.replication_factor(), u32::from);
+        let config = configs.into_iter().map(|(name, value)| (name, Value::Text(value))).collect();
+        self.topics.push(NewTopic { name, partitions, replication_factor, config });
+    }
+
+    fn application(&self, plan: &Plan, line: usize) -> Result<Application, Problem> {
+        let partitions = |name: &str| Some(self.topics.iter().find(|topic| topic.name == name)?.partitions);
+        plan.partition_counts(partitions).map_err(|error| self.at_line(line, &error.to_string()))?;
+        let settings =
+            Settings::from_properties(&self.properties()).map_err(|error| self.setting_error(&error))?;
+        Ok(Application {
+            id: self.entry.name.clone(),
+            sql: String::new(),
+            plan: plan.clone(),
+            settings,
+            sink: None,
+        })
+    }
+
+    fn properties(&self) -> BTreeMap<String, String> {
+        let mut all = self.scenario.login(self.entry.user.as_deref());
+        all.insert("replication.factor".to_owned(), self.replication_factor().to_string());
+        let set = self
+            .catalog
+            .properties()
+            .iter()
+            .map(|(name, value)| (Settings::standard_name(name), value.clone()));
+        all.extend(set);
+        all.extend(properties(&self.entry.config));
+        all
+    }
+
+    /// Places an error on a line of the script, by finding its lines in the file one after the other.
+    fn at_line(&self, line: usize, what: &str) -> Problem {
+        let mut from = self.from;
+        let mut end = self.from;
+        for text in self.entry.sql.lines().take(line).map(str::trim) {
+            if let Some(found) = self.scenario.source().get(end..).and_then(|rest| rest.find(text)) {
+                from = end + found;
+                end = from + text.len();
+            }
+        }
+        Problem { from, key: String::new(), what: format!("sql: {what}") }
+    }
+}

@@ -1,0 +1,341 @@
+//! The consume workload: each client reads its share of a topic's partitions.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use trial_client::consumer::{CommitId, ConsumerConfig, GroupConfig};
+use trial_client::timeout;
+use trial_node::config::Value;
+use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
+use trial_text::quantity;
+use trial_wire::{StrBytes, TopicName};
+
+use super::app::App;
+use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
+use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, one, topic_name, yes};
+use super::namespace::Namespace;
+use super::source::{PollLoop, Signal, Source};
+use super::timing::Lifetime;
+use super::view::ClientView;
+
+/// Consumers that share a topic's partitions. Their hosts are `consume-0`, `consume-1`, and so on.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ConsumeEntry {
+    /// The topic to read.
+    pub topic: String,
+    /// The `group.id` to subscribe with. Without it, each client gets a fixed share of the partitions.
+    pub group: Option<String>,
+    /// The number of clients. Defaults to 1.
+    #[serde(default = "one")]
+    pub clients: u32,
+    /// The time spent on each record, during which the client neither polls nor commits. Defaults to zero.
+    #[serde(default, with = "quantity::span")]
+    pub processing_time: Span,
+    /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
+    #[serde(default = "yes")]
+    pub rebalance_listener: bool,
+    /// The time at which the clients start. By default they run from the beginning.
+    #[serde(default, with = "quantity::span::option")]
+    pub start: Option<Span>,
+    /// The time at which the clients shut down cleanly. By default they run to the end.
+    #[serde(default, with = "quantity::span::option")]
+    pub stop: Option<Span>,
+    /// The user to authenticate as, from `[cluster.users]`.
+    pub user: Option<String>,
+    /// Kafka consumer configs.
+    #[serde(default)]
+    pub config: BTreeMap<String, Value>,
+}
+
+impl Kind for ConsumeEntry {
+    fn clients(&self) -> u32 {
+        self.clients
+    }
+
+    fn lifetime(&self) -> Lifetime {
+        Lifetime { start: self.start, stop: self.stop }
+    }
+
+    fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    fn topics(&self) -> Vec<&str> {
+        vec![&self.topic]
+    }
+
+    fn processing_time(&self) -> Span {
+        self.processing_time
+    }
+
+    fn consumer(&self) -> Option<ConsumerRole<'_>> {
+        Some(ConsumerRole { config: &self.config, group: self.group.as_deref(), read_committed: false })
+    }
+
+    fn move_to(&mut self, namespace: &Namespace) {
+        match &mut self.group {
+            Some(group) => *group = namespace.id(group),
+            None => namespace.begin_at_the_end(&self.topic, &mut self.config),
+        }
+        namespace.move_topic(&mut self.topic);
+    }
+
+    fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
+        Ok(Arc::new(ConsumeWorkload {
+            topic: topic_name(&self.topic),
+            poll_loop: PollLoop {
+                rebalance_listener: self.rebalance_listener,
+                processing_time: self.processing_time,
+            },
+            share: Share::one(context.first_consumer, context.client, self.clients),
+            group: self.group.clone().map(StrBytes::from_string),
+            config: match self.group {
+                Some(_) => context.member_properties(&self.config),
+                None => context.properties(&self.config),
+            },
+        }))
+    }
+}
+
+/// Reads a topic as a consumer group or by manual assignment. With manual assignment, client `i` of `n` reads
+/// the partitions where `partition mod n = i`.
+#[derive(Clone, Debug)]
+pub struct ConsumeWorkload {
+    /// The topic to read. It may be created later.
+    pub topic: TopicName,
+    /// The consumers that this process hosts.
+    pub share: Share,
+    /// The way each client uses its consumer.
+    pub poll_loop: PollLoop,
+    /// The `group.id` to subscribe with. Without it, partitions are assigned manually.
+    pub group: Option<StrBytes>,
+    /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `-<client>` is appended to any
+    /// `group.instance.id`. With `enable.auto.commit` off, group members commit manually every
+    /// `auto.commit.interval.ms` and on revocation, or after each poll if they have no listener.
+    pub config: BTreeMap<String, String>,
+}
+
+impl WorkloadConfig for ConsumeWorkload {
+    fn check(&self) -> Result<(), OpenError> {
+        self.consumer_config(0).map(drop)
+    }
+
+    fn clients(&self) -> HostedClients {
+        HostedClients {
+            share: self.share,
+            first_producer: None,
+            first_consumer: Some(self.share.first_number),
+        }
+    }
+
+    fn open(
+        &self,
+        process: &ClientConfig,
+        client: (u32, u32),
+        _from: Time,
+        _io: &mut Io<'_>,
+    ) -> Result<Box<dyn App>, OpenError> {
+        Ok(Box::new(Reader::new(process, self, client)?))
+    }
+}
+
+impl ConsumeWorkload {
+    /// Builds the config for client `index`.
+    pub(super) fn consumer_config(&self, index: u32) -> Result<ConsumerConfig, OpenError> {
+        self.share.check()?;
+        let mut config = self.config.clone();
+        if let Some(group) = &self.group {
+            config.insert("group.id".to_owned(), group.to_string());
+            number(&mut config, "group.instance.id", index);
+        }
+        consumer_config(config)
+    }
+}
+
+#[derive(Clone, Debug)]
+pub(super) struct Reader {
+    source: Source,
+    role: Role,
+    /// SIGTERM was received.
+    closing: bool,
+}
+
+/// The source of a reader's partition assignment.
+#[derive(Clone, Debug)]
+enum Role {
+    /// Manual assignment as consumer `index` out of `of`. `seen` counts the partitions discovered so far.
+    Standalone { index: u32, of: u32, seen: usize },
+    /// Group assignment. `manual` is set if `enable.auto.commit` is off.
+    Member { manual: Option<Box<Committer>> },
+}
+
+/// Commits offsets manually, like an application that processes each record immediately.
+#[derive(Clone, Debug)]
+struct Committer {
+    config: GroupConfig,
+    /// The time of the next commit.
+    at: Option<Time>,
+    /// The commit in progress.
+    under_way: Option<CommitId>,
+    /// A revocation is waiting for the commit.
+    revoking: bool,
+    /// Without a listener: the positions after the last poll, which must be committed before the next.
+    polled: Option<Vec<(usize, Offset)>>,
+}
+
+impl Committer {
+    fn new(config: GroupConfig) -> Committer {
+        Committer { config, at: None, under_way: None, revoking: false, polled: None }
+    }
+
+    /// Schedules a commit after a poll that returned records.
+    fn schedule(&mut self, now: Now, source: &Source) {
+        if source.has_listener() {
+            self.at.get_or_insert(now.mono + self.config.auto_commit_interval);
+        } else {
+            (self.at, self.polled) = (Some(now.mono), Some(source.positions()));
+        }
+    }
+}
+
+impl Reader {
+    pub fn new(
+        process: &ClientConfig,
+        plan: &ConsumeWorkload,
+        (index, number): (u32, u32),
+    ) -> Result<Reader, OpenError> {
+        let config = plan.consumer_config(index)?;
+        let role = match &config.group {
+            None => Role::Standalone { index, of: plan.share.of, seen: 0 },
+            Some(group) => {
+                let config = Some(group.clone()).filter(|group| !group.auto_commit);
+                let manual = config.map(|config| Box::new(Committer::new(config)));
+                Role::Member { manual }
+            }
+        };
+        Ok(Reader {
+            source: Source::new(process, config, plan.poll_loop, number, &plan.topic)?,
+            role,
+            closing: false,
+        })
+    }
+
+    /// Reports batches instead of records; see [`Source::measure`].
+    pub fn measure(&mut self, decode: bool) {
+        self.source.measure(decode);
+    }
+}
+
+impl App for Reader {
+    fn owns(&self, conn: ConnId) -> bool {
+        self.source.owns(conn)
+    }
+
+    fn poll_timeout(&self) -> Option<Time> {
+        let commit = match &self.role {
+            Role::Member { manual: Some(committer) } if committer.under_way.is_none() => committer.at,
+            _ => None,
+        };
+        timeout::first([self.source.poll_timeout(), commit.filter(|_| !self.source.is_processing())])
+    }
+
+    fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        let was_processing = self.source.is_processing();
+        self.source.step(now, input, io);
+        if !self.closing {
+            self.source.restart_if_closed(io);
+        }
+        if let Role::Standalone { index, of, seen } = &mut self.role {
+            self.source.assign(|partition| partition as u32 % *of == *index, seen);
+        }
+        self.report(now, io);
+        if was_processing {
+            self.commit_if_due(now);
+        }
+        while self.may_poll() && self.source.read_all(now, io) > 0 {
+            if let Role::Member { manual: Some(committer) } = &mut self.role {
+                committer.schedule(now, &self.source);
+            }
+        }
+        self.commit_if_due(now);
+        self.report(now, io);
+        self.source.poll(now, io);
+        self.report(now, io);
+    }
+
+    fn is_done(&self, _after_stop: bool) -> bool {
+        true
+    }
+
+    fn stop(&mut self, now: Now) {
+        self.closing = true;
+        if matches!(self.role, Role::Member { .. }) {
+            self.source.close(now);
+        }
+    }
+
+    fn is_stopped(&self) -> bool {
+        matches!(self.role, Role::Standalone { .. }) || self.source.is_closed()
+    }
+
+    fn show(&self, view: &mut ClientView) {
+        let uncommitted = match &self.role {
+            Role::Member { manual: Some(committer) } => committer.at.is_some() || committer.revoking,
+            _ => false,
+        };
+        view.consumers.push(self.source.view(uncommitted));
+    }
+}
+
+impl Reader {
+    fn may_poll(&self) -> bool {
+        let must_commit =
+            matches!(&self.role, Role::Member { manual: Some(committer) } if committer.polled.is_some());
+        !self.closing && !must_commit
+    }
+
+    fn commit_if_due(&mut self, now: Now) {
+        if let Role::Member { manual: Some(committer) } = &mut self.role
+            && committer.under_way.is_none()
+            && !self.source.is_processing()
+            && committer.at.take_if(|at| *at <= now.mono).is_some()
+        {
+            let offsets = committer.polled.clone().unwrap_or_else(|| self.source.positions());
+            committer.under_way = Some(self.source.commit(now, &offsets));
+        }
+    }
+
+    fn report(&mut self, now: Now, io: &mut Io<'_>) {
+        for signal in self.source.report(now, io) {
+            match (signal, &mut self.role) {
+                (Signal::Revoking, Role::Member { manual: Some(committer) }) => {
+                    committer.revoking = true;
+                    if committer.under_way.is_none() && committer.at.take().is_some() {
+                        committer.under_way = Some(self.source.commit(now, &self.source.positions()));
+                    }
+                }
+                (Signal::Revoking, _) => self.source.revoked(now, io),
+                (Signal::Committed(commit, _), Role::Member { manual: Some(committer) })
+                    if committer.under_way == Some(commit) =>
+                {
+                    (committer.under_way, committer.polled) = (None, None);
+                }
+                (Signal::Failed(_), Role::Member { manual: Some(committer) })
+                    if self.source.awaits_restart() =>
+                {
+                    **committer = Committer::new(committer.config.clone());
+                }
+                (Signal::Lost(_) | Signal::Committed(..) | Signal::Failed(_), _) => {}
+            }
+        }
+        if let Role::Member { manual: Some(committer) } = &mut self.role
+            && committer.revoking
+            && committer.under_way.is_none()
+        {
+            committer.revoking = false;
+            self.source.revoked(now, io);
+        }
+    }
+}

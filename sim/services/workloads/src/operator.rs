@@ -1,0 +1,224 @@
+//! The operator workload: makes admin calls at scheduled times.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use trial_client::admin::{Admin, AdminCall, AdminConfig, ElectionType, OffsetReset, Resetter};
+use trial_client::errors;
+use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time, TraceEvent};
+use trial_wire::{ErrorCode, ResponseKind, StrBytes};
+
+use super::app::App;
+use super::config::{ClientConfig, WorkloadConfig};
+use super::view::ClientView;
+
+/// Requests elections, reassignments and config changes, like an operator using Kafka's command-line tools.
+#[derive(Clone, Debug)]
+pub struct OperateWorkload {
+    /// The calls and their times. Calls run one at a time, so a slow call delays the next.
+    pub calls: Vec<ScheduledCall>,
+    /// Kafka admin client configs.
+    pub config: BTreeMap<String, String>,
+}
+
+impl OperateWorkload {
+    /// The start of the client error that reports a refused or timed-out call.
+    pub const FAILED: &str = "what the operator asked for: ";
+}
+
+/// The job of a command-line tool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Operation {
+    /// A single call.
+    Call(AdminCall),
+    /// A reset of a group's offsets, which takes several.
+    ResetOffsets(OffsetReset),
+}
+
+/// One run of a command-line tool.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScheduledCall {
+    /// The earliest start.
+    pub at: Time,
+    /// The operation.
+    pub call: Operation,
+    /// See [`AdminConfig::via`].
+    pub via: Option<NodeId>,
+    /// The time after which the operator gives up. Defaults to `default.api.timeout.ms`.
+    pub timeout: Option<Span>,
+}
+
+impl WorkloadConfig for OperateWorkload {
+    fn check(&self) -> Result<(), OpenError> {
+        self.admin_config().map(drop)
+    }
+
+    fn open(
+        &self,
+        process: &ClientConfig,
+        _client: (u32, u32),
+        _from: Time,
+        _io: &mut Io<'_>,
+    ) -> Result<Box<dyn App>, OpenError> {
+        Ok(Box::new(Operator::new(process, self)?))
+    }
+}
+
+impl OperateWorkload {
+    pub(super) fn admin_config(&self) -> Result<AdminConfig, OpenError> {
+        AdminConfig::from_properties(&self.config)
+    }
+}
+
+/// Connects separately for each call, as the command-line tools do.
+#[derive(Clone, Debug)]
+pub(super) struct Operator {
+    config: AdminConfig,
+    client_id: StrBytes,
+    bootstrap: Vec<Endpoint>,
+    /// The remaining calls, in time order.
+    calls: VecDeque<ScheduledCall>,
+    asking: Option<Admin>,
+    /// The scheduled time of the call under way.
+    asking_due: Option<Time>,
+    resetter: Option<Resetter>,
+    /// True if the call under way is an unclean election.
+    elects_unclean: bool,
+}
+
+impl Operator {
+    pub fn new(process: &ClientConfig, plan: &OperateWorkload) -> Result<Operator, OpenError> {
+        let mut calls = plan.calls.clone();
+        calls.sort_by_key(|call| call.at);
+        let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
+        let mut config = plan.admin_config()?;
+        config.network.set_behavior(process.behavior);
+        Ok(Operator {
+            config,
+            client_id,
+            bootstrap: process.bootstrap.clone(),
+            calls: calls.into(),
+            asking: None,
+            asking_due: None,
+            resetter: None,
+            elects_unclean: false,
+        })
+    }
+}
+
+impl App for Operator {
+    fn owns(&self, conn: ConnId) -> bool {
+        self.asking.as_ref().is_some_and(|admin| admin.owns(conn))
+    }
+
+    fn poll_timeout(&self) -> Option<Time> {
+        match &self.asking {
+            Some(admin) => admin.poll_timeout(),
+            None => self.calls.front().map(|call| call.at),
+        }
+    }
+
+    fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        if self.asking.is_none()
+            && let Some(ScheduledCall { at, call, via, timeout }) =
+                self.calls.pop_front_if(|call| call.at <= now.mono)
+        {
+            let api_timeout = timeout.unwrap_or(self.config.api_timeout);
+            let config = AdminConfig { api_timeout, via, ..self.config.clone() };
+            let admin = Admin::new(config, self.client_id.clone(), self.bootstrap.clone());
+            let mut admin = admin.expect("a process that was opened has bootstrap servers");
+            self.elects_unclean =
+                matches!(call, Operation::Call(AdminCall::ElectLeaders(ElectionType::Unclean, _)));
+            self.resetter = match call {
+                Operation::Call(call) => {
+                    admin.call(now, call);
+                    None
+                }
+                Operation::ResetOffsets(reset) => Some(Resetter::start(now, reset, &mut admin)),
+            };
+            (self.asking, self.asking_due) = (Some(admin), Some(at));
+        }
+        let Some(admin) = &mut self.asking else { return };
+        match input {
+            Some(input) => admin.handle(now, input, io),
+            None => admin.poll(now, io),
+        }
+        let refused = match self.resetter.as_mut().map(|resetter| resetter.advance(now, admin)) {
+            Some(Ok(false)) => return admin.poll(now, io),
+            Some(outcome) => outcome.err().map(|error| format!("reset_offsets: {error}")),
+            None => match admin.answers().next() {
+                Some((_, Err(error))) => Some(error.to_string()),
+                Some((_, Ok(response))) => refusal(&response, self.elects_unclean),
+                None => return,
+            },
+        };
+        if let Some(what) = refused {
+            io.trace(TraceEvent::ClientError { what: format!("{}{what}", OperateWorkload::FAILED) });
+        }
+        admin.close(io);
+        (self.asking, self.asking_due) = (None, None);
+    }
+
+    fn is_done(&self, _after_stop: bool) -> bool {
+        self.asking.is_none() && self.calls.is_empty()
+    }
+
+    fn stop(&mut self, _now: Now) {}
+
+    fn is_stopped(&self) -> bool {
+        true
+    }
+
+    fn show(&self, view: &mut ClientView) {
+        view.unfinished_calls
+            .extend(self.asking_due.into_iter().chain(self.calls.iter().map(|call| call.at)));
+    }
+}
+
+/// Describes the first error in an admin response. An unnecessary election is not a failure. Nor is a
+/// preferred one that has to leave a partition with the leader it has.
+fn refusal(response: &ResponseKind, elects_unclean: bool) -> Option<String> {
+    let (code, message) = match response {
+        ResponseKind::AlterPartitionReassignments(response) => {
+            let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+            let mut all = std::iter::once((response.error_code, &response.error_message))
+                .chain(partitions.map(|partition| (partition.error_code, &partition.error_message)));
+            all.find(|(code, _)| *code != 0)?
+        }
+        ResponseKind::IncrementalAlterConfigs(response) => {
+            let refused = response.responses.iter().find(|resource| resource.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::AlterClientQuotas(response) => {
+            let refused = response.entries.iter().find(|entry| entry.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::CreateTopics(response) => {
+            let refused = response.topics.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::DeleteTopics(response) => {
+            let refused = response.responses.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::CreatePartitions(response) => {
+            let refused = response.results.iter().find(|topic| topic.error_code != 0)?;
+            (refused.error_code, &refused.error_message)
+        }
+        ResponseKind::DeleteRecords(response) => {
+            let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+            (partitions.find(|partition| partition.error_code != 0)?.error_code, &None)
+        }
+        ResponseKind::ElectLeaders(response) if elects_unclean => {
+            let partitions =
+                response.replica_election_results.iter().flat_map(|topic| &topic.partition_result);
+            let mut all = std::iter::once((response.error_code, &None))
+                .chain(partitions.map(|partition| (partition.error_code, &partition.error_message)));
+            all.find(|(code, _)| ![0, ErrorCode::ElectionNotNeeded.code()].contains(code))?
+        }
+        ResponseKind::UnregisterBroker(response) => (response.error_code, &response.error_message),
+        _ => return None,
+    };
+    let error = ErrorCode::try_from_code(code)?;
+    let message = message.as_ref().map_or("", |message| message.as_str());
+    Some(format!("{} {message}", errors::name(error)))
+}
