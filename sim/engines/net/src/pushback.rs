@@ -16,6 +16,8 @@ pub struct Pushback {
     pub refusal: Option<Refusal>,
     /// The throttles so far.
     pub throttles: Throttles,
+    /// True if the cluster has acknowledged a record, which a refusal must then not keep from being checked.
+    pub has_acknowledged: bool,
 }
 
 /// An error that no retry can get past.
@@ -51,6 +53,7 @@ impl Pushback {
         }
 
         for_each_error(&response.body, &mut |code| {
+            self.has_acknowledged |= api == ApiKey::Produce && code == 0;
             if let Some(code) = ErrorCode::try_from_code(code)
                 && let Some(remedy) = remedy(code, api)
             {

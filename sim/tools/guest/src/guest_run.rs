@@ -6,7 +6,7 @@ use std::time::Duration;
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
 use trial_net::engine::Driver;
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
-use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Remote};
+use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
 use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
 
@@ -40,7 +40,7 @@ pub(crate) type ClientRun = Run<Driver<Member, Remote>>;
 
 /// The reason a run stops early.
 pub(crate) enum EarlyEnd {
-    /// The user asked to end the run early.
+    /// The user or a refusal ends the current phase early. The results so far are still checked.
     BrokenOff,
     /// The run failed or the user aborted it.
     Failed(GuestError),
@@ -75,7 +75,11 @@ pub(crate) struct GuestRun<'a> {
     pub connection_errors: BTreeMap<String, Time>,
     /// The latest throttle.
     pub throttled: Option<QuotaDelay>,
-    /// The work that a quota kept a run with findings from finishing.
+    /// True once the cluster has acknowledged a record.
+    pub has_acknowledged: bool,
+    /// The refusal that has ended the run.
+    pub refusal: Option<Refusal>,
+    /// The work that a quota or a refusal kept a run with findings from finishing.
     pub unfinished: Option<String>,
 }
 
@@ -104,7 +108,7 @@ impl GuestRun<'_> {
         let mut pending = match recovered {
             Ok(pending) => pending,
             Err(EarlyEnd::BrokenOff) => {
-                self.listener.say("interrupted: stopping clients and checking results");
+                self.listener.say("stopping clients and checking results");
                 self.break_off()?;
                 Vec::new()
             }
@@ -139,21 +143,26 @@ impl GuestRun<'_> {
             Err(stop) => return Err(stop),
         }
 
-        if self.broken_off {
+        if self.broken_off || self.refusal.is_some() {
             self.run.watch.first_mut().checkers.interrupted();
         }
         self.run.watch.first_mut().checkers.healed(self.run.plan.last_heal());
         self.judge(pending, quota)
     }
 
-    /// Lets the checkers finish. Work that is `pending` because of a `quota` is no failure of the cluster, but
-    /// it leaves the run without a verdict unless harm was found.
+    /// Lets the checkers finish. Work that is `pending` because of a `quota` or a refusal is no failure of the
+    /// cluster, but it leaves the run without a verdict unless harm was found.
     fn judge(&mut self, pending: Vec<String>, quota: Option<&str>) -> Result<(), EarlyEnd> {
         let unfinished = pending.first().cloned().unwrap_or_default();
-        let blamed = pending.into_iter().filter(|_| quota.is_none());
+        let blamed = pending.into_iter().filter(|_| quota.is_none() && self.refusal.is_none());
         let blamed: Vec<_> = blamed.map(|line| Pending::new(Symptom::Other, line)).collect();
         self.run.watch.first_mut().checkers.finish(self.run.world.now(), &blamed);
         self.run.watch.keep_traces();
+
+        if let Some(refusal) = self.refusal {
+            self.unfinished = Some(refusal.to_string());
+            return if self.has_found_harm() { Ok(()) } else { Err(EarlyEnd::Failed(refusal.into())) };
+        }
 
         let Some(quota) = quota else { return Ok(()) };
         let why = format!(
@@ -283,8 +292,9 @@ impl GuestRun<'_> {
     /// Adds throttles to the timeline, and ends the run if the cluster refuses what the clients do.
     fn heed_pushback(&mut self) -> Result<(), EarlyEnd> {
         let now = self.run.world.now();
-        let Pushback { refusal, throttles } =
+        let Pushback { refusal, throttles, has_acknowledged } =
             self.run.watch.pushback.replace(Pushback::default()).unwrap_or_default();
+        self.has_acknowledged |= has_acknowledged;
 
         for (delay, quota) in
             [(throttles.produce, "producer_byte_rate"), (throttles.fetch, "consumer_byte_rate")]
@@ -308,7 +318,13 @@ impl GuestRun<'_> {
             Some(refusal)
                 if !has_struck && !has_findings && !needs::expects(&self.run.scenario, refusal.code) =>
             {
-                Err(EarlyEnd::Failed(refusal.into()))
+                // A lost write may only show in the audit.
+                self.refusal.get_or_insert(refusal);
+                Err(if self.has_acknowledged {
+                    EarlyEnd::BrokenOff
+                } else {
+                    EarlyEnd::Failed(refusal.into())
+                })
             }
             _ => Ok(()),
         }
@@ -426,7 +442,13 @@ impl GuestRun<'_> {
         while !self.run.active.is_empty() {
             self.run.heal_active(0)?;
         }
-        self.shut_down_clients(true).map_err(EarlyEnd::Failed)
+        self.shut_down_clients(true).map_err(EarlyEnd::Failed)?;
+
+        // A refusal of their last requests must not end the audit.
+        if let Some(pushback) = &mut self.run.watch.pushback {
+            pushback.refusal = None;
+        }
+        Ok(())
     }
 
     /// Shuts all clients down cleanly: they flush, commit and leave their groups. The checkers see this only

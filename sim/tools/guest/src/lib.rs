@@ -190,6 +190,8 @@ fn set_up<'a>(
         failed_commands: Vec::new(),
         connection_errors: BTreeMap::new(),
         throttled: None,
+        has_acknowledged: false,
+        refusal: None,
         unfinished: None,
     })
 }
