@@ -48,3 +48,16 @@ pub(super) type Result<T> = std::result::Result<T, SizeError>;
 pub(super) fn require(condition: bool, what: &str, fix: &'static str) -> Result<()> {
     if condition { Ok(()) } else { Err(SizeError::Unanswerable { what: what.to_owned(), fix }) }
 }
+
+#[cfg(test)]
+mod tests {
+    use trial_memory::{BudgetSource, MemoryBudget, OutOfMemory};
+
+    use super::*;
+
+    #[test]
+    fn a_cluster_that_reaches_the_budget_only_interrupts_the_search() {
+        let spent = OutOfMemory(MemoryBudget { bytes: 1, source: BudgetSource::Flag });
+        assert!(matches!(SimulatedError::from(spent).into(), SizeError::Interrupted));
+    }
+}
