@@ -11,13 +11,11 @@ use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use trial_guest::{GuestOptions, GuestProgress, run_on_cluster};
 use trial_node::{RunMark, Time};
-use trial_reports::words::shell_word;
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 
 use crate::args::Run;
 use crate::remote::{self, RemoteArgs};
-use crate::repeat::path_word;
 
 /// The flags that only a simulated cluster obeys.
 const SIMULATED_ONLY: [&str; 6] =
@@ -46,15 +44,6 @@ impl GuestArgs {
     /// Returns true if the flags name a real cluster.
     pub fn is_real(&self) -> bool {
         self.remote.is_given()
-    }
-
-    /// Formats the flags for a command line, each with a leading space.
-    pub fn written(&self) -> String {
-        let bootstrap = self.remote.bootstrap.iter().map(|at| format!(" --bootstrap {}", shell_word(at)));
-        let config =
-            self.remote.command_config.iter().map(|file| format!(" --command-config {}", path_word(file)));
-        let topics = self.topic.iter().map(|topic| format!(" --topic {}", shell_word(topic)));
-        bootstrap.chain(config).chain(topics).collect()
     }
 }
 
