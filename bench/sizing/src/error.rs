@@ -35,6 +35,8 @@ impl From<SimulatedError> for SizeError {
     fn from(error: SimulatedError) -> SizeError {
         match error {
             SimulatedError::Scenario(error) => SizeError::ClusterConfig(error),
+            // Like any run that the budget stops, it leaves the answer so far standing.
+            SimulatedError::OutOfMemory(_) => SizeError::Interrupted,
             other => SizeError::Cluster(other),
         }
     }
@@ -45,4 +47,17 @@ pub(super) type Result<T> = std::result::Result<T, SizeError>;
 /// Fails with [`SizeError::Unanswerable`] unless `condition` holds.
 pub(super) fn require(condition: bool, what: &str, fix: &'static str) -> Result<()> {
     if condition { Ok(()) } else { Err(SizeError::Unanswerable { what: what.to_owned(), fix }) }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_memory::{BudgetSource, MemoryBudget, OutOfMemory};
+
+    use super::*;
+
+    #[test]
+    fn a_cluster_that_reaches_the_budget_only_interrupts_the_search() {
+        let spent = OutOfMemory(MemoryBudget { bytes: 1, source: BudgetSource::Flag });
+        assert!(matches!(SimulatedError::from(spent).into(), SizeError::Interrupted));
+    }
 }

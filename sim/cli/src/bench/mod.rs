@@ -7,6 +7,7 @@ mod progress;
 mod rabbitmq;
 mod real;
 mod request;
+mod served;
 mod unheeded;
 
 use std::path::{Path, PathBuf};
@@ -23,7 +24,9 @@ use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, Targe
 
 use crate::input;
 use crate::out::{complain, say};
-use real::{RemoteCluster, Served};
+use crate::remote::{RemoteArgs};
+use real::{BenchCluster};
+use served::{Served};
 
 pub use args::{Bench, setting, sweep};
 pub use calibrate::{Calibrate, calibrate};
@@ -72,9 +75,10 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         rabbitmq::measure(bench, &plan, address)?
     } else if bench.serve {
         let served = Served::start(&plan.cluster)?;
-        load_real(bench, &mut plan, Some(&served.bootstrap), TargetKind::Served)?
+        let remote = RemoteArgs { bootstrap: Some(served.bootstrap.clone()), command_config: None };
+        load_real(bench, &mut plan, &remote, TargetKind::Served)?
     } else if bench.is_real() {
-        load_real(bench, &mut plan, bench.bootstrap.as_deref(), TargetKind::Real)?
+        load_real(bench, &mut plan, &bench.remote, TargetKind::Real)?
     } else {
         simulate(bench, &plan)?
     };
@@ -102,14 +106,14 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
 }
 
 /// Measures a cluster over real sockets.
-fn load_real(bench: &Bench, plan: &mut BenchPlan, at: Option<&str>, kind: TargetKind) -> Result<BenchRecord> {
+fn load_real(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs, kind: TargetKind) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
-    let mut cluster = RemoteCluster::connect(bench.command_config.as_deref(), at)?;
+    let mut cluster = BenchCluster::connect(remote)?;
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
-    let unsupported = plan.connect(&cluster.properties, &cluster.login())?;
+    let unsupported = plan.connect(&cluster.remote.address().client_configs, &cluster.login())?;
     if !unsupported.is_empty() {
         complain!("note: --command-config: ignoring unsupported configs: {}", unsupported.join(", "));
     }
@@ -123,7 +127,7 @@ fn load_real(bench: &Bench, plan: &mut BenchPlan, at: Option<&str>, kind: Target
     cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
-    let mut session = BenchSession::new(engine, cluster.bootstrap.clone(), plan.loads.clone(), timing, share);
+    let mut session = BenchSession::new(engine, cluster.bootstrap(), plan.loads.clone(), timing, share);
     let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress));
     let obstacle = session.engine.fabric().take_errors().pop();
     let answer = match (answer, obstacle) {

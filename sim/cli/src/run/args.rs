@@ -138,8 +138,8 @@ impl RunArgs {
 
     fn real_cluster(&self) -> Option<RealCluster> {
         self.guest.is_real().then(|| RealCluster {
-            bootstrap: self.guest.bootstrap.clone(),
-            command_config: self.guest.command_config.clone(),
+            bootstrap: self.guest.remote.bootstrap.clone(),
+            command_config: self.guest.remote.command_config.clone(),
             existing_topics: self.guest.topic.clone(),
         })
     }

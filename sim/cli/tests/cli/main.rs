@@ -22,6 +22,7 @@ mod output;
 mod ports;
 mod queries;
 mod query_results;
+mod real_cluster;
 mod relay;
 mod released;
 mod secrets;

@@ -1,164 +1,136 @@
-//! A blocking admin client for inspecting an external cluster and managing a run's topics and groups.
+//! A real cluster, as every command that takes `--bootstrap` reaches it.
 
-use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::connect::Reactor;
-use crate::connections::Connections;
+use trial_net::engine::Driver;
+use trial_node::{Node, RunMark};
+use trial_world::WorldConfig;
+
+use crate::address::ClusterAddress;
+use crate::admin::{ClusterAdmin, ClusterInfo, NewTopic};
+use crate::cleanup::{Cleanup, Leftover, Resource};
 use crate::error::ClusterError;
-use crate::security::Security;
-use crate::software::Software;
-use trial_node::Endpoint;
+use crate::fabric::Remote;
+use crate::space::FreeSpace;
 
-/// A snapshot of cluster metadata.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ClusterInfo {
-    /// The cluster id; empty if there is none.
-    pub cluster_id: String,
-    /// The inferred Kafka release.
-    pub software: Software,
-    /// The brokers, sorted by id. All are reachable.
-    pub brokers: Vec<BrokerInfo>,
-    /// The topics visible to this client, sorted by name.
-    pub topics: Vec<TopicInfo>,
+/// The time for which a clean-up is retried unless faults were injected. A saturated broker may need a moment
+/// before it accepts connections again.
+pub const CLEANUP_PATIENCE: Duration = Duration::from_secs(10);
+
+/// A connection to a real cluster, and the temporary topics and groups on it. Any that remain are deleted on drop.
+pub struct RemoteCluster {
+    address: ClusterAddress,
+    admin: ClusterAdmin,
+    cleanup: Cleanup,
 }
 
-/// Metadata for one broker.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct BrokerInfo {
-    /// The broker id.
-    pub id: i32,
-    /// The advertised address.
-    pub endpoint: Endpoint,
-    /// `broker.rack`.
-    pub rack: Option<String>,
-}
-
-/// Metadata for one topic.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TopicInfo {
-    /// The topic name.
-    pub name: String,
-    /// Number of partitions.
-    pub partitions: u32,
-    /// Replication factor of the first partition.
-    pub replicas: u32,
-    /// Number of partitions without a leader.
-    pub leaderless: u32,
-    /// True for internal topics such as `__consumer_offsets`.
-    pub internal: bool,
-}
-
-/// A topic to create.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewTopic {
-    /// The topic name.
-    pub name: String,
-    /// Number of partitions; −1 uses the cluster's `num.partitions`.
-    pub partitions: i32,
-    /// Replicas per partition; −1 uses the cluster's `default.replication.factor`.
-    pub replication_factor: i16,
-    /// Topic configs, by Kafka name.
-    pub configs: BTreeMap<String, String>,
-}
-
-/// A log directory of a broker.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct LogDir {
-    /// The broker's id.
-    pub broker: i32,
-    /// The path on the broker.
-    pub path: String,
-    /// Volume size in bytes; `None` before Kafka 3.3 (KIP-827).
-    pub total: Option<u64>,
-    /// Free bytes on the volume; `None` before Kafka 3.3.
-    pub usable: Option<u64>,
-    /// Bytes used by replicas of the topics visible to this client.
-    pub used: u64,
-}
-
-/// Checks that a cluster is reachable and returns its metadata. Succeeds or fails within seconds.
-///
-/// # Errors
-/// [`ClusterError`].
-pub fn inspect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterInfo, ClusterError> {
-    Ok(ClusterAdmin::connect(bootstrap, security)?.info)
-}
-
-/// An admin client for setup and cleanup around a run. All methods block.
-pub struct ClusterAdmin {
-    info: ClusterInfo,
-    pub(super) connections: Connections,
-    pub(super) runtime: Reactor,
-}
-
-impl ClusterAdmin {
-    /// Connects to a cluster and fetches its metadata.
+impl RemoteCluster {
+    /// Connects and fetches the cluster's metadata. For `interrupt`, see [`ClusterAdmin::stop_waiting_on`].
     ///
     /// # Errors
     /// [`ClusterError`] if no bootstrap broker is usable, or an advertised broker is unreachable.
-    pub fn connect(bootstrap: &[Endpoint], security: &Security) -> Result<ClusterAdmin, ClusterError> {
-        let runtime = Reactor::new().map_err(|error| ClusterError::Io(error.to_string()))?;
-        let (info, connections) = runtime.block_on(Connections::open(bootstrap, security))?;
-        Ok(ClusterAdmin { info, connections, runtime })
+    pub fn connect(
+        address: ClusterAddress,
+        interrupt: Arc<AtomicBool>,
+    ) -> Result<RemoteCluster, ClusterError> {
+        let mut admin = ClusterAdmin::connect(&address.bootstrap, &address.security)?;
+        admin.stop_waiting_on(interrupt.clone());
+
+        let mut known = address.clone();
+        known.bootstrap.extend(admin.info().brokers.iter().map(|broker| broker.endpoint.clone()));
+        let cleanup = Cleanup::new(address.clone(), known, interrupt);
+        Ok(RemoteCluster { address, admin, cleanup })
+    }
+
+    /// The address that the user gave.
+    pub fn address(&self) -> &ClusterAddress {
+        &self.address
+    }
+
+    /// The address with every broker added, in case the bootstrap servers go down.
+    pub fn known_address(&self) -> &ClusterAddress {
+        self.cleanup.known_address()
     }
 
     /// The metadata fetched on connect.
     pub fn info(&self) -> &ClusterInfo {
-        &self.info
+        self.admin.info()
     }
 
-    /// Creates topics and waits until every partition has a leader. If one topic fails, the others are
-    /// deleted.
+    /// The number of brokers.
+    pub fn brokers(&self) -> u32 {
+        self.info().brokers.len() as u32
+    }
+
+    /// The admin client. Topics that are created through it stay on the cluster.
+    pub fn admin(&mut self) -> &mut ClusterAdmin {
+        &mut self.admin
+    }
+
+    /// Asks for the brokers' free disk space. It is unknown if this login may not describe the log directories.
+    pub fn free_space(&mut self) -> FreeSpace {
+        FreeSpace::of(&self.admin.log_dirs().unwrap_or_default())
+    }
+
+    /// Creates an engine without hosts, whose clients talk to the cluster. Its clocks start at the present time.
     ///
     /// # Errors
-    /// [`ClusterError`].
-    pub fn create_topics(&mut self, topics: &[NewTopic]) -> Result<(), ClusterError> {
-        self.runtime.block_on(self.connections.create_topics(topics))
+    /// [`ClusterError::Io`] if the system has no sockets to give, or a clock that cannot be right.
+    #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
+    pub fn engine<N: Node>(&self, seed: u64) -> Result<(Driver<N, Remote>, WorldConfig), ClusterError> {
+        let fabric = Remote::new(&self.address.security)
+            .map_err(|error| ClusterError::Io(format!("cannot set up sockets: {error}")))?;
+        let wall_start_ms = SystemTime::now()
+            .duration_since(UNIX_EPOCH)
+            .ok()
+            .and_then(|since| since.as_millis().try_into().ok())
+            .ok_or_else(|| ClusterError::Io("the system clock is out of range".to_owned()))?;
+
+        let config = WorldConfig { wall_start_ms, ..WorldConfig::new(seed) };
+        Ok((Driver::new(&config, fabric), config))
     }
 
-    /// Like [`ClusterAdmin::create_topics`], but leaves to the cluster the settings that it refuses, as managed
-    /// services do. `topics` then describes what was created. Returns a note on each change.
+    /// Creates topics that the clean-up deletes again, as [`ClusterAdmin::create_topics_as_allowed`] does.
     ///
     /// # Errors
-    /// [`ClusterError`], if the cluster's own defaults do not help either.
-    pub fn create_topics_as_allowed(&mut self, topics: &mut [NewTopic]) -> Result<Vec<String>, ClusterError> {
-        self.runtime.block_on(self.connections.create_topics_as_allowed(topics))
+    /// [`ClusterError`]. Topics that may exist all the same are still cleaned up.
+    pub fn create_temporary_topics(&mut self, topics: &mut [NewTopic]) -> Result<Vec<String>, ClusterError> {
+        // The process may have to end while the request is under way.
+        self.cleanup.add(Resource::Topics, topics.iter().map(|topic| topic.name.clone()));
+        let notes = self.admin.create_topics_as_allowed(topics);
+
+        self.cleanup.retain(Resource::Topics, |name| self.admin.created_topics().contains(name));
+        notes
     }
 
-    /// The topics that this client may have created and has not deleted, even if their creation failed.
-    pub fn created_topics(&self) -> &[String] {
-        &self.connections.created
+    /// Has the clean-up delete these groups, if they exist by then.
+    pub fn add_temporary_groups(&mut self, groups: impl IntoIterator<Item = String>) {
+        self.cleanup.add(Resource::Groups, groups);
     }
 
-    /// Deletes topics, ignoring any that do not exist.
-    ///
-    /// # Errors
-    /// The first [`ClusterError`]. The other topics are still deleted.
-    pub fn delete_topics(&mut self, names: &[String]) -> Result<(), ClusterError> {
-        self.runtime.block_on(self.connections.delete_topics(names))
+    /// Deletes the temporary groups and topics, and returns those that stay. Transient errors are retried for
+    /// `patience`.
+    pub fn clean_up(&mut self, patience: Duration) -> Vec<Leftover> {
+        self.cleanup.run_on(Some(&mut self.admin), patience)
     }
 
-    /// Lists the groups visible to this client, sorted by name.
-    ///
-    /// # Errors
-    /// [`ClusterError`].
-    pub fn groups(&mut self) -> Result<Vec<String>, ClusterError> {
-        self.runtime.block_on(self.connections.groups())
+    /// Returns the clean-up, for another thread to run.
+    pub fn shared_cleanup(&self) -> Cleanup {
+        self.cleanup.clone()
     }
+}
 
-    /// Deletes groups and their offsets, removing any remaining members. Ignores unknown groups.
-    ///
-    /// # Errors
-    /// The first [`ClusterError`]. The other groups are still deleted.
-    pub fn delete_groups(&mut self, names: &[String]) -> Result<(), ClusterError> {
-        self.runtime.block_on(self.connections.delete_groups(names))
+impl Drop for RemoteCluster {
+    fn drop(&mut self) {
+        self.clean_up(CLEANUP_PATIENCE);
     }
+}
 
-    /// Lists the online log directories of all brokers.
-    ///
-    /// # Errors
-    /// [`ClusterError`].
-    pub fn log_dirs(&mut self) -> Result<Vec<LogDir>, ClusterError> {
-        self.runtime.block_on(self.connections.log_dirs())
-    }
+/// Returns the prefix for a run's topics, groups and transactional ids.
+pub fn prefix(mark: RunMark) -> String {
+    const DIGITS: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
+    let digits = (0..8).map(|place| char::from(DIGITS[(mark.0 >> (place * 5)) as usize % 32]));
+    format!("trial-{}-", digits.collect::<String>())
 }
