@@ -8,10 +8,10 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
+use trial_bench::load::Properties;
+use trial_bench::scenario::Cluster;
 use trial_bench::session::{BenchSession, ProgressListener};
-use trial_bench::load::{Properties};
-use trial_bench::scenario::{Cluster};
-use trial_bench::simulated::{Setup};
+use trial_bench::simulated::Setup;
 use trial_node::Span;
 use trial_remote::RemoteCluster;
 use trial_reports::words::{bytes_rate, shell_word};
@@ -175,7 +175,8 @@ fn run(
     let mut loads = vec![probe.load(&real::prefix(), cluster.brokers())];
     loads[0].producer.extend(cluster.login());
     cluster.create_topics(&mut loads)?;
-    let mut session = BenchSession::new(cluster.engine()?, cluster.bootstrap(), loads, calibrate::TIMING, (0, 1));
+    let mut session =
+        BenchSession::new(cluster.engine()?, cluster.bootstrap(), loads, calibrate::TIMING, (0, 1));
     let measurement = calibrate::measure(&mut session, budget, progress)?;
     drop(session);
     cluster.clean();

@@ -24,9 +24,9 @@ use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, Targe
 
 use crate::input;
 use crate::out::{complain, say};
-use crate::remote::{RemoteArgs};
-use real::{BenchCluster};
-use served::{Served};
+use crate::remote::RemoteArgs;
+use real::BenchCluster;
+use served::Served;
 
 pub use args::{Bench, setting, sweep};
 pub use calibrate::{Calibrate, calibrate};
@@ -106,7 +106,12 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
 }
 
 /// Measures a cluster over real sockets.
-fn load_real(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs, kind: TargetKind) -> Result<BenchRecord> {
+fn load_real(
+    bench: &Bench,
+    plan: &mut BenchPlan,
+    remote: &RemoteArgs,
+    kind: TargetKind,
+) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
     let mut cluster = BenchCluster::connect(remote)?;
     // All parts of a split load use the same consumer groups.

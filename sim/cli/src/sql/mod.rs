@@ -14,8 +14,8 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::Span;
+use trial_prompt::{Error, Flow, Options, SqlSession, Terminal};
 use trial_scenarios::{BARE, Scenario};
-use trial_shell::{Error, Flow, Options, Session, Terminal};
 use trial_text::quantity::parse_span;
 
 use crate::input;
@@ -134,7 +134,7 @@ fn open(
     args: &Sql,
     interrupt: &Arc<AtomicBool>,
     output_error: &Arc<OnceLock<std::io::Error>>,
-) -> Result<Session> {
+) -> Result<SqlSession> {
     let is_verbatim = matches!(args.format, Format::Csv) && !std::io::stdout().is_terminal();
     let options = Options {
         terminal: Box::new(Streams {
@@ -143,9 +143,9 @@ fn open(
             is_verbatim,
         }),
         format: match (args.json, args.format) {
-            (true, _) | (_, Format::Json) => trial_shell::Format::Json,
-            (_, Format::Table) => trial_shell::Format::Table,
-            (_, Format::Csv) => trial_shell::Format::Csv,
+            (true, _) | (_, Format::Json) => trial_prompt::Format::Json,
+            (_, Format::Table) => trial_prompt::Format::Table,
+            (_, Format::Csv) => trial_prompt::Format::Csv,
         },
         read_script: |file| input::script(Path::new(file)).map_err(|error| format!("{error:#}")),
         interrupt: interrupt.clone(),
@@ -158,7 +158,7 @@ fn open(
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
         let (file, text) = named.map_or_else(bare, |named| input::served_text(named))?;
-        return Ok(Session::simulated(Scenario::to_serve(&file, &text)?, args.at, options)?);
+        return Ok(trial_shell::simulate(Scenario::to_serve(&file, &text)?, args.at, options)?);
     }
     if let Some(named) = named {
         bail!(
@@ -166,17 +166,17 @@ fn open(
         );
     }
     let options = Options { seed: RandomState::new().build_hasher().finish(), ..options };
-    Ok(Session::connect(args.remote.connect()?, options)?)
+    Ok(trial_shell::connect(args.remote.connect()?, options)?)
 }
 
-fn converse(args: &Sql, session: &mut Session, interrupt: &AtomicBool) -> Result<()> {
+fn converse(args: &Sql, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<()> {
     if run_arguments(args, session)? == Flow::Continue && args.reads_input() {
         run_input(args.has_prompt(), session, interrupt)?;
     }
     Ok(if args.has_prompt() { Ok(()) } else { session.catch_up() }?)
 }
 
-fn run_arguments(args: &Sql, session: &mut Session) -> Result<Flow, Error> {
+fn run_arguments(args: &Sql, session: &mut SqlSession) -> Result<Flow, Error> {
     for file in args.script().into_iter().chain(&args.file) {
         if session.run_script(file)? == Flow::Exit {
             return Ok(Flow::Exit);
@@ -187,7 +187,7 @@ fn run_arguments(args: &Sql, session: &mut Session) -> Result<Flow, Error> {
 }
 
 /// Executes statements as they arrive. Only at a prompt does it go on after an error.
-fn run_input(has_prompt: bool, session: &mut Session, interrupt: &AtomicBool) -> Result<()> {
+fn run_input(has_prompt: bool, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<()> {
     if has_prompt {
         let cluster = session
             .simulated_time()
@@ -208,7 +208,7 @@ fn run_input(has_prompt: bool, session: &mut Session, interrupt: &AtomicBool) ->
 }
 
 /// Waits for whole statements. Queries on a real cluster run meanwhile.
-fn next_input(lines: &Lines, session: &mut Session, interrupt: &AtomicBool) -> Result<Option<Typed>> {
+fn next_input(lines: &Lines, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<Option<Typed>> {
     let time = session.simulated_time();
     lines.ask(
         time.map_or("sql> ".to_owned(), |time| format!("sql {}s> ", trial_text::format::seconds(time.0))),

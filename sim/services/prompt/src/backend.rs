@@ -1,29 +1,31 @@
-//! The engines that a session's node runs on.
+//! The interface between a session and the engine that runs its node.
 
-mod real;
-mod simulated;
+use std::collections::BTreeMap;
 
 use trial_node::{Now, Time};
 use trial_query::Instance;
-use trial_remote::{Needs, NewTopic};
 
 use crate::Error;
 use crate::console::Console;
 
-pub(crate) use real::Real;
-pub(crate) use simulated::Simulated;
-
-/// A cluster with the session's node attached.
-pub(crate) trait Cluster {
+/// A cluster with the session's node attached. A method fails if the cluster or its engine does.
+pub trait Backend {
+    /// The node's clocks.
     fn now(&self) -> Now;
 
+    /// The node.
     fn console(&self) -> &Console;
 
+    /// The node, for giving it work between steps.
     fn console_mut(&mut self) -> &mut Console;
 
     /// Runs until the node has taken a step, or until `until`.
     fn step(&mut self, until: Time) -> Result<(), Error>;
 
+    /// Fails with [`Error::OutOfMemory`] once the memory budget is spent.
+    fn check_memory(&self) -> Result<(), Error>;
+
+    /// Returns true if time passes only in [`Backend::step`].
     fn is_simulated(&self) -> bool {
         false
     }
@@ -35,11 +37,11 @@ pub(crate) trait Cluster {
 
     /// Lists the running instances of an application.
     fn instances(&self, application: &str) -> Vec<&Instance> {
-        Vec::from_iter(self.console().instances.get(application))
+        Vec::from_iter(self.console().instance(application))
     }
 
     /// Fails if the cluster lacks a service or an ACL that a statement needs. Clients would only stall.
-    fn check(&mut self, _needs: &Needs) -> Result<(), Error> {
+    fn check(&mut self, _uses: &Uses) -> Result<(), Error> {
         Ok(())
     }
 
@@ -49,9 +51,9 @@ pub(crate) trait Cluster {
         Ok(None)
     }
 
-    /// Creates a query's internal topics in the same way, and marks them and its group for [`Cluster::clean_up`].
+    /// Creates a query's internal topics in the same way, and marks them and its group for [`Backend::clean_up`].
     /// Without such a policy the query's instance creates them.
-    fn prepare_application(&mut self, _group: &str, _topics: &mut [NewTopic]) -> Result<Vec<String>, Error> {
+    fn prepare_application(&mut self, _group: &str, _topics: &[InternalTopic]) -> Result<Vec<String>, Error> {
         Ok(Vec::new())
     }
 
@@ -64,4 +66,28 @@ pub(crate) trait Cluster {
     fn delete_groups(&mut self, _groups: &[String]) -> Result<(), Error> {
         Ok(())
     }
+}
+
+/// The parts of a cluster that a statement uses.
+#[derive(Clone, Debug, Default)]
+pub struct Uses {
+    /// The topics that it reads.
+    pub read: Vec<String>,
+    /// The groups that it joins.
+    pub groups: Vec<String>,
+    /// Its transactional ids.
+    pub transactional_ids: Vec<String>,
+}
+
+/// A repartition or changelog topic.
+#[derive(Clone, Debug)]
+pub struct InternalTopic {
+    /// Its name.
+    pub name: String,
+    /// The number of partitions.
+    pub partitions: i32,
+    /// Replicas per partition, or -1 for the cluster's default.
+    pub replication_factor: i16,
+    /// Topic configs, by their Kafka names.
+    pub configs: BTreeMap<String, String>,
 }

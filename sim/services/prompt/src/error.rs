@@ -1,13 +1,9 @@
 //! The reasons why a statement fails.
 
-use trial_memory::OutOfMemory;
 use trial_node::OpenError;
-use trial_remote::ClusterError;
-use trial_runner::RunError;
 use trial_sql::SqlError;
 use trial_streams::PartitionError;
 use trial_wire::ErrorCode;
-use trial_world::WorldError;
 
 use crate::link::PATIENCE;
 
@@ -22,13 +18,9 @@ pub enum Error {
     #[error(transparent)]
     Setting(#[from] OpenError),
     #[error(transparent)]
-    Cluster(#[from] ClusterError),
+    Backend(Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
-    Simulation(#[from] RunError),
-    #[error(transparent)]
-    Engine(#[from] WorldError),
-    #[error(transparent)]
-    OutOfMemory(#[from] OutOfMemory),
+    OutOfMemory(Box<dyn std::error::Error + Send + Sync>),
     #[error("left behind on the cluster: {}", left.join("\n  "))]
     LeftBehind { left: Vec<String> },
     #[error("{context}: {error}")]
@@ -56,13 +48,18 @@ pub enum Error {
 }
 
 impl Error {
+    /// Wraps a failure of a [`Backend`](crate::Backend).
+    pub fn backend(error: impl std::error::Error + Send + Sync + 'static) -> Error {
+        Error::Backend(Box::new(error))
+    }
+
     /// Returns the error without its place in the script.
     pub fn cause(&self) -> &Error {
         if let Error::At { error, .. } = self { error.cause() } else { self }
     }
 
     pub(crate) fn is_out_of_memory(&self) -> bool {
-        matches!(self.cause(), Error::OutOfMemory(_) | Error::Simulation(RunError::OutOfMemory(_)))
+        matches!(self.cause(), Error::OutOfMemory(_))
     }
 
     pub(crate) fn at(self, context: String) -> Error {

@@ -11,8 +11,8 @@ use trial_sql::Insert;
 use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
 
+use crate::Backend;
 use crate::Error;
-use crate::cluster::Cluster;
 use crate::console::Console;
 
 /// The time without progress after which a statement fails.
@@ -25,7 +25,7 @@ const PROPAGATION_MAX: Span = Span::from_secs(3);
 const LATEST: i64 = -1;
 
 pub(crate) struct Link {
-    pub cluster: Box<dyn Cluster>,
+    pub cluster: Box<dyn Backend>,
     pub interrupt: Arc<AtomicBool>,
     /// True during the clean-up, which must go on although the memory budget is spent.
     pub is_closing: bool,
@@ -47,7 +47,9 @@ impl Link {
 
     /// Fails if the user or the memory budget ends the statement.
     pub fn check_interrupt(&self) -> Result<(), Error> {
-        trial_memory::spent().filter(|_| !self.is_closing).map_or(Ok(()), Err)?;
+        if !self.is_closing {
+            self.cluster.check_memory()?;
+        }
         if self.interrupt.swap(false, Ordering::Relaxed) { Err(Error::Interrupted) } else { Ok(()) }
     }
 
@@ -68,7 +70,7 @@ impl Link {
     pub fn wait<T>(
         &mut self,
         action: &str,
-        mut ready: impl FnMut(&dyn Cluster) -> Option<T>,
+        mut ready: impl FnMut(&dyn Backend) -> Option<T>,
     ) -> Result<T, Error> {
         let deadline = self.now() + PATIENCE;
         while self.now() < deadline {
@@ -110,7 +112,7 @@ impl Link {
     pub fn prepare_application(
         &mut self,
         group: &str,
-        topics: &mut [trial_remote::NewTopic],
+        topics: &[crate::InternalTopic],
     ) -> Result<Vec<String>, Error> {
         let notes = self.cluster.prepare_application(group, topics);
         self.check_interrupt()?;

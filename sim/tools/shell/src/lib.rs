@@ -1,22 +1,15 @@
-//! The sessions of `trial sql`, on a simulated or a real cluster.
-//!
-//! A [`SqlSession`] executes statements one at a time. All its Kafka clients, and the instances of its persistent
-//! queries, form one node, which runs only while the session waits for something. A simulated cluster's clock
-//! therefore stands still between statements, and the same script always gives the same output.
+//! Attaches a session of `trial sql` to a simulated or a real cluster.
 
-mod cluster;
-mod console;
-mod error;
-mod link;
-mod local_tasks;
-mod output;
-mod session;
+mod real;
+mod simulated;
 #[cfg(test)]
 mod tests;
 
-pub use error::Error;
-pub use output::{Format, Terminal};
-pub use session::{Flow, Options, SqlSession, is_complete};
+use trial_prompt::Error;
 
-// SHIM
-pub use SqlSession as Session;
+pub use real::connect;
+pub use simulated::simulate;
+
+fn check_memory() -> Result<(), Error> {
+    trial_memory::spent().map_or(Ok(()), |reason| Err(Error::OutOfMemory(reason.into())))
+}

@@ -3,24 +3,33 @@
 use std::ops::ControlFlow;
 
 use trial_net::engine::Driver;
-use trial_node::{Now, Time};
+use trial_node::{Now, RunMark, Time};
+use trial_prompt::{Access, Backend, CLIENT_ID, Console, Error, InternalTopic, Options, SqlSession, Uses};
 use trial_remote::{CLEANUP_PATIENCE, Needs, NewTopic, Remote, RemoteCluster};
+use trial_sql::Catalog;
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step};
 
-use super::Cluster;
-use crate::Error;
-use crate::console::{Access, CLIENT_ID, Console};
+/// Opens a session on a real cluster.
+///
+/// # Errors
+/// If its clients cannot be set up.
+pub fn connect(cluster: RemoteCluster, options: Options) -> Result<SqlSession, Error> {
+    let mut catalog = Catalog::default();
+    catalog.set_service_id(trial_remote::prefix(RunMark(options.seed)));
+    let cluster = Real::start(cluster, options.seed)?;
+    Ok(SqlSession::new(Box::new(cluster), catalog, options))
+}
 
-pub(crate) struct Real {
+struct Real {
     driver: Driver<Console, Remote>,
     host: HostId,
     cluster: RemoteCluster,
 }
 
 impl Real {
-    pub fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, Error> {
+    fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, Error> {
         let address = cluster.address();
-        let (mut driver, _) = cluster.engine(seed)?;
+        let (mut driver, _) = cluster.engine(seed).map_err(Error::backend)?;
         let host = driver.add_host(HostSpec {
             name: CLIENT_ID.to_owned(),
             ports: Vec::new(),
@@ -35,7 +44,7 @@ impl Real {
     }
 }
 
-impl Cluster for Real {
+impl Backend for Real {
     fn now(&self) -> Now {
         self.driver.clocks(self.host)
     }
@@ -49,12 +58,18 @@ impl Cluster for Real {
     }
 
     fn step(&mut self, until: Time) -> Result<(), Error> {
-        Ok(self.driver.run_until(until, &mut OneStep).map(drop)?)
+        self.driver.run_until(until, &mut OneStep).map(drop).map_err(Error::backend)
     }
 
-    fn check(&mut self, needs: &Needs) -> Result<(), Error> {
-        self.cluster.admin().check_services(needs)?;
-        Ok(self.cluster.admin().check_topics(needs)?)
+    fn check_memory(&self) -> Result<(), Error> {
+        crate::check_memory()
+    }
+
+    fn check(&mut self, uses: &Uses) -> Result<(), Error> {
+        let Uses { read, groups, transactional_ids } = uses.clone();
+        let needs = Needs { read, groups, transactional_ids, ..Needs::default() };
+        self.cluster.admin().check_services(&needs).map_err(Error::backend)?;
+        self.cluster.admin().check_topics(&needs).map_err(Error::backend)
     }
 
     fn create_as_allowed(&mut self, topic: &trial_sql::NewTopic) -> Result<Option<Vec<String>>, Error> {
@@ -64,12 +79,16 @@ impl Cluster for Real {
             replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
             configs: topic.configs.clone().into_iter().collect(),
         };
-        Ok(Some(self.cluster.admin().create_topics_as_allowed(&mut [new])?))
+        self.cluster.admin().create_topics_as_allowed(&mut [new]).map(Some).map_err(Error::backend)
     }
 
-    fn prepare_application(&mut self, group: &str, topics: &mut [NewTopic]) -> Result<Vec<String>, Error> {
+    fn prepare_application(&mut self, group: &str, topics: &[InternalTopic]) -> Result<Vec<String>, Error> {
         self.cluster.add_temporary_groups([group.to_owned()]);
-        Ok(self.cluster.create_temporary_topics(topics)?)
+        let topics =
+            topics.iter().cloned().map(|InternalTopic { name, partitions, replication_factor, configs }| {
+                NewTopic { name, partitions, replication_factor, configs: configs.into_iter().collect() }
+            });
+        self.cluster.create_temporary_topics(&mut Vec::from_iter(topics)).map_err(Error::backend)
     }
 
     fn clean_up(&mut self) -> Result<(), Error> {
@@ -78,7 +97,7 @@ impl Cluster for Real {
     }
 
     fn delete_groups(&mut self, groups: &[String]) -> Result<(), Error> {
-        Ok(self.cluster.admin().delete_groups(groups)?)
+        self.cluster.admin().delete_groups(groups).map_err(Error::backend)
     }
 }
 

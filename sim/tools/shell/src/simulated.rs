@@ -2,17 +2,39 @@
 
 use std::collections::VecDeque;
 
-use trial_node::{CloseReason, ConnId, Effect, Input, Io, Message, Node, Now, Time};
+use trial_node::{CloseReason, ConnId, Effect, Input, Io, Message, Node, Now, Span, Time};
+use trial_prompt::{Access, Backend, CLIENT_ID, Console, Error, Options, SqlSession};
 use trial_query::{Instance, QueryNode};
-use trial_runner::{Detail, Run, RunOptions};
+use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
+use trial_sql::Catalog;
 use trial_world::{HostCore, WorldConfig};
 
-use super::Cluster;
-use crate::Error;
-use crate::console::{Access, CLIENT_ID, Console};
+/// Opens a session on `scenario` after simulating it up to `at`, by default the end of its load and faults.
+///
+/// # Errors
+/// If the scenario cannot run.
+pub fn simulate(scenario: Scenario, at: Option<Span>, options: Options) -> Result<SqlSession, Error> {
+    let mut catalog = Catalog::default();
+    for known in
+        scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
+    {
+        catalog.adopt(known);
+    }
+    catalog.set_service_id("prompt_");
 
-pub(crate) struct Simulated {
+    let cluster = Simulated::start(scenario, options.seed)?;
+    SqlSession::after_scenario(Box::new(cluster), catalog, at, options)
+}
+
+fn failed(error: RunError) -> Error {
+    match error {
+        RunError::OutOfMemory(reason) => Error::OutOfMemory(reason.into()),
+        error => Error::backend(error),
+    }
+}
+
+struct Simulated {
     run: Run,
     host: HostCore,
     console: Console,
@@ -27,7 +49,7 @@ struct Connection {
 }
 
 impl Simulated {
-    pub fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, Error> {
+    fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, Error> {
         if scenario.nemesis.is_some() {
             return Err(Error::Nemesis);
         }
@@ -37,8 +59,8 @@ impl Simulated {
         let wall_ms = WorldConfig::new(seed).wall_start_ms;
         let options =
             RunOptions { seed, outside: Some(wall_ms), detail: Detail::Off, ..RunOptions::default() };
-        let mut run = Run::new(scenario, options)?;
-        run.run_until(run.warm())?;
+        let mut run = Run::new(scenario, options).map_err(failed)?;
+        run.run_until(run.warm()).map_err(failed)?;
         Ok(Simulated {
             run,
             host: HostCore::new(seed, CLIENT_ID.to_owned(), Vec::new(), wall_ms),
@@ -89,7 +111,7 @@ impl Simulated {
     }
 }
 
-impl Cluster for Simulated {
+impl Backend for Simulated {
     fn now(&self) -> Now {
         self.host.clock.now(self.run.now())
     }
@@ -108,13 +130,17 @@ impl Cluster for Simulated {
         while self.inputs.is_empty() && self.run.now() < until {
             // A run only handles the events of this instant on its way to the next.
             let next = self.run.next_event().unwrap_or(until).clamp(Time(self.run.now().0 + 1), until);
-            self.run.run_until(next)?;
+            self.run.run_until(next).map_err(failed)?;
             self.run.arrivals().into_iter().for_each(|input| self.receive(input));
         }
         if let Some(input) = self.inputs.pop_front().or((wake <= self.run.now()).then_some(Input::Timeout)) {
             self.handle(input);
         }
         Ok(())
+    }
+
+    fn check_memory(&self) -> Result<(), Error> {
+        crate::check_memory()
     }
 
     fn is_simulated(&self) -> bool {
@@ -129,6 +155,6 @@ impl Cluster for Simulated {
         let nodes = self.run.service_nodes().filter_map(|node| node.downcast());
         let of_scenario =
             nodes.flat_map(QueryNode::instances).filter(|it| it.plan().application_id() == application);
-        of_scenario.chain(self.console.instances.get(application)).collect()
+        of_scenario.chain(self.console.instance(application)).collect()
     }
 }

@@ -7,9 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use expect_test::expect;
 use trial_node::Span;
+use trial_prompt::{Error, Flow, Format, Options, SqlSession, Terminal, is_complete};
 use trial_scenarios::{BARE, Scenario};
-
-use crate::{Error, Flow, Format, Options, SqlSession, Terminal, is_complete};
 
 const NOTES: &str = "CREATE STREAM notes (who STRING KEY, text STRING) WITH (KAFKA_TOPIC='notes', VALUE_FORMAT='JSON', PARTITIONS=3);";
 
@@ -53,7 +52,7 @@ impl Prompt {
         let interrupt = options.interrupt.clone();
 
         let scenario = Scenario::to_serve("serve.toml", BARE).unwrap();
-        Prompt { session: SqlSession::simulated(scenario, None, options).unwrap(), screen, interrupt }
+        Prompt { session: crate::simulate(scenario, None, options).unwrap(), screen, interrupt }
     }
 
     /// Runs statements that must succeed, and forgets what they print.

@@ -14,11 +14,13 @@ use trial_workloads::App;
 pub(crate) use reader::{Fetched, Reader};
 use writer::Writer;
 
-pub(crate) const CLIENT_ID: &str = "trial-sql";
+/// The `client.id` of a session's clients, and the name of its host.
+pub const CLIENT_ID: &str = "trial-sql";
 
 /// The way into a cluster.
 #[derive(Clone, Debug)]
-pub(crate) struct Access {
+pub struct Access {
+    /// Its addresses.
     pub bootstrap: Vec<Endpoint>,
     /// The SASL properties of every client.
     pub login: BTreeMap<String, String>,
@@ -34,19 +36,19 @@ impl Access {
 
 /// A session's clients. The session changes them between steps, and then sets `has_work`.
 #[derive(Clone, Debug)]
-pub(crate) struct Console {
-    pub access: Access,
-    pub admin: Admin,
-    pub answers: BTreeMap<CallId, Result<ResponseKind, CallError>>,
-    pub writer: Writer,
+pub struct Console {
+    pub(crate) access: Access,
+    pub(crate) admin: Admin,
+    pub(crate) answers: BTreeMap<CallId, Result<ResponseKind, CallError>>,
+    pub(crate) writer: Writer,
     /// The consumer of the running SELECT or PRINT.
-    pub reader: Option<Reader>,
+    pub(crate) reader: Option<Reader>,
     /// A reader to close in the next step.
     retired: Option<Reader>,
     /// The persistent queries, by application id.
-    pub instances: BTreeMap<String, Instance>,
+    pub(crate) instances: BTreeMap<String, Instance>,
     /// Asks for a step at once.
-    pub has_work: bool,
+    pub(crate) has_work: bool,
 }
 
 impl Node for Console {
@@ -79,6 +81,15 @@ impl Node for Console {
 }
 
 impl Console {
+    /// Returns the instance of one of the session's own persistent queries.
+    pub fn instance(&self, application: &str) -> Option<&Instance> {
+        self.instances.get(application)
+    }
+
+    /// Creates the clients.
+    ///
+    /// # Errors
+    /// If the login is invalid.
     pub fn new(access: Access) -> Result<Console, OpenError> {
         let config = AdminConfig::from_properties(&access.login)?;
         Ok(Console {
@@ -93,7 +104,7 @@ impl Console {
         })
     }
 
-    pub fn retire_reader(&mut self) {
+    pub(crate) fn retire_reader(&mut self) {
         self.retired = self.reader.take();
     }
 

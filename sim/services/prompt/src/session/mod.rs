@@ -12,13 +12,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use trial_node::{RunMark, Span, Time};
-use trial_remote::RemoteCluster;
-use trial_scenarios::Scenario;
+use trial_node::{Span, Time};
 use trial_sql::{Catalog, Insert, Statement, StatementText};
 use trial_streams::Plan;
 
-use crate::cluster::{Cluster, Real, Simulated};
+use crate::Backend;
 use crate::link::Link;
 use crate::output::ResultWriter;
 use crate::{Error, Format, Terminal};
@@ -76,21 +74,17 @@ pub struct SqlSession {
 }
 
 impl SqlSession {
-    /// Simulates `scenario` up to `at`, by default the end of its load and faults.
+    /// Opens a session on a simulated scenario, and runs that up to `at`, by default the end of its load and faults.
     ///
     /// # Errors
     /// If the scenario cannot run.
-    pub fn simulated(scenario: Scenario, at: Option<Span>, options: Options) -> Result<SqlSession, Error> {
-        let mut catalog = Catalog::default();
-        for known in
-            scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
-        {
-            catalog.adopt(known);
-        }
-        catalog.set_service_id("prompt_");
-
-        let cluster = Simulated::start(scenario, options.seed)?;
-        let mut session = SqlSession::new(Box::new(cluster), catalog, options);
+    pub fn after_scenario(
+        cluster: Box<dyn Backend>,
+        catalog: Catalog,
+        at: Option<Span>,
+        options: Options,
+    ) -> Result<SqlSession, Error> {
+        let mut session = SqlSession::new(cluster, catalog, options);
         match session.run_scenario(at) {
             Err(error) if error.is_out_of_memory() => {
                 let reached = session.link.now();
@@ -107,18 +101,8 @@ impl SqlSession {
         self.link.run_until(Time::ZERO + at.unwrap_or_default())
     }
 
-    /// Opens a session on a real cluster.
-    ///
-    /// # Errors
-    /// If its clients cannot be set up.
-    pub fn connect(cluster: RemoteCluster, options: Options) -> Result<SqlSession, Error> {
-        let mut catalog = Catalog::default();
-        catalog.set_service_id(trial_remote::prefix(RunMark(options.seed)));
-        let cluster = Real::start(cluster, options.seed)?;
-        Ok(SqlSession::new(Box::new(cluster), catalog, options))
-    }
-
-    fn new(cluster: Box<dyn Cluster>, catalog: Catalog, options: Options) -> SqlSession {
+    /// Opens a session that knows the streams and tables of `catalog`.
+    pub fn new(cluster: Box<dyn Backend>, catalog: Catalog, options: Options) -> SqlSession {
         let Options { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } = options;
         SqlSession {
             link: Link { cluster, interrupt, is_closing: false, topics: BTreeMap::new() },

@@ -1,8 +1,8 @@
 //! Starts and stops persistent queries. Each has one instance, in the session's own process.
 
+use crate::Uses;
 use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, transactional_id};
-use trial_remote::Needs;
 use trial_sql::{NewTopic, Query, Source};
 use trial_streams::{PartitionCounts, Plan, TopicKind};
 use trial_workloads::App;
@@ -89,7 +89,7 @@ impl SqlSession {
                 continue;
             }
             let configs = topic.configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
-            missing.push(trial_remote::NewTopic {
+            missing.push(crate::InternalTopic {
                 name: topic.name.clone(),
                 partitions: partitions.cast_signed(),
                 replication_factor: settings.replication_factor,
@@ -97,22 +97,21 @@ impl SqlSession {
             });
         }
 
-        for note in self.link.prepare_application(plan.application_id(), &mut missing)? {
+        for note in self.link.prepare_application(plan.application_id(), &missing)? {
             self.output.warn(&note);
         }
         Ok(())
     }
 
     /// Lists what a query's instance uses, apart from the topics that it creates or writes.
-    fn needs(&self, plan: &Plan) -> Result<Needs, Error> {
+    fn needs(&self, plan: &Plan) -> Result<Uses, Error> {
         let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources).map(|id| plan.topic(*id));
         let external = sources.filter(|topic| topic.kind == TopicKind::External);
         let transactional_id = self.settings()?.exactly_once.then(|| transactional_id(plan, CLIENT_ID));
-        Ok(Needs {
+        Ok(Uses {
             read: external.map(|topic| topic.name.clone()).collect(),
             groups: vec![plan.application_id().to_owned()],
             transactional_ids: Vec::from_iter(transactional_id),
-            ..Needs::default()
         })
     }
 

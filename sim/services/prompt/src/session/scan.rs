@@ -1,7 +1,7 @@
 //! Reads topics for a push query or PRINT, and decides when that ends.
 
+use crate::Uses;
 use trial_node::{Span, Time};
-use trial_remote::Needs;
 
 use super::SqlSession;
 use crate::Error;
@@ -39,7 +39,7 @@ pub(super) trait RecordSink {
 impl SqlSession {
     pub(super) fn scan(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), Error> {
         let read = scan.topics.iter().map(|(topic, _)| topic.clone()).collect();
-        self.link.cluster.check(&Needs { read, ..Needs::default() })?;
+        self.link.cluster.check(&Uses { read, ..Uses::default() })?;
 
         self.settle_writers(scan)?;
         let ends = self.link.end_offsets(&scan.topics)?;
