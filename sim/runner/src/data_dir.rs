@@ -300,7 +300,8 @@ mod tests {
             run.keep_in(&data).expect("the read succeeds");
             run.run_until(run.warm()).expect("the cluster forms");
             run.settle().expect("the run continues");
-            let topics: Vec<String> = run.first_cluster().topics_at_the_end().iter().map(|topic| topic.to_string()).collect();
+            let topics: Vec<String> =
+                run.first_cluster().topics_at_the_end().iter().map(|topic| topic.to_string()).collect();
             let finished = run.finish(&mut |_| ()).expect("the run completes");
             assert_eq!(finished.record.violations, []);
             topics

@@ -83,8 +83,7 @@ fn a_service_that_never_recovers_violates_liveness() {
     let options = ReadOptions { services: Services::built_in().with(Counters), ..ReadOptions::default() };
     let scenario = Scenario::from_toml_with("tickets.toml", &file, &options).unwrap();
 
-    let record =
-        Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
+    let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert_eq!(record.violations[0].property, "liveness");
     assert!(record.violations[0].evidence.iter().any(|line| line == "no counter has answered yet"));
 }

@@ -121,10 +121,11 @@ impl Server {
                 (self.terminating, self.start_at, self.stop_at) = (true, Time::ZERO, Some(now.mono));
             }
             Input::Timeout => self.wake(now, io),
-            Input::Request { conn, request } => match pull::respond(&self.instances, &request) {
-                Some(response) => io.respond(conn, response),
-                None => io.close(conn),
-            },
+            Input::HttpRequest { conn, request } => {
+                io.http_respond(conn, pull::respond(&self.instances, &request))
+            }
+            // A Kafka client has the wrong port.
+            Input::Request { conn, .. } => io.close(conn),
             input => {
                 let owner =
                     conn_of(&input).and_then(|conn| self.instances.iter_mut().find(|it| it.owns(conn)));

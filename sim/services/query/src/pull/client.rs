@@ -75,11 +75,10 @@ pub(crate) struct PullClient {
 
 impl PullClient {
     pub fn new(config: PullConfig) -> PullClient {
-        let (next_at, stats) = (config.start_at, PullStats::default());
         PullClient {
+            next_at: config.start_at,
             config,
-            stats,
-            next_at,
+            stats: PullStats::default(),
             answered_at: None,
             request: None,
             tried: Vec::new(),
@@ -107,15 +106,16 @@ impl PullClient {
             (Input::Timeout, None) if is_due => self.next_at = now + self.config.every,
             (Input::Timeout, Some((own, _))) if is_due => io.close(own),
             (Input::Connected { conn }, Some((own, _))) if *conn == own => {
-                return io.request(own, super::request(&self.config));
+                return io.http_request(own, super::request(&self.config));
             }
-            (Input::Response { conn, response }, Some((own, _))) if *conn == own => {
+            (Input::HttpResponse { conn, response }, Some((own, _))) if *conn == own => {
                 io.close(own);
                 super::answers(response).into_iter().for_each(|answers| self.merge(answers));
             }
             (Input::Closed { conn, .. }, Some((own, _))) if *conn == own => {}
             _ => return,
         }
+
         match self.next_host().cloned() {
             Some(host) => {
                 self.request = Some((io.connect(Endpoint::new(host.clone(), QUERY_PORT)), now + TIMEOUT));

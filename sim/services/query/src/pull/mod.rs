@@ -1,16 +1,14 @@
 //! Interactive queries over the network (KIP-67, KIP-535).
 //!
-//! Kafka Streams leaves the transport to the application. Nodes can only exchange Kafka's messages, so a lookup
-//! travels as SaslAuthenticate, whose request and response are opaque bytes. No broker ever sees one.
+//! Kafka Streams leaves the transport to the application, which is usually HTTP. So it is here; the bodies are
+//! in a private encoding, since only instances and their clients read them.
 
 mod client;
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use trial_node::{Request, Response};
 use trial_streams::{Context, Record, StoreId, Task, Value, Window};
-use trial_wire::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
-use trial_wire::{RequestKind, ResponseKind, StrBytes};
+use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
 
 use crate::Instance;
 use crate::encoding::{decode, encode};
@@ -18,8 +16,16 @@ use crate::encoding::{decode, encode};
 pub(crate) use client::{ActiveAnswer, PullClient};
 pub use client::{PullConfig, PullStats};
 
-/// The application, the store and the keys.
-type Lookup = (String, String, Option<Vec<WireValue>>);
+const PATH: &str = "/query";
+
+/// The body of a request.
+#[derive(Serialize, Deserialize)]
+struct Lookup {
+    application: String,
+    store: String,
+    /// `None` for all.
+    keys: Option<Vec<WireValue>>,
+}
 
 /// One instance's answer for one partition of a store.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -43,31 +49,28 @@ pub(crate) fn rows(task: &Task, store: StoreId, keys: Option<&[Value]>) -> Vec<R
     }
 }
 
-fn request(config: &PullConfig) -> Request {
+fn request(config: &PullConfig) -> HttpRequest {
     let keys = config.keys.as_ref().map(|keys| keys.iter().cloned().map(WireValue).collect());
-    let lookup: Lookup = (config.application.clone(), config.store.clone(), keys);
-    let body = SaslAuthenticateRequest::default().with_auth_bytes(encode(&lookup));
-    Request { correlation_id: 0, api_version: 0, client_id: StrBytes::default(), body: Box::new(body.into()) }
+    let lookup = Lookup { application: config.application.clone(), store: config.store.clone(), keys };
+    HttpRequest::new(Method::POST, PATH, encode(&lookup))
 }
 
-/// Returns `None` if the request is not a lookup that one of the instances can answer.
-pub(crate) fn respond(instances: &[Instance], request: &Request) -> Option<Response> {
-    let RequestKind::SaslAuthenticate(body) = &*request.body else { return None };
-    let (application, store, keys): Lookup = decode(&body.auth_bytes)?;
+pub(crate) fn respond(instances: &[Instance], request: &HttpRequest) -> HttpResponse {
+    let is_lookup = request.method == Method::POST && request.target == PATH;
+    let Some(Lookup { application, store, keys }) = decode(&request.body).filter(|_| is_lookup) else {
+        return HttpResponse::new(StatusCode::BAD_REQUEST, "");
+    };
+
     let keys = keys.map(|keys| Vec::from_iter(keys.into_iter().map(|key| key.0)));
-    let instance = instances.iter().find(|instance| instance.config.plan.application_id() == application)?;
-    let body = SaslAuthenticateResponse::default()
-        .with_auth_bytes(encode(&instance.answer(&store, keys.as_deref())?));
-    Some(Response {
-        correlation_id: request.correlation_id,
-        api_version: request.api_version,
-        body: Box::new(body.into()),
-    })
+    let instance = instances.iter().find(|instance| instance.config.plan.application_id() == application);
+    match instance.and_then(|instance| instance.answer(&store, keys.as_deref())) {
+        Some(answers) => HttpResponse::new(StatusCode::OK, encode(&answers)),
+        None => HttpResponse::new(StatusCode::SERVICE_UNAVAILABLE, ""),
+    }
 }
 
-fn answers(response: &Response) -> Option<Vec<PartitionAnswer>> {
-    let ResponseKind::SaslAuthenticate(body) = &*response.body else { return None };
-    decode(&body.auth_bytes)
+fn answers(response: &HttpResponse) -> Option<Vec<PartitionAnswer>> {
+    decode(&response.body).filter(|_| response.status == StatusCode::OK)
 }
 
 struct WireValue(Value);
