@@ -6,8 +6,6 @@ use trial_workloads::{Lifetime, Pace, ProduceEntry, Rate, Workload};
 
 use crate::load::{Group, Load, Topic};
 
-pub use trial_scenarios::write::ClusterSpec as Cluster; // SHIM
-
 /// A scenario whose load cannot be measured.
 #[derive(Debug, thiserror::Error)]
 pub enum LoadError {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_reports::{SHARE, Setting};
+use trial_reports::{BenchSetting, SHARE};
 use trial_scenarios::Machine;
 use trial_scenarios::secret::{HIDDEN, Mask, is_secret};
 
@@ -32,7 +32,7 @@ const CONSUMER: [(&str, &str); 6] = [
 ];
 
 /// Lists the settings of simulated machines.
-pub fn of_machines(machine: &Machine, zones: u32) -> Vec<Setting> {
+pub fn of_machines(machine: &Machine, zones: u32) -> Vec<BenchSetting> {
     let text = |value: toml::Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let mut given: Properties = machine.given().into_iter().map(|(key, value)| (key, text(value))).collect();
     given.insert("zones".to_owned(), zones.to_string());
@@ -42,7 +42,7 @@ pub fn of_machines(machine: &Machine, zones: u32) -> Vec<Setting> {
 }
 
 /// Lists the settings of `loads`, explicit ones first.
-pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec<Setting> {
+pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec<BenchSetting> {
     let mut settings = Vec::new();
     let many = loads.len() > 1;
     let named =
@@ -87,8 +87,8 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
     settings
 }
 
-fn add(settings: &mut Vec<Setting>, of: &str, given: &Properties, defaults: &[(&str, &str)]) {
-    let setting = |name: &str, value: &str, given| Setting {
+fn add(settings: &mut Vec<BenchSetting>, of: &str, given: &Properties, defaults: &[(&str, &str)]) {
+    let setting = |name: &str, value: &str, given| BenchSetting {
         of: of.to_owned(),
         name: name.to_owned(),
         // Reports get shared, so hide secrets.

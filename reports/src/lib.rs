@@ -21,6 +21,3 @@ pub use file::ReportError;
 pub use run::*;
 pub use typed::{Subject, TypedFacts, ViolationFacts};
 pub use words::spreadsheet_text;
-
-// SHIM
-pub use layout::aligned;

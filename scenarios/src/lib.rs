@@ -31,7 +31,7 @@ pub mod write;
 
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting};
-pub use check::{KnownNames, log_dirs};
+pub use check::{KnownNames, Mistake, log_dirs};
 pub use checkers::{all_properties, property_named};
 pub use corpus::CorpusError;
 pub use machines::Machine;
@@ -39,7 +39,6 @@ pub use plan::OUTSIDE;
 pub use read::{ReadOptions, ScenarioError};
 pub use scenario::Scenario;
 pub use services::{DeployedService, Services};
-pub use tables::admin as operate; // SHIM
 pub use tables::admin::{self, AdminEntry};
 pub use tables::cluster::Cluster;
 pub use tables::expect::{CheckerSelection, Expect, ExpectedPipeline};

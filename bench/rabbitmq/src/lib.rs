@@ -23,7 +23,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use trial_bench::load::Load;
 use trial_bench::question::{BenchAnswer, BenchQuestion};
 use trial_bench::session::{ProgressListener, Timing};
-use trial_reports::Setting as Shown;
+use trial_reports::BenchSetting as Shown;
 
 pub use address::{Address, AddressError, AddressOption};
 pub use error::RabbitError;

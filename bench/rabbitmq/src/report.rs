@@ -2,15 +2,15 @@
 
 use trial_bench::load::Load;
 use trial_bench::question::BenchAnswer;
-use trial_reports::{BenchRun, Setting};
+use trial_reports::{BenchRun, BenchSetting};
 use trial_workloads::Keys;
 
 use super::address::Address;
 use super::topology::{Topology, kafka_only_settings};
 
 /// Lists the effective settings, explicit ones first.
-pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<Setting> {
-    let setting = |of: &str, name: &str, value: String, given: bool| Setting {
+pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<BenchSetting> {
+    let setting = |of: &str, name: &str, value: String, given: bool| BenchSetting {
         of: of.to_owned(),
         name: name.to_owned(),
         value,

@@ -1,6 +1,6 @@
 //! Runs cheaper and safer neighbours of the answer.
 
-use trial_reports::size::{Alternative, State};
+use trial_reports::size::{Alternative, ClusterHealth};
 use trial_wire::Compression;
 
 use super::candidate::{Candidate, Tuning};
@@ -162,12 +162,16 @@ fn neighbours(question: &SizeQuestion, chosen: &Candidate) -> Vec<(&'static str,
         (it.pins.disk_bytes, it.pins.hardware) = Default::default();
     });
 
-    add(searched && goal.survive != State::Healthy, "cheaper: survives no failure, no headroom", &|it| {
-        it.goal.survive = State::Healthy;
-        it.goal.headroom = 0.0;
-    });
-    add(searched && goal.survive != State::ZoneDown, "safer: survives a zone", &|it| {
-        it.goal.survive = State::ZoneDown;
+    add(
+        searched && goal.survive != ClusterHealth::Healthy,
+        "cheaper: survives no failure, no headroom",
+        &|it| {
+            it.goal.survive = ClusterHealth::Healthy;
+            it.goal.headroom = 0.0;
+        },
+    );
+    add(searched && goal.survive != ClusterHealth::ZoneDown, "safer: survives a zone", &|it| {
+        it.goal.survive = ClusterHealth::ZoneDown;
     });
     let chose_codec = codec != Compression::None && !pins.configs.producer.contains_key("compression.type");
     add(chose_codec, "safer: if the records do not compress", &|it| use_codec(it, Compression::None));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_bench::load::Properties;
-use trial_reports::size::{Run, SCHEMA, SizeRecord, State, Verdict};
+use trial_reports::size::{ClusterHealth, GoalVerdict, SCHEMA, SizeRecord, SizingRun};
 
 use super::candidate::Candidate;
 use super::error::{Result, SizeError};
@@ -62,9 +62,9 @@ fn choose(lab: &mut Lab<'_>, search: &mut CandidateSearch) -> Result<Candidate> 
 }
 
 /// Runs the peak load in each state. After an interruption, returns the runs that had finished, if any.
-fn at_peak(lab: &Lab<'_>, chosen: &Candidate) -> Result<Vec<Run>> {
+fn at_peak(lab: &Lab<'_>, chosen: &Candidate) -> Result<Vec<SizingRun>> {
     let states = lab.question.states();
-    let at = |state: &State| chosen.at(*state, lab.question.demand.rate);
+    let at = |state: &ClusterHealth| chosen.at(*state, lab.question.demand.rate);
     let ran = lab.in_parallel(&states, |state| {
         lab.supervisor.say(&format!("running the peak load with {}", state.describe()));
         lab.run(&at(state))
@@ -87,7 +87,7 @@ fn study(lab: &Lab<'_>, chosen: &Candidate, search: &CandidateSearch, record: &m
     let survive = lab.question.goal.survive;
     let peak = record.rate;
     lab.supervisor.say("raising the load");
-    let mut states = vec![State::Healthy, survive];
+    let mut states = vec![ClusterHealth::Healthy, survive];
     states.dedup();
     let rates = [peak / 4.0, peak, question.target_rate()];
     record.curves = lab.in_parallel(&states, |state| capacity::curve(lab, chosen, *state, &rates))?;
@@ -113,18 +113,21 @@ fn study_outages(
     search: &CandidateSearch,
     record: &mut SizeRecord,
 ) -> Result<()> {
-    let carried = record.runs.iter().skip(1).filter(|run| run.verdict != Verdict::Overloaded);
+    let carried = record.runs.iter().skip(1).filter(|run| run.verdict != GoalVerdict::Overloaded);
     record.restores = lab.in_parallel(&carried.map(|run| run.state).collect::<Vec<_>>(), |state| {
         let known = search.restore.clone().filter(|restore| restore.run.state == *state);
         known.map_or_else(|| restore::unthrottled(lab, chosen, *state), Ok)
     })?;
-    let too_slow =
-        record.restores.iter().rfind(|at| at.run.verdict == Verdict::TooSlow && at.gain_bytes_per_s > 0.0);
+    let too_slow = record
+        .restores
+        .iter()
+        .rfind(|at| at.run.verdict == GoalVerdict::TooSlow && at.gain_bytes_per_s > 0.0);
     // A throttle cannot meet a goal that the cluster misses anyway.
-    if let Some(worst) = too_slow.filter(|_| record.runs.iter().all(|run| run.verdict == Verdict::Holds)) {
+    if let Some(worst) = too_slow.filter(|_| record.runs.iter().all(|run| run.verdict == GoalVerdict::Holds))
+    {
         record.restores.push(restore::throttled(lab, chosen, worst)?);
     }
-    if lab.question.goal.survive != State::Healthy {
+    if lab.question.goal.survive != ClusterHealth::Healthy {
         record.interruption = Some(interruption::measure(lab, chosen)?);
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! Rules out clusters by arithmetic, before any run.
 
-use trial_reports::size::State;
+use trial_reports::size::ClusterHealth;
 use trial_scenarios::machines::{MachineType, VolumeType};
 use trial_wire::Compression;
 
@@ -77,7 +77,7 @@ pub(super) fn volumes<'a>(question: &'a SizeQuestion, machine: &MachineType) -> 
 
 /// The numbers of brokers to consider, in rising order. All zones get the same number.
 pub(super) fn broker_counts(SizeQuestion { demand, goal, pins, .. }: &SizeQuestion) -> Vec<u32> {
-    let quorum = if goal.survive == State::Healthy { 1 } else { 3 };
+    let quorum = if goal.survive == ClusterHealth::Healthy { 1 } else { 3 };
     let fewest = demand.replication_factor.max(quorum).next_multiple_of(demand.zones);
     let range = pins.brokers.map_or(fewest..=BROKERS_MAX, |brokers| brokers..=brokers);
     range.step_by(demand.zones as usize).collect()
@@ -101,7 +101,7 @@ pub(super) fn broken(question: &SizeQuestion, candidate: &Candidate) -> Option<B
 
 /// The rate that would fill network, disks, cores or producers even if the load were as even as the replicas
 /// allow.
-pub(super) fn ceiling(question: &SizeQuestion, candidate: &Candidate, state: State) -> f64 {
+pub(super) fn ceiling(question: &SizeQuestion, candidate: &Candidate, state: ClusterHealth) -> f64 {
     let Candidate { hardware, brokers, tuning, .. } = candidate;
     let up = f64::from(brokers - question.lost(state, *brokers));
     let copies = f64::from(question.demand.replication_factor) * up / f64::from(*brokers);

@@ -3,7 +3,7 @@
 use trial_bench::load::Load;
 use trial_bench::miniature::Miniature;
 use trial_client::producer::ProducerConfig;
-use trial_reports::size::Cluster;
+use trial_reports::size::SizedCluster;
 use trial_reports::words::bytes_rate;
 use trial_scenarios::machines::{MachineType, Volume, VolumeType};
 use trial_text::format::bytes;
@@ -249,11 +249,11 @@ impl Candidate {
         Candidate { partitions: self.partitions, ..self.with_brokers(&question, self.brokers) }
     }
 
-    pub fn describe(&self, question: &SizeQuestion) -> Cluster {
+    pub fn describe(&self, question: &SizeQuestion) -> SizedCluster {
         let volume = self.volume_type.as_ref().map(|kind| kind.name.clone());
         let mut parts = question.pins.hardware.reached_by(&self.hardware).describe();
         parts.push(format!("{} {}", bytes(self.disk_bytes), volume.as_deref().unwrap_or("local")));
-        Cluster {
+        SizedCluster {
             name: format!("{} x {} ({})", self.brokers, self.machine.name, parts.join(", ")),
             machine: self.machine.name.clone(),
             brokers: self.brokers,

@@ -1,6 +1,6 @@
 //! Finds the highest load at which a candidate meets the goal.
 
-use trial_reports::size::{LoadCurve, Run, State, Verdict};
+use trial_reports::size::{ClusterHealth, GoalVerdict, LoadCurve, SizingRun};
 
 use super::bounds::ceiling;
 use super::candidate::Candidate;
@@ -15,9 +15,14 @@ const RUNS_MAX: usize = 12;
 const FAILURES_MAX: usize = 4;
 
 /// Runs `candidate` at the `first` rates, then at rates that close in on its capacity.
-pub(super) fn curve(lab: &Lab<'_>, candidate: &Candidate, state: State, first: &[f64]) -> Result<LoadCurve> {
+pub(super) fn curve(
+    lab: &Lab<'_>,
+    candidate: &Candidate,
+    state: ClusterHealth,
+    first: &[f64],
+) -> Result<LoadCurve> {
     let ceiling = ceiling(&lab.question, candidate, state);
-    let mut runs = Vec::<Run>::new();
+    let mut runs = Vec::<SizingRun>::new();
     let mut first = first.iter().copied();
     while let Some(rate) = first.next().or_else(|| next_rate(&runs, ceiling)) {
         runs.push(lab.run(&candidate.at(state, rate))?.run);
@@ -28,14 +33,14 @@ pub(super) fn curve(lab: &Lab<'_>, candidate: &Candidate, state: State, first: &
 }
 
 /// The highest run that holds, and the run above it. `runs` are ordered by rate.
-pub(super) fn bracket(runs: &[Run]) -> (Option<&Run>, Option<&Run>) {
-    match runs.iter().rposition(|run| run.verdict == Verdict::Holds) {
+pub(super) fn bracket(runs: &[SizingRun]) -> (Option<&SizingRun>, Option<&SizingRun>) {
+    match runs.iter().rposition(|run| run.verdict == GoalVerdict::Holds) {
         Some(holds) => (runs.get(holds), runs.get(holds + 1)),
         None => (None, runs.first()),
     }
 }
 
-fn next_rate(runs: &[Run], ceiling: f64) -> Option<f64> {
+fn next_rate(runs: &[SizingRun], ceiling: f64) -> Option<f64> {
     // The load that an overloaded cluster carries is a good guess at its capacity.
     let below = |guess: f64| guess * 0.94;
     let above = |guess: f64| guess * 1.05;

@@ -2,7 +2,7 @@
 
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
-use trial_reports::size::{State, duration};
+use trial_reports::size::{ClusterHealth, duration};
 use trial_wire::batch::{HEADER_LEN, RECORD_OVERHEAD_MAX};
 
 use super::candidate::{Candidate, Tuning};
@@ -99,7 +99,7 @@ impl SizeQuestion {
         let copies = self.demand.replication_factor;
         let survive = self.goal.survive;
         require(
-            survive != State::ZoneDown || self.demand.zones >= 3,
+            survive != ClusterHealth::ZoneDown || self.demand.zones >= 3,
             "with fewer than 3 zones, losing one can take the majority of the controllers with it",
             "use --zones 3 or --survive broker",
         )?;
@@ -127,7 +127,7 @@ impl SizeQuestion {
             "raise --brokers or lower --replication-factor",
         )?;
         require(
-            survive == State::Healthy || brokers >= CONTROLLERS,
+            survive == ClusterHealth::Healthy || brokers >= CONTROLLERS,
             &format!("with {with}, the controllers of {brokers} nodes have no majority"),
             "raise --brokers, or ask for less with --survive",
         )?;

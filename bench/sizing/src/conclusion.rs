@@ -1,6 +1,6 @@
 //! Decides whether the goal is met, and says so in words.
 
-use trial_reports::size::{Run, SizeRecord, State, Verdict, dollars, duration};
+use trial_reports::size::{ClusterHealth, GoalVerdict, SizeRecord, SizingRun, dollars, duration};
 use trial_text::format::{bytes, counted, span};
 use trial_wire::Compression;
 
@@ -54,19 +54,19 @@ fn concession(asked: &SizeQuestion, eased: &SizeQuestion, record: &SizeRecord) -
 }
 
 /// The run with every limit raised, if even that and all alternatives are too slow for the asked load.
-fn out_of_reach(record: &SizeRecord) -> Option<&Run> {
+fn out_of_reach(record: &SizeRecord) -> Option<&SizingRun> {
     let raised = record.limits.iter().filter_map(|limit| limit.raised.as_ref());
     let mut tried = raised.clone().chain(record.alternatives.iter().map(|other| &other.run));
-    let is_hopeless = !record.interrupted && tried.all(|run| run.verdict != Verdict::Holds);
+    let is_hopeless = !record.interrupted && tried.all(|run| run.verdict != GoalVerdict::Holds);
     raised
         .clone()
         .next_back()
-        .filter(|best| is_hopeless && best.verdict == Verdict::TooSlow && best.rate <= record.rate)
+        .filter(|best| is_hopeless && best.verdict == GoalVerdict::TooSlow && best.rate <= record.rate)
 }
 
 /// The way in which the cluster misses the goal.
 fn shortfall(question: &SizeQuestion, record: &SizeRecord) -> Option<String> {
-    if let Some(run) = record.runs.iter().find(|run| run.verdict != Verdict::Holds) {
+    if let Some(run) = record.runs.iter().find(|run| run.verdict != GoalVerdict::Holds) {
         return Some(format!("with {} it {}", run.state.describe(), record.outcome(run)));
     }
     if let Some(space) = record.space_headroom.filter(|space| *space < 0.0) {
@@ -108,7 +108,7 @@ fn sentence(
     if let Some(shortfall) = shortfall {
         return format!("{text} misses the goal: {shortfall}.");
     }
-    let was_run = |state: &State| record.runs.iter().any(|run| run.state == *state);
+    let was_run = |state: &ClusterHealth| record.runs.iter().any(|run| run.state == *state);
     if let Some(open) = question.states().into_iter().find(|state| !was_run(state)) {
         let load = record.load(record.rate);
         let state = record.runs[0].state.describe();
@@ -151,7 +151,7 @@ fn next_step(record: &SizeRecord) -> Option<String> {
         text += &format!(" With tuned settings, the goal is met with headroom by {}.", resized.join(" or "));
     }
 
-    let holding = record.alternatives.iter().filter(|other| other.run.verdict == Verdict::Holds);
+    let holding = record.alternatives.iter().filter(|other| other.run.verdict == GoalVerdict::Holds);
     let priced = holding.filter_map(|other| Some((other.cluster.usd_per_month?, &other.change)));
     let cheapest = priced.min_by(|a, b| a.0.total_cmp(&b.0));
     let cheapest = cheapest.filter(|(usd, _)| !record.met || Some(*usd) < record.cluster.usd_per_month);

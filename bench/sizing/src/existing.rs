@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_bench::load::Properties;
 use trial_node::Span;
 use trial_remote::{LogDir, LogExtents, Survey, TopicInfo};
-use trial_reports::size::State;
+use trial_reports::size::ClusterHealth;
 use trial_text::format::listed;
 
 use super::candidate::{REPLICA_SELECTOR, SOCKET_BUFFERS};
@@ -181,7 +181,7 @@ impl Existing {
         let mut defects = Vec::new();
         let given = |configs: &Properties| configs.get(MIN_INSYNC)?.parse().ok();
         let given = given(&pins.configs.topic).or(given(&pins.configs.broker));
-        let same_zones = goal.survive == State::ZoneDown && demand.zones == self.zones;
+        let same_zones = goal.survive == ClusterHealth::ZoneDown && demand.zones == self.zones;
 
         let stopped =
             self.written.iter().filter_map(|Replication { topic, replicas, in_one_zone, min_insync }| {

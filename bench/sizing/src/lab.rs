@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use trial_reports::size::{Run, State};
+use trial_reports::size::{ClusterHealth, SizingRun};
 use trial_world::{Resource, StallKind};
 
 use super::candidate::Candidate;
@@ -25,13 +25,13 @@ pub trait Supervisor: Sync {
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Experiment {
     pub rate: f64,
-    pub state: State,
+    pub state: ClusterHealth,
     pub candidate: Candidate,
 }
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct ExperimentResult {
-    pub run: Run,
+    pub run: SizingRun,
     /// The resources in use, the likeliest limit first.
     pub suspects: Vec<Resource>,
     /// The stalls that make the run too slow, if it would hold without any. They do not show in the utilization.
@@ -46,7 +46,7 @@ pub(super) struct Lab<'a> {
 }
 
 impl Candidate {
-    pub fn at(&self, state: State, rate: f64) -> Experiment {
+    pub fn at(&self, state: ClusterHealth, rate: f64) -> Experiment {
         Experiment { candidate: self.clone(), state, rate }
     }
 }

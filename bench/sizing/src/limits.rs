@@ -1,6 +1,6 @@
 //! Names the limits of a cluster by experiment: a suspect counts only if raising it mends a run that failed.
 
-use trial_reports::size::{Limit, LoadCurve, Run, Verdict};
+use trial_reports::size::{CapacityLimit, GoalVerdict, LoadCurve, SizingRun};
 use trial_text::format::bytes;
 use trial_world::Resource;
 
@@ -28,7 +28,7 @@ pub(super) fn find(
     lab: &Lab<'_>,
     candidate: &Candidate,
     first: &LoadCurve,
-    found: &mut Vec<Limit>,
+    found: &mut Vec<CapacityLimit>,
 ) -> Result<()> {
     let peak = lab.question.target_rate();
     let mut candidate = candidate.clone();
@@ -42,7 +42,7 @@ pub(super) fn find(
 
         let Some((remedy, run)) = remedy else { break };
         candidate = remedy.candidate.clone();
-        if loads.capacity >= peak || run.verdict == Verdict::Holds {
+        if loads.capacity >= peak || run.verdict == GoalVerdict::Holds {
             if found.len() > 1 {
                 break;
             }
@@ -60,7 +60,7 @@ pub(super) fn find(
 }
 
 /// Adds a limit. If it is the last one again, it only updates the remedy that reaching the `peak` takes.
-fn note(found: &mut Vec<Limit>, limit: Limit, peak: f64) {
+fn note(found: &mut Vec<CapacityLimit>, limit: CapacityLimit, peak: f64) {
     match found.last_mut().filter(|last| last.key == limit.key) {
         None => found.push(limit),
         Some(last) if limit.capacity < peak && limit.raised.is_some() => {
@@ -77,7 +77,7 @@ fn failing_experiment(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve) -
     let peak = lab.question.target_rate();
     for rate in [if loads.capacity < peak { peak } else { loads.capacity * BEYOND }, fails.rate] {
         let experiment = candidate.at(loads.state, rate);
-        if lab.run(&experiment)?.run.verdict != Verdict::Holds {
+        if lab.run(&experiment)?.run.verdict != GoalVerdict::Holds {
             return Ok(Some(experiment));
         }
     }
@@ -85,7 +85,11 @@ fn failing_experiment(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve) -
 }
 
 /// Repeats a failing experiment with one suspect raised at a time, until one mends it.
-fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit, Option<(Remedy, Run)>)> {
+fn confirm(
+    lab: &Lab<'_>,
+    failing: &Experiment,
+    capacity: f64,
+) -> Result<(CapacityLimit, Option<(Remedy, SizingRun)>)> {
     let before = lab.run(failing)?;
     let mut suspects = remedies(&lab.question, &failing.candidate, &before)?;
     // Above the ceiling, only a change that lifts it can help, however busy the connections look.
@@ -102,7 +106,7 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
     for (n, remedy) in suspects.iter().enumerate() {
         let run = lab.run_ahead(repeat(remedy), suspects[n + 1..].iter().map(repeat))?.run;
         let gain = improvement(&before.run, &run);
-        if run.verdict == Verdict::Holds {
+        if run.verdict == GoalVerdict::Holds {
             best = Some((remedy.clone(), run));
             break;
         } else if gain < GAIN_MIN {
@@ -116,7 +120,7 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
         if n == 1 && best.is_none() {
             let both = suspects[0].and(remedy.bottleneck, &lab.question, &before.run)?;
             let run = lab.run(&repeat(&both))?.run;
-            if run.verdict == Verdict::Holds || improvement(&before.run, &run) >= GAIN_MIN {
+            if run.verdict == GoalVerdict::Holds || improvement(&before.run, &run) >= GAIN_MIN {
                 best = Some((both, run));
                 ruled_out = Vec::new();
                 break;
@@ -125,7 +129,7 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
     }
 
     let named = best.as_ref().map_or(&suspects[0], |(remedy, _)| remedy);
-    let limit = Limit {
+    let limit = CapacityLimit {
         before: Some(before.run),
         raised: best.as_ref().map(|(_, run)| run.clone()),
         ruled_out,
@@ -135,7 +139,7 @@ fn confirm(lab: &Lab<'_>, failing: &Experiment, capacity: f64) -> Result<(Limit,
 }
 
 /// Names the other hardware that would be full first if its use grew in step with the load.
-fn extrapolate(lab: &Lab<'_>, raised: &Remedy, run: &Run) -> Result<Limit> {
+fn extrapolate(lab: &Lab<'_>, raised: &Remedy, run: &SizingRun) -> Result<CapacityLimit> {
     let used = |resource: &Resource| run.used_permille.get(resource.key()).copied().unwrap_or(0).max(1);
     let hardware = [Resource::Cores, Resource::NetworkIn, Resource::NetworkOut, Resource::DiskBytes];
     let others = hardware.into_iter().filter(|at| Bottleneck::behind(*at)[0] != raised.bottleneck);
@@ -144,19 +148,19 @@ fn extrapolate(lab: &Lab<'_>, raised: &Remedy, run: &Run) -> Result<Limit> {
     Ok(unconfirmed(&remedy, run.rate * 1_000.0 / used(&busiest) as f64))
 }
 
-fn unconfirmed(remedy: &Remedy, capacity: f64) -> Limit {
+fn unconfirmed(remedy: &Remedy, capacity: f64) -> CapacityLimit {
     let (key, what) = remedy.bottleneck.names();
-    Limit {
+    CapacityLimit {
         key: key.to_owned(),
         what: what.to_owned(),
         capacity,
         remedy: remedy.change.clone(),
-        ..Limit::default()
+        ..CapacityLimit::default()
     }
 }
 
 /// The share by which `after` is better: in p99 if both carry the load, or else in the load carried.
-fn improvement(before: &Run, after: &Run) -> f64 {
+fn improvement(before: &SizingRun, after: &SizingRun) -> f64 {
     match (before.p99_ns, after.p99_ns) {
         (Some(before), Some(after)) => 1.0 - after as f64 / before as f64,
         (None, Some(_)) => (after.carried / before.carried.max(1.0) - 1.0).max(GAIN_MIN),
@@ -166,7 +170,11 @@ fn improvement(before: &Run, after: &Run) -> f64 {
 
 /// Disk space, if it runs out before anything else does. Simulated disks never fill up, so the limit is
 /// computed. Then the cluster is run with larger disks, at a load that the given ones have no room for.
-pub(super) fn disk_space(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve) -> Result<Option<Limit>> {
+pub(super) fn disk_space(
+    lab: &Lab<'_>,
+    candidate: &Candidate,
+    loads: &LoadCurve,
+) -> Result<Option<CapacityLimit>> {
     let question = &lab.question;
     let Some(capacity) = candidate.space_capacity(question).filter(|rate| *rate < loads.capacity) else {
         return Ok(None);
@@ -174,13 +182,13 @@ pub(super) fn disk_space(lab: &Lab<'_>, candidate: &Candidate, loads: &LoadCurve
     let rate = (capacity * BEYOND).max(question.target_rate()).min(loads.capacity);
     let larger =
         candidate.with_disks(question, candidate.disk_bytes.saturating_mul((rate / capacity).ceil() as u64));
-    Ok(Some(Limit {
+    Ok(Some(CapacityLimit {
         key: "disk_space".to_owned(),
         what: "disk space".to_owned(),
         capacity,
         remedy: format!("disks of {} (or a shorter retention)", bytes(larger.disk_bytes)),
         raised: Some(lab.run(&larger.at(loads.state, rate))?.run),
         raised_disk_bytes: Some(larger.disk_bytes),
-        ..Limit::default()
+        ..CapacityLimit::default()
     }))
 }

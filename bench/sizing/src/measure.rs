@@ -2,7 +2,7 @@
 
 use trial_bench::limits;
 use trial_node::Span;
-use trial_reports::size::{Run, Verdict};
+use trial_reports::size::{GoalVerdict, SizingRun};
 use trial_reports::{BenchInterval, BenchRun};
 use trial_world::Resource;
 
@@ -71,14 +71,14 @@ impl Rig<'_> {
     }
 
     /// Summarizes a measurement in which the load was carried.
-    pub fn judge(&self, measured: &BenchRun, latencies: &Latencies) -> Run {
+    pub fn judge(&self, measured: &BenchRun, latencies: &Latencies) -> SizingRun {
         if measured.loads[0].produce.count() == 0 {
             return self.overloaded(measured, 0.0);
         }
         let p99 = latencies.quantile(0.99);
         let too_slow = self.lab.question.goal.p99.is_some_and(|goal| p99 > goal.0);
-        Run {
-            verdict: if too_slow { Verdict::TooSlow } else { Verdict::Holds },
+        SizingRun {
+            verdict: if too_slow { GoalVerdict::TooSlow } else { GoalVerdict::Holds },
             p50_ns: Some(latencies.quantile(0.5)),
             p99_ns: Some(p99),
             ..self.overloaded(measured, 1.0)
@@ -86,13 +86,13 @@ impl Rig<'_> {
     }
 
     /// Summarizes a measurement in which only `share` of the load was carried.
-    fn overloaded(&self, measured: &BenchRun, share: f64) -> Run {
+    fn overloaded(&self, measured: &BenchRun, share: f64) -> SizingRun {
         let used = limits::ranked(measured).into_iter().map(|at| (at.resource.key().to_owned(), at.permille));
-        Run {
+        SizingRun {
             state: self.experiment.state,
             rate: self.experiment.rate,
             carried: self.experiment.rate * share,
-            verdict: Verdict::Overloaded,
+            verdict: GoalVerdict::Overloaded,
             p50_ns: None,
             p99_ns: None,
             used_permille: used.collect(),

@@ -1,6 +1,6 @@
 //! The monthly bill of a cluster.
 
-use trial_reports::size::Cost;
+use trial_reports::size::CostItem;
 use trial_reports::words::bytes_rate;
 use trial_scenarios::machines::HOURS_PER_MONTH;
 use trial_text::format::bytes;
@@ -11,18 +11,18 @@ use super::question::SizeQuestion;
 const GIB: f64 = (1u64 << 30) as f64;
 
 /// Lists the items of the bill, the largest first. Empty if the machine has no price.
-pub(super) fn bill(question: &SizeQuestion, candidate: &Candidate) -> Vec<Cost> {
+pub(super) fn bill(question: &SizeQuestion, candidate: &Candidate) -> Vec<CostItem> {
     let Candidate { machine, brokers, .. } = candidate;
     let Some(hourly) = machine.usd_per_hour else { return Vec::new() };
     let mut items = traffic(question, candidate);
-    items.push(Cost {
+    items.push(CostItem {
         item: "machines".to_owned(),
         basis: format!("{brokers} x ${hourly} an hour"),
         usd_per_month: f64::from(*brokers) * hourly * HOURS_PER_MONTH,
     });
     items.extend(candidate.volume.iter().map(|volume| {
         let speed = bytes_rate(volume.device.bytes.per_s as f64);
-        Cost {
+        CostItem {
             item: "volumes".to_owned(),
             basis: format!("{brokers} x {} of {} at {speed}", bytes(volume.bytes), volume.name),
             usd_per_month: f64::from(*brokers) * volume.usd_per_month,
@@ -43,7 +43,7 @@ pub(super) fn rank(question: &SizeQuestion, candidate: &Candidate) -> (u64, u32)
 }
 
 /// Prices the bytes that cross zones when clients, leaders and replicas are spread evenly.
-fn traffic(SizeQuestion { demand, .. }: &SizeQuestion, candidate: &Candidate) -> Vec<Cost> {
+fn traffic(SizeQuestion { demand, .. }: &SizeQuestion, candidate: &Candidate) -> Vec<CostItem> {
     let zones = demand.zones;
     let copies = demand.replication_factor;
     let outside = |served: u32| f64::from(zones.saturating_sub(served)) / f64::from(zones);
@@ -55,7 +55,7 @@ fn traffic(SizeQuestion { demand, .. }: &SizeQuestion, candidate: &Candidate) ->
     ];
     let produced = demand.rate * demand.average_share * candidate.tuning.stored_bytes;
     let per_gib = candidate.machine.usd_per_gib_between_zones();
-    let costs = crossings.into_iter().map(|(what, times)| Cost {
+    let costs = crossings.into_iter().map(|(what, times)| CostItem {
         item: format!("{what} between zones"),
         basis: format!("{} at ${per_gib} a GiB", bytes_rate(produced * times)),
         usd_per_month: produced * times * 3_600.0 * HOURS_PER_MONTH / GIB * per_gib,

@@ -2,7 +2,7 @@
 
 use trial_bench::load::{Load, Properties, Topic};
 use trial_node::Span;
-use trial_reports::size::State;
+use trial_reports::size::ClusterHealth;
 use trial_scenarios::corpus::Contents;
 use trial_scenarios::machines::{MachineType, VolumeType};
 use trial_workloads::{Keys, Pace, Rate};
@@ -81,7 +81,7 @@ pub struct Goal {
     /// The highest p99 of producing.
     pub p99: Option<Span>,
     /// The worst state in which the goal must hold.
-    pub survive: State,
+    pub survive: ClusterHealth,
     /// The load to carry on top of the peak, as a share of it.
     pub headroom: f64,
     /// The share of the disks that logs may fill.
@@ -187,8 +187,8 @@ impl SizeQuestion {
     }
 
     /// The states in which the goal must hold, the worst last.
-    pub(super) fn states(&self) -> Vec<State> {
-        let all = [State::Healthy, State::BrokerDown, State::ZoneDown];
+    pub(super) fn states(&self) -> Vec<ClusterHealth> {
+        let all = [ClusterHealth::Healthy, ClusterHealth::BrokerDown, ClusterHealth::ZoneDown];
         all.into_iter().filter(|state| *state <= self.goal.survive).collect()
     }
 
@@ -213,11 +213,11 @@ impl SizeQuestion {
     }
 
     /// The number of `all` brokers, or replicas of a partition, that are down in `state`.
-    pub(super) fn lost(&self, state: State, all: u32) -> u32 {
+    pub(super) fn lost(&self, state: ClusterHealth, all: u32) -> u32 {
         match state {
-            State::Healthy => 0,
-            State::BrokerDown => 1,
-            State::ZoneDown => all.div_ceil(self.demand.zones),
+            ClusterHealth::Healthy => 0,
+            ClusterHealth::BrokerDown => 1,
+            ClusterHealth::ZoneDown => all.div_ceil(self.demand.zones),
         }
     }
 }

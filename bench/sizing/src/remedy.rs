@@ -1,7 +1,7 @@
 //! The limits of a cluster, each with the change that raises it and nothing else.
 
 use trial_node::Span;
-use trial_reports::size::Run;
+use trial_reports::size::SizingRun;
 use trial_reports::words::bytes_rate;
 use trial_world::{Allowance, Resource, StallKind};
 
@@ -97,7 +97,7 @@ impl Bottleneck {
         }
     }
 
-    pub fn raise(self, question: &SizeQuestion, limited: &Candidate, failed: &Run) -> Result<Remedy> {
+    pub fn raise(self, question: &SizeQuestion, limited: &Candidate, failed: &SizingRun) -> Result<Remedy> {
         let mut raised = limited.clone();
         let change = self.apply(question, &mut raised, failed.rate);
         if raised.tuning.configs.producer != limited.tuning.configs.producer {
@@ -170,7 +170,7 @@ impl Bottleneck {
 
 impl Remedy {
     /// Raises a second limit as well.
-    pub fn and(&self, other: Bottleneck, question: &SizeQuestion, failed: &Run) -> Result<Remedy> {
+    pub fn and(&self, other: Bottleneck, question: &SizeQuestion, failed: &SizingRun) -> Result<Remedy> {
         let Remedy { change, candidate, .. } = other.raise(question, &self.candidate, failed)?;
         Ok(Remedy {
             bottleneck: self.bottleneck,
@@ -180,7 +180,7 @@ impl Remedy {
     }
 
     /// Raises the limit once more where that does no harm, so that a different one shows next.
-    pub fn out_of_the_way(&self, question: &SizeQuestion, run: &Run) -> Result<Candidate> {
+    pub fn out_of_the_way(&self, question: &SizeQuestion, run: &SizingRun) -> Result<Candidate> {
         match self.bottleneck {
             Bottleneck::Linger | Bottleneck::Partitions => Ok(self.candidate.clone()),
             other => Ok(other.raise(question, &self.candidate, run)?.candidate),

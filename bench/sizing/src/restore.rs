@@ -2,7 +2,7 @@
 
 use trial_faults::Fault;
 use trial_node::Span;
-use trial_reports::size::{Restore, State};
+use trial_reports::size::{ClusterHealth, Restore};
 
 use super::candidate::Candidate;
 use super::error::Result;
@@ -29,7 +29,7 @@ const BACKLOG_S_MAX: f64 = 30.0;
 const THROTTLED_RESPONSE_BYTES: u32 = 1 << 20;
 
 /// Restores the brokers that are down in `state` at full speed.
-pub(super) fn unthrottled(lab: &Lab<'_>, candidate: &Candidate, state: State) -> Result<Restore> {
+pub(super) fn unthrottled(lab: &Lab<'_>, candidate: &Candidate, state: ClusterHealth) -> Result<Restore> {
     let experiment = candidate.at(state, lab.question.demand.rate);
     let mut rig = Rig::steady(lab, &experiment)?;
     let window = rig.window;

@@ -8,7 +8,7 @@ use trial_bench::simulated::{self, Setup};
 use trial_faults::{Fault, Hosts};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time, TopicIdPartition};
-use trial_reports::size::State;
+use trial_reports::size::ClusterHealth;
 use trial_reports::{BenchInterval, BenchRun};
 use trial_runner::Member;
 use trial_scenarios::write::ClusterSpec;
@@ -78,7 +78,7 @@ impl<'a> Rig<'a> {
     /// because waiting for new leaders then costs next to nothing.
     pub fn steady(lab: &'a Lab<'a>, experiment: &'a Experiment) -> Result<Rig<'a>> {
         let mut rig = Rig::idle(lab, experiment)?;
-        if experiment.state != State::Healthy {
+        if experiment.state != ClusterHealth::Healthy {
             rig.session.inject(&Fault::Kill(rig.casualties()))?;
             rig.await_new_leaders()?;
         }
@@ -102,9 +102,9 @@ impl<'a> Rig<'a> {
     /// Picks the broker or zone with the most replicas, and among equals the one with most brokers and leaders.
     fn choose_victims(&self) -> Vec<HostId> {
         let units = match self.experiment.state {
-            State::Healthy => return Vec::new(),
-            State::BrokerDown => self.brokers,
-            State::ZoneDown => self.lab.question.demand.zones,
+            ClusterHealth::Healthy => return Vec::new(),
+            ClusterHealth::BrokerDown => self.brokers,
+            ClusterHealth::ZoneDown => self.lab.question.demand.zones,
         };
         let mut weights = vec![(0, 0, 0); units as usize];
         for (host, broker) in self.running().enumerate() {

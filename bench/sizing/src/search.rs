@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::Span;
-use trial_reports::size::{Restore, Run, State, Verdict};
+use trial_reports::size::{ClusterHealth, GoalVerdict, Restore, SizingRun};
 use trial_world::{Device, Hardware, StallKind};
 
 use super::bounds::{self, broker_counts, shortlist};
@@ -134,12 +134,13 @@ impl CandidateSearch {
             .map(|next| exams(question, &next.candidate).swap_remove(0));
         lab.run_ahead(exams(question, candidate).swap_remove(0), next)?;
         let failed = first_failure(lab, candidate)?;
-        if failed.is_some() || question.goal.survive == State::Healthy {
+        if failed.is_some() || question.goal.survive == ClusterHealth::Healthy {
             return Ok(failed);
         }
         let restore = restore::unthrottled(lab, candidate, question.goal.survive)?;
         if restore.extrapolated_empty_s.is_none() {
-            let run = Run { verdict: Verdict::Overloaded, p50_ns: None, p99_ns: None, ..restore.run };
+            let run =
+                SizingRun { verdict: GoalVerdict::Overloaded, p50_ns: None, p99_ns: None, ..restore.run };
             return Ok(Some(ExperimentResult { run, suspects: Vec::new(), stalled_by: None }));
         }
         self.restore = Some(restore);
@@ -215,7 +216,7 @@ fn is_no_stronger(machine: &Hardware, other: &Hardware) -> bool {
 /// The experiments that a candidate must pass, the hardest first.
 fn exams(question: &SizeQuestion, candidate: &Candidate) -> Vec<Experiment> {
     let mut exams = Vec::new();
-    let loaded = [question.goal.survive, State::Healthy].map(|state| (state, question.target_rate()));
+    let loaded = [question.goal.survive, ClusterHealth::Healthy].map(|state| (state, question.target_rate()));
     let at_peak = question.states().into_iter().map(|state| (state, question.demand.rate));
     for exam in loaded.into_iter().chain(at_peak).map(|(state, rate)| candidate.at(state, rate)) {
         if !exams.contains(&exam) {
@@ -229,7 +230,7 @@ fn first_failure(lab: &Lab<'_>, candidate: &Candidate) -> Result<Option<Experime
     let exams = exams(&lab.question, candidate);
     for (n, exam) in exams.iter().enumerate() {
         let outcome = lab.run_ahead(exam.clone(), exams[n + 1..].iter().cloned())?;
-        if outcome.run.verdict != Verdict::Holds {
+        if outcome.run.verdict != GoalVerdict::Holds {
             return Ok(Some(outcome));
         }
     }
@@ -275,7 +276,7 @@ pub(super) fn any_that_holds(lab: &mut Lab<'_>) -> Result<Candidate> {
 }
 
 /// Runs the strongest clusters until one holds, and collects the failed runs of the others.
-fn strongest_that_holds(lab: &Lab<'_>, failures: &mut Vec<Run>) -> Result<Option<Candidate>> {
+fn strongest_that_holds(lab: &Lab<'_>, failures: &mut Vec<SizingRun>) -> Result<Option<Candidate>> {
     for mut candidate in strongest(&lab.question)? {
         for _ in 0..=RETUNINGS_MAX {
             let Some(failed) = first_failure(lab, &candidate)? else { return Ok(Some(candidate)) };
@@ -310,7 +311,8 @@ fn tighten(lab: &mut Lab<'_>, mut best: Candidate, asked: Option<Span>) -> Resul
 
 /// The strongest machine for each codec, then the same with twice the brokers.
 fn strongest(question: &SizeQuestion) -> Result<Vec<Candidate>> {
-    let spare = |of: &Candidate| bounds::ceiling(question, of, State::Healthy) / question.target_rate();
+    let spare =
+        |of: &Candidate| bounds::ceiling(question, of, ClusterHealth::Healthy) / question.target_rate();
     let strength = |of: &Candidate| spare(of) * f64::from(of.hardware.cores) / f64::from(of.brokers.pow(2));
     let mut candidates = shortlist(question)?.candidates;
     candidates.sort_by(|a, b| {
@@ -332,7 +334,12 @@ mod tests {
         let question = question(1.0);
         let queued = |best: Option<u32>| {
             let mut search = CandidateSearch::default();
-            let run = Run { rate: 10.0, carried: 5.0, verdict: Verdict::Overloaded, ..Run::default() };
+            let run = SizingRun {
+                rate: 10.0,
+                carried: 5.0,
+                verdict: GoalVerdict::Overloaded,
+                ..SizingRun::default()
+            };
             let failed = ExperimentResult { run, suspects: Vec::new(), stalled_by: None };
             search.enqueue_successors(&question, &cluster(&question, 6), 0, &failed).unwrap();
             search.best = best.map(|brokers| cluster(&question, brokers));

@@ -6,7 +6,7 @@ mod running;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use trial_node::Span;
-use trial_reports::size::{Limit, Restore, Run, SizeRecord, State, Verdict};
+use trial_reports::size::{CapacityLimit, ClusterHealth, GoalVerdict, Restore, SizeRecord, SizingRun};
 use trial_scenarios::corpus::Contents;
 use trial_scenarios::machines::{Catalog, MachineType};
 use trial_world::{Allowance, Resource};
@@ -62,7 +62,13 @@ pub(super) fn question(megabytes: f64) -> SizeQuestion {
             tls: false,
             zones: 3,
         },
-        goal: Goal { p99: None, survive: State::Healthy, headroom: 0.0, disk_fill: 0.7, budget: None },
+        goal: Goal {
+            p99: None,
+            survive: ClusterHealth::Healthy,
+            headroom: 0.0,
+            disk_fill: 0.7,
+            budget: None,
+        },
         pins: Pins {
             machines: vec![catalog.machine("m6i.large").unwrap().clone()],
             volumes: vec![catalog.volume("gp3").unwrap().clone()],
@@ -92,9 +98,12 @@ fn refusal(question: &SizeQuestion) -> String {
 
 /// A record of `chosen`, concluded as if it had held in every state and then restored at these rates.
 fn concluded(question: &SizeQuestion, chosen: &Candidate, gains: &[f64]) -> SizeRecord {
-    let run = |state| Run { state, ..Run::default() };
-    let restore =
-        |gain: &f64| Restore { run: run(State::BrokerDown), gain_bytes_per_s: *gain, ..Restore::default() };
+    let run = |state| SizingRun { state, ..SizingRun::default() };
+    let restore = |gain: &f64| Restore {
+        run: run(ClusterHealth::BrokerDown),
+        gain_bytes_per_s: *gain,
+        ..Restore::default()
+    };
     let mut record = SizeRecord {
         runs: question.states().into_iter().map(run).collect(),
         restores: gains.iter().map(restore).collect(),
@@ -129,7 +138,7 @@ fn the_brokers_that_survive_a_zone_must_serve_all_readers() {
     question.demand.groups = 6;
     // Each sends at most 97.5 MB/s: 800 MB/s in all when healthy, 700 MB/s with two replicas left.
     assert_eq!(fewest_brokers(&question), 9);
-    question.goal.survive = State::ZoneDown;
+    question.goal.survive = ClusterHealth::ZoneDown;
     assert_eq!(fewest_brokers(&question), 12);
 }
 
@@ -158,7 +167,7 @@ fn limits_are_named_in_order_and_confirmed() {
         let record = answer(&question, &until("failing")).unwrap();
         assert_eq!(record.limits.iter().map(|limit| &limit.key).collect::<Vec<_>>(), expected);
         assert!(!record.met && record.limits.iter().all(|limit| limit.raised.is_some()), "{record:#?}");
-        assert_eq!((record.runs[0].verdict, record.runs[0].p99_ns), (Verdict::Overloaded, None));
+        assert_eq!((record.runs[0].verdict, record.runs[0].p99_ns), (GoalVerdict::Overloaded, None));
     }
 }
 
@@ -217,7 +226,7 @@ fn the_search_keeps_pinned_settings() {
 #[test]
 fn an_outage_ends_as_timeouts_and_spare_bandwidth_allow() {
     let mut question = question(1.0);
-    question.goal.survive = State::ZoneDown;
+    question.goal.survive = ClusterHealth::ZoneDown;
     question.pins.hardware.network_bytes_per_s = Some(11_000_000);
     let candidate = cluster(&question, 3);
     let script = until("the end");
@@ -225,7 +234,7 @@ fn an_outage_ends_as_timeouts_and_spare_bandwidth_allow() {
     let waits = interruption::measure(&lab, &candidate).unwrap();
     assert!(waits.wait_ns.unwrap() > 2 * waits.shortened_ns.unwrap(), "{waits:?}");
     // An hour of 1 MB/s, with at most 10 MB/s to spare.
-    let restore = restore::unthrottled(&lab, &candidate, State::ZoneDown).unwrap();
+    let restore = restore::unthrottled(&lab, &candidate, ClusterHealth::ZoneDown).unwrap();
     assert!((360.0..720.0).contains(&restore.extrapolated_empty_s.unwrap()), "{restore:?}");
 }
 
@@ -236,7 +245,7 @@ fn a_throttle_trades_time_for_latency() {
     let candidate = cluster(&question, 3);
     let script = until("the end");
     let lab = Lab::new(question, &script);
-    let fast = restore::unthrottled(&lab, &candidate, State::BrokerDown).unwrap();
+    let fast = restore::unthrottled(&lab, &candidate, ClusterHealth::BrokerDown).unwrap();
     let slow = restore::throttled(&lab, &candidate, &fast).unwrap();
     assert!(slow.run.p99_ns.unwrap() < fast.run.p99_ns.unwrap(), "{slow:?} {fast:?}");
     assert!(slow.extrapolated_outage_s > fast.extrapolated_outage_s, "{slow:?} {fast:?}");
@@ -246,7 +255,7 @@ fn a_throttle_trades_time_for_latency() {
 fn rare_stalls_give_about_the_same_p99_with_every_seed() {
     let mut question = question(10.0);
     question.pins.hardware.disk_bytes_per_s = Some(25_000_000);
-    let experiment = cluster(&question, 3).at(State::Healthy, 100.0);
+    let experiment = cluster(&question, 3).at(ClusterHealth::Healthy, 100.0);
     let script = until("the end");
     for seed in 1..=3 {
         let run = Lab::new(SizeQuestion { seed, ..question.clone() }, &script).run(&experiment).unwrap().run;
@@ -274,7 +283,7 @@ fn a_limit_that_must_be_raised_twice_is_named_once() {
     question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
     let limits = answer(&question, &until("failing")).unwrap().limits;
     assert_eq!(limits.iter().map(|limit| &limit.key).collect::<Vec<_>>(), ["network", "disk"]);
-    assert_eq!(limits[0].raised.as_ref().unwrap().verdict, Verdict::Holds);
+    assert_eq!(limits[0].raised.as_ref().unwrap().verdict, GoalVerdict::Holds);
 }
 
 #[test]
@@ -297,7 +306,7 @@ fn pauses_of_the_collector_are_told_from_stalls_of_the_disks() {
     question.pins.hardware.disk_bytes_per_s = Some(2_000_000_000);
     question.pins.volumes.clear();
     question.goal.p99 = Some(Span::from_millis(18));
-    let experiment = cluster(&question, 3).at(State::Healthy, 300.0);
+    let experiment = cluster(&question, 3).at(ClusterHealth::Healthy, 300.0);
     let outcome = Lab::new(question, &until("the end")).run(&experiment).unwrap();
     assert_eq!(outcome.stalled_by, Some(trial_world::StallKind::Collection), "{outcome:?}");
 }
@@ -330,7 +339,7 @@ fn a_load_that_no_slice_can_hold_is_refused() {
 fn the_broker_that_fails_holds_replicas() {
     let mut question = question(0.5);
     question.pins.partitions = Some(1);
-    let experiment = cluster(&question, 6).at(State::BrokerDown, 5.0);
+    let experiment = cluster(&question, 6).at(ClusterHealth::BrokerDown, 5.0);
     let script = until("the end");
     for seed in 1..=3 {
         let lab = Lab::new(SizeQuestion { seed, ..question.clone() }, &script);
@@ -343,7 +352,7 @@ fn the_broker_that_fails_holds_replicas() {
 #[test]
 fn replicas_that_stay_behind_miss_the_goal_but_those_without_a_backlog_do_not() {
     let mut question = question(1.0);
-    question.goal.survive = State::BrokerDown;
+    question.goal.survive = ClusterHealth::BrokerDown;
     let met = |backlog| {
         let gain = restore::gain(backlog, backlog, Span::from_secs(1), 1e6);
         concluded(&question, &cluster(&question, 3), &[gain]).met
@@ -363,7 +372,7 @@ fn an_interruption_keeps_the_nearest_goal_that_was_met() {
 fn an_interruption_keeps_the_runs_of_a_given_cluster() {
     let mut question = question(0.5);
     question.pins.brokers = Some(3);
-    question.goal.survive = State::BrokerDown;
+    question.goal.survive = ClusterHealth::BrokerDown;
     let record = answer(&question, &until("running the peak load with a broker down")).unwrap();
     assert!(
         !record.met && record.answer.ends_with("but was not run with a broker down."),
@@ -376,7 +385,7 @@ fn an_interruption_keeps_the_runs_of_a_given_cluster() {
 fn the_busiest_disk_or_card_decides_whether_a_load_is_carried() {
     let question = question(0.5);
     let script = until("the end");
-    let experiment = cluster(&question, 3).at(State::Healthy, 5.0);
+    let experiment = cluster(&question, 3).at(ClusterHealth::Healthy, 5.0);
     let lab = Lab::new(question, &script);
     let calm = Rig::idle(&lab, &experiment).unwrap().advance(Span::from_millis(100)).unwrap();
     for resource in [Resource::DiskBytes, Resource::NetworkOut] {
@@ -400,7 +409,8 @@ fn a_card_that_can_burst_is_never_slower_than_a_steady_one() {
     let p50 = |burst_per_s, burst_for| {
         let mut candidate = cluster(&question, 3);
         candidate.hardware.network = Allowance { per_s: 10_000_000, burst_per_s, burst_for };
-        let outcome = Lab::new(question.clone(), &until("the end")).run(&candidate.at(State::Healthy, 1.0));
+        let outcome =
+            Lab::new(question.clone(), &until("the end")).run(&candidate.at(ClusterHealth::Healthy, 1.0));
         outcome.unwrap().run.p50_ns.unwrap()
     };
     let steady = p50(0, Span::ZERO);
@@ -413,12 +423,16 @@ fn a_card_that_can_burst_is_never_slower_than_a_steady_one() {
 fn a_latency_that_no_remedy_reaches_is_not_blamed_on_one_limit() {
     let question = question(1.0);
     for (verdict, phrase) in
-        [(Verdict::TooSlow, "no remedy reaches the goal"), (Verdict::Holds, "the limit is CPU")]
+        [(GoalVerdict::TooSlow, "no remedy reaches the goal"), (GoalVerdict::Holds, "the limit is CPU")]
     {
-        let run = |verdict| Run { verdict, ..Run::default() };
-        let limit = Limit { what: "CPU".to_owned(), raised: Some(run(verdict)), ..Limit::default() };
-        let mut record =
-            SizeRecord { runs: vec![run(Verdict::TooSlow)], limits: vec![limit], ..SizeRecord::default() };
+        let run = |verdict| SizingRun { verdict, ..SizingRun::default() };
+        let limit =
+            CapacityLimit { what: "CPU".to_owned(), raised: Some(run(verdict)), ..CapacityLimit::default() };
+        let mut record = SizeRecord {
+            runs: vec![run(GoalVerdict::TooSlow)],
+            limits: vec![limit],
+            ..SizeRecord::default()
+        };
         conclusion::draw(&question, &question, &cluster(&question, 3), &mut record);
         assert!(record.answer.contains(phrase), "{}", record.answer);
     }

@@ -30,6 +30,3 @@ pub use record::*;
 pub use tables::{bench_latency_csv, bench_series_csv, groups_csv, runs_csv};
 pub use text::to_text;
 pub use write::{bench_json, write_bench};
-
-// SHIM
-pub use record::{BenchSetting as Setting, BenchTarget as Target};

@@ -296,7 +296,13 @@ mod tests {
 
     #[test]
     fn bands_grow_lighter_where_they_pile_up() {
-        let fault = |from_ns, to_ns| FaultSpan { from_ns, to_ns, hosts: vec![], what: String::new() };
+        let fault = |from_ns, to_ns| FaultSpan {
+            had_no_effect: false,
+            from_ns,
+            to_ns,
+            hosts: vec![],
+            what: String::new(),
+        };
         assert_eq!(shade(&[]), 0.16);
         assert_eq!(shade(&[fault(0, 5), fault(5, 9), fault(7, 8)]), 0.16);
         assert_eq!(shade(&vec![fault(0, 5); 5]), 0.04);
@@ -305,7 +311,13 @@ mod tests {
 
     #[test]
     fn every_ink_becomes_a_variable() {
-        let faults = [FaultSpan { from_ns: 2, to_ns: 4, hosts: vec![], what: "cut <the> power".into() }];
+        let faults = [FaultSpan {
+            had_no_effect: false,
+            from_ns: 2,
+            to_ns: 4,
+            hosts: vec![],
+            what: "cut <the> power".into(),
+        }];
         let inks = [Ink::Base, Ink::First, Ink::Second, Ink::Third];
         let looks = [CurveStyle::Area, CurveStyle::Line(2), CurveStyle::Line(1), CurveStyle::Dashed];
         let values = vec![Some(1.0); 10];

@@ -108,13 +108,6 @@ impl GroupRecord {
     }
 }
 
-impl FaultSpan {
-    /// Returns true if the fault found no host or file to strike.
-    pub fn had_no_effect(&self) -> bool {
-        self.hosts.is_empty() && (self.what.contains("(no target: ") || self.what.contains("(no effect: "))
-    }
-}
-
 impl RunRecord {
     /// Returns the counts of records that were lost, duplicated, out of order and read again.
     pub fn record_counts(&self) -> [RecordCount; 4] {

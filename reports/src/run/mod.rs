@@ -26,7 +26,7 @@ pub use junit::{Junit, JunitCase};
 pub use page::to_html;
 pub use record::*;
 pub use services::{Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
-pub use summary::{FailedAdminStep, failure_summary, run_summary};
+pub use summary::{failure_summary, run_summary};
 pub use tables::{latency_csv, series_csv, timeline_csv};
 pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame};
 pub use write::{to_json, write};

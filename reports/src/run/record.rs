@@ -559,6 +559,9 @@ pub struct FaultSpan {
     pub hosts: Vec<String>,
     /// A one-sentence description.
     pub what: String,
+    /// True if it found nothing to strike. The JSON form leaves it out.
+    #[serde(skip)]
+    pub had_no_effect: bool,
 }
 
 /// A trace event on the timeline.
@@ -572,4 +575,7 @@ pub struct TimelineEvent {
     pub kind: String,
     /// The full trace line.
     pub what: String,
+    /// The reason, if this is the failure of an `[[admin]]` step. The JSON form leaves it out.
+    #[serde(skip)]
+    pub admin_failure: Option<String>,
 }

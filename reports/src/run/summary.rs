@@ -21,15 +21,6 @@ const OTHER_CHAINS_MAX: usize = 3;
 /// The names of silent alerts in one line.
 const SILENT_PER_LINE: usize = 4;
 
-/// An `[[admin]]` step that the cluster refused.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FailedAdminStep<'a> {
-    /// The time of the refusal.
-    pub at: Time,
-    /// The step and its error.
-    pub what: &'a str,
-}
-
 impl RunRecord {
     /// Returns the verdict as a word for the terminal.
     pub fn verdict_in_words(&self) -> &'static str {
@@ -42,7 +33,7 @@ impl RunRecord {
 }
 
 /// Sums up a run. `html` is the path of its page, if one was written.
-pub fn run_summary(record: &RunRecord, admin: &[FailedAdminStep<'_>], html: Option<&Path>) -> Summary {
+pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let mut out = Summary::default();
     let chosen = if record.variant.is_empty() { String::new() } else { format!(", {}", record.variant) };
     out.unlabelled(format!(
@@ -61,8 +52,9 @@ pub fn run_summary(record: &RunRecord, admin: &[FailedAdminStep<'_>], html: Opti
     traffic(&mut out, record);
     record_counts(&mut out, record);
     remarks(&mut out, record);
-    for step in admin {
-        out.line("admin failed", format!("at {}: {}", step.at, step.what));
+    for event in &record.timeline.events {
+        let failure = event.admin_failure.as_ref();
+        out.each("admin failed", failure.map(|why| format!("at {}: {}", Time(event.at_ns), why.trim_end())));
     }
 
     latencies(&mut out, record);
@@ -238,7 +230,7 @@ fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("failed", record.failures_in_words());
     first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
 
-    let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect());
+    let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect);
     first_few(
         out,
         "no effect",

@@ -11,9 +11,3 @@ pub use page::{to_html, write};
 pub use record::*;
 pub use text::to_text;
 pub use words::{dollars, duration};
-
-// SHIM
-pub use record::{
-    CapacityLimit as Limit, ClusterHealth as State, CostItem as Cost, GoalVerdict as Verdict,
-    SizedCluster as Cluster, SizingRun as Run,
-};

@@ -43,6 +43,7 @@ pub fn leader_crash() -> RunRecord {
         series.end_to_end_max.push(if load { 3 * slow + noise.below(slow / 2) } else { 0 });
     }
     let fault = FaultSpan {
+        had_no_effect: false,
         from_ns: 20 * S,
         to_ns: 30 * S,
         hosts: vec!["broker-2".into()],
@@ -159,12 +160,14 @@ pub fn unclean() -> RunRecord {
         "orders-0 from=3301 to=3288",
     ));
     record.timeline.faults.push(FaultSpan {
+        had_no_effect: false,
         from_ns: 25 * S,
         to_ns: 29 * S,
         hosts: vec!["broker-1".into(), "producer-0".into()],
         what: "cut the network between [broker-1, producer-0] and all others".into(),
     });
     record.timeline.faults.push(FaultSpan {
+        had_no_effect: false,
         from_ns: 55 * S,
         to_ns: 55 * S,
         hosts: vec!["broker-3".into()],
@@ -230,6 +233,7 @@ pub fn crowd() -> RunRecord {
         .collect();
     record.timeline.faults = (0..5_000)
         .map(|i| FaultSpan {
+            had_no_effect: false,
             from_ns: i * S / 80,
             to_ns: i * S / 80 + S,
             hosts: vec![format!("host-{i}")],
@@ -293,6 +297,7 @@ pub fn small() -> RunRecord {
     record.timeline.lanes[0].in_isr = vec![(0, 2), (S, 0), (2 * S, 2)];
     record.timeline.lanes[1].states = vec![state(0, 3, HostState::Up)];
     record.timeline.faults = vec![FaultSpan {
+        had_no_effect: false,
         from_ns: S,
         to_ns: 2 * S,
         hosts: vec!["broker-2".into()],
@@ -364,7 +369,13 @@ fn state(from_s: u64, to_s: u64, state: HostState) -> StateSpan {
 }
 
 fn event(at_ns: u64, host: &str, kind: &str, what: &str) -> TimelineEvent {
-    TimelineEvent { at_ns, host: host.into(), kind: kind.into(), what: format!("{kind} {what}") }
+    TimelineEvent {
+        admin_failure: None,
+        at_ns,
+        host: host.into(),
+        kind: kind.into(),
+        what: format!("{kind} {what}"),
+    }
 }
 
 /// Most values near `min`, a few up to `max`.

@@ -12,17 +12,53 @@ use crate::tables::workload::CLIENTS_MAX;
 pub use names::{KnownNames, log_dirs};
 pub(crate) use names::{is_coordinator_topic, unknown_topic};
 
-/// A validation error, located by searching the source for `needle` from offset `from`.
+/// A mistake within one entry or table.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Mistake {
+    /// The text to search for, to find its line.
+    pub needle: String,
+    /// The mistake and its fix.
+    pub what: String,
+    pub(crate) basis: Option<Basis>,
+}
+
+/// The other part of a file on which a complaint rests. If that part could not be read, the complaint may only
+/// follow from that, and is left out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Basis {
+    LoadLength,
+    NodeCount,
+    PartitionCount,
+    Placement,
+    Topics,
+    Clients,
+    Groups,
+    /// Any field of the same entry.
+    OwnEntry,
+}
+
+impl Mistake {
+    pub(crate) fn based_on(basis: Basis, needle: impl Into<String>, what: String) -> Mistake {
+        Mistake { needle: needle.into(), what, basis: Some(basis) }
+    }
+}
+
+impl<Needle: Into<String>> From<(Needle, String)> for Mistake {
+    fn from((needle, what): (Needle, String)) -> Mistake {
+        Mistake { needle: needle.into(), what, basis: None }
+    }
+}
+
+/// A mistake, and the offset in the source from which to search for it.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct CheckError {
     pub from: usize,
-    pub needle: String,
-    pub what: String,
+    pub mistake: Mistake,
 }
 
 impl From<Problem> for CheckError {
     fn from(Problem { from, key, what }: Problem) -> CheckError {
-        CheckError { from, needle: key, what }
+        CheckError { from, mistake: (key, what).into() }
     }
 }
 
@@ -36,21 +72,22 @@ pub(crate) struct Problems {
 
 impl Problems {
     pub fn add(&mut self, needle: &str, what: String) {
-        self.errors.push(CheckError { from: self.from, needle: needle.to_owned(), what });
+        self.extend([(needle, what)]);
     }
 
-    pub fn extend(&mut self, errors: impl IntoIterator<Item = (impl AsRef<str>, String)>) {
+    pub fn add_based_on(&mut self, basis: Basis, needle: &str, what: String) {
+        self.extend([Mistake::based_on(basis, needle, what)]);
+    }
+
+    pub fn extend(&mut self, errors: impl IntoIterator<Item = impl Into<Mistake>>) {
         self.extend_about("", errors);
     }
 
     /// Adds errors whose messages start with `subject`.
-    pub fn extend_about(
-        &mut self,
-        subject: &str,
-        errors: impl IntoIterator<Item = (impl AsRef<str>, String)>,
-    ) {
-        for (needle, what) in errors {
-            self.add(needle.as_ref(), format!("{subject}{what}"));
+    pub fn extend_about(&mut self, subject: &str, errors: impl IntoIterator<Item = impl Into<Mistake>>) {
+        for mut mistake in errors.into_iter().map(Into::<Mistake>::into) {
+            mistake.what.insert_str(0, subject);
+            self.errors.push(CheckError { from: self.from, mistake });
         }
     }
 

@@ -10,6 +10,7 @@ use trial_text::nearest;
 
 use crate::Scenario;
 use crate::admin::most_partitions;
+use crate::check::{Basis, Mistake};
 use crate::text::meant;
 
 /// The topics that brokers create for their coordinators, and the configs with their partition counts.
@@ -84,8 +85,12 @@ pub struct KnownNames {
 }
 
 impl KnownNames {
-    /// Returns the first unknown name in a fault, with an error message.
-    pub fn unknown_name(&self, fault: &Fault) -> Option<(String, String)> {
+    /// Finds the first name in a fault that is unknown, or that a disk fault cannot have.
+    pub fn wrong_name(&self, fault: &Fault) -> Option<Mistake> {
+        self.unknown_name(fault).or_else(|| self.without_disk(fault))
+    }
+
+    fn unknown_name(&self, fault: &Fault) -> Option<Mistake> {
         let mut wrong = None;
         fault.for_each_target(&mut |target| {
             if wrong.is_none() {
@@ -105,8 +110,7 @@ impl KnownNames {
         }
     }
 
-    /// Returns the first target of a disk fault that has no disk, with an error message.
-    pub fn without_disk(&self, fault: &Fault) -> Option<(String, String)> {
+    fn without_disk(&self, fault: &Fault) -> Option<Mistake> {
         if !matches!(fault, Fault::SlowDisk { .. } | Fault::FsyncStall(_) | Fault::Disk { .. }) {
             return None;
         }
@@ -119,16 +123,20 @@ impl KnownNames {
                 _ => return,
             };
             let what = format!("{name:?}: only brokers have disks");
-            wrong.get_or_insert_with(|| (name.to_owned(), what));
+            wrong.get_or_insert_with(|| (name, what).into());
         });
         wrong
     }
 
-    fn unknown(&self, target: &Target) -> Option<(String, String)> {
-        let absent = |name: &str, what: &str, known: &[String]| {
+    fn unknown(&self, target: &Target) -> Option<Mistake> {
+        let absent = |name: &str, what: &str, known: &[String], basis| {
             let near = nearest(name, known.iter().map(String::as_str));
             let absent = !known.iter().any(|known| known == name);
-            absent.then(|| (name.to_owned(), format!("there is no {what} {name:?}{}", meant(near))))
+            absent.then(|| Mistake {
+                needle: name.to_owned(),
+                what: format!("there is no {what} {name:?}{}", meant(near)),
+                basis,
+            })
         };
 
         match target {
@@ -137,47 +145,50 @@ impl KnownNames {
                 let near = nearest(name, self.hosts.iter().map(String::as_str).chain(roles));
                 let or_role = "; roles are \"controller\", { leader_of = \"orders-0\" } and others";
                 let meant = near.map_or_else(|| or_role.to_owned(), |near| meant(Some(near)));
-                Some((name.to_owned(), format!("there is no host {name:?}{meant}")))
+                Some(Mistake::based_on(Basis::Clients, name, format!("there is no host {name:?}{meant}")))
             }
             Target::Broker(broker) if *broker >= self.brokers => {
                 let what =
                     format!("there is no broker {broker}: the cluster has {}, numbered from 0", self.brokers);
-                Some(("broker".to_owned(), what))
+                Some(("broker", what).into())
             }
             Target::LeaderOf(tp) | Target::FollowersOf(tp) | Target::InstanceOf(tp) => {
                 self.unknown_partition(tp)
             }
             Target::Rack(rack) if self.racks.is_empty() => {
-                Some((rack.clone(), format!("there is no rack {rack:?}; set racks in [cluster]")))
+                Some((rack.clone(), format!("there is no rack {rack:?}; set racks in [cluster]")).into())
             }
-            Target::Rack(rack) => absent(rack, "rack", &self.racks),
-            Target::GroupCoordinatorOf(group) => absent(group, "group", self.groups.as_deref()?),
+            Target::Rack(rack) => absent(rack, "rack", &self.racks, None),
+            Target::GroupCoordinatorOf(group) => {
+                absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))
+            }
             Target::TransactionCoordinatorOf(id) => {
-                absent(id, "transactional.id", self.transactional_ids.as_deref()?)
+                absent(id, "transactional.id", self.transactional_ids.as_deref()?, Some(Basis::Clients))
             }
             _ => None,
         }
     }
 
-    /// Returns the partition's name and an error message if the partition does not exist.
-    pub fn unknown_partition(&self, tp: &TopicPartition) -> Option<(String, String)> {
+    /// Returns the mistake if the partition does not exist.
+    pub fn unknown_partition(&self, tp: &TopicPartition) -> Option<Mistake> {
         let needle = tp.to_string();
         let name = tp.topic.as_str();
         if name == "__cluster_metadata" {
-            return Some((
-                needle,
-                format!("{name} belongs to the quorum; its leader is the role \"controller\""),
-            ));
+            return Some(
+                (needle, format!("{name} belongs to the quorum; its leader is the role \"controller\""))
+                    .into(),
+            );
         }
         if let Some(what) = unknown_topic(name, || self.topics.keys().map(String::as_str)) {
-            return Some((needle, what));
+            return Some(Mistake::based_on(Basis::Topics, needle, what));
         }
         let count = *self.topics.get(name)?;
-        (count > 0 && tp.partition as u32 >= count)
-            .then(|| (needle, format!("there is no partition {tp}: {name} has {count}, numbered from 0")))
+        (count > 0 && tp.partition as u32 >= count).then(|| {
+            (needle, format!("there is no partition {tp}: {name} has {count}, numbered from 0")).into()
+        })
     }
 
-    fn unknown_log_dir(&self, dir: &str) -> Option<(String, String)> {
+    fn unknown_log_dir(&self, dir: &str) -> Option<Mistake> {
         let near = nearest(dir, self.log_dirs.iter().map(String::as_str));
         let what = match self.log_dirs.is_empty() {
             true => {
@@ -191,7 +202,7 @@ impl KnownNames {
                 format!("there is no log directory {dir:?}: log.dirs lists {names}")
             }
         };
-        (!self.log_dirs.iter().any(|known| known == dir)).then(|| (format!("\"{dir}\""), what))
+        (!self.log_dirs.iter().any(|known| known == dir)).then(|| (format!("\"{dir}\""), what).into())
     }
 }
 

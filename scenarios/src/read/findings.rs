@@ -6,6 +6,7 @@ use trial_service::Manifest;
 
 use super::lenient::ReadError;
 use super::tree::{Content, Node};
+use crate::check::Basis;
 use crate::text::{explain, of_key};
 
 /// Permissive values for required fields that are missing or wrong, so that the rest can still be checked.
@@ -16,19 +17,6 @@ const STAND_INS: [(&str, &str); 6] = [
     ("partitions", "10000"),
     ("rate", "1/h"),
     ("replication_factor", "1"),
-];
-
-/// Fields, and a part of the messages that may only be due to one of them being unreadable.
-const CONSEQUENCES: [(&str, &str); 9] = [
-    ("duration stop", "exceeds the limit"),
-    ("nodes", "racks: "),
-    ("partitions replication_factor assignments", "assignments must"),
-    ("partitions", "add_partitions takes"),
-    ("topic", "there is no topic"),
-    ("topic", "no [[topic]]"),
-    ("workload clients", "there is no host"),
-    ("workload clients", "there is no transactional.id"),
-    ("workload group", " group \""),
 ];
 
 /// The problems and notes of one file.
@@ -99,10 +87,20 @@ impl Findings {
     }
 }
 
-/// Returns true if a check's complaint about the entry at offset `from` may follow from a rejected node.
-pub(super) fn is_consequence(nodes: &[&Node], from: usize, what: &str) -> bool {
-    let is_rejected = |key: &str| nodes.iter().any(|node| node.rejected && node.key == key);
-    let is_incomplete = |node: &&Node| node.at == from && node.descendants().iter().any(|part| part.rejected);
-    CONSEQUENCES.iter().any(|(keys, part)| what.contains(part) && keys.split(' ').any(is_rejected))
-        || (what.contains("no operation given") && nodes.iter().any(is_incomplete))
+/// Returns true if a part of the `basis` of a complaint about the entry at offset `from` was rejected.
+pub(super) fn is_unread(basis: Basis, nodes: &[&Node], from: usize) -> bool {
+    let keys: &[&str] = match basis {
+        Basis::LoadLength => &["duration", "stop"],
+        Basis::NodeCount => &["nodes"],
+        Basis::PartitionCount => &["partitions"],
+        Basis::Placement => &["partitions", "replication_factor", "assignments"],
+        Basis::Topics => &["topic"],
+        Basis::Clients => &["workload", "clients"],
+        Basis::Groups => &["workload", "group"],
+        Basis::OwnEntry => {
+            let mut own = nodes.iter().filter(|node| node.at == from).flat_map(|node| node.descendants());
+            return own.any(|part| part.rejected);
+        }
+    };
+    nodes.iter().any(|node| node.rejected && keys.contains(&node.key.as_str()))
 }

@@ -15,14 +15,14 @@ use std::path::Path;
 use serde::Deserialize;
 
 use crate::Scenario;
-use crate::check::CheckError;
+use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};
 use crate::services::{Services, Undeployed};
 use crate::write::Draft;
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
-use findings::{Findings, is_consequence};
+use findings::{Findings, is_unread};
 pub(crate) use lenient::ReadError;
 use lenient::Reader;
 pub(crate) use services::ServiceTables;
@@ -188,8 +188,12 @@ fn read_tree(
         let table = place(text, &nodes, 0, "machine");
         findings.problems.push((place(text, &nodes, table, error.culprit()), format!("machine: {error}")));
     }
-    for CheckError { from, needle, what } in check(&mut scenario, services, purpose) {
-        if findings.problems.len() < PROBLEMS_MAX && !is_consequence(&nodes, from, &what) {
+    for CheckError { from, mistake: Mistake { needle, what, basis } } in
+        check(&mut scenario, services, purpose)
+    {
+        if findings.problems.len() < PROBLEMS_MAX
+            && !basis.is_some_and(|basis| is_unread(basis, &nodes, from))
+        {
             findings.problems.push((place(text, &nodes, from, &needle), what));
         }
     }
@@ -285,7 +289,10 @@ fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose) -
         errors.extend(scenario.check());
     }
     if purpose == Purpose::Run && scenario.topics.is_empty() {
-        errors.push(CheckError { from: 0, needle: "topic".to_owned(), what: NO_TOPIC.to_owned() });
+        errors.push(CheckError {
+            from: 0,
+            mistake: Mistake::based_on(Basis::Topics, "topic", NO_TOPIC.to_owned()),
+        });
     }
     errors.sort();
     errors.dedup();

@@ -9,6 +9,7 @@ use trial_node::{KafkaFault, Span, TraceEvent};
 use trial_text::{nearest, quantity};
 
 use crate::Scenario;
+use crate::check::Basis;
 use crate::check::Problems;
 use crate::text::meant;
 
@@ -152,7 +153,7 @@ impl Scenario {
             let group = &pipeline.group;
             if !groups().any(|g| g == group) {
                 let what = format!("no pipeline uses group {group:?}{}", meant(nearest(group, groups())));
-                problems.add("pipelines", what);
+                problems.add_based_on(Basis::Groups, "pipelines", what);
             }
         }
 

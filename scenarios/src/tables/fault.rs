@@ -23,9 +23,9 @@ impl Scenario {
                 entry.repeats.and_then(too_often).map(|what| ("times".to_owned(), what)),
                 self.too_late(entry.at),
                 is_free.then(|| ("slow_disk".to_owned(), NO_SLOW_DISK.to_owned())),
-                names.unknown_name(&entry.fault).or_else(|| names.without_disk(&entry.fault)),
             ];
             problems.extend_about("fault: ", errors.into_iter().flatten());
+            problems.extend_about("fault: ", names.wrong_name(&entry.fault));
         });
     }
 }

@@ -9,6 +9,7 @@ use trial_node::config::Value;
 use super::admin::wrong_replicas;
 use super::cluster::wrong_configs;
 use crate::Scenario;
+use crate::check::Basis;
 use crate::check::Problems;
 
 /// A topic of a scenario.
@@ -69,7 +70,7 @@ impl Scenario {
         let assigned = &topic.assignments;
         if assigned.len() != rows || assigned.iter().any(|replicas| replicas.len() != places) {
             let what = format!("assignments must name {places} brokers for each of {rows} partitions");
-            problems.add("assignments", format!("topic {:?}: {what}", topic.name));
+            problems.add_based_on(Basis::Placement, "assignments", format!("topic {:?}: {what}", topic.name));
         }
         let brokers = crate::plan::broker_names(self);
         let wrong = assigned.iter().filter_map(|replicas| wrong_replicas(&brokers, replicas));

@@ -7,9 +7,6 @@ use crate::{
     sql, verify, why,
 };
 
-pub use crate::flags::seed; // SHIM
-pub use crate::run::RunArgs as Run; // SHIM
-
 /// Puts a Kafka cluster on trial.
 ///
 /// Trial runs a whole Kafka cluster (brokers, replication, KRaft quorum) in a deterministic simulator. It

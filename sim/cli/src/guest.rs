@@ -14,8 +14,8 @@ use trial_node::{RunMark, Time};
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 
-use crate::args::Run;
 use crate::remote::{self, RemoteArgs};
+use crate::run::RunArgs;
 
 /// The flags that only a simulated cluster obeys.
 const SIMULATED_ONLY: [&str; 6] =
@@ -48,7 +48,11 @@ impl GuestArgs {
 }
 
 /// Runs a scenario against the cluster given on the command line.
-pub fn execute(run: &Run, scenario: Scenario, corpus: Option<(String, bytes::Bytes)>) -> Result<Finished> {
+pub fn execute(
+    run: &RunArgs,
+    scenario: Scenario,
+    corpus: Option<(String, bytes::Bytes)>,
+) -> Result<Finished> {
     let began = Instant::now();
     let mut cluster = run.guest.remote.connect()?;
     let options = GuestOptions {

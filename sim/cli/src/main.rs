@@ -41,12 +41,6 @@ mod sql;
 mod verify;
 mod why;
 
-use out::stale; // SHIM
-// SHIM
-mod repeat {
-    pub use trial_campaign::command::path_word;
-}
-
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;

@@ -7,7 +7,7 @@ use clap::{Arg, Command, CommandFactory, Subcommand};
 use clap_complete::Shell;
 use trial_faults::FaultKind;
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
-use trial_runner::prometheus::Metric;
+use trial_monitoring::prometheus::Metric;
 use trial_scenarios::{all_properties, catalog};
 
 use crate::args::Arguments;

@@ -6,9 +6,9 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::Args;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::footprint::Footprint;
 use trial_runner::spec::{Build, Changes};
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
+use trial_scenarios::footprint::Footprint;
 use trial_server::ServedRun;
 use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 

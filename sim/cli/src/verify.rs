@@ -6,9 +6,9 @@ use std::process::{Child, Command, Stdio};
 use anyhow::{Context, Result, bail};
 use clap::Args;
 use trial_reports::RunRecord;
-use trial_runner::footprint::Footprint;
 use trial_runner::{RunSpec, Wire};
 use trial_scenarios::catalog;
+use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 
 use crate::flags;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use trial_explain::{Question, Roster};
+use trial_explain::{Roster, WhyQuestion};
 use trial_node::Time;
 use trial_reports::RunRecord;
 use trial_runner::{Detail, RunSpec};
@@ -76,7 +76,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     if args.json {
         say!("{}", serde_json::to_string(&why)?);
     } else if why.faults.iter().any(|fault| fault.without.is_some()) {
-        say!("\nWhich faults mattered:\n{}", trial_reports::aligned(&why.fault_table()));
+        say!("\nWhich faults mattered:\n{}", trial_reports::layout::aligned(&why.fault_table()));
     }
 
     if let Some(folder) = &args.report {
@@ -89,13 +89,13 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     Ok(true)
 }
 
-fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<Question>> {
+fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<WhyQuestion>> {
     let at = args.at.as_ref().map(|at| roster.time(at)).transpose().context("--at")?;
     let questions = [
-        args.violation.clone().map(Question::Violation),
-        args.record.clone().map(Question::Record),
-        args.slow.clone().map(|partition| Question::Slow { partition, at }),
-        args.outage.clone().map(|partition| Question::Outage { partition, at }),
+        args.violation.clone().map(WhyQuestion::Violation),
+        args.record.clone().map(WhyQuestion::Record),
+        args.slow.clone().map(|partition| WhyQuestion::Slow { partition, at }),
+        args.outage.clone().map(|partition| WhyQuestion::Outage { partition, at }),
     ];
     Ok(questions.into_iter().flatten().next())
 }

@@ -5,7 +5,7 @@ use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
 use trial_scenarios::{
-    KnownNames, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
+    KnownNames, Mistake, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
 };
 use trial_world::{Engine, HostId, HostState};
 
@@ -140,7 +140,7 @@ impl Run {
     /// Validates a fault against the current state of the cluster.
     fn check_by_hand(&self, fault: &Fault) -> Result<(), String> {
         let names = self.names();
-        if let Some((_, what)) = names.unknown_name(fault).or_else(|| names.without_disk(fault)) {
+        if let Some(Mistake { what, .. }) = names.wrong_name(fault) {
             return Err(format!("fault: {what}"));
         }
         if matches!(fault, Fault::SlowDisk { .. }) && !self.scenario.machine.has_disk() {

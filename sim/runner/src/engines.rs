@@ -10,10 +10,10 @@ use trial_node::Time;
 use trial_scenarios::Scenario;
 use trial_world::Engine;
 
-use crate::alerts::{Rules, check_expected};
-use crate::prometheus::{Exporter, Monitoring, SCRAPE_INTERVAL};
 use crate::spec::{AlertSpec, EngineKind, RunSpec, SpecError};
 use crate::{Detail, Finished, Member, Run, RunError, RunOptions};
+use trial_monitoring::alerts::{Rules, check_expected};
+use trial_monitoring::prometheus::{Exporter, Monitoring, SCRAPE_INTERVAL};
 
 /// The most scrapes in a run with alerts. promtool loads at most 10,000 samples per query.
 const SCRAPES_MAX: u64 = 9_000;

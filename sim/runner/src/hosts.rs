@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::{BrokerConfig, ProcessRoles};
-use trial_checkers::{Load, Promise, Reader};
+use trial_checkers::{DeclaredLoad, DeclaredReader, Promise};
 use trial_client::consumer::ResetPolicy;
 use trial_node::{Endpoint, RunMark, Time};
 use trial_scenarios::Scenario;
@@ -206,7 +206,7 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
 }
 
 /// Adds a workload's consumers to their group, or each as a reader of its own.
-fn add_readers(readers: &mut Vec<Reader>, role: &ConsumerRole<'_>, consumers: std::ops::Range<u32>) {
+fn add_readers(readers: &mut Vec<DeclaredReader>, role: &ConsumerRole<'_>, consumers: std::ops::Range<u32>) {
     let policy = role.config.get("auto.offset.reset").and_then(|reset| ResetPolicy::parse(&reset.text()));
     let resets_to_latest = policy == Some(ResetPolicy::Latest);
     let resets_by_duration = matches!(policy, Some(ResetPolicy::ByDuration(_)));
@@ -218,7 +218,7 @@ fn add_readers(readers: &mut Vec<Reader>, role: &ConsumerRole<'_>, consumers: st
                 group.resets_to_latest |= resets_to_latest;
                 group.resets_by_duration |= resets_by_duration;
             }
-            None => readers.push(Reader {
+            None => readers.push(DeclaredReader {
                 group: role.group.map(str::to_owned),
                 consumers: vec![consumer],
                 resets_to_latest,
@@ -229,20 +229,20 @@ fn add_readers(readers: &mut Vec<Reader>, role: &ConsumerRole<'_>, consumers: st
 }
 
 /// Describes the load to the checkers.
-pub fn load(scenario: &Scenario) -> Load {
+pub fn load(scenario: &Scenario) -> DeclaredLoad {
     let (numbers, _) = ClientNumbers::of(scenario);
     let observers =
         (0..scenario.cluster.nodes).filter(|broker| scenario.cluster.voters().all(|voter| voter != *broker));
-    let mut load = Load {
+    let mut load = DeclaredLoad {
         quorum_observers: observers.map(|server| scenario.cluster.node_id(server)).collect(),
-        ..Load::default()
+        ..DeclaredLoad::default()
     };
 
     for (workload, numbers) in scenario.workloads.iter().map(|w| w.get_ref()).zip(numbers) {
         if let Some(pipeline) = workload.pipeline()
             && load.pipelines.iter().all(|known| known.group != pipeline.group)
         {
-            load.pipelines.push(trial_checkers::Pipeline {
+            load.pipelines.push(trial_checkers::DeclaredPipeline {
                 group: pipeline.group.to_owned(),
                 from: topic_name(pipeline.from),
                 to: topic_name(pipeline.to),

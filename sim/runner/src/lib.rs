@@ -38,9 +38,3 @@ pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_world::Wire;
-
-// SHIM
-pub use {
-    trial_impact::coverage, trial_monitoring::alerts, trial_monitoring::prometheus,
-    trial_scenarios::footprint,
-};

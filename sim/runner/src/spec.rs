@@ -145,7 +145,7 @@ pub enum SpecError {
     BugInRealCluster,
     /// The scenario expects an alert that the rules lack.
     #[error(transparent)]
-    ExpectedAlert(crate::alerts::AlertError),
+    ExpectedAlert(trial_monitoring::alerts::AlertError),
     /// There are settings for metrics, but nothing that reads them.
     #[error(
         "--scrape-interval, --exporter, --kubernetes and --metrics-label need --alerts FILE or --metrics FILE"

@@ -3,7 +3,7 @@
 use super::pairs::Matched;
 use super::{DifferentSetting, Side, letter};
 use crate::bench::figures::rate;
-use crate::bench::{RunState, Setting, TargetKind};
+use crate::bench::{BenchSetting, RunState, TargetKind};
 
 /// Lists caveats for interpreting the figures, most important first.
 pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
@@ -85,7 +85,7 @@ pub(crate) fn notes(sides: &[Side], loads: &[Matched<'_>]) -> Vec<String> {
 /// Lists the settings that differ. A setting that one side lacks (RabbitMQ has no `acks`) counts only if
 /// another side set it explicitly.
 pub(crate) fn settings(sides: &[Side]) -> Vec<DifferentSetting> {
-    let settings: Vec<&Vec<Setting>> = sides.iter().map(|side| &side.records[0].settings).collect();
+    let settings: Vec<&Vec<BenchSetting>> = sides.iter().map(|side| &side.records[0].settings).collect();
     let mut seen: Vec<(&str, &str)> = Vec::new();
     let mut different = Vec::new();
     for setting in settings.iter().copied().flatten() {
@@ -95,13 +95,13 @@ pub(crate) fn settings(sides: &[Side]) -> Vec<DifferentSetting> {
         }
         seen.push(key);
 
-        let same = |other: &&Setting| (other.of.as_str(), other.name.as_str()) == key;
-        let found: Vec<Option<&Setting>> = settings.iter().map(|side| side.iter().find(same)).collect();
+        let same = |other: &&BenchSetting| (other.of.as_str(), other.name.as_str()) == key;
+        let found: Vec<Option<&BenchSetting>> = settings.iter().map(|side| side.iter().find(same)).collect();
         let mut known =
             found.iter().zip(&settings).filter(|(_, side)| !side.is_empty()).map(|(found, _)| *found);
-        let value = |found: Option<&Setting>| found.map(|setting| setting.value.clone());
+        let value = |found: Option<&BenchSetting>| found.map(|setting| setting.value.clone());
         let first = known.next().flatten();
-        let others: Vec<Option<&Setting>> = known.collect();
+        let others: Vec<Option<&BenchSetting>> = known.collect();
 
         let differ = others.iter().copied().any(|other| match (first, other) {
             (Some(a), Some(b)) => a.value != b.value,

@@ -2,7 +2,7 @@
 
 use super::figure::Case;
 use super::{CompareError, Side, letter};
-use crate::bench::{BenchRecord, BenchRun, LoadResult, RunState, Setting};
+use crate::bench::{BenchRecord, BenchRun, BenchSetting, LoadResult, RunState};
 
 /// A workload that all sides ran, with each side's repetitions.
 pub(crate) struct Matched<'a> {
@@ -81,14 +81,14 @@ fn difference(a: &BenchRecord, b: &BenchRecord) -> Option<String> {
     if a.target.kind != b.target.kind {
         return Some(format!("{}, {}", a.target.name, b.target.name));
     }
-    let seed = |setting: &Setting| setting.name.trim_start_matches('-') == "seed";
-    let settings = |record: &BenchRecord| -> Vec<Setting> {
+    let seed = |setting: &BenchSetting| setting.name.trim_start_matches('-') == "seed";
+    let settings = |record: &BenchRecord| -> Vec<BenchSetting> {
         record.settings.iter().filter(|setting| !seed(setting)).cloned().collect()
     };
     let a = settings(a);
     let b = settings(b);
     let nth = (0..a.len().max(b.len())).find(|nth| a.get(*nth) != b.get(*nth))?;
-    let show = |settings: &[Setting]| match settings.get(nth) {
+    let show = |settings: &[BenchSetting]| match settings.get(nth) {
         Some(setting) => format!("{} {} is {}", setting.of, setting.name, setting.value),
         None => "unset in the other".to_owned(),
     };

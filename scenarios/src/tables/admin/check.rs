@@ -8,11 +8,11 @@ use trial_node::Span;
 use trial_text::nearest;
 
 use super::{
-    AdminEntry, EntryError, declared, no_such_topic, partitions_at, unknown_partition,
-    unknown_topic_or_partition, wrong_replicas,
+    AdminEntry, declared, no_such_topic, partitions_at, unknown_partition, unknown_topic_or_partition,
+    wrong_replicas,
 };
 use crate::Scenario;
-use crate::check::is_coordinator_topic;
+use crate::check::{Basis, Mistake, is_coordinator_topic};
 use crate::plan::broker_names;
 use crate::tables::cluster::wrong_configs;
 use crate::text::meant;
@@ -23,22 +23,22 @@ const NO_OPERATION: &str = "no operation given; set delete_topics, create_topics
 
 impl AdminEntry {
     /// Returns the entry's validation errors.
-    pub(crate) fn misfits(&self, scenario: &Scenario) -> Vec<EntryError> {
+    pub(crate) fn misfits(&self, scenario: &Scenario) -> Vec<Mistake> {
         let mut errors =
             [self.unknown_names(scenario), self.wrong_settings(scenario), self.wrong_topic_changes(scenario)]
                 .concat();
         errors.extend(self.reset_offsets.iter().filter_map(|reset| reset.request(scenario, self.at).err()));
         if errors.is_empty() && self.operations(scenario).is_empty() {
-            errors.push(("at".to_owned(), NO_OPERATION.to_owned()));
+            errors.push(Mistake::based_on(Basis::OwnEntry, "at", NO_OPERATION.to_owned()));
         }
-        errors.extend(scenario.too_late(self.at));
+        errors.extend(scenario.too_late(self.at).map(Mistake::from));
         if self.timeout == Some(Span::ZERO) {
-            errors.push(("timeout".to_owned(), "timeout must be greater than zero".to_owned()));
+            errors.push(("timeout".to_owned(), "timeout must be greater than zero".to_owned()).into());
         }
         errors
     }
 
-    fn unknown_names(&self, scenario: &Scenario) -> Vec<EntryError> {
+    fn unknown_names(&self, scenario: &Scenario) -> Vec<Mistake> {
         let brokers = broker_names(scenario);
         let topics = self.delete_topics.iter().chain(self.topic_config.keys());
         let partitions = self.reassign.keys().chain(&self.cancel_reassignment);
@@ -53,25 +53,26 @@ impl AdminEntry {
             .collect()
     }
 
-    fn wrong_settings(&self, scenario: &Scenario) -> Vec<EntryError> {
+    fn wrong_settings(&self, scenario: &Scenario) -> Vec<Mistake> {
         let wrong = |scope, config| wrong_configs(scenario.behavior(), scope, config);
         let quotas = self.client_quota.values().flat_map(BTreeMap::keys);
         quotas
             .filter_map(|key| Some((key.clone(), wrong_quota(key)?)))
             .chain(wrong(ConfigScope::Broker, &self.broker_config))
             .chain(self.topic_config.values().flat_map(|config| wrong(ConfigScope::Topic, config)))
+            .map(Mistake::from)
             .collect()
     }
 
     /// Validates the operations that create, grow or trim topics.
-    fn wrong_topic_changes(&self, scenario: &Scenario) -> Vec<EntryError> {
+    fn wrong_topic_changes(&self, scenario: &Scenario) -> Vec<Mistake> {
         let mut errors = Vec::new();
         for name in self.create_topics.iter().filter(|name| declared(scenario, name).is_none()) {
             let what = match is_coordinator_topic(name) {
                 true => format!("brokers create {name} when it is first needed; remove it"),
                 false => format!("describe {name:?} in a [[topic]]; it will not exist before this step"),
             };
-            errors.push(("create_topics".to_owned(), what));
+            errors.push(("create_topics", what).into());
         }
 
         for (name, total) in &self.add_partitions {
@@ -82,21 +83,24 @@ impl AdminEntry {
                 let what = format!(
                     "add_partitions takes the new total for {name}: at least {least}, and below 2^31"
                 );
-                errors.push(("add_partitions".to_owned(), what));
+                errors.push(Mistake::based_on(Basis::PartitionCount, "add_partitions", what));
             }
         }
 
         for name in self.delete_records.keys() {
             if partitions_at(scenario, name, self.at).iter().any(|tp| is_coordinator_topic(&tp.topic)) {
                 let what = format!("Kafka refuses to delete records of an internal topic; remove {name}");
-                errors.push((name.clone(), what));
+                errors.push((name, what).into());
             }
         }
         for (name, offset) in self.delete_records.iter().filter(|(_, offset)| **offset < -1) {
-            errors.push((
-                name.clone(),
-                format!("{offset} is not an offset; use -1 to delete up to the high watermark"),
-            ));
+            errors.push(
+                (
+                    name.clone(),
+                    format!("{offset} is not an offset; use -1 to delete up to the high watermark"),
+                )
+                    .into(),
+            );
         }
         errors
     }

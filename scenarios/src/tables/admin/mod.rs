@@ -16,7 +16,7 @@ use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{Operation, ScheduledCall};
 
-use crate::check::unknown_topic;
+use crate::check::{Basis, Mistake, unknown_topic};
 use crate::plan::{broker_names, topic_name};
 use crate::text::meant;
 use crate::{Scenario, Topic};
@@ -78,9 +78,6 @@ pub struct AdminEntry {
     #[serde(default)]
     pub reset_offsets: Vec<ResetEntry>,
 }
-
-/// A validation error: the source text to point at, and the message.
-pub(crate) type EntryError = (String, String);
 
 impl AdminEntry {
     /// Lists the entry's operations in the order in which they run.
@@ -206,12 +203,12 @@ fn initial_partitions(scenario: &Scenario, name: &str) -> Option<u32> {
 }
 
 /// Returns the error for a name that is neither a declared nor an internal topic.
-fn no_such_topic(scenario: &Scenario, name: &str) -> Option<EntryError> {
+fn no_such_topic(scenario: &Scenario, name: &str) -> Option<Mistake> {
     let topics: Vec<String> = scenario.partition_counts().map(|(topic, _)| topic).collect();
-    Some((name.to_owned(), unknown_topic(name, || topics.iter().map(String::as_str))?))
+    Some(Mistake::based_on(Basis::Topics, name, unknown_topic(name, || topics.iter().map(String::as_str))?))
 }
 
-fn unknown_topic_or_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
+fn unknown_topic_or_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
     let no_topic = no_such_topic(scenario, name)?;
     if parse_partition(name).is_ok() { unknown_partition(scenario, name) } else { Some(no_topic) }
 }
@@ -246,23 +243,23 @@ pub fn node_ids(brokers: &[String], names: &[String]) -> Vec<NodeId> {
 }
 
 /// Validates a replica list.
-pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<EntryError> {
+pub(crate) fn wrong_replicas(brokers: &[String], names: &[String]) -> Option<Mistake> {
     for (i, name) in names.iter().enumerate() {
         if !brokers.contains(name) {
             let near = nearest(name, brokers.iter().map(String::as_str));
-            return Some((name.clone(), format!("there is no broker {name:?}{}", meant(near))));
+            return Some((name.clone(), format!("there is no broker {name:?}{}", meant(near))).into());
         }
         if names[..i].contains(name) {
-            return Some((name.clone(), format!("broker {name:?} is listed twice")));
+            return Some((name.clone(), format!("broker {name:?} is listed twice")).into());
         }
     }
-    names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()))
+    names.is_empty().then(|| ("[]".to_owned(), "a partition needs at least one replica".to_owned()).into())
 }
 
-fn unknown_partition(scenario: &Scenario, name: &str) -> Option<EntryError> {
+fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
     match parse_partition(name) {
         Ok(tp) => scenario.names().unknown_partition(&tp),
-        Err(what) => Some((name.to_owned(), what)),
+        Err(what) => Some((name, what).into()),
     }
 }
 

@@ -8,8 +8,9 @@ use trial_node::{Offset, Span};
 use trial_text::{folded, nearest, quantity};
 use trial_wire::StrBytes;
 
-use super::{EntryError, partitions_at, unknown_topic_or_partition};
+use super::{partitions_at, unknown_topic_or_partition};
 use crate::Scenario;
+use crate::check::{Basis, Mistake};
 use crate::text::meant;
 
 /// New offsets for one group. Set exactly one of `to`, `shift_by` and `by_duration`.
@@ -32,14 +33,17 @@ pub struct ResetEntry {
 
 impl ResetEntry {
     /// Builds the request for a step at time `at`.
-    pub(super) fn request(&self, scenario: &Scenario, at: Span) -> Result<OffsetReset, EntryError> {
-        let wrong = |what: &str| ("reset_offsets".to_owned(), format!("reset_offsets: {what}"));
+    pub(super) fn request(&self, scenario: &Scenario, at: Span) -> Result<OffsetReset, Mistake> {
+        let wrong = |what: &str| Mistake::from(("reset_offsets", format!("reset_offsets: {what}")));
         let workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
         let members = workloads.filter(|w| w.consumer().is_some_and(|role| role.group == Some(&self.group)));
         let read: Vec<String> = members.map(|workload| workload.topics()[0].to_owned()).collect();
         if read.is_empty() {
             let near = meant(nearest(&self.group, scenario.groups()));
-            return Err(wrong(&format!("there is no group {:?}{near}", self.group)));
+            return Err(Mistake {
+                basis: Some(Basis::Groups),
+                ..wrong(&format!("there is no group {:?}{near}", self.group))
+            });
         }
         if let Some(error) = self.topics.iter().find_map(|name| unknown_topic_or_partition(scenario, name)) {
             return Err(error);

@@ -9,6 +9,7 @@ use trial_node::config::{Value, properties};
 
 use super::Cluster;
 use crate::Scenario;
+use crate::check::Basis;
 use crate::check::Problems;
 
 pub(crate) const NODES_MAX: u32 = 99;
@@ -38,7 +39,11 @@ impl Scenario {
         if !(1..=NODES_MAX).contains(&nodes) {
             problems.add("nodes", format!("nodes = {nodes}: must be from 1 to {NODES_MAX}"));
         } else if racks != 0 && racks != nodes as usize {
-            problems.add("racks", format!("racks: got {racks} for {nodes} nodes; list one per node"));
+            problems.add_based_on(
+                Basis::NodeCount,
+                "racks",
+                format!("racks: got {racks} for {nodes} nodes; list one per node"),
+            );
         }
         problems.extend(self.cluster.wrong_quorum());
         if !self.cluster.users.is_empty() && !self.has_sasl() {

@@ -7,6 +7,7 @@ use trial_node::config::Value;
 use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
 
 use super::group;
+use crate::check::{Basis, Mistake};
 use crate::tables::cluster::number;
 use crate::{GroupProtocol, Scenario};
 
@@ -45,18 +46,20 @@ fn shared_instance_id<'a>(
 
 impl Scenario {
     /// Checks a workload against the cluster and the workloads before it.
-    pub(super) fn misfits(&self, index: usize) -> impl Iterator<Item = InvalidField> {
+    pub(super) fn misfits(&self, index: usize) -> impl Iterator<Item = Mistake> {
         let workload = self.workloads[index].get_ref();
         let before = || self.workloads[..index].iter().map(|workload| workload.get_ref());
         let misfits = [
-            self.wrong_timing(workload),
-            self.excessive_load(workload),
-            self.wrong_topics(workload, before()),
-            conflicting_group(workload, before()),
-            shared_instance_id(workload, before()).filter(|_| !self.legacy),
-            self.beyond_limits(workload),
+            (None, self.wrong_timing(workload)),
+            (Some(Basis::LoadLength), self.excessive_load(workload)),
+            (None, self.wrong_topics(workload, before())),
+            (None, conflicting_group(workload, before())),
+            (Some(Basis::Groups), shared_instance_id(workload, before()).filter(|_| !self.legacy)),
+            (None, self.beyond_limits(workload)),
         ];
-        misfits.into_iter().flatten()
+        misfits.into_iter().filter_map(|(basis, misfit)| {
+            misfit.map(|InvalidField { needle, what }| Mistake { needle: needle.to_owned(), what, basis })
+        })
     }
 
     fn wrong_timing(&self, workload: &Workload) -> Option<InvalidField> {

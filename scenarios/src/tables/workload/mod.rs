@@ -8,7 +8,7 @@ use trial_node::OpenError;
 use trial_workloads::{Corpus, InvalidField, Pipeline, Workload};
 
 use crate::Scenario;
-use crate::check::{Problems, unknown_topic};
+use crate::check::{Basis, Mistake, Problems, unknown_topic};
 use crate::plan::{ClientNumbers, client_workload};
 
 pub(crate) const CLIENTS_MAX: u32 = 1_000;
@@ -53,13 +53,13 @@ impl Scenario {
         }
         for topic in workload.topics() {
             let unknown = unknown_topic(topic, || self.topics.iter().map(|t| t.get_ref().name.as_str()));
-            problems.extend(unknown.map(|what| (format!("\"{topic}\""), what)));
+            problems
+                .extend(unknown.map(|what| Mistake::based_on(Basis::Topics, format!("\"{topic}\""), what)));
         }
         problems.extend(self.conflicting_config(workload));
         problems.extend(self.wrong_user(workload));
-        for InvalidField { needle, what } in workload.check().err().into_iter().chain(self.misfits(index)) {
-            problems.add(needle, what);
-        }
+        problems.extend(workload.check().err().map(|InvalidField { needle, what }| (needle, what)));
+        problems.extend(self.misfits(index));
     }
 
     /// Builds one client's config, so that the client's own validation runs too.

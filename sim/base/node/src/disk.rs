@@ -46,7 +46,20 @@ pub enum DiskError {
     },
 }
 
+/// The operating system's words for a full device.
+const NO_SPACE: &str = "no space left on device (ENOSPC)";
+
 impl DiskError {
+    /// Describes a write that found no room.
+    pub fn full(path: &str) -> DiskError {
+        DiskError::Failed { path: path.to_owned(), what: NO_SPACE.to_owned() }
+    }
+
+    /// Returns true for an error from [`DiskError::full`].
+    pub fn is_full(&self) -> bool {
+        matches!(self, DiskError::Failed { what, .. } if what == NO_SPACE)
+    }
+
     /// The affected file or folder, relative to the node's data folder. Starts with the log directory if the
     /// node has several.
     pub fn path(&self) -> &str {

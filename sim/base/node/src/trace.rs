@@ -233,6 +233,8 @@ pub enum TraceEvent {
     LogDirOffline {
         /// The directory's path on the node's disk, with a leading slash.
         directory: String,
+        /// True if its device ran out of space.
+        is_full: bool,
         /// A description of the error.
         what: String,
     },
@@ -286,6 +288,11 @@ pub enum TraceEvent {
         /// Kafka's name for the error.
         error: &'static str,
     },
+    /// An admin step of the operator was refused or timed out. It counts as a `client-error`.
+    AdminStepFailed {
+        /// The cluster's answer, or the reason why none came.
+        why: String,
+    },
 }
 
 impl TraceEvent {
@@ -334,6 +341,7 @@ impl TraceEvent {
             TraceEvent::TasksLost { .. } => "tasks-lost",
             TraceEvent::ClientError { .. }
             | TraceEvent::RequestTimedOut { .. }
+            | TraceEvent::AdminStepFailed { .. }
             | TraceEvent::ProducerReplaced { .. } => "client-error",
         }
     }
@@ -365,6 +373,7 @@ impl TraceEvent {
             TraceEvent::RequestTimedOut { client_id, endpoint } => {
                 Some(format!("{}: {endpoint}: no response within request.timeout.ms", client_id.as_str()))
             }
+            TraceEvent::AdminStepFailed { why } => Some(format!("what the operator asked for: {why}")),
             TraceEvent::ProducerReplaced { producer, error } => {
                 Some(format!("producer {producer}: starts again: {error}"))
             }
@@ -496,7 +505,7 @@ impl fmt::Display for TraceEvent {
                 write!(f, " {}", topic.as_str())
             }
             TraceEvent::Recovered { path, what } => write!(f, " {path}: {what}"),
-            TraceEvent::LogDirOffline { directory, what } => write!(f, " {directory}: {what}"),
+            TraceEvent::LogDirOffline { directory, what, .. } => write!(f, " {directory}: {what}"),
             TraceEvent::ClientThrottled { client_id, ms } => {
                 write!(f, " client_id={} ms={ms}", client_id.as_str())
             }
@@ -506,6 +515,7 @@ impl fmt::Display for TraceEvent {
             | TraceEvent::TasksLost { what } => write!(f, " {what}"),
             TraceEvent::ClientError { .. }
             | TraceEvent::RequestTimedOut { .. }
+            | TraceEvent::AdminStepFailed { .. }
             | TraceEvent::ProducerReplaced { .. } => {
                 write!(f, " {}", self.client_error().unwrap_or_default())
             }

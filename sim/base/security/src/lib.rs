@@ -13,6 +13,5 @@ pub mod scram;
 
 pub use jaas::{JaasConfig, JaasEntry, JaasError};
 pub use principal::KafkaPrincipal;
-pub use sasl::SaslServerStep as Step; // SHIM
 pub use sasl::{Credentials, SaslClient, SaslError, SaslMechanism, SaslServer, SaslServerStep};
 pub use scram::{ScramCredential, ScramMechanism};

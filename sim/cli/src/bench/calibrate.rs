@@ -9,7 +9,6 @@ use clap::Args;
 use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
 use trial_bench::load::Properties;
-use trial_bench::scenario::Cluster;
 use trial_bench::session::{BenchSession, ProgressListener};
 use trial_bench::simulated::Setup;
 use trial_node::Span;
@@ -17,6 +16,7 @@ use trial_remote::RemoteCluster;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
 use trial_scenarios::machines::Fleet;
+use trial_scenarios::write::ClusterSpec;
 use trial_text::format::{bytes, span};
 use trial_world::Hardware;
 
@@ -133,7 +133,7 @@ fn other_users(cluster: &mut RemoteCluster) -> Option<String> {
 /// Returns a simulated cluster of the same shape, on the machines of `fleet`.
 fn simulation(real: &RemoteCluster, fleet: &Fleet) -> Setup {
     let racks: BTreeSet<_> = real.info().brokers.iter().map(|broker| &broker.rack).collect();
-    let cluster = Cluster::new(real.brokers(), Properties::new());
+    let cluster = ClusterSpec::new(real.brokers(), Properties::new());
     Setup {
         zones: racks.len().min(9) as u32,
         tls: real.address().security.tls().is_some(),

@@ -20,7 +20,7 @@ use trial_bench::session::{BenchSession, Timing};
 use trial_bench::simulated::Setup;
 use trial_bench::{settings, simulated};
 use trial_node::Span;
-use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, RunState, Target, TargetKind, words};
+use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, BenchTarget, RunState, TargetKind, words};
 
 use crate::input;
 use crate::out::{complain, say};
@@ -59,7 +59,7 @@ pub fn bench(bench: &Bench) -> Result<bool> {
     );
 
     if let Some(folder) = &bench.report {
-        crate::stale::remove_report(folder, "bench.json");
+        crate::out::stale::remove_report(folder, "bench.json");
     }
     let mut plan = request::plan(bench)?;
     for note in unheeded::notes(bench, &plan) {
@@ -140,7 +140,7 @@ fn load_real(
         (answer, _) => answer?,
     };
     progress.done();
-    let target = Target {
+    let target = BenchTarget {
         kind,
         name: match kind {
             TargetKind::Served => {
@@ -207,7 +207,7 @@ fn simulate(bench: &Bench, plan: &BenchPlan) -> Result<BenchRecord> {
     let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress))?;
     progress.done();
 
-    let target = Target {
+    let target = BenchTarget {
         kind: TargetKind::Simulated,
         name: format!("a simulated cluster of {} x {}", plan.cluster.nodes, fleet.name),
         brokers: plan.cluster.nodes,
@@ -230,7 +230,7 @@ fn zone_note(answer: &BenchAnswer) -> Option<String> {
 fn record(
     bench: &Bench,
     plan: &BenchPlan,
-    target: Target,
+    target: BenchTarget,
     answer: BenchAnswer,
     mut notes: Vec<String>,
 ) -> BenchRecord {

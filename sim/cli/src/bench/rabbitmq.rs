@@ -5,7 +5,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result};
 use trial_bench::plan::BenchPlan;
 use trial_rabbitmq::Address;
-use trial_reports::{BenchRecord, Target, TargetKind};
+use trial_reports::{BenchRecord, BenchTarget, TargetKind};
 
 use super::args::Bench;
 use super::progress::TerminalProgress;
@@ -21,7 +21,7 @@ pub fn measure(bench: &Bench, plan: &BenchPlan, address: &str) -> Result<BenchRe
     let outcome = trial_rabbitmq::measure(&address, &plan.loads, &plan.question, timing, &mut progress);
     progress.done();
     let outcome = outcome.context("--rabbitmq")?;
-    let target = Target {
+    let target = BenchTarget {
         kind: TargetKind::Rabbitmq,
         name: format!("{} at {address}", outcome.software),
         // RabbitMQ does not report its node count to clients.

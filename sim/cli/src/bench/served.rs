@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use trial_bench::scenario::Cluster;
+use trial_scenarios::write::ClusterSpec;
 
 use crate::input;
 
@@ -21,7 +21,7 @@ pub struct Served {
 
 impl Served {
     /// Starts the process and waits until it is listening.
-    pub fn start(cluster: &Cluster) -> Result<Served> {
+    pub fn start(cluster: &ClusterSpec) -> Result<Served> {
         let folder = tempfile::tempdir().context("cannot create a temporary folder")?;
         let file = folder.path().join("serve.toml");
         input::write("--serve", &file, &serve_scenario(cluster)?)?;
@@ -50,7 +50,7 @@ impl Served {
 }
 
 /// The default scenario of `trial serve`, with the benchmark's broker count and configs.
-fn serve_scenario(cluster: &Cluster) -> Result<String> {
+fn serve_scenario(cluster: &ClusterSpec) -> Result<String> {
     let mut scenario: toml::Table = trial_scenarios::BARE.parse()?;
     scenario["cluster"].as_table_mut().expect("serve.toml has a cluster").extend(cluster.servers());
 

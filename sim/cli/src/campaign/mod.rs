@@ -13,9 +13,9 @@ use trial_campaign::campaign::{
 };
 use trial_campaign::command::absolute;
 use trial_campaign::shrink::Shrinker;
-use trial_runner::footprint::Footprint;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_scenarios::footprint::Footprint;
 use trial_text::format::counted;
 
 pub use self::args::CampaignArgs;

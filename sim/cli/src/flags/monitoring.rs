@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
+use trial_monitoring::prometheus::{Exporter, Kubernetes};
 use trial_node::Span;
-use trial_runner::prometheus::{Exporter, Kubernetes};
 use trial_runner::spec::AlertSpec;
 use trial_text::quantity::parse_span;
 

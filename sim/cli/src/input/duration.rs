@@ -1,8 +1,8 @@
 //! Estimates how long a scenario will keep its user waiting.
 
-use trial_runner::footprint::Footprint;
 use trial_runner::spec::EngineKind;
 use trial_scenarios::Scenario;
+use trial_scenarios::footprint::Footprint;
 
 /// Rough wall time for one record from end to end, in ns.
 const RECORD_COST: u128 = 10_000;

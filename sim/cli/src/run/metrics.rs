@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Result};
-use trial_runner::prometheus::Samples;
+use trial_monitoring::prometheus::Samples;
 use trial_text::format::counted;
 use trial_text::quantity::format_span;
 

@@ -7,9 +7,9 @@ mod one;
 mod seeds;
 
 use anyhow::{Result, ensure};
-use trial_runner::footprint::Footprint;
 use trial_runner::spec::EngineKind;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_scenarios::footprint::Footprint;
 
 pub use self::args::RunArgs;
 use self::junit::Suites;

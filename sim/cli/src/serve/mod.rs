@@ -9,12 +9,12 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
+use trial_monitoring::prometheus::Monitoring;
 use trial_node::Span;
 use trial_reports::RunRecord;
-use trial_runner::footprint::Footprint;
-use trial_runner::prometheus::Monitoring;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
 use trial_runner::{Capture, Detail, Preloaded, PreparedRun, Run, RunSpec};
+use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{RemovedFaults, Scenario};
 use trial_server::session::{

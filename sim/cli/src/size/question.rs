@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use anyhow::{Context, Result, ensure};
 use trial_bench::load::mean_bytes;
 use trial_node::Span;
-use trial_reports::size::State;
+use trial_reports::size::ClusterHealth;
 use trial_scenarios::corpus::{self, Contents, RECORD_BYTES_MAX};
 use trial_scenarios::machines::{Catalog, MachineType};
 use trial_scenarios::secret::Mask;
@@ -136,10 +136,10 @@ pub fn question(
 
     let is_redundant = demand.replication_factor > 1 && pins.brokers.is_none_or(|brokers| brokers >= 3);
     let survive = match flags.goal.survive {
-        Some(Failure::Zone) => State::ZoneDown,
-        Some(Failure::Broker) => State::BrokerDown,
-        None if is_redundant => State::BrokerDown,
-        Some(Failure::None) | None => State::Healthy,
+        Some(Failure::Zone) => ClusterHealth::ZoneDown,
+        Some(Failure::Broker) => ClusterHealth::BrokerDown,
+        None if is_redundant => ClusterHealth::BrokerDown,
+        Some(Failure::None) | None => ClusterHealth::Healthy,
     };
     let goal = Goal {
         p99: flags.goal.p99,

@@ -69,7 +69,7 @@ pub struct Sql {
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     at: Option<Span>,
     /// Seed of the simulation.
-    #[arg(long, default_value_t = 1, value_name = "N", value_parser = crate::args::seed, allow_negative_numbers = true)]
+    #[arg(long, default_value_t = 1, value_name = "N", value_parser = crate::flags::seed, allow_negative_numbers = true)]
     seed: u64,
     #[command(flatten)]
     remote: RemoteArgs,

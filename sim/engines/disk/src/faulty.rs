@@ -170,7 +170,7 @@ impl NodeDisk<'_> {
         let len: u64 = chunks.iter().map(|chunk| chunk.len() as u64).sum();
         if let Some(room) = room.filter(|room| *room < len) {
             self.disk.append(file, &prefix(chunks, room))?;
-            return Err(failed(&path, "no space left on device (ENOSPC)"));
+            return Err(DiskError::full(&path));
         }
         if path.ends_with(".log")
             && let Some(i) =

@@ -63,11 +63,6 @@ pub use misplaced::Misplaced;
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
 
-// SHIM
-pub use {
-    DeclaredLoad as Load, DeclaredPipeline as Pipeline, DeclaredReader as Reader, LostRange as LostRecords,
-};
-
 use client::{Event, EventKinds, History, ObservedEvent, for_each_record};
 use coordinator_replay::CoordinatorReplay;
 use model::{ClusterModel, QuorumModel, ReplicaChanges};

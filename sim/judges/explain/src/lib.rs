@@ -32,6 +32,3 @@ pub use snapshot::{Selection, Snapshot, frames};
 pub use state::State;
 pub use weigh::{Rerun, weigh_faults};
 pub use why::{WhyQuestion, answer, explain};
-
-// SHIM
-pub use {ConfigSetting as Setting, RequestOutcome as Outcome, SentRequest as Call, WhyQuestion as Question};

@@ -244,7 +244,7 @@ impl fmt::Display for Table {
         for row in &self.rows {
             lines.push(self.columns.iter().zip(row).map(|(key, value)| cell(key, value)).collect());
         }
-        write!(f, "{}:\n{}", title(self.name), trial_reports::aligned(&lines))?;
+        write!(f, "{}:\n{}", title(self.name), trial_reports::layout::aligned(&lines))?;
         if self.is_cut { f.write_str("\n  (`trial inspect --all` shows the other rows)") } else { Ok(()) }
     }
 }

@@ -64,7 +64,17 @@ impl TimelineBuilder {
 
     /// Records a trace event.
     pub fn trace(&mut self, at: Time, host: HostId, name: &str, event: &TraceEvent) {
-        self.note(at, name, event.kind(), event.to_string());
+        let admin_failure =
+            if let TraceEvent::AdminStepFailed { why } = event { Some(why.clone()) } else { None };
+        let kind = event.kind().to_owned();
+        self.push(TimelineEvent {
+            at_ns: at.0,
+            host: name.to_owned(),
+            kind,
+            what: event.to_string(),
+            admin_failure,
+        });
+
         let Some(lane) = self.lanes.get_mut(host.0 as usize) else { return };
         match event {
             TraceEvent::ControllerActivated { .. } => lane.controls(at, true),
@@ -77,14 +87,19 @@ impl TimelineBuilder {
 
     /// Adds an event, which need not come from a node.
     pub fn note(&mut self, at: Time, host: &str, kind: &str, what: String) {
+        self.push(TimelineEvent {
+            at_ns: at.0,
+            host: host.to_owned(),
+            kind: kind.to_owned(),
+            what,
+            admin_failure: None,
+        });
+    }
+
+    fn push(&mut self, event: TimelineEvent) {
         // The summary lists every failed admin step.
-        if self.events.len() < EVENTS_MAX || what.contains(trial_workloads::OperateWorkload::FAILED) {
-            self.events.push(TimelineEvent {
-                at_ns: at.0,
-                host: host.to_owned(),
-                kind: kind.to_owned(),
-                what,
-            });
+        if self.events.len() < EVENTS_MAX || event.admin_failure.is_some() {
+            self.events.push(event);
         } else {
             self.dropped += 1;
         }
@@ -107,6 +122,7 @@ impl TimelineBuilder {
         }
         if self.dropped > 0 {
             self.events.push(TimelineEvent {
+                admin_failure: None,
                 at_ns: at.0,
                 host: String::new(),
                 kind: "left-out".to_owned(),

@@ -9,7 +9,7 @@ use std::str::FromStr;
 use trial_node::{OpenError, Span};
 use trial_text::quantity::parse_span;
 
-pub use translate::{ClientKind, Translation, jaas_config};
+pub use translate::{ClientKind, Translation, advice_if_unknown, jaas_config};
 pub(crate) use translate::{not_implemented, simple_name};
 
 /// A reader for a map of properties. Every key that is looked up counts as known; [`Properties::finish`]

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use trial_broker::Broker;
-use trial_checkers::{Checkers, Load, Violation};
+use trial_checkers::{Checkers, DeclaredLoad, Violation};
 use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, Story, TimelineBuilder};
@@ -69,7 +69,7 @@ impl ClusterWatch {
         options: WatchOptions,
     ) -> ClusterWatch {
         let mut checkers = Checkers::new(&scenario.checked_properties());
-        checkers.describe(Load { wall_start_ms, ..hosts::load(&scenario) });
+        checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
         let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
 
         ClusterWatch {

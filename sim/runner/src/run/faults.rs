@@ -60,6 +60,7 @@ impl<E: Engine<Member>> Run<E> {
         };
         let span = self.spans.len();
         self.spans.push(FaultSpan {
+            had_no_effect: false,
             from_ns: moment.at.0,
             to_ns: to.0,
             hosts: fault.hosts().names().to_vec(),
@@ -142,5 +143,5 @@ impl<E: Engine<Member>> Run<E> {
 }
 
 fn without_effect(moment: Moment, what: String) -> FaultSpan {
-    FaultSpan { from_ns: moment.at.0, to_ns: moment.at.0, hosts: Vec::new(), what }
+    FaultSpan { had_no_effect: true, from_ns: moment.at.0, to_ns: moment.at.0, hosts: Vec::new(), what }
 }

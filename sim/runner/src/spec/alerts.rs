@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::Span;
 
 use super::{Locate, as_text};
-use crate::prometheus::Kubernetes;
+use trial_monitoring::prometheus::Kubernetes;
 
 /// The alert rules to evaluate, and the names and labels of the series that they read.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]

@@ -43,7 +43,7 @@ fn http_gets_through_on_both_wires_and_on_sockets() {
     assert_eq!(run_on(EngineKind::World, Wire::Bytes, "").trace_hash, typed.trace_hash);
     assert_eq!(answered(&run_on(EngineKind::Turmoil, Wire::Typed, "")), 30);
 
-    assert!(trial_reports::run_summary(&typed, &[], None).to_string().contains("counters      30 answers"));
+    assert!(trial_reports::run_summary(&typed, None).to_string().contains("counters      30 answers"));
     assert!(trial_reports::to_html(&typed).contains("<p>The counters gave 30 answers.</p>"));
 }
 

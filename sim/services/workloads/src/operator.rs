@@ -20,11 +20,6 @@ pub struct OperateWorkload {
     pub config: BTreeMap<String, String>,
 }
 
-impl OperateWorkload {
-    /// The start of the client error that reports a refused or timed-out call.
-    pub const FAILED: &str = "what the operator asked for: ";
-}
-
 /// The job of a command-line tool.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Operation {
@@ -154,8 +149,8 @@ impl App for Operator {
             },
         };
 
-        if let Some(what) = refused {
-            io.trace(TraceEvent::ClientError { what: format!("{}{what}", OperateWorkload::FAILED) });
+        if let Some(why) = refused {
+            io.trace(TraceEvent::AdminStepFailed { why });
         }
         admin.close(io);
         self.asking = None;

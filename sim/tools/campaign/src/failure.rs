@@ -13,10 +13,7 @@ use trial_reports::{Chain, RunRecord, ViolationRecord};
 use trial_runner::RunError;
 use trial_world::WorldError;
 
-use crate::job::{Answer, Breakdown};
-
-// SHIM
-pub use RunFailure as Failure;
+use crate::job::{Breakdown, JobResult};
 
 /// The longest part of a group's name, in characters.
 const NAME_MAX: usize = 60;
@@ -86,7 +83,7 @@ impl Abort {
 impl RunFailure {
     /// Lists the failures that make a run red, each with a line of evidence. The first is the one to look into:
     /// a violation without a known cause is never filed under one that has a cause.
-    pub(crate) fn of(answer: &Answer) -> Vec<(RunFailure, String)> {
+    pub(crate) fn of(answer: &JobResult) -> Vec<(RunFailure, String)> {
         let breakdown = match answer {
             Ok(run) => return RunFailure::of_record(&run.record),
             Err(breakdown) => breakdown,
@@ -158,7 +155,7 @@ impl RunFailure {
     }
 
     /// Finds the chain of causes for this failure.
-    pub(crate) fn chain<'a>(&self, answer: &'a Answer) -> Option<&'a Chain> {
+    pub(crate) fn chain<'a>(&self, answer: &'a JobResult) -> Option<&'a Chain> {
         let (RunFailure::Violation { property: name, .. } | RunFailure::Expectation(name)) = self else {
             return None;
         };
@@ -167,7 +164,7 @@ impl RunFailure {
 
     /// Lists the settings that set this failure apart from others of its kind: a power failure that loses records
     /// with any settings must not hide one that needs `min.insync.replicas=1`.
-    pub(crate) fn settings(&self, answer: &Answer) -> BTreeSet<String> {
+    pub(crate) fn settings(&self, answer: &JobResult) -> BTreeSet<String> {
         self.chain(answer)
             .filter(|_| self.depends_on_settings())
             .iter()

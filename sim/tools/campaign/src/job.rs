@@ -4,9 +4,9 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use trial_impact::coverage::Reached;
 use trial_reports::{RunRecord, TypedFacts};
 use trial_runner::RunSpec;
-use trial_runner::coverage::Reached;
 use trial_server::session::InputRef;
 
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
@@ -116,8 +116,6 @@ pub enum Breakdown {
 
 /// The result of a job.
 pub type JobResult = Result<Box<Completed>, Breakdown>;
-
-pub(crate) use JobResult as Answer; // SHIM
 
 /// A line of a worker's output.
 #[derive(Debug, Serialize, Deserialize)]

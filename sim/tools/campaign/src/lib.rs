@@ -3,7 +3,7 @@
 //! - [`Pool`] runs [`Job`]s in worker processes, which call [`work`]. A run that panics or hangs takes down only
 //!   its worker.
 //! - [`campaign`] draws plans, keeps the results in a folder, and continues or merges such folders.
-//! - [`shrink`] reduces a scenario or a recorded session for as long as a [`Failure`] remains.
+//! - [`shrink`] reduces a scenario or a recorded session for as long as a [`RunFailure`] remains.
 //!
 //! Architecture invariant: results are taken in the order in which jobs were submitted, and no decision reads a
 //! later one. The number of workers therefore changes nothing but the time.
@@ -18,12 +18,11 @@ mod failure;
 mod files;
 mod job;
 mod pool;
-mod scenario_file;
 pub mod shrink;
 mod worker;
 
 pub use error::Error;
-pub use failure::{Abort, Failure, RunFailure};
+pub use failure::{Abort, RunFailure};
 pub use files::JunitFile;
 pub use job::{Breakdown, Completed, Excerpt, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};
 pub use pool::Pool;

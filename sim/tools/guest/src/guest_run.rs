@@ -225,6 +225,7 @@ impl GuestRun<'_> {
                 let span = self.run.spans.len();
                 self.listener.say(&entry.fault.to_string());
                 self.run.spans.push(FaultSpan {
+                    had_no_effect: false,
                     from_ns: now.0,
                     to_ns: Time::MAX.0,
                     hosts: vec![],

@@ -1,9 +1,9 @@
 //! Lets the server drive a scenario's run.
 
 use bytes::Bytes;
+use trial_monitoring::prometheus::Unanswered;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
-use trial_runner::prometheus::Unanswered;
 use trial_runner::{PreparedRun, Run, RunError};
 use trial_wire::message::MessageError;
 

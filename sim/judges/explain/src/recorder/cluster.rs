@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Append, Assignment, BatchId, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex, Setting};
+use crate::{Append, Assignment, BatchId, ConfigSetting, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex};
 use trial_node::view::{BrokerView, MetadataView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 use trial_wire::TopicName;
@@ -173,7 +173,8 @@ impl Recorder {
         for &name in if self.is_full() { names } else { &[] } {
             let Some(value) = broker.config(topic, name) else { continue };
             if self.cluster.settings.insert((topic.cloned(), name), value.clone()).as_ref() != Some(&value) {
-                let setting = Setting { topic: topic.map(|it| it.to_string()), name: name.to_owned(), value };
+                let setting =
+                    ConfigSetting { topic: topic.map(|it| it.to_string()), name: name.to_owned(), value };
                 self.push(at, HostIndex::NONE, Fact::Configured(Box::new(setting)));
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::{Attempt, BatchId, Call, Fact, HostIndex, Offsets, Outcome, PartitionIndex};
+use crate::{Attempt, BatchId, Fact, HostIndex, Offsets, PartitionIndex, RequestOutcome, SentRequest};
 use trial_node::{ConnId, Endpoint, Input, Offset, Request, Response, Time, TopicIdPartition};
 use trial_scenarios::OUTSIDE;
 use trial_wire::message::request_api;
@@ -28,7 +28,7 @@ struct Connection {
 }
 
 struct Waiting {
-    call: Call,
+    call: SentRequest,
     batches: Vec<(PartitionIndex, Attempt)>,
 }
 
@@ -43,11 +43,12 @@ impl Recorder {
     pub fn request(&mut self, at: Time, host: HostId, conn: ConnId, request: &Request) {
         let Some(to) = self.connections(host).get(&conn).map(|connection| connection.to) else { return };
         self.requests.count = self.requests.count.wrapping_add(1);
-        let call = Call { number: self.requests.count, to, api: request_api(&request.body) as i16, sent: at };
+        let call =
+            SentRequest { number: self.requests.count, to, api: request_api(&request.body) as i16, sent: at };
         self.push(at, HostIndex(host.0), Fact::Sent(call));
         let waiting = Waiting { call, batches: self.batches(call, &request.body) };
         if matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0) {
-            self.end(at, host, waiting, Outcome::OneWay);
+            self.end(at, host, waiting, RequestOutcome::OneWay);
         } else if let Some(connection) = self.connections(host).get_mut(&conn) {
             connection.waiting.push_back(waiting);
         }
@@ -57,23 +58,23 @@ impl Recorder {
     pub fn deliver(&mut self, at: Time, host: HostId, input: &Input) {
         match input {
             Input::Response { conn, response } => self.response(at, host, *conn, response),
-            Input::Closed { conn, .. } => self.disconnect(at, host, *conn, Outcome::Disconnected),
+            Input::Closed { conn, .. } => self.disconnect(at, host, *conn, RequestOutcome::Disconnected),
             _ => {}
         }
     }
 
     /// Records that a host closed a connection.
     pub fn close(&mut self, at: Time, host: HostId, conn: ConnId) {
-        self.disconnect(at, host, conn, Outcome::Abandoned);
+        self.disconnect(at, host, conn, RequestOutcome::Abandoned);
     }
 
     pub(super) fn close_all(&mut self, at: Time, host: HostId) {
         for waiting in std::mem::take(self.connections(host)).into_values().flat_map(|it| it.waiting) {
-            self.end(at, host, waiting, Outcome::SenderStopped);
+            self.end(at, host, waiting, RequestOutcome::SenderStopped);
         }
     }
 
-    fn disconnect(&mut self, at: Time, host: HostId, conn: ConnId, outcome: Outcome) {
+    fn disconnect(&mut self, at: Time, host: HostId, conn: ConnId, outcome: RequestOutcome) {
         for waiting in self.connections(host).remove(&conn).into_iter().flat_map(|it| it.waiting) {
             self.end(at, host, waiting, outcome);
         }
@@ -89,20 +90,20 @@ impl Recorder {
             }
             _ => {}
         }
-        self.end(at, host, waiting, Outcome::Answered);
+        self.end(at, host, waiting, RequestOutcome::Answered);
     }
 
-    fn end(&mut self, at: Time, host: HostId, waiting: Waiting, outcome: Outcome) {
+    fn end(&mut self, at: Time, host: HostId, waiting: Waiting, outcome: RequestOutcome) {
         self.push(at, HostIndex(host.0), Fact::Ended(waiting.call, outcome));
         for (partition, mut attempt) in waiting.batches {
-            if outcome != Outcome::Answered {
+            if outcome != RequestOutcome::Answered {
                 attempt.outcome = outcome;
             }
             self.push(at, HostIndex(host.0), Fact::Produced(partition, attempt));
         }
     }
 
-    fn batches(&self, call: Call, request: &RequestKind) -> Vec<(PartitionIndex, Attempt)> {
+    fn batches(&self, call: SentRequest, request: &RequestKind) -> Vec<(PartitionIndex, Attempt)> {
         let RequestKind::Produce(produce) = request else { return Vec::new() };
         let mut batches = Vec::new();
         for topic in &produce.topic_data {
@@ -115,7 +116,7 @@ impl Recorder {
                     sent: call.sent,
                     acks: produce.acks,
                     idempotent: header.producer_id >= 0,
-                    outcome: Outcome::Answered,
+                    outcome: RequestOutcome::Answered,
                     offset: Offset::UNKNOWN,
                 };
                 Some((self.addressed(&topic.name, topic.topic_id, data.index)?, attempt))
@@ -133,7 +134,7 @@ impl Recorder {
                 };
                 match result.error_code {
                     0 => attempt.offset = Offset(result.base_offset),
-                    code => attempt.outcome = Outcome::Refused(code),
+                    code => attempt.outcome = RequestOutcome::Refused(code),
                 }
             }
         }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_checkers::{Checkers, LostRecords};
+use trial_checkers::{Checkers, LostRange};
 use trial_node::{RecordId, Span, Time, TopicPartition};
 use trial_reports::{Anomaly, AnomalyKind, RunRecord};
 
@@ -16,9 +16,9 @@ const SAME_INCIDENT: Span = Span::from_secs(2);
 const HANDOVER: Span = Span::from_secs(1);
 
 impl Analysis<'_> {
-    pub(super) fn add_anomalies(&self, record: &mut RunRecord, lost: &[LostRecords], checkers: &Checkers) {
+    pub(super) fn add_anomalies(&self, record: &mut RunRecord, lost: &[LostRange], checkers: &Checkers) {
         let mut by_partition: BTreeMap<&TopicPartition, Vec<RecordId>> = BTreeMap::new();
-        for LostRecords { first, count, tp, .. } in lost {
+        for LostRange { first, count, tp, .. } in lost {
             let ids =
                 (first.sequence..first.sequence + count).map(|sequence| RecordId { sequence, ..*first });
             by_partition.entry(tp).or_default().extend(ids);

@@ -66,7 +66,7 @@ impl Faults {
         let hosts = || (0..).map(HostId).zip(&timeline.lanes);
         let ids: BTreeMap<String, HostId> = hosts().map(|(id, lane)| (lane.host.clone(), id)).collect();
         let servers = hosts().filter(|(_, lane)| lane.broker).map(|(id, _)| id).collect();
-        let struck = timeline.faults.iter().enumerate().filter(|(_, span)| !span.had_no_effect());
+        let struck = timeline.faults.iter().enumerate().filter(|(_, span)| !span.had_no_effect);
         let mut faults = Faults { suspects: Vec::new(), ended_by: Vec::new(), ids, servers };
         for ((index, span), entry) in struck.zip(&injected.entries) {
             let Some(harm) = harm(&entry.fault) else { continue };

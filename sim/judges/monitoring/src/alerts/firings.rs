@@ -47,7 +47,7 @@ pub(super) fn periods(
 /// Returns the earliest fault that was active when an expression became true, or else the latest before that.
 fn fault_before(faults: &[FaultSpan], last_false: Time, first_true: Time) -> Option<usize> {
     let earlier =
-        faults.iter().enumerate().filter(|(_, fault)| fault.from_ns < first_true.0 && !fault.had_no_effect());
+        faults.iter().enumerate().filter(|(_, fault)| fault.from_ns < first_true.0 && !fault.had_no_effect);
     let start = |(_, fault): &(usize, &FaultSpan)| fault.from_ns;
     let active = earlier.clone().filter(|(_, fault)| fault.to_ns >= last_false.0);
     active.min_by_key(start).or_else(|| earlier.max_by_key(start)).map(|(index, _)| index)
@@ -60,8 +60,13 @@ mod tests {
 
     fn fired(states: &[State], faults: &[(u64, u64)]) -> Vec<(u64, Option<u64>, Option<u64>)> {
         let times: Vec<_> = (0..states.len() as u64).map(|step| Time(10 * step)).collect();
-        let fault =
-            |&(from_ns, to_ns)| FaultSpan { from_ns, to_ns, hosts: vec!["a".into()], what: String::new() };
+        let fault = |&(from_ns, to_ns)| FaultSpan {
+            had_no_effect: false,
+            from_ns,
+            to_ns,
+            hosts: vec!["a".into()],
+            what: String::new(),
+        };
         let (firings, _) = periods(states, &times, &faults.iter().map(fault).collect::<Vec<_>>());
         firings.iter().map(|firing| (firing.from_ns, firing.to_ns, firing.after_fault_ns)).collect()
     }

@@ -95,7 +95,7 @@ impl Monitor {
                         node.metrics.counters.unclean_elections += 1;
                     }
                 }
-                Effect::Trace(TraceEvent::LogDirOffline { directory, what }) if what.contains("ENOSPC") => {
+                Effect::Trace(TraceEvent::LogDirOffline { directory, is_full: true, .. }) => {
                     for volume in &mut self.exporters.node_mut(broker).volumes {
                         volume.ran_full(directory);
                     }

@@ -118,7 +118,11 @@ impl PendingWork {
     /// Emits the trace event and output for a directory that went offline.
     pub(super) fn directory_is_offline(&mut self, directory: &Directory, error: DiskError) {
         let Directory { path, id, .. } = directory;
-        self.trace(TraceEvent::LogDirOffline { directory: format!("/{path}"), what: error.to_string() });
+        self.trace(TraceEvent::LogDirOffline {
+            directory: format!("/{path}"),
+            is_full: error.is_full(),
+            what: error.to_string(),
+        });
         let error = Box::new(error);
         self.outputs.push_back(ReplicaOutput::DirectoryFailed { path: path.clone(), id: *id, error });
     }

@@ -65,13 +65,7 @@ impl Translation {
                 return Err(not_implemented(value, substitute));
             }
             Some(Meaning::Fixed { .. } | Meaning::NoEffect) => self.ignored.push(index),
-            None => {
-                let near = suggestion(kind, written).map(|near| format!("did you mean {near}?"));
-                return Err(format!(
-                    "this client has no such config; {}",
-                    near.as_deref().unwrap_or("remove it")
-                ));
-            }
+            None => return Err(format!("this client has no such config; {}", fix_for(kind, written))),
         }
         Ok(())
     }
@@ -206,6 +200,17 @@ fn java_value(name: &str, written: &str, value: &str) -> String {
         }
         _ => plain,
     }
+}
+
+/// Returns advice on a property name that a client of this kind does not know, or `None` if it does.
+pub fn advice_if_unknown(kind: ClientKind, name: &str) -> Option<String> {
+    // A translation skips the names that only have a meaning with a value.
+    let is_unknown = !is_unset(name, "") && meaning(kind, name).is_none();
+    is_unknown.then(|| fix_for(kind, name))
+}
+
+fn fix_for(kind: ClientKind, unknown: &str) -> String {
+    suggestion(kind, unknown).map_or("remove it".to_owned(), |near| format!("did you mean {near}?"))
 }
 
 #[cfg(test)]

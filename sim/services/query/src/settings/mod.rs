@@ -253,12 +253,6 @@ fn handler_fails(properties: &mut Properties<'_>, name: &'static str) -> Result<
     }
 }
 
-/// Returns the client's message if it has no property of this name.
-fn unknown_to(kind: ClientKind, name: &str) -> Option<String> {
-    let mut refused = Translation::new(kind, &[(name.to_owned(), String::new())]).refused;
-    refused.pop().and_then(|(_, why)| Some(why.split_once("no such config; ")?.1.to_owned()))
-}
-
 fn has_prefix(name: &str) -> bool {
     CLIENT_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
 }
@@ -277,7 +271,7 @@ fn is_known(name: &str) -> bool {
     NAMES.iter().chain(&COMPILER_SETTINGS).any(|known| *known == name)
         || name.starts_with("topic.")
         || without_effect::contains(name)
-        || kinds.iter().any(|kind| unknown_to(*kind, bare).is_none())
+        || kinds.iter().any(|kind| advice_if_unknown(*kind, bare).is_none())
 }
 
 fn fix_for_unknown(name: &str) -> Option<String> {
@@ -289,7 +283,7 @@ fn fix_for_unknown(name: &str) -> Option<String> {
     let own =
         NAMES.into_iter().chain(KSQL_NAMES).chain(COMPILER_SETTINGS).chain(others.iter().map(String::as_str));
     let of_clients =
-        || kinds.iter().filter_map(|kind| unknown_to(*kind, bare)).find(|fix| fix.ends_with('?'));
+        || kinds.iter().filter_map(|kind| advice_if_unknown(*kind, bare)).find(|fix| fix.ends_with('?'));
 
     let near = nearest(name, own).map(|near| near.replace("collect.", "collect_"));
     Some(
@@ -316,7 +310,7 @@ fn is_obeyed_by_clients(name: &str, value: &str, exactly_once: bool) -> bool {
         _ => OVERRIDDEN.contains(&bare),
     };
     let is_read_by = |kind: &ClientKind| {
-        unknown_to(*kind, bare).is_none()
+        advice_if_unknown(*kind, bare).is_none()
             && Translation::new(*kind, &[(bare.to_owned(), value.to_owned())]).ignored.is_empty()
     };
     !is_overridden && kinds.iter().any(is_read_by)
@@ -325,7 +319,7 @@ fn is_obeyed_by_clients(name: &str, value: &str, exactly_once: bool) -> bool {
 /// Selects one client's properties. A later prefix overrides an earlier one.
 fn client_properties(kind: ClientKind, given: &Given, prefixes: &[&str]) -> Result<Given, OpenError> {
     let mut own = given.clone();
-    own.retain(|name, _| !has_prefix(name) && unknown_to(kind, name).is_none());
+    own.retain(|name, _| !has_prefix(name) && advice_if_unknown(kind, name).is_none());
     for prefix in prefixes {
         own.extend(
             given

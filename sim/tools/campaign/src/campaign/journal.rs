@@ -6,15 +6,15 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_impact::coverage::Reached;
 use trial_reports::JunitCase;
-use trial_runner::coverage::Reached;
 use trial_runner::spec::Build;
 
 use super::alerts::RunAlerts;
 use super::plans::SeedPlan;
 use super::results::RunResults;
 use crate::error::{Error, at};
-use crate::{Failure, JobResult};
+use crate::{JobResult, RunFailure};
 
 pub(super) const JOURNAL: &str = "runs.ndjson";
 
@@ -24,7 +24,7 @@ pub(super) struct Entry {
     pub(super) seed: u64,
     pub(super) plan: SeedPlan,
     /// The run's first failure, with a line of evidence.
-    pub(super) failure: Option<(Failure, String)>,
+    pub(super) failure: Option<(RunFailure, String)>,
     /// The settings that are blamed for it.
     #[serde(default)]
     pub(super) settings: BTreeSet<String>,
@@ -55,7 +55,7 @@ pub(super) struct Facts {
 impl Entry {
     pub(super) fn new(scenario: &str, seed: u64, plan: SeedPlan, answer: JobResult) -> Entry {
         let name = format!("seed {seed}");
-        let failure = Failure::of(&answer).into_iter().next();
+        let failure = RunFailure::of(&answer).into_iter().next();
         let settings = failure.as_ref().map(|(failure, _)| failure.settings(&answer)).unwrap_or_default();
 
         let (junit, facts) = match answer {

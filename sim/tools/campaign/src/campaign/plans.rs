@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
+use trial_impact::coverage::{self, Reached};
 use trial_node::{Rng, Span};
 use trial_runner::RunSpec;
-use trial_runner::coverage::{self, Reached};
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::{Branch, Scenario, Variant};
 use trial_text::quantity::format_span;
 
-use crate::scenario_file::{pin_variant, render, section};
+use trial_scenarios::write::{pin_variant, render, section};
 
 /// The number of runs before the first variation.
 const FRESH_RUNS: u64 = 32;
@@ -29,8 +29,6 @@ pub(super) struct SeedPlan {
     pub(super) variant: Variant,
     pub(super) branches: Vec<Branch>,
 }
-
-pub(super) use SeedPlan as Plan; // SHIM
 
 /// A plan that was the first to reach something.
 struct Kept {

@@ -8,12 +8,12 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 use toml::Table;
 use trial_faults::FaultPlan;
-use trial_runner::prometheus::Monitoring;
+use trial_monitoring::prometheus::Monitoring;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 
 use super::stored;
-use crate::scenario_file::{pin_variant, render, section, tables};
+use trial_scenarios::write::{pin_variant, render, section, tables};
 
 /// The expectations that are meant to hold under any faults.
 const RECORD_LIMITS: [&str; 4] = ["lost_max", "duplicated_max", "out_of_order_max", "read_again_max"];

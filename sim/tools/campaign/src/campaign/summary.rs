@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
-use trial_runner::coverage;
+use trial_impact::coverage;
 use trial_runner::spec::Build;
 
 use super::alerts::AlertTotals;
 use super::journal::Entry;
 use super::plans::SeedPlan;
 use super::results::ResultTotals;
-use crate::Failure;
+use crate::RunFailure;
 use crate::shrink::Saved;
 
 const SCHEMA: &str = "trial.campaign/1";
@@ -93,7 +93,7 @@ pub struct FailureGroup {
     /// The cause or the property, and the name of the group's folder.
     pub name: String,
     /// The failure of the first run.
-    pub failure: Failure,
+    pub failure: RunFailure,
     /// The settings that are blamed in all of its runs, as `key=value`.
     pub settings: BTreeSet<String>,
     /// A line of evidence from the first run.

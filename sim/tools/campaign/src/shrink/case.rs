@@ -18,7 +18,7 @@ use trial_text::quantity::{format_span, parse_span};
 
 use crate::command::absolute;
 use crate::job::{Excerpt, Job, TopicShape};
-use crate::scenario_file::{pin_variant, render, tables, tables_mut};
+use trial_scenarios::write::{pin_variant, render, tables, tables_mut};
 
 /// Everything that determines a run, in a form that is easy to edit.
 #[derive(Clone, Debug)]

@@ -9,7 +9,7 @@ use trial_workloads::Rate;
 
 use super::case::Case;
 use super::search::{Edit, chunks, edit};
-use crate::scenario_file::{section, tables, tables_mut};
+use trial_scenarios::write::{section, tables, tables_mut};
 
 /// Parts of the names of settings that say what the cluster promises. They always stay: without one, the same
 /// violation could occur for a reason that the original did not have.

@@ -10,7 +10,7 @@ use trial_scenarios::secret::Mask;
 use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
 use crate::command::{absolute, repeat_command, run_command};
 use crate::files::{put, remove};
-use crate::{Error, Failure, Job, Pool};
+use crate::{Error, Job, Pool, RunFailure};
 
 /// The smallest scenario so far, while shrinking is under way.
 const UNFINISHED: &str = "unfinished.toml";
@@ -19,7 +19,7 @@ const UNFINISHED: &str = "unfinished.toml";
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Saved {
     /// The failure that was kept.
-    pub failure: Failure,
+    pub failure: RunFailure,
     /// The reasons for it in sentences, as far as they are known.
     pub why: Vec<String>,
     /// The size of the original.
@@ -122,7 +122,7 @@ fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<(), Error> {
 }
 
 /// Returns the sentences of the failure's chain of causes, if it has one.
-fn explanation(case: &Case, failure: &Failure, pool: &mut Pool) -> Result<Vec<String>, Error> {
+fn explanation(case: &Case, failure: &RunFailure, pool: &mut Pool) -> Result<Vec<String>, Error> {
     if !failure.has_verdict() {
         return Ok(Vec::new());
     }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use trial_node::Property;
 
 use super::Case;
-use crate::{Error, Failure, JobResult};
+use crate::{Error, JobResult, RunFailure};
 
 /// The failures that shrinking preserves.
 pub(super) struct Goal {
     /// These must all remain. There is at least one.
-    kept: Vec<Failure>,
+    kept: Vec<RunFailure>,
     /// The group of the original's first failure. No new one may take its place at the head of the report.
     head: String,
     /// The settings that are blamed for the last of `kept`. A smaller case must not fail for other ones.
@@ -41,7 +41,7 @@ impl Goal {
     }
 
     /// The failure that the small case is named after.
-    pub(super) fn failure(&self) -> &Failure {
+    pub(super) fn failure(&self) -> &RunFailure {
         &self.kept[0]
     }
 
@@ -60,7 +60,7 @@ impl Goal {
     }
 }
 
-fn named(failures: &[Failure], wanted: String) -> Result<&Failure, Error> {
+fn named(failures: &[RunFailure], wanted: String) -> Result<&RunFailure, Error> {
     failures.iter().find(|failure| failure.property() == wanted || failure.group() == wanted).ok_or_else(
         || {
             let found: BTreeSet<String> = failures.iter().map(|f| f.property().to_owned()).collect();
@@ -69,6 +69,6 @@ fn named(failures: &[Failure], wanted: String) -> Result<&Failure, Error> {
     )
 }
 
-fn failures(answer: &JobResult) -> Vec<Failure> {
-    Failure::of(answer).into_iter().map(|(failure, _)| failure).collect()
+fn failures(answer: &JobResult) -> Vec<RunFailure> {
+    RunFailure::of(answer).into_iter().map(|(failure, _)| failure).collect()
 }

@@ -17,8 +17,8 @@ pub use folder::Saved;
 use goal::Goal;
 use search::Search;
 
-use crate::scenario_file::section;
-use crate::{Breakdown, Error, Failure, JobResult, Pool};
+use crate::{Breakdown, Error, JobResult, Pool, RunFailure};
+use trial_scenarios::write::section;
 
 /// The name of the scenario in a folder.
 pub const SCENARIO: &str = "scenario.toml";
@@ -41,7 +41,7 @@ pub struct Shrunk {
     case: Case,
     /// For a session: a scenario that fails in the same way with Trial's own clients.
     stand_in: Option<Case>,
-    failure: Failure,
+    failure: RunFailure,
     before: CaseSize,
     pub(crate) after: CaseSize,
     runs: u32,
@@ -64,7 +64,7 @@ impl Shrinker<'_> {
         let goal = Goal::new(&answer, violation, &case)?;
         let failure = goal.failure().clone();
         // Every step would take as long as it takes to detect a hang.
-        let runs_max = if failure == Failure::Hang { 0 } else { self.runs_max };
+        let runs_max = if failure == RunFailure::Hang { 0 } else { self.runs_max };
 
         let written_out = answer.as_ref().ok().and_then(|run| case.with_faults_of(&run.record));
         let mut search = Search::new(self.pool, case, goal, runs_max);

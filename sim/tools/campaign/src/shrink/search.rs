@@ -7,8 +7,8 @@ use super::case::Case;
 use super::goal::Goal;
 use super::redraw::redraw;
 use super::{cluster, schedule};
-use crate::scenario_file::tables;
 use crate::{Error, Job, JobResult, Pool};
+use trial_scenarios::write::tables;
 
 /// A change that makes a case simpler. The result may be invalid.
 pub(super) type Edit = Box<dyn Fn(&mut Case)>;

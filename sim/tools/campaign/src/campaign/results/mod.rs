@@ -17,7 +17,7 @@ use trial_text::format::counted;
 
 use super::Campaign;
 use super::journal::Entry;
-use super::plans::Plan;
+use super::plans::SeedPlan;
 use crate::command::run_command;
 use crate::{Error, Job, Pool};
 use parting::Parting;
@@ -107,7 +107,7 @@ struct SameInput {
 struct SameResult {
     runs: u64,
     seed: u64,
-    plan: Plan,
+    plan: SeedPlan,
 }
 
 impl ResultTotals {
@@ -124,7 +124,7 @@ impl ResultTotals {
         }
     }
 
-    fn add(&mut self, run: &RunResult, seed: u64, plan: &Plan) {
+    fn add(&mut self, run: &RunResult, seed: u64, plan: &SeedPlan) {
         self.name.clone_from(&run.name);
         if run.is_partial {
             self.partial += 1;
@@ -232,7 +232,7 @@ mod tests {
 
     fn add(totals: &mut ResultTotals, seed: u64, [input, placement, result]: [&str; 3], is_partial: bool) {
         let [name, input, placement, result] = ["q", input, placement, result].map(str::to_owned);
-        let plan = Plan { seed, variant: Default::default(), branches: Vec::new() };
+        let plan = SeedPlan { seed, variant: Default::default(), branches: Vec::new() };
         totals.add(&RunResult { name, input, placement, result, is_partial }, seed, &plan);
     }
 

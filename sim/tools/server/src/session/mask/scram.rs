@@ -8,7 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use trial_security::scram::{MAX_ITERATIONS, MIN_ITERATIONS, ScramClient, ScramServer};
-use trial_security::{ScramCredential, ScramMechanism, Step};
+use trial_security::{SaslServerStep, ScramCredential, ScramMechanism};
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 
 use super::{HIDDEN, Password};
@@ -127,8 +127,8 @@ impl Exchange {
             let mut server = ScramServer::new(self.mechanism, server_nonce.to_owned());
             server.step(first.message.as_bytes(), |_| Some(real)).ok()?;
             match server.step(proof.as_bytes(), |_| None).ok()? {
-                Step::Done { token, .. } => Some((token, stand_in)),
-                Step::Continue(_) => None,
+                SaslServerStep::Done { token, .. } => Some((token, stand_in)),
+                SaslServerStep::Continue(_) => None,
             }
         })?;
 

@@ -1,5 +1,7 @@
 use trial_node::Response;
-use trial_security::{Credentials, SaslClient, SaslError, SaslServer, ScramCredential, ScramMechanism, Step};
+use trial_security::{
+    Credentials, SaslClient, SaslError, SaslServer, SaslServerStep, ScramCredential, ScramMechanism,
+};
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use trial_wire::messages::{
@@ -53,7 +55,8 @@ fn log_in(masker: &mut Masker, cluster: &Alice, password: &str) -> Result<(), Sa
     while let Some(token) = next {
         let sent = masked(masker, token.clone());
         assert!(sent != token || token.starts_with(b"n,,"), "the proof is passed on");
-        let (Step::Continue(token) | Step::Done { token, .. }) = server.step(&sent, cluster)?;
+        let (SaslServerStep::Continue(token) | SaslServerStep::Done { token, .. }) =
+            server.step(&sent, cluster)?;
         let body = Box::new(SaslAuthenticateResponse::default().with_auth_bytes(token).into());
         let response = Response { correlation_id: 1, api_version: 2, body };
         let mut input = Input::Response { conn: CONN, response };

@@ -1,2 +1,0 @@
-// SHIM
-pub(crate) use trial_scenarios::write::{pin_variant, render, section, tables, tables_mut};
