@@ -57,7 +57,8 @@ pub fn request(frame: Bytes) -> Result<Request, Refused> {
 /// Like [`request`], for any listener. With `None`, the node itself must check that it serves the API.
 pub fn read_request(mut frame: Bytes, listener: Option<Listener>) -> Result<Request, Refused> {
     let header = decode_request_header(&mut frame)?;
-    let (api, version) = (header.api, header.version);
+    let api = header.api;
+    let version = header.version;
     let served = |line: &Api| listener.is_none_or(|listener| line.served_on(listener));
     let Some(line) = lookup(api).filter(|line| served(line)) else {
         return Err(Refused::NotServed { api, version });

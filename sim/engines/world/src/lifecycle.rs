@@ -106,7 +106,8 @@ fn report<N: Node>(
     event: &Lifecycle,
     observer: &mut impl Observer<N>,
 ) {
-    let (now, name) = (platform.now(), platform.core(host).name.clone());
+    let now = platform.now();
+    let name = platform.core(host).name.clone();
     if let Some(trace) = platform.trace() {
         trace.text(now, host.0, Kind::Lifecycle, event);
         if trace.records() {

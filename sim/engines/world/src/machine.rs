@@ -108,6 +108,7 @@ impl Machine {
         let nic = Nic::new(&profile);
         let threads =
             profile.model.map(|model| Threads::new(model, Rng::named(seed, &format!("host/{name}/cpu"))));
+
         Machine {
             core: HostCore::new(seed, name, ports, wall_ms),
             profile,
@@ -153,7 +154,8 @@ impl Machine {
     /// Returns the duration of a step's disk operations starting at `now`, and reserves the device for its
     /// share.
     pub(crate) fn disk_cost(&mut self, now: Time, usage: &DiskUsage) -> Span {
-        let (disk, slowness) = (self.profile.disk, self.slowness());
+        let disk = self.profile.disk;
+        let slowness = self.slowness();
         let copied = disk.operation.times(u64::from(usage.operations))
             + transfer_time(usage.bytes_written, disk.write_bytes_per_s)
             + transfer_time(usage.bytes_read, disk.read_bytes_per_s);

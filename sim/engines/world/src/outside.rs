@@ -34,7 +34,8 @@ impl<N: Node> World<N> {
     /// # Panics
     /// If the name is already in use.
     pub fn add_outside(&mut self, name: &str) -> HostId {
-        let (seed, wall_start_ms) = (self.config.seed, self.config.wall_start_ms);
+        let seed = self.config.seed;
+        let wall_start_ms = self.config.wall_start_ms;
         let mut machine =
             Machine::new(seed, name.to_owned(), Vec::new(), MachineProfile::default(), wall_start_ms);
         machine.outside = true;
@@ -68,7 +69,8 @@ impl<N: Node> World<N> {
     ) -> Result<(), MessageError> {
         let Some(pipe) = self.outside_mut(host).conns.get(conn) else { return Ok(()) };
         let mut message = Message::Request(request);
-        let (now, wire) = (self.sim.now, self.config.wire);
+        let now = self.sim.now;
+        let wire = self.config.wire;
         let size =
             hash_message(&mut self.sim.trace, now, host.0, conn.0, &mut message, wire).map_err(|error| {
                 match error {

@@ -36,9 +36,11 @@ impl<N: Node> World<N> {
             if self.failed.is_some() || self.stopped_at.is_some() {
                 return;
             }
+
             if self.sim.machines[h].timer_fired && !self.sim.machines[h].is_reading() {
                 self.sim.machines[h].timer_fired = false;
                 let node = self.nodes[h].as_ref().expect("a running host has a node");
+                // The node may have moved its deadline since the timer was set.
                 if node.poll_timeout().is_some_and(|at| at <= self.sim.now) {
                     self.sim.trace.event(self.sim.now, host, Kind::Timeout, 0, 0);
                     self.handle(host, Input::Timeout, StepInput::Timeout, 0, self.sim.now, observer);
@@ -46,6 +48,7 @@ impl<N: Node> World<N> {
                 }
                 self.arm_timer(host);
             }
+
             let Some(pending) = self.sim.machines[h].inbox.pop_front() else { return };
             match pending {
                 Pending::Message { place, serial, bytes, pipe, epoch, arrived } => {
@@ -78,7 +81,8 @@ impl<N: Node> World<N> {
             }
             Pending::Accepted { conn, epoch } => {
                 let conn = sim.net.conns.get(conn as usize).filter(|conn| conn.epoch == epoch)?;
-                let (id, port) = (conn.ends[1].id, conn.port);
+                let id = conn.ends[1].id;
+                let port = conn.port;
                 let input = Input::Accepted { conn: id, port };
                 (input, StepInput::Accepted(id, port), Kind::Accepted, id.0, u64::from(port))
             }
@@ -99,6 +103,7 @@ impl<N: Node> World<N> {
                 (Input::Signal(signal), StepInput::Signal(signal), Kind::Signal, signal as u64, 0)
             }
         };
+
         sim.trace.event(sim.now, host, kind, a, b);
         Some((input, summary))
     }
@@ -118,11 +123,13 @@ impl<N: Node> World<N> {
         }
         let node = self.nodes[host as usize].as_ref();
         observer.deliver(Delivery { arrived, at: self.sim.now, host: HostId(host), input: &input, node });
+
         let h = host as usize;
         let machine = &mut self.sim.machines[h];
         if machine.outside {
             return self.arrive(host, input);
         }
+
         if machine.is_metered() {
             // Do not charge the node for observers' reads.
             machine.core.disk.take_usage();
@@ -132,6 +139,7 @@ impl<N: Node> World<N> {
             _ if machine.has_cpu_costs => machine.profile.cpu.input(&input, bytes),
             _ => Span::ZERO,
         };
+
         let node = self.nodes[h].as_mut().expect("a running host has a node");
         let mut disk = machine.core.disk.for_node();
         let mut io = Io {
@@ -155,13 +163,16 @@ impl<N: Node> World<N> {
         let h = host as usize;
         let now = self.sim.now;
         self.count_step(host);
+
         if let Err(error) = self.hash_effects(host) {
             self.effects.clear();
             self.failed.get_or_insert(error);
             return;
         }
+
         let (cost, stalled) = self.step_cost(host, cpu_in);
         let done = if stalled { Time::MAX } else { now + cost };
+
         let node = self.nodes[h].as_ref().expect("the node just took a step");
         let written = match &self.sim.machines[h].threads {
             Some(Threads::Broker(broker)) => broker.disk_done().max(done),
@@ -173,9 +184,12 @@ impl<N: Node> World<N> {
         if observer.step(step) == ControlFlow::Break(()) {
             self.stopped_at = Some(host);
         }
+
         if done == now {
             return self.carry_out(host, observer);
         }
+
+        // The effects wait until the step has been paid for.
         let machine = &mut self.sim.machines[h];
         std::mem::swap(&mut machine.deferred, &mut self.effects);
         std::mem::swap(&mut machine.deferred_sizes, &mut self.sizes);
@@ -217,7 +231,8 @@ impl<N: Node> World<N> {
         if !machine.is_metered() {
             return (cost, false);
         }
-        let (now, slowness) = (self.sim.now, machine.slowness());
+        let now = self.sim.now;
+        let slowness = machine.slowness();
         match &mut machine.threads {
             Some(Threads::Broker(broker)) => {
                 broker.charge_disk(machine.core.clock.now(now), &usage, slowness)
@@ -232,7 +247,8 @@ impl<N: Node> World<N> {
     /// with its decoded copy.
     fn hash_effects(&mut self, host: u32) -> Result<(), WorldError> {
         let Sim { now, trace, machines, .. } = &mut self.sim;
-        let (now, wire) = (*now, self.config.wire);
+        let now = *now;
+        let wire = self.config.wire;
         let name = &machines[host as usize].core.name;
         self.sizes.clear();
         for effect in &mut self.effects {
@@ -292,10 +308,12 @@ impl<N: Node> World<N> {
                     let opened = pipe & 1 == 0;
                     if message.is_request() != opened {
                         let what = if opened { "response" } else { "request" };
-                        let (at, host) = (self.sim.now, self.sim.machines[host as usize].core.name.clone());
+                        let at = self.sim.now;
+                        let host = self.sim.machines[host as usize].core.name.clone();
                         self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
                         continue;
                     }
+
                     let place = self.sim.net.messages.insert(effect);
                     self.sim.post(host, pipe, place, *size);
                 }
@@ -308,6 +326,7 @@ impl<N: Node> World<N> {
                 }
             }
         }
+
         effects.clear();
         self.effects = effects;
         match halted {
@@ -346,6 +365,7 @@ impl Sim {
         if conn.epoch != epoch || end.state != EndState::Open {
             return None;
         }
+
         self.consumed(pipe, bytes);
         self.counters.messages += 1;
         let (kind, summary) = match self.net.messages.get_mut(place) {
@@ -369,6 +389,7 @@ impl Sim {
             }
             _ => unreachable!("the input is not a message"),
         };
+
         self.trace.event(self.now, end.host, kind, end.id.0, serial);
         Some(summary)
     }
@@ -390,7 +411,8 @@ pub(crate) fn hash_message(
     };
     let size = match message {
         Message::Request(request) => {
-            let (api, version) = (request_api(&request.body), request.api_version);
+            let api = request_api(&request.body);
+            let version = request.api_version;
             let about = about(api, version, request.correlation_id);
             let out = trace.begin(now, host, Kind::SendRequest, conn, about);
             out.extend_from_slice(request.client_id.as_bytes());
@@ -403,7 +425,8 @@ pub(crate) fn hash_message(
             out.len() - start + request_overhead(api, version, &request.client_id)
         }
         Message::Response(response) => {
-            let (api, version) = (response_api(&response.body), response.api_version);
+            let api = response_api(&response.body);
+            let version = response.api_version;
             let about = about(api, version, response.correlation_id);
             let (out, apart) = trace.begin_around(now, host, Kind::SendResponse, conn, about);
             let start = out.len();

@@ -181,7 +181,8 @@ impl TraceHash {
     }
 
     fn hash_around(&mut self) -> u128 {
-        let (mut hasher, mut done) = (Xxh3::new(), 0);
+        let mut hasher = Xxh3::new();
+        let mut done = 0;
         for (position, apart) in self.apart.drain(..) {
             hasher.update(&self.scratch[done..position]);
             hasher.update(&apart);
@@ -252,8 +253,11 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
     let put_sequences = |out: &mut Fields<'_>, producer: u32, sequences: &[u64]| {
         out.put(producer.to_be_bytes());
         out.put((sequences.len() as u32).to_be_bytes());
-        sequences.iter().for_each(|sequence| out.put(sequence.to_be_bytes()));
+        for sequence in sequences {
+            out.put(sequence.to_be_bytes());
+        }
     };
+
     let fields = &mut Fields::new(out);
     match event {
         ClientEvent::SendInvoked { id, topic, intended, bytes, idempotent, acks, content } => {
@@ -342,6 +346,7 @@ pub(crate) fn put_measure(out: &mut BytesMut, measure: &Measure) {
             fields.put(last.0.to_be_bytes());
         }
     };
+
     match measure {
         Measure::Acked { producer, tp, base_offset, intended, sent, payload, size } => {
             fields.put_u8(1);
@@ -356,7 +361,9 @@ pub(crate) fn put_measure(out: &mut BytesMut, measure: &Measure) {
         Measure::Failed { producer, tp, intended, error } => {
             fields.put_u8(2);
             fields.put(producer.to_be_bytes());
-            tp.iter().for_each(|tp| put_tp(fields, tp));
+            if let Some(tp) = tp {
+                put_tp(fields, tp);
+            }
             put_intended(fields, intended);
             fields.put_slice(error.as_bytes());
         }

@@ -195,7 +195,8 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
             }
             let next = self.next_timeout().map_or(until, |at| at.min(until));
             match self.fabric.pass(next, &mut self.events) {
-                Ok(first) => first.into_iter().for_each(|event| self.take_in(event)),
+                Ok(Some(event)) => self.take_in(event),
+                Ok(None) => {}
                 Err(what) => {
                     self.failed = Some(WorldError::Sockets { at: self.now, host: F::NAME.to_owned(), what });
                 }

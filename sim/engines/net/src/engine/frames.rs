@@ -49,10 +49,13 @@ impl Frames {
             self.buffer = BytesMut::with_capacity(BUFFER);
         }
         let Request { correlation_id, api_version, client_id, body } = request;
-        let (out, apart) = (&mut self.buffer, &mut self.apart);
+        let out = &mut self.buffer;
+        let apart = &mut self.apart;
         encode_request_frame_vectored(*correlation_id, *api_version, client_id, body, out, apart)?;
         let mut between = self.buffer.split().freeze();
-        let (mut bytes, mut done, before) = (between.len(), 0, self.pieces.len());
+        let mut bytes = between.len();
+        let mut done = 0;
+        let before = self.pieces.len();
         for (position, records) in self.apart.drain(..) {
             bytes += records.len();
             self.pieces.push_back(between.split_to(position - done));

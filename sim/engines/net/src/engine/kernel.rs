@@ -83,7 +83,8 @@ pub struct SocketEnd {
 
 impl Socket {
     pub(super) fn new(ids: &SocketIds) -> (Socket, SocketEnd) {
-        let (id, window) = (ids.next(), Arc::new(Semaphore::new(WINDOW as usize)));
+        let id = ids.next();
+        let window = Arc::new(Semaphore::new(WINDOW as usize));
         let (pieces, taken) = unbounded_channel();
         (Socket { id, pieces, window: window.clone() }, SocketEnd { id, pieces: taken, window })
     }
@@ -352,7 +353,9 @@ async fn write<T: AsyncRead + AsyncWrite>(
                 waiting.push_back(piece);
             }
             let mut slices = [IoSlice::new(&[]); PIECES];
-            slices.iter_mut().zip(&waiting).for_each(|(slice, piece)| *slice = IoSlice::new(piece));
+            for (slice, piece) in slices.iter_mut().zip(&waiting) {
+                *slice = IoSlice::new(piece);
+            }
             let written = stream.write_vectored(&slices[..waiting.len()]).await?;
             if written == 0 {
                 return Err(ErrorKind::WriteZero.into());

@@ -62,6 +62,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 if process != h.process {
                     return None;
                 }
+
                 h.core.last_conn += 1;
                 let conn = ConnId(h.core.last_conn);
                 h.ends.insert(conn, End { socket, to: None, in_flight: None });
@@ -90,6 +91,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                         return None;
                     }
                 };
+
                 self.counters.messages += 1;
                 let kind = match input {
                     Input::Response { .. } | Input::HttpResponse { .. } => {
@@ -101,6 +103,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 (input, summary, kind, conn.0, bytes as u64)
             }
         };
+
         self.event(host, kind, a, b);
         Some((input, summary))
     }
@@ -135,7 +138,8 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         self.counters.steps += 1;
         self.steps_now += 1;
         if self.steps_now > STEPS_PER_INSTANT_MAX {
-            let (at, steps) = (self.now, self.steps_now);
+            let at = self.now;
+            let steps = self.steps_now;
             let host = self.hosts[host as usize].core.name.clone();
             self.failed.get_or_insert(WorldError::Livelock { at, host, steps });
         }
@@ -167,6 +171,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         if !F::HASHES {
             self.counters.events += self.effects.len() as u64;
         }
+
         for effect in &self.effects {
             if let Effect::Send { conn, message } = effect {
                 let bytes = match message {
@@ -191,6 +196,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             } else if F::HASHES {
                 hash_notice(&mut self.trace, self.now, host, effect);
             }
+
             if self.trace.records() {
                 self.trace.record(self.now, name, format!("{effect:?}"));
             }
@@ -203,6 +209,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         let mut effects = std::mem::take(&mut self.effects);
         let mut frames = std::mem::take(&mut self.frames);
         let mut halted = None;
+
         for effect in effects.drain(..) {
             let h = &mut self.hosts[host as usize];
             match effect {
@@ -218,17 +225,21 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                         | (None, Message::Response(_) | Message::HttpResponse(_)) => {}
                         (in_flight, _) => {
                             let what = if in_flight.is_some() { "response" } else { "request" };
-                            let (at, host) = (self.now, h.core.name.clone());
+                            let at = self.now;
+                            let host = h.core.name.clone();
                             self.failed.get_or_insert(WorldError::WrongEnd { at, host, conn: conn.0, what });
                             continue;
                         }
                     }
-                    frame.for_each(|piece| end.socket.send(piece));
+
+                    for piece in frame {
+                        end.socket.send(piece);
+                    }
                 }
                 Effect::Connect { conn, to } => {
                     let (socket, end) = Socket::new(&self.to_driver.ids);
-                    h.ends
-                        .insert(conn, End { socket, to: Some(to.clone()), in_flight: Some(VecDeque::new()) });
+                    let in_flight = Some(VecDeque::new());
+                    h.ends.insert(conn, End { socket, to: Some(to.clone()), in_flight });
                     h.call(Call::Connect { socket: end, to });
                 }
                 Effect::Close { conn } => h.ends.remove(conn),
@@ -239,9 +250,13 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 }
             }
         }
+
+        // Keep the buffers for the next step.
         effects.clear();
         frames.clear();
-        (self.effects, self.frames) = (effects, frames);
+        self.effects = effects;
+        self.frames = frames;
+
         if let Some(reason) = halted {
             self.halted(HostId(host), reason, observer);
         }

@@ -44,7 +44,10 @@ pub struct Turmoil {
     boots: Vec<Rc<RefCell<Option<Boot>>>>,
     /// Links that have been affected by faults.
     links: BTreeMap<(u32, u32), Link>,
-    latency: (Span, Span),
+    /// The shortest latency of a link without faults.
+    min_latency: Span,
+    /// The most that such a link adds to `min_latency`.
+    latency_spread: Span,
 }
 
 /// A kernel and its call channel, ready to start.
@@ -75,28 +78,31 @@ impl Stack for Sockets {
 impl Turmoil {
     /// Creates an empty network with the link latency from `config`.
     pub fn new(config: &WorldConfig) -> Turmoil {
-        let latency = match config.link.latency {
+        let (min_latency, latency_spread) = match config.link.latency {
             Latency::Constant(span) => (span, Span::ZERO),
             Latency::Uniform { low, high } => (low, high - low),
             Latency::LongTail { median } => (median, median.times(4)),
         };
+
         let sim = Builder::new()
             .rng_seed(Rng::named(config.seed, "turmoil").next_u64())
             .tick_duration(TICK)
             // The run decides when it is over.
             .simulation_duration(Duration::MAX)
-            .min_message_latency(duration(latency.0))
-            .max_message_latency(duration(latency.0 + latency.1))
+            .min_message_latency(duration(min_latency))
+            .max_message_latency(duration(min_latency + latency_spread))
             .tcp_capacity(CAPACITY)
             .ephemeral_ports(EPHEMERAL_PORTS)
             .build();
+
         Turmoil {
             sim,
             names: Vec::new(),
             addresses: Vec::new(),
             boots: Vec::new(),
             links: BTreeMap::new(),
-            latency,
+            min_latency,
+            latency_spread,
         }
     }
 
@@ -119,7 +125,8 @@ impl Turmoil {
             .iter()
             .filter(|(_, link)| link.cut[0] != link.cut[1])
             .map(|((a, b), link)| {
-                let (a, b) = (self.addresses[*a as usize], self.addresses[*b as usize]);
+                let a = self.addresses[*a as usize];
+                let b = self.addresses[*b as usize];
                 if link.cut[1] { (a, b) } else { (b, a) }
             })
             .collect();
@@ -195,17 +202,18 @@ impl Fabric for Turmoil {
 
     fn set_link(&mut self, a: u32, b: u32, link: Link) {
         let before = self.links.insert((a, b), link).unwrap_or_default();
-        let names = self.pair(a, b);
+        let (host_a, host_b) = self.pair(a, b);
         match (before.is_cut(), link.is_cut()) {
-            (false, true) => self.sim.hold(names.0, names.1),
-            (true, false) => self.sim.release(names.0, names.1),
+            (false, true) => self.sim.hold(host_a, host_b),
+            (true, false) => self.sim.release(host_a, host_b),
             _ => {}
         }
+
         if (before.delay, before.jitter) != (link.delay, link.jitter) {
-            let low = self.latency.0 + link.delay;
-            let high = low + self.latency.1 + link.jitter;
-            self.sim.set_link_latency(names.0, names.1, duration(low));
-            self.sim.set_link_max_message_latency(names.0, names.1, duration(high));
+            let low = self.min_latency + link.delay;
+            let high = low + self.latency_spread + link.jitter;
+            self.sim.set_link_latency(host_a, host_b, duration(low));
+            self.sim.set_link_max_message_latency(host_a, host_b, duration(high));
         }
     }
 

@@ -15,7 +15,7 @@ use trial_wire::{RequestKind, ResponseKind};
 use super::cargo::Scales;
 use super::channel::{Channel, ChannelId};
 use super::heap::Heap;
-use super::job::{Job, Jobs, Outbound, Stage};
+use super::job::{Job, JobStage, Jobs, Outbound};
 use super::replicas::Replicas;
 use super::scheduler::{PoolId, Run, Scheduler};
 use super::storage::Storage;
@@ -92,30 +92,30 @@ impl BrokerThreads {
     /// Takes a message from the node. Returns it if it leaves at once.
     pub(super) fn send(&mut self, cx: &mut Context<'_>, mut out: Outbound) -> Option<Outbound> {
         let scales = Scales { cached_from_ms: self.storage.cached_from_ms(), ..self.model.scales() };
-        let (model, fetchers) = (self.model, self.process.fetchers);
+        let model = self.model;
+        let fetchers = self.process.fetchers;
         let (channel, replicas) = self.channel(cx, out.channel);
         let message = cx.messages.get_mut(out.place);
         let cargo = scales.input(message);
         out.bytes = super::real_size(out.bytes, &cargo);
+
         let (stage, cpu) = match message {
             Input::Request { request, .. } => {
                 if let RequestKind::Fetch(fetch) = &*request.body {
                     channel.note_fetch(fetch, fetchers, replicas);
                 }
-                (
-                    Stage::Write(out),
-                    costs::ASK.on_lanes(&cargo, channel.lanes)
-                        + costs::FOLLOWER_PASS.times(channel.visited())
-                        + model.encryption(&cargo),
-                )
+                let cpu = costs::ASK.on_lanes(&cargo, channel.lanes)
+                    + costs::FOLLOWER_PASS.times(channel.visited())
+                    + model.encryption(&cargo);
+                (JobStage::Write(out), cpu)
             }
             Input::Response { response, .. } if matches!(*response.body, ResponseKind::Fetch(_)) => {
                 channel.note_response(cargo.partitions);
                 let pass = costs::LEADER_PASS.times(channel.visited());
-                (Stage::LookUp(out), costs::LOOK_UP.on_lanes(&cargo, channel.lanes) + pass)
+                (JobStage::LookUp(out), costs::LOOK_UP.on_lanes(&cargo, channel.lanes) + pass)
             }
             Input::Response { response, .. } if matches!(*response.body, ResponseKind::Produce(_)) => {
-                (Stage::Write(out), costs::WRITE.of(&cargo) + model.encryption(&cargo))
+                (JobStage::Write(out), costs::WRITE.of(&cargo) + model.encryption(&cargo))
             }
             // A close may follow, as after a failed login, and must not overtake the response.
             _ => {
@@ -123,6 +123,7 @@ impl BrokerThreads {
                 return Some(out);
             }
         };
+
         let job = Job::new(out.channel, channel, stage, cargo);
         let id = self.jobs.insert(job);
         match self.stepping {
@@ -142,28 +143,32 @@ impl BrokerThreads {
             self.submit(cx.now, id, cpu);
             return None;
         }
+
         let job = *self.jobs.get(id);
         self.jobs.get(id).cores = 0;
         self.scheduler.leave_core(cx.now, job.cores);
+
         match job.stage {
-            Stage::Read { input, handling } => self.hand_over(cx.now, id, Stage::Handle(input), handling),
-            Stage::Handle(input) => {
+            JobStage::Read { input, handling } => {
+                self.hand_over(cx.now, id, JobStage::Handle(input), handling)
+            }
+            JobStage::Handle(input) => {
                 cx.inbox.push_back(input);
-                self.jobs.get(id).stage = Stage::Handled;
+                self.jobs.get(id).stage = JobStage::Handled;
                 self.stepping = Some((id, cx.now));
                 return Some(Next::Step);
             }
-            Stage::Handled => self.finish(cx, id, !job.awaits_response),
-            Stage::LookUp(out) => {
+            JobStage::Handled => self.finish(cx, id, !job.awaits_response),
+            JobStage::LookUp(out) => {
                 let cpu = costs::WRITE.on_lanes(&job.cargo, job.lanes) + self.model.encryption(&job.cargo);
-                self.hand_over(cx.now, id, Stage::Write(out), cpu);
+                self.hand_over(cx.now, id, JobStage::Write(out), cpu);
             }
             // `sendfile` blocks the network thread, and with it all of that thread's connections.
-            Stage::Write(_) if job.cargo.cold_bytes > 0 => {
+            JobStage::Write(_) if job.cargo.cold_bytes > 0 => {
                 self.jobs.get(id).cargo.cold_bytes = 0;
                 cx.resume_at(self.storage.read(cx.now, job.cargo.cold_bytes, job.cargo.cold_partitions), id);
             }
-            Stage::Write(out) => {
+            JobStage::Write(out) => {
                 self.finish(cx, id, out.channel.is_accepted());
                 return Some(Next::Send(out));
             }
@@ -229,9 +234,9 @@ impl BrokerThreads {
     pub(super) fn forget_process(&mut self, cx: &mut Context<'_>) {
         for job in self.jobs.drain() {
             match job.stage {
-                Stage::Read { input, .. } | Stage::Handle(input) => cx.inbox.push_back(input),
-                Stage::LookUp(out) | Stage::Write(out) => drop(cx.messages.remove(out.place)),
-                Stage::Handled => {}
+                JobStage::Read { input, .. } | JobStage::Handle(input) => cx.inbox.push_back(input),
+                JobStage::LookUp(out) | JobStage::Write(out) => drop(cx.messages.remove(out.place)),
+                JobStage::Handled => {}
             }
         }
         cx.inbox.extend(std::mem::take(&mut self.channels).into_values().flat_map(Channel::into_inputs));
@@ -284,12 +289,13 @@ impl BrokerThreads {
     fn submit(&mut self, now: Time, id: u32, cost: Span) {
         let cpu = vary(self.model.cpu(cost), &mut self.rng);
         let job = self.jobs.get(id);
-        let (pool, lanes) = (job.pool(self.handlers), job.lanes);
+        let pool = job.pool(self.handlers);
+        let lanes = job.lanes;
         let head_start = std::mem::take(&mut job.head_start);
         self.scheduler.submit(now, pool, Run { job: id, cpu, lanes, head_start });
     }
 
-    fn hand_over(&mut self, now: Time, id: u32, stage: Stage, cost: Span) {
+    fn hand_over(&mut self, now: Time, id: u32, stage: JobStage, cost: Span) {
         self.leave_thread(now, id);
         self.jobs.get(id).stage = stage;
         self.submit(now, id, cost);

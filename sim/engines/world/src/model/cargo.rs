@@ -65,7 +65,8 @@ impl Scales {
     fn weigh<'a>(self, partitions: impl Iterator<Item = &'a Bytes>) -> Cargo {
         let mut cargo = Cargo::default();
         for records in partitions.filter(|records| !records.is_empty()) {
-            let (mut rest, cold_before) = (&records[..], cargo.cold_bytes);
+            let mut rest = &records[..];
+            let cold_before = cargo.cold_bytes;
             while let Ok(header) = Batch::peek(rest)
                 && let Some(after) = rest.get(header.size..)
             {

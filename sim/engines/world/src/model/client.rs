@@ -83,7 +83,8 @@ impl ClientThreads {
 
     /// Returns the time that a step's effects take, and corrects the `sizes` of their messages.
     pub(crate) fn send(&mut self, now: Time, effects: &[Effect], sizes: &mut [u32]) -> Span {
-        let (mut cost, mut pass) = (Span::ZERO, Span::ZERO);
+        let mut cost = Span::ZERO;
+        let mut pass = Span::ZERO;
         for (effect, size) in effects.iter().zip(sizes) {
             if let Effect::Close { conn } = effect {
                 self.close(*conn);

@@ -44,7 +44,9 @@ impl Heap {
     pub(super) fn allocate(&mut self, cargo: &Cargo, visited: u64) -> bool {
         let bytes = MESSAGE_GARBAGE + cargo.bytes + RECORD_GARBAGE * cargo.records + VISIT_GARBAGE * visited;
         self.free_bytes = self.free_bytes.saturating_sub(bytes);
-        self.spread.iter_mut().for_each(|(_, allocated)| *allocated += bytes);
+        if let Some((_, allocated)) = &mut self.spread {
+            *allocated += bytes;
+        }
         self.free_bytes == 0
     }
 
@@ -58,12 +60,14 @@ impl Heap {
 
     /// Collects in small parts from now on, which cost as much but hold up nothing for long.
     pub(super) fn spread_out(&mut self, now: Time) {
-        (self.free_bytes, self.spread) = (0, Some((now, 0)));
+        self.free_bytes = 0;
+        self.spread = Some((now, 0));
     }
 
     /// The pauses that whole collections would take, at the rate of allocation since they were spread out.
     pub(super) fn typical_stalls(&self, now: Time, model: &Model, replicas: u64) -> Option<[Stall; 2]> {
-        let ((since, allocated), pause) = (self.spread?, mean_pause(model, replicas));
+        let (since, allocated) = self.spread?;
+        let pause = mean_pause(model, replicas);
         let every = now
             .since(since)
             .0

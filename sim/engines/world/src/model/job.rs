@@ -16,7 +16,7 @@ pub(super) struct Outbound {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Stage {
+pub(super) enum JobStage {
     /// A network thread reads a request, whose handler will need `handling`.
     Read {
         input: Pending,
@@ -32,7 +32,7 @@ pub(super) enum Stage {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Job {
     pub channel: ChannelId,
-    pub stage: Stage,
+    pub stage: JobStage,
     pub cargo: Cargo,
     /// The channel's thread.
     pub thread: PoolId,
@@ -50,8 +50,9 @@ pub(super) struct Job {
 }
 
 impl Job {
-    pub(super) fn new(id: ChannelId, channel: &Channel, stage: Stage, cargo: Cargo) -> Job {
-        let (thread, lanes) = (channel.thread, channel.lanes);
+    pub(super) fn new(id: ChannelId, channel: &Channel, stage: JobStage, cargo: Cargo) -> Job {
+        let thread = channel.thread;
+        let lanes = channel.lanes;
         Job {
             channel: id,
             stage,
@@ -68,7 +69,9 @@ impl Job {
     /// The pool that runs the current stage.
     pub(super) fn pool(&self, handlers: PoolId) -> PoolId {
         match self.stage {
-            Stage::Handle(_) | Stage::Handled | Stage::LookUp(_) if self.channel.is_accepted() => handlers,
+            JobStage::Handle(_) | JobStage::Handled | JobStage::LookUp(_) if self.channel.is_accepted() => {
+                handlers
+            }
             _ => self.thread,
         }
     }

@@ -73,7 +73,8 @@ pub(super) struct Scheduler {
 
 impl Scheduler {
     pub(super) fn new(cores: u32) -> Scheduler {
-        let (pools, runnable) = (Vec::new(), VecDeque::new());
+        let pools = Vec::new();
+        let runnable = VecDeque::new();
         Scheduler {
             cores,
             idle_cores: cores,

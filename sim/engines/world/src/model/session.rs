@@ -18,7 +18,11 @@ impl FetchSession {
         }
         for topic in &fetch.topics {
             let keys = topic.partitions.iter().map(|one| (one.partition, topic.topic_id.as_u128()));
-            keys.filter(|key| self.0.insert(*key)).for_each(&mut added);
+            for key in keys {
+                if self.0.insert(key) {
+                    added(key);
+                }
+            }
         }
         for topic in &fetch.forgotten_topics_data {
             for partition in &topic.partitions {

@@ -66,9 +66,9 @@ impl<N: Node> World<N> {
     /// disks were.
     pub fn typical_stalls(&self, host: HostId, disk_permille: u64) -> Vec<Stall> {
         let machine = &self.sim.machines[host.0 as usize];
-        let (Some(Threads::Broker(broker)), Some(model)) = (&machine.threads, &machine.profile.model) else {
-            return Vec::new();
-        };
+        let Some(Threads::Broker(broker)) = &machine.threads else { return Vec::new() };
+        let Some(model) = &machine.profile.model else { return Vec::new() };
+
         let pauses = broker.heap.typical_stalls(self.sim.now, model, broker.replicas.count());
         pauses.into_iter().flatten().chain(model.hardware.disk.typical_stalls(disk_permille)).collect()
     }

@@ -23,7 +23,9 @@ pub(super) fn window_bytes(buffer: Option<u32>) -> u64 {
 impl<N: Node> World<N> {
     /// Empties the page caches of modeled brokers: records that exist now will be read from disk.
     pub fn drop_caches(&mut self) {
-        self.sim.machines.iter_mut().for_each(|machine| machine.drop_cache(self.sim.now));
+        for machine in &mut self.sim.machines {
+            machine.drop_cache(self.sim.now);
+        }
     }
 
     /// Moves a broker's job on. Returns the host, which may now have an input.
@@ -163,7 +165,8 @@ impl Sim {
     ) -> Option<T> {
         let Machine { threads, inbox, step_epoch, .. } = &mut self.machines[host as usize];
         let Some(Threads::Broker(broker)) = threads else { return None };
-        let (queue, messages) = (&mut self.queue, &mut self.net.messages);
+        let queue = &mut self.queue;
+        let messages = &mut self.net.messages;
         let mut cx = Context { now: self.now, host, epoch: *step_epoch, queue, messages, inbox };
         let result = act(broker, &mut cx);
         broker.dispatch(&mut cx);

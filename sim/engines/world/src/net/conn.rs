@@ -197,7 +197,9 @@ impl Network {
             End { host: opener, id, state: EndState::Open },
             End { host: acceptor, id: ConnId(0), state: EndState::Pending },
         ];
-        let epochs = [self.next_epoch(), self.next_epoch(), self.next_epoch()];
+        let conn_epoch = self.next_epoch();
+        let pipe_epochs = [self.next_epoch(), self.next_epoch()];
+
         let slot = self.free.pop().unwrap_or_else(|| {
             let pipe = || Pipe {
                 epoch: 0,
@@ -226,14 +228,16 @@ impl Network {
             self.conns.push(conn);
             (self.conns.len() - 1) as u32
         });
+
+        // The slot may be a used one. Events still queued for its last connection carry older epochs.
         let conn = &mut self.conns[slot as usize];
-        conn.epoch = epochs[0];
+        conn.epoch = conn_epoch;
         conn.established = false;
         conn.port = port;
         conn.syn_attempt = 0;
         conn.ends = ends;
-        for (pipe, epoch) in conn.pipes.iter_mut().zip(&epochs[1..]) {
-            pipe.epoch = *epoch;
+        for (pipe, epoch) in conn.pipes.iter_mut().zip(pipe_epochs) {
+            pipe.epoch = epoch;
             pipe.flow = Flow::Clear;
             pipe.in_round = false;
             pipe.in_window = 0;

@@ -23,7 +23,8 @@ impl Latency {
                 let steps = (LONG_TAIL.len() - 1) as u64;
                 let step = ((draw >> 32) * steps) >> 32;
                 let within = (draw & 0xffff_ffff) >> 16;
-                let (low, high) = (LONG_TAIL[step as usize], LONG_TAIL[step as usize + 1]);
+                let low = LONG_TAIL[step as usize];
+                let high = LONG_TAIL[step as usize + 1];
                 // Fixed point with 26 fractional bits: 10 from the table and 16 from interpolation.
                 let factor = (low << 16) + (high - low) * within;
                 Span(((u128::from(median.0) * u128::from(factor)) >> 26) as u64)

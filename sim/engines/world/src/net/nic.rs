@@ -58,7 +58,9 @@ impl Nic {
     }
 
     pub(crate) fn spend_credits(&mut self, now: Time) {
-        self.out_credits.iter_mut().chain(&mut self.in_credits).for_each(|credits| credits.spend(now));
+        for credits in self.out_credits.iter_mut().chain(&mut self.in_credits) {
+            credits.spend(now);
+        }
     }
 
     /// Aborts the current transfer on power loss. Returns the queued pipes and their connection epochs.
@@ -129,10 +131,13 @@ impl Sim {
         if nic.epoch != epoch {
             return;
         }
-        let (out_bytes_per_s, is_throttled) = (nic.out_bytes_per_s, nic.out_credits.is_some());
+
+        let out_bytes_per_s = nic.out_bytes_per_s;
+        let is_throttled = nic.out_credits.is_some();
         let piece = nic.sending.take().expect("the NIC was sending");
         let pipe = piece.pipe;
         self.machines[host as usize].work.bytes_out += u64::from(piece.bytes);
+
         let mut departed = None;
         // Skip if the connection's slot has been freed or reused.
         if self.net.pipe(pipe).0.epoch == piece.conn_epoch {
@@ -149,6 +154,7 @@ impl Sim {
             }
             self.machines[host as usize].nic.round.push_back((pipe, piece.conn_epoch));
         }
+
         if let Some(segment) = departed {
             // The receiver takes a segment in while it is sent, at whatever rate the credits allowed.
             let took = match is_throttled {
@@ -157,6 +163,7 @@ impl Sim {
             };
             self.depart(pipe, segment, Time(self.now.0.saturating_sub(took.0)));
         }
+
         self.nic_next(host);
     }
 }

@@ -31,7 +31,9 @@ impl Sim {
     fn send_syn(&mut self, slot: u32) {
         let conn = &mut self.net.conns[slot as usize];
         conn.syn_sent = self.now;
-        let (from, to, epoch) = (conn.ends[0].host, conn.ends[1].host, conn.epoch);
+        let from = conn.ends[0].host;
+        let to = conn.ends[1].host;
+        let epoch = conn.epoch;
         if self.net.is_cut(from, to) {
             return self.syn_lost(slot);
         }
@@ -51,7 +53,8 @@ impl Sim {
         if conn.epoch != epoch {
             return;
         }
-        let (from, to) = (conn.ends[0].host, conn.ends[1].host);
+        let from = conn.ends[0].host;
+        let to = conn.ends[1].host;
         let machine = &self.machines[to as usize];
         if machine.is_off() || self.net.is_cut(from, to) || self.net.is_cut(to, from) {
             return self.syn_lost(slot);
@@ -106,7 +109,8 @@ impl Sim {
         if conn.epoch != epoch {
             return None;
         }
-        let (from, to) = (conn.ends[0].host, conn.ends[1].host);
+        let from = conn.ends[0].host;
+        let to = conn.ends[1].host;
         if self.net.links[to as usize][from as usize].is_cut() {
             self.syn_lost(slot);
             return None;
@@ -141,7 +145,9 @@ impl Sim {
     /// Sends a reset to `end`, in reply to a segment for an unknown connection.
     pub(crate) fn send_reset(&mut self, slot: u32, end: usize) {
         let conn = &self.net.conns[slot as usize];
-        let (from, to, epoch) = (conn.ends[1 - end].host, conn.ends[end].host, conn.epoch);
+        let from = conn.ends[1 - end].host;
+        let to = conn.ends[end].host;
+        let epoch = conn.epoch;
         if !self.net.is_cut(from, to) {
             let at: Time = self.now + self.latency(from, to);
             self.queue.schedule(at, Event::Reset { conn: slot, end: end as u8, epoch });
@@ -154,7 +160,8 @@ impl Sim {
         if conn.epoch != epoch {
             return None;
         }
-        let (from, to) = (conn.ends[1 - end].host, conn.ends[end].host);
+        let from = conn.ends[1 - end].host;
+        let to = conn.ends[end].host;
         if conn.ends[end].state != EndState::Open || self.net.is_cut(from, to) {
             return None;
         }

@@ -45,7 +45,8 @@ impl Sim {
 
     /// Closes the end that sends on `pipe`. The peer sees `reason` after all earlier data.
     pub(crate) fn close_end(&mut self, pipe: u32, reason: CloseReason) {
-        let (slot, end) = (pipe >> 1, (pipe & 1) as usize);
+        let slot = pipe >> 1;
+        let end = (pipe & 1) as usize;
         let conn = &mut self.net.conns[slot as usize];
         conn.ends[end].state = EndState::Closed;
         if !conn.established {
@@ -66,7 +67,8 @@ impl Sim {
     /// Closes an end after a power loss, without notifying the peer.
     pub(crate) fn silence_end(&mut self, pipe: u32) {
         self.net.discard_unsent(pipe);
-        let (slot, end) = (pipe >> 1, (pipe & 1) as usize);
+        let slot = pipe >> 1;
+        let end = (pipe & 1) as usize;
         let conn = &mut self.net.conns[slot as usize];
         conn.ends[end].state = EndState::Closed;
         conn.pipes[end].flow = Flow::Dead;
@@ -183,11 +185,14 @@ impl Sim {
     }
 
     fn receive(&mut self, pipe: u32, segment: Segment) -> Option<u32> {
-        let (slot, sender) = (pipe >> 1, (pipe & 1) as usize);
+        let slot = pipe >> 1;
+        let sender = (pipe & 1) as usize;
         let receiver = 1 - sender;
         let (from, to) = self.net.hosts(pipe);
         let conn = &self.net.conns[slot as usize];
-        let (epoch, end) = (conn.epoch, conn.ends[receiver]);
+        let epoch = conn.epoch;
+        let end = conn.ends[receiver];
+
         let mut wake = Some(to);
         match (segment.kind, end.state) {
             (SegmentKind::Accept, _) => self.accept(slot),
@@ -214,6 +219,7 @@ impl Sim {
             }
         }
         self.net.forget_if_over(slot);
+
         // The data arrived, but its ACK is lost.
         if self.net.is_cut(to, from) && self.net.pipe(pipe).0.epoch == epoch {
             let p = self.net.pipe_mut(pipe);
@@ -222,6 +228,7 @@ impl Sim {
                 self.arm_retransmission(pipe, 0);
             }
         }
+
         wake
     }
 
@@ -299,11 +306,13 @@ impl Sim {
         if p.timer_epoch != epoch {
             return None;
         }
+
         let (from, to) = self.net.hosts(pipe);
         if self.machines[from as usize].is_off() {
             self.silence_end(pipe);
             return None;
         }
+
         let gets_through =
             !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && !self.machines[to as usize].is_off();
         let attempt = match p.flow {
@@ -311,6 +320,7 @@ impl Sim {
             Flow::AwaitingAck => 0,
             Flow::Backoff { attempt } => attempt,
         };
+
         if gets_through {
             let unknown = conn.ends[1 - sender].state == EndState::Closed;
             self.net.pipe_mut(pipe).flow = Flow::Clear;
@@ -321,6 +331,7 @@ impl Sim {
             self.flush(pipe);
             return None;
         }
+
         if attempt < RETRIES {
             self.back_off(pipe, attempt + 1);
             return None;
@@ -330,7 +341,8 @@ impl Sim {
 
     /// Times out a connection after its last retransmission.
     fn give_up(&mut self, pipe: u32) -> Option<u32> {
-        let (slot, sender) = (pipe >> 1, (pipe & 1) as usize);
+        let slot = pipe >> 1;
+        let sender = (pipe & 1) as usize;
         self.net.discard_unsent(pipe);
         let conn = &mut self.net.conns[slot as usize];
         conn.pipes[sender].flow = Flow::Dead;
@@ -339,7 +351,8 @@ impl Sim {
             conn.ends[1 - sender].state = EndState::Closed;
         }
         if state == EndState::Open {
-            let (end, reason) = (sender as u8, CloseReason::TimedOut);
+            let end = sender as u8;
+            let reason = CloseReason::TimedOut;
             let pending = Pending::Closed { conn: slot, epoch: conn.epoch, end, reason };
             self.machines[host as usize].inbox.push_back(pending);
             return Some(host);

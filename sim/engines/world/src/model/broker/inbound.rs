@@ -7,7 +7,7 @@ use super::{BrokerThreads, Context};
 use crate::machine::Pending;
 use crate::model::channel::{ChannelId, Unread};
 use crate::model::costs;
-use crate::model::job::{Job, Stage};
+use crate::model::job::{Job, JobStage};
 
 /// A thread reads a message in pieces of this size. All but the last can overlap the transfer.
 const PIECE_BYTES: u64 = 65_536;
@@ -61,16 +61,19 @@ impl BrokerThreads {
 
     /// Returns the job for the message at `place`, and the cost of its first stage.
     fn job_for(&mut self, cx: &mut Context<'_>, id: ChannelId, input: Pending, place: u32) -> (Job, Span) {
-        let (scales, fetchers) = (self.model.scales(), self.process.fetchers);
+        let scales = self.model.scales();
+        let fetchers = self.process.fetchers;
         let (channel, replicas) = self.channel(cx, id);
         let message = cx.messages.get_mut(place);
         let cargo = scales.input(message);
+
         let (job, cost) = if let Input::Request { request, .. } = message {
             let mut handling = costs::HANDLE.on_lanes(&cargo, channel.lanes) + cargo.decompress;
             let mut awaits_response = true;
             match &*request.body {
                 RequestKind::Produce(produce) => {
-                    (channel.produces, awaits_response) = (true, produce.acks != 0)
+                    channel.produces = true;
+                    awaits_response = produce.acks != 0;
                 }
                 RequestKind::Fetch(fetch) => {
                     channel.note_fetch(fetch, fetchers, replicas);
@@ -82,17 +85,20 @@ impl BrokerThreads {
                 }
                 _ => {}
             }
-            let job = Job::new(id, channel, Stage::Read { input, handling }, cargo);
+
+            let job = Job::new(id, channel, JobStage::Read { input, handling }, cargo);
             (Job { awaits_response, ..job }, costs::READ)
         } else {
             channel.note_response(cargo.partitions);
-            (Job::new(id, channel, Stage::Handle(input), cargo), costs::REPLICATE)
+            (Job::new(id, channel, JobStage::Handle(input), cargo), costs::REPLICATE)
         };
+
         let visited = channel.visited();
         if self.heap.allocate(&cargo, visited) {
             let pause = self.heap.collect(&self.model, self.replicas.count(), &mut self.rng);
             self.scheduler.pause(cx.now, pause);
         }
+
         (job, cost.on_lanes(&cargo, job.lanes) + self.model.encryption(&cargo))
     }
 }
