@@ -157,7 +157,9 @@ impl Coverage {
             broker
                 .partitions(&mut |p| self.enter(&PARTITION, Instance::Partition(p.id), partition_state(&p)));
         }
-        broker.changed_coordinators().iter().for_each(|tp| self.coordinator(broker, *tp));
+        for tp in broker.changed_coordinators() {
+            self.coordinator(broker, *tp);
+        }
     }
 
     /// Notes the end of a broker's process.

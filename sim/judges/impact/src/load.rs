@@ -45,7 +45,7 @@ struct Silence {
     waited_from: Option<Time>,
 }
 
-/// Collects metrics during a run.
+/// Counts the scenario's records and their latencies during a run.
 pub struct LoadFigures {
     records: Vec<Vec<Sent>>,
     produce: Latency,
@@ -129,10 +129,12 @@ impl LoadFigures {
     /// Records an event from a client on `host`.
     pub(crate) fn event(&mut self, at: Time, host: HostId, event: &ClientEvent) {
         self.advance(at);
+
         match event {
             ClientEvent::SendInvoked { id, intended, bytes, .. } => {
                 self.sent += 1;
                 self.interval.sent += 1;
+
                 let producer = id.producer as usize;
                 if self.records.len() <= producer {
                     self.records.resize_with(producer + 1, Vec::new);
@@ -157,14 +159,18 @@ impl LoadFigures {
                 }
                 self.interval.acked += sequences.len() as u64;
                 self.acked += sequences.len() as u64;
+
                 let earliest = self.awake(host, earliest);
                 self.acks_of(tp).waited_by(host, at.since(earliest)).add(at, earliest);
             }
             ClientEvent::SendFailed { producer, sequences, tp, error, .. } => {
                 *self.failed.entry(error).or_default() += sequences.len() as u64;
+
                 let ids = sequences.iter().map(|&sequence| RecordId { producer: *producer, sequence });
                 let earliest = ids.map(|id| self.complete(at, id).updated).min();
-                if let (Some(tp), Some(earliest)) = (tp, earliest) {
+                if let Some(tp) = tp
+                    && let Some(earliest) = earliest
+                {
                     let earliest = self.awake(host, earliest);
                     self.acks_of(tp).waited_by(host, at.since(earliest)).give_up(at, earliest);
                 }

@@ -77,6 +77,7 @@ impl Story {
 fn words(host: &str, event: &TraceEvent) -> Option<String> {
     use TraceEvent as E;
     let replicas = |isr: &[NodeId]| counted(isr.len() as u64, "replica");
+
     Some(match event {
         E::BrokerStarted => format!("{host} starts and recovers its logs"),
         E::ShutdownStarted => format!("{host} hands over its partitions to shut down"),

@@ -112,8 +112,7 @@ impl Traffic {
         }
     }
 
-    /// Counts a response or disconnect delivered to an external client.
-    /// Counts a response, or the end of a connection.
+    /// Counts a response or disconnect delivered to an outside client.
     pub fn arrived(&mut self, at: Time, input: &Input) {
         match input {
             Input::Response { conn, response } => {
@@ -140,18 +139,21 @@ impl Traffic {
         let Some(produced) = first.filter(|produced| produced.correlation_id == correlation_id) else {
             return;
         };
+
         self.latency.record(at.since(produced.at).0);
         let second = self.seconds.at(at);
         second.latencies_ns.push(at.since(produced.at).0);
+
         let mut partitions = produced.partitions;
         for topic in &response.responses {
             for answer in &topic.partition_responses {
                 let same = |sent: &Sent| {
-                    sent.partition == answer.index
-                        && (&sent.topic.0, sent.topic.1) == (&topic.name, topic.topic_id)
+                    let (name, id) = &sent.topic;
+                    sent.partition == answer.index && *name == topic.name && *id == topic.topic_id
                 };
                 let Some(place) = partitions.iter().position(same) else { continue };
                 let Sent { records, bytes, .. } = partitions.swap_remove(place);
+
                 if answer.error_code == 0 {
                     self.counts.acked_records += records;
                     self.counts.acked_bytes += bytes;
@@ -179,7 +181,8 @@ impl Traffic {
 /// Returns the record count, taken from the batch headers, and the total size in bytes.
 pub fn batches(records: Option<&Bytes>) -> (u64, u64) {
     let Some(records) = records else { return (0, 0) };
-    let (mut rest, mut count) = (&records[..], 0);
+    let mut rest = &records[..];
+    let mut count = 0;
     while let Ok(header) = Batch::peek(rest) {
         count += u64::try_from(header.record_count).unwrap_or(0);
         match rest.get(header.size..) {

@@ -38,15 +38,13 @@ impl Recorder {
                 let partition = self.partition(tp);
                 for run in records.chunk_by(|a, b| a.offset + 1 == b.offset) {
                     let first = run[0].offset;
-                    self.push(
-                        at,
-                        host,
-                        Fact::Read(partition, Offsets { first, end: first + run.len() as i64 }),
-                    );
+                    let offsets = Offsets { first, end: first + run.len() as i64 };
+                    self.push(at, host, Fact::Read(partition, offsets));
                 }
             }
             ClientEvent::PositionReset { tp, to, .. } => {
-                let (partition, text) = (self.partition(tp), format!("reads {tp} from offset {to}"));
+                let partition = self.partition(tp);
+                let text = format!("reads {tp} from offset {to}");
                 self.push(at, host, Fact::Traced(Some(partition), note("position", text)));
             }
             ClientEvent::Group(event) => self.group_event(at, host, event),
@@ -69,7 +67,8 @@ impl Recorder {
                         == source.map(|(input, first)| (input, first + n))
             };
             let (run, rest) = sequences.split_at((0..).zip(sequences).take_while(follows).count());
-            let (records, count) = (self.records(producer, run), run.len() as i64);
+            let records = self.records(producer, run);
+            let count = run.len() as i64;
             self.push(at, host, Fact::Acked(partition, records, offset));
             if let Some((input, first)) = source {
                 self.push(

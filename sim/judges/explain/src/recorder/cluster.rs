@@ -62,21 +62,17 @@ impl Recorder {
         if broker.quorum_changed() {
             self.quorum(at, host, broker);
         }
+
         for &id in broker.changed_replicas() {
             let Some((partition, from)) = self.replica(at, host, broker, id) else { continue };
             broker.batches(disk, id, from, &mut |view| {
                 let batch = BatchId { crc: view.crc, timestamp: view.max_timestamp as u32 };
                 let offsets = Offsets { first: view.base_offset, end: view.last_offset + 1 };
-                self.push(
-                    at,
-                    host,
-                    Fact::Appended(
-                        partition,
-                        Append { batch, offsets, epoch: view.leader_epoch, producer: view.producer_id },
-                    ),
-                );
+                let append = Append { batch, offsets, epoch: view.leader_epoch, producer: view.producer_id };
+                self.push(at, host, Fact::Appended(partition, append));
             })?;
         }
+
         for &id in broker.changed_coordinators() {
             self.coordinator(at, host, broker, id);
         }
@@ -125,7 +121,8 @@ impl Recorder {
     }
 
     fn quorum(&mut self, at: Time, host: HostIndex, broker: &dyn BrokerView) {
-        let (quorum, metadata) = (broker.quorum(), broker.metadata());
+        let quorum = broker.quorum();
+        let metadata = broker.metadata();
         self.controls(at, host, quorum.is_leader.then_some(quorum.epoch));
         if metadata.offset > self.cluster.metadata.offset
             && std::mem::replace(&mut self.cluster.metadata, metadata).digest != metadata.digest
@@ -138,7 +135,8 @@ impl Recorder {
     fn metadata(&mut self, at: Time, broker: &dyn BrokerView) {
         self.settings(at, broker, None, &BROKER_CONFIGS);
         let mut before = std::mem::take(&mut self.cluster.assignments);
-        let (mut changes, mut count) = (Vec::new(), 0);
+        let mut changes = Vec::new();
+        let mut count = 0;
         broker.partitions(&mut |view| {
             if !self.is_full() && !trial_coordinator::is_internal(view.topic) {
                 count += 1;
@@ -160,7 +158,9 @@ impl Recorder {
             self.cluster.assignments.insert(view.id, assignment);
         });
         let deletions: Vec<Fact> = before.keys().map(|id| Fact::Deleted(self.cluster.ids[id])).collect();
-        deletions.into_iter().chain(changes).for_each(|fact| self.push(at, HostIndex::NONE, fact));
+        for fact in deletions.into_iter().chain(changes) {
+            self.push(at, HostIndex::NONE, fact);
+        }
     }
 
     fn settings(
@@ -203,6 +203,7 @@ impl Recorder {
             last_stable: view.last_stable_offset,
             flushed: view.recovery_point,
         };
+
         let known = self.broker(host).replicas.entry(id).or_default();
         let now =
             KnownReplica { log, leads: view.leader.then_some(view.leader_epoch), is_open: true, ..*known };
@@ -212,6 +213,7 @@ impl Recorder {
             self.broker(host).replicas.insert(id, KnownReplica { partition: Some(partition), ..now });
             partition
         });
+
         if log.end < before.log.end {
             let removed = Offsets { first: log.end, end: before.log.end };
             let cut = Cut { removed, flushed: before.log.flushed, at_restart: !before.is_open };
@@ -223,6 +225,7 @@ impl Recorder {
         if log != before.log || !before.is_open {
             self.push(at, host, Fact::Log(partition, log));
         }
+
         (view.leader && log.end > before.log.end).then_some((partition, before.log.end))
     }
 }

@@ -58,7 +58,8 @@ impl Recorder {
             CoordinatorEntry::Group { group, classic, epoch, members, rebalancing } => {
                 let now = (host, Group { name: group.to_owned(), classic, epoch, members, rebalancing });
                 if is_news(&mut self.coordinators.groups, group, &now) {
-                    self.push(at, host, Fact::Group(Box::new(now.1)));
+                    let (_, group) = now;
+                    self.push(at, host, Fact::Group(Box::new(group)));
                 }
             }
             _ => {}
@@ -90,9 +91,12 @@ impl Recorder {
             }
             _ => {}
         });
+
         for now in transactions.into_iter().map(|transaction| (host, transaction)) {
-            if is_news(&mut self.coordinators.transactions, &now.1.id, &now) {
-                self.push(at, host, Fact::Transaction(Box::new(now.1)));
+            let (_, Transaction { id, .. }) = &now;
+            if is_news(&mut self.coordinators.transactions, id, &now) {
+                let (_, transaction) = now;
+                self.push(at, host, Fact::Transaction(Box::new(transaction)));
             }
         }
     }

@@ -143,7 +143,8 @@ impl Recorder {
     fn fetched(&mut self, at: Time, host: HostId, response: &FetchResponse) {
         for topic in &response.responses {
             for data in &topic.partitions {
-                let (mut rest, mut read) = (data.records.as_deref().unwrap_or_default(), None::<Offsets>);
+                let mut rest = data.records.as_deref().unwrap_or_default();
+                let mut read = None::<Offsets>;
                 while let Ok(header) = Batch::peek(rest)
                     && rest.split_off(..header.size.max(1)).is_some()
                 {

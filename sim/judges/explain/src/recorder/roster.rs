@@ -59,7 +59,8 @@ impl Recorder {
     /// Records a fault that has just taken effect. `span` is its index on the timeline.
     pub fn injected(&mut self, at: Time, number: usize, span: usize, fault: &ResolvedFault) {
         let (harm, what) = effect(fault);
-        let (mut hosts, mut links) = (Vec::new(), Vec::new());
+        let mut hosts = Vec::new();
+        let mut links = Vec::new();
         if let Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } = fault {
             let directed = on.directed(self.recording.roster.hosts.len() as u32, |name| self.find_host(name));
             links.extend(directed.into_iter().map(|(from, to)| (HostIndex(from), HostIndex(to))));

@@ -49,8 +49,10 @@ impl<'a> Analysis<'a> {
             held_requests: BTreeMap::new(),
             partitions: BTreeMap::new(),
         };
+
         analysis.quorum = analysis.quorum_outages(timeline);
         analysis.held_requests = analysis.find_held_requests();
+
         let known = |internal| {
             notes
                 .partitions
@@ -136,12 +138,14 @@ impl<'a> Analysis<'a> {
                 let Some(period) = wait.period.overlap(part) else { continue };
                 let broker = self.faults.host(wait.broker.as_str());
                 let Some(broker) = broker.filter(|broker| relevant(wait, *broker)) else { continue };
+
                 let mut cuts = self.faults.during(wait.period).filter(|fault| match fault.harm {
                     Harm::Stops => fault.names(broker),
                     Harm::Cuts => fault.separates(client, broker),
                     _ => false,
                 });
                 let Some(first) = cuts.next() else { continue };
+
                 // A coordinator that answers a JoinGroup late was waiting for other members.
                 let to = if wait.answered && wait.awaited == Awaited::JoinGroup {
                     first.period.to

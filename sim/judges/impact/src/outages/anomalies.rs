@@ -74,8 +74,8 @@ impl Analysis<'_> {
         while let Some((part, state)) = states.next() {
             let goes_on = states.peek().is_none_or(|(_, next)| next.leader == state.leader);
             let Some(leader) = state.leader.filter(|_| !goes_on) else { continue };
-            let (term, end) =
-                (Period::new(window.from, part.to), Period::new(part.to, part.to).with_lead(HANDOVER));
+            let term = Period::new(window.from, part.to);
+            let end = Period::new(part.to, part.to).with_lead(HANDOVER);
             let deposed_by = self.faults.that_sidelined(leader, end);
             faults.extend(self.faults.matching(term, &|fault| deposed_by.contains(&fault.index)));
             faults.extend(

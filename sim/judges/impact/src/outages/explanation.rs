@@ -91,7 +91,8 @@ impl Explanation {
 
     /// Builds the entry for the record of a run that ended at `end`.
     pub fn to_outage(&self, kind: OutageKind, name: &str, partitions: Vec<String>, end: Time) -> Outage {
-        let (from_ns, to_ns) = (self.period.from.0, (self.period.to < end).then_some(self.period.to.0));
+        let from_ns = self.period.from.0;
+        let to_ns = (self.period.to < end).then_some(self.period.to.0);
         Outage {
             kind,
             name: name.to_owned(),

@@ -246,9 +246,13 @@ impl Group {
             None => self.progress.entry(tp.topic.clone()).or_default(),
         };
         let progress = grown(partitions, tp.partition as usize);
-        let (lag_before, reader) = (progress.lag(), progress.reader);
+
+        let lag_before = progress.lag();
+        let reader = progress.reader;
         let result = apply(progress);
         self.lag = self.lag - lag_before + progress.lag();
+
+        // Waits are tracked twice: for the partition, and for the group as a whole.
         if (is_read || progress.lag() == 0)
             && let Some((period, reader)) = end_wait(&mut progress.waiting_since, at).zip(reader)
         {
@@ -257,10 +261,12 @@ impl Group {
         if is_read || self.lag == 0 {
             self.record.stalls.extend(end_wait(&mut self.waiting_since, at).map(pair));
         }
+
         if progress.lag() > 0 && progress.ready.is_some() {
             progress.waiting_since.get_or_insert(at);
             self.waiting_since.get_or_insert(at);
         }
+
         self.sample_lag(at);
         result
     }

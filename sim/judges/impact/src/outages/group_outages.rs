@@ -56,7 +56,9 @@ impl Analysis<'_> {
 
 impl GroupAnalysis<'_> {
     fn without_coordinator(&self) -> Vec<Explanation> {
-        let (Some(tp), Some(join)) = (&self.coordinator, self.group.first_join) else { return Vec::new() };
+        let Some(tp) = &self.coordinator else { return Vec::new() };
+        let Some(join) = self.group.first_join else { return Vec::new() };
+
         let outages = self.analysis.outages_of(tp, Period::new(join.from, Time::MAX));
         let explained = outages.into_iter().map(|behind| {
             let mut outage = Explanation::new(behind.period);
@@ -119,7 +121,8 @@ impl GroupAnalysis<'_> {
 
     /// Adds the times when the partition's consumer was stopped, or out of the group for polling too late.
     fn explain_absence(&self, outage: &mut Explanation, reader: HostId) {
-        let (host, window) = (self.analysis.host(reader), outage.period);
+        let host = self.analysis.host(reader);
+        let window = outage.period;
         for stop in host.stopped.within(window) {
             let what = format!("{} was not running, and no other consumer had its partitions", host.name);
             outage.add(ReasonKind::ConsumerGone, stop, what, self.analysis.faults.that_stopped(reader, stop));
@@ -149,6 +152,7 @@ impl GroupAnalysis<'_> {
         for part in outage.unexplained() {
             let earlier = self.rebalances.iter().take_while(|earlier| earlier.to <= outage.period.from);
             let since = Period::new(earlier.last().map_or(Time::ZERO, |earlier| earlier.to), part.to);
+
             let vanished = members
                 .iter()
                 .find(|(_, member)| member.vanished.iter().any(|at| (since.from..=part.from).contains(at)));
@@ -160,14 +164,11 @@ impl GroupAnalysis<'_> {
                 let what = format!(
                     "rebalance: the group waited for the old session of {name} to end (session.timeout.ms)"
                 );
-                outage.add(
-                    ReasonKind::Rebalance,
-                    part,
-                    what,
-                    self.analysis.faults.that_stopped(*host, since),
-                );
+                let faults = self.analysis.faults.that_stopped(*host, since);
+                outage.add(ReasonKind::Rebalance, part, what, faults);
                 continue;
             }
+
             for period in self.rebalances.within(part) {
                 let hits = |fault: &Suspect| {
                     matches!(fault.harm, Harm::Stops | Harm::Cuts)

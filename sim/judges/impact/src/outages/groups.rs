@@ -1,6 +1,7 @@
 //! Routes the client history to the consumer groups that it concerns.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use trial_node::{
     ClientEvent, GroupEvent, Offset, Time, TopicPartition, TransactionEvent, TransactionOutcome,
@@ -20,7 +21,7 @@ use crate::load::LoadFigures;
 pub(super) struct Transaction {
     pub host: HostId,
     pub period: Period,
-    pub written: BTreeMap<TopicPartition, (Offset, Offset)>,
+    pub written: BTreeMap<TopicPartition, Range<Offset>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -93,16 +94,19 @@ impl Groups {
                 group.assigned(at, host, partitions)
             }
             (ClientEvent::Group(GroupEvent::Lost { .. }), Some(group)) => group.lost(at, host),
+
             (ClientEvent::ClientStarted { consumers: true, first, .. }, _) => {
                 *grown(&mut self.by_host, host.0 as usize) = self.by_consumer.get(first).copied();
             }
+
             (ClientEvent::SendAcked { sequences, tp, base_offset, .. }, _)
                 if *base_offset != Offset::UNKNOWN =>
             {
-                let offsets = (*base_offset, *base_offset + sequences.len() as i64);
+                let end = *base_offset + sequences.len() as i64;
+                let offsets = *base_offset..end;
                 match self.open_transactions.get_mut(&host) {
-                    Some(open) => open.written.entry(tp.clone()).or_insert(offsets).1 = offsets.1,
-                    None => self.written(at, tp, offsets),
+                    Some(open) => open.written.entry(tp.clone()).or_insert(offsets).end = end,
+                    None => self.written(at, tp, &offsets),
                 }
             }
             (ClientEvent::Transaction(TransactionEvent::Begun { .. }), _) => {
@@ -119,19 +123,23 @@ impl Groups {
 
     pub fn finish(&mut self, end: Time) {
         self.long_transactions.extend(std::mem::take(&mut self.open_transactions).into_values());
-        self.all.iter_mut().for_each(|group| group.finish(end));
+        for group in &mut self.all {
+            group.finish(end);
+        }
     }
 
-    fn written(&mut self, at: Time, tp: &TopicPartition, (base, end): (Offset, Offset)) {
+    fn written(&mut self, at: Time, tp: &TopicPartition, offsets: &Range<Offset>) {
         for index in self.by_topic.get(&tp.topic).into_iter().flatten() {
-            self.all[*index].written(at, tp, base, end);
+            self.all[*index].written(at, tp, offsets.start, offsets.end);
         }
     }
 
     fn end_transaction(&mut self, at: Time, host: HostId, committed: bool) {
         let Some(mut transaction) = self.open_transactions.remove(&host) else { return };
         if committed {
-            transaction.written.iter().for_each(|(tp, offsets)| self.written(at, tp, *offsets));
+            for (tp, offsets) in &transaction.written {
+                self.written(at, tp, offsets);
+            }
         }
         transaction.period.to = at;
         if transaction.period.length() > STALL_MIN {

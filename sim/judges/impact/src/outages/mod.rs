@@ -154,9 +154,13 @@ impl Impact {
     ) {
         let end = Time(record.simulated_ns);
         let lost = checkers.lost();
-        self.hosts.iter_mut().for_each(|host| host.connections.close_all(end));
+        for host in &mut self.hosts {
+            host.connections.close_all(end);
+        }
         for group in &mut self.groups.all {
-            lost.iter().for_each(|lost| group.lost_from(end, &lost.tp, lost.offset));
+            for lost in lost.iter() {
+                group.lost_from(end, &lost.tp, lost.offset);
+            }
         }
         self.groups.finish(end);
 
@@ -166,7 +170,8 @@ impl Impact {
         analysis.add_anomalies(record, &lost, checkers);
         record.fenced = self.fenced();
         for ((producer_error, broker_error), count) in self.broker_errors {
-            let (producer_error, broker_error) = (producer_error.to_owned(), broker_error.to_owned());
+            let producer_error = producer_error.to_owned();
+            let broker_error = broker_error.to_owned();
             record.broker_errors.push(BrokerError { producer_error, broker_error, count });
         }
         record.groups = self.groups.all.into_iter().map(|group| group.record).collect();
@@ -186,10 +191,14 @@ impl Impact {
                 host.away.set(at, false);
             }
             Effect::Trace(TraceEvent::PartitionLeader { tp, log_end_offset, .. }) => {
-                self.groups.all.iter_mut().for_each(|group| group.new_leader(at, tp, *log_end_offset));
+                for group in &mut self.groups.all {
+                    group.new_leader(at, tp, *log_end_offset);
+                }
             }
             Effect::Trace(TraceEvent::TopicDeleted { topic }) => {
-                self.groups.all.iter_mut().for_each(|group| group.topic_deleted(at, topic));
+                for group in &mut self.groups.all {
+                    group.topic_deleted(at, topic);
+                }
             }
             _ => {}
         }
@@ -226,6 +235,7 @@ impl Impact {
         load: &mut LoadFigures,
     ) {
         let host = &mut self.hosts[step.host.0 as usize];
+
         match effect {
             Effect::History(event) => {
                 load.event(step.at, step.host, event);
@@ -239,6 +249,7 @@ impl Impact {
             Effect::Close { conn } => host.connections.closed(step.at, *conn),
             Effect::Send { conn, message: Message::Request(request) } => {
                 host.connections.sent(step.at, *conn, &request.body);
+
                 if let RequestKind::InitProducerId(init) = &*request.body {
                     host.transactional_id = init.transactional_id.as_ref().map(|id| id.as_str().to_owned());
                 } else if let Some(group) = self.groups.of_host(step.host) {

@@ -89,30 +89,41 @@ impl Analysis<'_> {
     ) -> Option<Explanation> {
         let mut outage = Explanation::new(period);
         let producers = self.producers(tp);
-        partition.states(period).for_each(|(part, state)| self.explain_state(&mut outage, part, state));
+
+        // The order matters: later steps explain only the time that earlier ones have left.
+        for (part, state) in partition.states(period) {
+            self.explain_state(&mut outage, part, state);
+        }
         for (part, state) in unexplained_states(&outage, partition) {
             self.explain_replication(&mut outage, part, state);
         }
+
         for producer in &producers {
             self.explain_dead_connections(&mut outage, *producer, &|wait, broker| {
                 wait.awaited != Awaited::Fetch && self.led(broker, tp, period.with_lead(GAP_MIN))
             });
         }
-        producers.iter().for_each(|producer| self.explain_transaction_coordinator(&mut outage, *producer));
+        for producer in &producers {
+            self.explain_transaction_coordinator(&mut outage, *producer);
+        }
+
         for (part, state) in unexplained_states(&outage, partition) {
             self.explain_queueing(&mut outage, part, state);
         }
+
         // Producers go on waiting for a slow leader after it has been replaced.
         let first_leader = partition.states(period).next().and_then(|(_, state)| state.leader);
         for (part, state) in unexplained_states(&outage, partition) {
             let involved = [&state.isr, &producers, first_leader.as_slice()].concat();
             self.explain_slowness(&mut outage, part, state, &involved);
         }
+
         // Any broker can hold up a producer's metadata.
         for producer in &producers {
             self.explain_dead_connections(&mut outage, *producer, &|wait, _| wait.awaited == Awaited::Other);
         }
         self.explain_refusals(&mut outage, tp, partition);
+
         self.conclude(tp, outage)
     }
 
@@ -150,16 +161,13 @@ impl Analysis<'_> {
         let mut missing: Vec<HostId> = Vec::new();
         if let Some(leader) = state.leader {
             for away in self.host(leader).away.within(part) {
-                outage.add(
-                    ReasonKind::NoLeader,
-                    away,
-                    "no leader".to_owned(),
-                    self.faults.that_stopped(leader, away),
-                );
+                let faults = self.faults.that_stopped(leader, away);
+                outage.add(ReasonKind::NoLeader, away, "no leader".to_owned(), faults);
                 if state.isr.len() > 1 {
                     self.explain_quorum(outage, away);
                 }
             }
+
             if let Some(min) = state.unmet_min_isr {
                 missing.extend(state.out_of_sync());
                 let what = format!(
@@ -170,13 +178,10 @@ impl Analysis<'_> {
             }
         } else {
             missing.clone_from(&state.replicas);
-            outage.add(
-                ReasonKind::NoLeader,
-                part,
-                "no leader".to_owned(),
-                self.that_sidelined(&missing, part),
-            );
+            let faults = self.that_sidelined(&missing, part);
+            outage.add(ReasonKind::NoLeader, part, "no leader".to_owned(), faults);
         }
+
         // A replica that is back needs the controller to let it in.
         for back in missing.iter().flat_map(|replica| self.host(*replica).stopped.gaps(part)) {
             self.explain_quorum(outage, back);
@@ -194,6 +199,7 @@ impl Analysis<'_> {
             outage.add(kind, period, what, faults);
             self.explain_quorum(outage, period);
         };
+
         for follower in state.isr.iter().copied().filter(|replica| *replica != leader) {
             let waits = || {
                 format!(
@@ -204,17 +210,16 @@ impl Analysis<'_> {
             for away in self.host(follower).away.within(part) {
                 add(ReasonKind::FollowerGone, away, waits(), self.faults.that_stopped(follower, away));
             }
-            for cut in self
-                .faults
-                .during(part)
-                .filter(|fault| fault.harm == Harm::Cuts && fault.separates(leader, follower))
-            {
+
+            let parts_them = |fault: &&Suspect| fault.harm == Harm::Cuts && fault.separates(leader, follower);
+            for cut in self.faults.during(part).filter(parts_them) {
                 // A short cut changes nothing while the leader waits for a stopped follower anyway.
                 let matters = |period: &Period| {
                     period.length() > GAP_MIN
                         || state.isr.iter().all(|host| self.host(*host).away.within(*period).next().is_none())
                 };
                 let Some(period) = cut.period.overlap(part).filter(matters) else { continue };
+
                 if self.faults.isolates(cut, leader) {
                     let what = format!("no leader within reach: {} was cut off", self.host(leader).name);
                     add(ReasonKind::LeaderCutOff, period, what, vec![cut.index]);

@@ -115,12 +115,15 @@ impl Partitions {
         servers: &ServerHosts,
         each: &mut dyn FnMut(&PartitionView<'_>, bool),
     ) {
-        let mut current = (Uuid::nil(), 0);
+        let mut topic_id = Uuid::nil();
+        let mut topic_index = 0;
         broker.partitions(&mut |view| {
-            if current.0 != view.id.topic_id {
-                current = (view.id.topic_id, self.enter(&view));
+            if topic_id != view.id.topic_id {
+                topic_id = view.id.topic_id;
+                topic_index = self.enter(&view);
             }
-            let topic = &mut self.topics[current.1];
+            let topic = &mut self.topics[topic_index];
+
             let look_up = || broker.config(Some(view.topic), "min.insync.replicas")?.trim().parse().ok();
             // Kafka never asks for more replicas than the partition has.
             let unmet_min_isr = (view.isr.len() < view.replicas.len())
@@ -128,17 +131,14 @@ impl Partitions {
                     view.replicas.len().min(*topic.min_isr.get_or_insert_with(|| look_up().unwrap_or(1)))
                 })
                 .filter(|min| view.isr.len() < *min);
-            each(
-                &view,
-                grown(&mut topic.partitions, view.id.partition as usize).update(
-                    at,
-                    servers,
-                    &view,
-                    unmet_min_isr,
-                ),
-            );
+
+            let partition = grown(&mut topic.partitions, view.id.partition as usize);
+            each(&view, partition.update(at, servers, &view, unmet_min_isr));
         });
-        self.topics.iter_mut().filter(|topic| topic.seen != self.newest).for_each(|topic| topic.delete(at));
+
+        for topic in self.topics.iter_mut().filter(|topic| topic.seen != self.newest) {
+            topic.delete(at);
+        }
     }
 
     /// Marks a topic as present and returns its index. A recreated topic continues the history of its name.
@@ -159,7 +159,9 @@ impl Partitions {
                 let index = self.by_id.get(&topic.topic_id).or_else(|| self.by_name.get(&topic.name));
                 let partition =
                     index.and_then(|index| self.topics[*index].partitions.get_mut(answer.index as usize));
-                let (Some(error), Some(partition)) = (error.map(errors::name), partition) else { continue };
+                let Some(error) = error.map(errors::name) else { continue };
+                let Some(partition) = partition else { continue };
+
                 match partition.refusals.last_mut() {
                     Some((run, last)) if *last == error && at.since(run.to) <= RETRY_GAP => run.to = at,
                     _ => partition.refusals.push((Period::new(at, at), error)),
@@ -189,6 +191,8 @@ impl Partitions {
 
 impl Topic {
     fn delete(&mut self, at: Time) {
-        self.partitions.iter_mut().filter_map(Partition::current).for_each(|state| state.period.to = at);
+        for state in self.partitions.iter_mut().filter_map(Partition::current) {
+            state.period.to = at;
+        }
     }
 }

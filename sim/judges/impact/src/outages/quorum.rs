@@ -32,9 +32,9 @@ impl Analysis<'_> {
         let out: Periods = active.gaps(run).into_iter().chain(no_majority.within(run)).collect();
         let explain = |period| {
             let mut outage = Explanation::new(period);
-            no_majority
-                .within(period)
-                .for_each(|part| self.explain_no_majority(&mut outage, part, voters, &active));
+            for part in no_majority.within(period) {
+                self.explain_no_majority(&mut outage, part, voters, &active);
+            }
             let last = terms.iter().find(|(term, _)| term.to == period.from).map(|(_, host)| *host);
             self.explain_election(&mut outage, last, voters);
             outage
@@ -47,7 +47,8 @@ impl Analysis<'_> {
         let mut changes: Vec<(Time, bool)> =
             stops.flat_map(|stop| [(stop.from, true), (stop.to, false)]).collect();
         changes.sort_unstable();
-        let (mut periods, mut gone) = (Periods::default(), 0);
+        let mut periods = Periods::default();
+        let mut gone = 0;
         for (at, stops) in changes {
             gone = if stops { gone + 1 } else { gone - 1 };
             periods.set(at, 2 * gone >= voters.len());
@@ -89,6 +90,7 @@ impl Analysis<'_> {
                     .matching(window, &|fault| fault.names(last) || self.faults.isolates(fault, last)),
                 None => outage.faults(),
             };
+
             // An election that drags on needs a majority that cannot talk.
             if faults.is_empty() || part.length() > DETECTION.times(2) {
                 faults.extend(self.faults.matching(window, &|fault| {
@@ -100,12 +102,9 @@ impl Analysis<'_> {
                     }
                 }));
             }
-            outage.add(
-                ReasonKind::NoQuorum,
-                part,
-                "no quorum leader: the voters had to elect a controller".to_owned(),
-                faults,
-            );
+
+            let what = "no quorum leader: the voters had to elect a controller".to_owned();
+            outage.add(ReasonKind::NoQuorum, part, what, faults);
         }
     }
 }

@@ -67,7 +67,9 @@ fn awaits_event(metric: &str, matcher: &[&str]) -> bool {
 
 /// Lists the problems of a rule, and of the recording rules that it builds on.
 pub(super) fn reasons(rules: &Rules, index: usize, evaluation: &Evaluation, naming: &Naming) -> Vec<String> {
-    let (mut reasons, mut visited, mut to_visit) = (BTreeSet::new(), BTreeSet::from([index]), vec![index]);
+    let mut reasons = BTreeSet::new();
+    let mut visited = BTreeSet::from([index]);
+    let mut to_visit = vec![index];
     while let Some(index) = to_visit.pop() {
         let rule = &rules.all[index];
         if let Some(error) = &evaluation.rules[index].error {

@@ -19,8 +19,10 @@ pub(super) fn periods(
     times: &[Time],
     faults: &[FaultSpan],
 ) -> (Vec<Firing>, Vec<(u64, u64)>) {
-    let (mut firings, mut pending) = (Vec::new(), Vec::new());
-    let (mut from, mut true_since) = (0, 0);
+    let mut firings = Vec::new();
+    let mut pending = Vec::new();
+    let mut from = 0;
+    let mut true_since = 0;
     for period in states.chunk_by(PartialEq::eq) {
         let to = from + period.len();
         match period[0] {

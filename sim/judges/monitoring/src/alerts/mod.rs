@@ -53,31 +53,32 @@ pub fn judge(monitor: &Monitor, expect: &Expect, record: &mut RunRecord) -> Resu
     let Some(rules) = &monitor.settings.rules else { return Ok(()) };
     let samples = &monitor.samples;
     let evaluation = promtool::evaluate(rules, samples)?;
+
     let times: Vec<Time> =
         (0..samples.scrapes).map(|scrape| samples.time_of(scrape).min(Time(record.simulated_ns))).collect();
     let alert = |(index, rule): (usize, &rules::Rule)| {
         let outcome = &evaluation.rules[index];
         let (firings, pending) = firings::periods(&outcome.states, &times, &record.timeline.faults);
+        let subjects =
+            if firings.is_empty() { Vec::new() } else { outcome.subjects.iter().cloned().collect() };
         AlertRecord {
             name: rule.name.clone(),
             severity: rule.severity.clone(),
             expression: rule.expression.clone(),
             waits_for: rule.waits_for.clone(),
-            subjects: if firings.is_empty() {
-                Vec::new()
-            } else {
-                outcome.subjects.iter().cloned().collect()
-            },
+            subjects,
             firings,
             pending,
             blind: blind::reasons(rules, index, &evaluation, &samples.naming),
         }
     };
+
     let alerts = Alerts {
         interval_ns: samples.interval.0,
         rules: rules.all.iter().enumerate().filter(|(_, rule)| rule.is_alert).map(alert).collect(),
         harm: harm(record),
     };
+
     let expectations = expect::judge(expect, &alerts);
     if expectations.iter().any(|expectation| !expectation.met) {
         record.verdict = Verdict::Fail;

@@ -101,6 +101,7 @@ pub(super) fn evaluate(rules: &Rules, samples: &Samples) -> Result<Evaluation, A
     let folder = tempfile::tempdir()?;
     let queries = queries(rules, samples);
     std::fs::write(folder.path().join("test.yml"), yaml(&test(rules, samples, &queries)))?;
+
     let silent = Outcome {
         states: vec![State::Inactive; samples.scrapes as usize],
         subjects: BTreeSet::new(),
@@ -109,8 +110,10 @@ pub(super) fn evaluate(rules: &Rules, samples: &Samples) -> Result<Evaluation, A
     let mut evaluation = Evaluation { rules: vec![silent; rules.all.len()], unmatched: BTreeSet::new() };
     let test_with = |chosen: &[usize]| -> Result<String, AlertError> {
         write_rules(folder.path(), rules, chosen.iter().copied())?;
-        Ok(run(folder.path(), &["test", "rules", "test.yml"])?.1)
+        let (_, output) = run(folder.path(), &["test", "rules", "test.yml"])?;
+        Ok(output)
     };
+
     // A rule that fails ends the test, so repeat it without that rule.
     loop {
         let chosen: Vec<usize> =
@@ -124,6 +127,7 @@ pub(super) fn evaluate(rules: &Rules, samples: &Samples) -> Result<Evaluation, A
                 .ok_or(AlertError::Output(output))?;
             return Ok(evaluation);
         }
+
         for &rule in &chosen {
             let name = &rules.all[rule].name;
             let Some(error) = error_of(name, &output) else { continue };
@@ -133,6 +137,7 @@ pub(super) fn evaluate(rules: &Rules, samples: &Samples) -> Result<Evaluation, A
             evaluation.rules[rule].error =
                 if apart == chosen { Some(error) } else { error_of(name, &test_with(&apart)?) };
         }
+
         if chosen.iter().all(|rule| evaluation.rules[*rule].error.is_none()) {
             return Err(AlertError::Output(output));
         }
@@ -184,24 +189,27 @@ fn queries<'a>(rules: &'a Rules, samples: &Samples) -> Vec<Query<'a>> {
 
 fn test(rules: &Rules, samples: &Samples, queries: &[Query<'_>]) -> Value {
     let after = |scrapes: u32| format!("{}ms", samples.interval.times(scrapes.into()).as_millis());
-    let (last, whole) = (samples.scrapes - 1, after(samples.scrapes));
+    let last = samples.scrapes - 1;
+    let whole = after(samples.scrapes);
+
     let query = |(number, query): (usize, &Query<'_>)| {
         let (scrape, expression) = match query {
             Query::Proof => (0, "vector(1)".to_owned()),
             Query::States { scrape } => (*scrape, "trial:alerts".to_owned()),
             Query::Subjects { rule } => {
                 let firing = format!("ALERTS{{{RULE_LABEL}='{rule}',alertstate='firing'}}");
-                (
-                    last,
-                    format!("count by ({}) (count_over_time({firing}[{whole}]))", SUBJECT_LABELS.join(",")),
-                )
+                let labels = SUBJECT_LABELS.join(",");
+                (last, format!("count by ({labels}) (count_over_time({firing}[{whole}]))"))
             }
             Query::Unmatched { selector } => {
                 (last, format!("absent_over_time({}[{whole}])", without_events(selector)))
             }
         };
-        json!({ "expr": format!("label_replace({expression}, '{QUERY_LABEL}', '{number}', '', '')"), "eval_time": after(scrape) })
+        // The label tells which query an answer belongs to.
+        let labeled = format!("label_replace({expression}, '{QUERY_LABEL}', '{number}', '', '')");
+        json!({ "expr": labeled, "eval_time": after(scrape) })
     };
+
     let input = samples.test_input(&|name| rules.reads(name));
     json!({
         "rule_files": [RULES_FILE],
@@ -216,7 +224,8 @@ fn test(rules: &Rules, samples: &Samples, queries: &[Query<'_>]) -> Value {
 
 /// Writes the chosen rules as one group, so that they are evaluated in order.
 fn write_rules(folder: &Path, rules: &Rules, chosen: impl Iterator<Item = usize>) -> std::io::Result<()> {
-    let (mut recording, mut alerting) = (Vec::new(), Vec::new());
+    let mut recording = Vec::new();
+    let mut alerting = Vec::new();
     for index in chosen {
         let mut fields = rules.all[index].fields.clone();
         if rules.all[index].is_alert {

@@ -154,7 +154,7 @@ impl Rule {
     fn read(place: &str, rule: &Yaml, group: &Yaml) -> Result<Rule, String> {
         let mut fields = scalars(rule)?;
         let text = |key| rule.at(&[key]).text();
-        let (Some(name), Some(expression)) = (text("alert").or(text("record")), text("expr")) else {
+        let Some((name, expression)) = text("alert").or(text("record")).zip(text("expr")) else {
             return Err("a rule needs `expr`, and `alert` or `record`".to_owned());
         };
         let labels: Map<_, _> = labels(group)?.into_iter().chain(labels(rule)?).collect();

@@ -20,7 +20,8 @@ pub(super) struct Selector {
 pub(super) fn selectors(expression: &str) -> Vec<Selector> {
     let tokens = tokens(expression);
     let is_in = |words: &[&str], token: &str| words.iter().any(|word| word.eq_ignore_ascii_case(token));
-    let (mut found, mut rest) = (Vec::new(), &tokens[..]);
+    let mut found = Vec::new();
+    let mut rest = &tokens[..];
     while let Some(&token) = rest.first() {
         let next = rest.get(1).copied().unwrap_or_default();
         let through =
@@ -55,7 +56,8 @@ pub(super) fn words(expression: &str) -> BTreeSet<&str> {
 /// Splits text into words, quoted strings and single characters, without comments and white space.
 pub(super) fn tokens(text: &str) -> Vec<&str> {
     let in_word = |c: char| c.is_ascii_alphanumeric() || "_:.".contains(c);
-    let (mut tokens, mut rest) = (Vec::new(), text.trim_start());
+    let mut tokens = Vec::new();
+    let mut rest = text.trim_start();
     while let Some(first) = rest.chars().next() {
         let length = match first {
             '#' => rest.find('\n'),

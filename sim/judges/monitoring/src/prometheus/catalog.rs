@@ -25,19 +25,25 @@ macro_rules! metrics {
             pub const ALL: &[Metric] = &[$(Metric::$variant),*];
         }
 
-        const ENTRIES: &[(Kind, &str, &str)] = &[$((Kind::$kind, $name, $help)),*];
+        const ENTRIES: &[Entry] = &[$(Entry { kind: Kind::$kind, name: $name, help: $help }),*];
     };
+}
+
+struct Entry {
+    kind: Kind,
+    name: &'static str,
+    help: &'static str,
 }
 
 impl Metric {
     /// The name in Prometheus.
     pub fn name(self) -> &'static str {
-        ENTRIES[self as usize].1
+        ENTRIES[self as usize].name
     }
 
     /// A short description.
     pub fn help(self) -> &'static str {
-        ENTRIES[self as usize].2
+        ENTRIES[self as usize].help
     }
 
     pub(crate) fn named(name: &str) -> Option<Metric> {
@@ -45,7 +51,7 @@ impl Metric {
     }
 
     pub(super) fn kind(self) -> Kind {
-        ENTRIES[self as usize].0
+        ENTRIES[self as usize].kind
     }
 
     /// Returns true if the metric comes from Kubernetes.

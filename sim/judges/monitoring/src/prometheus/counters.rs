@@ -66,7 +66,9 @@ impl Counters {
     /// Returns the number of open connections on each port.
     pub fn connections(&self) -> BTreeMap<u16, u32> {
         let mut counts = BTreeMap::new();
-        self.connections.values().for_each(|connection| *counts.entry(connection.port).or_default() += 1);
+        for connection in self.connections.values() {
+            *counts.entry(connection.port).or_default() += 1;
+        }
         counts
     }
 
@@ -121,26 +123,31 @@ impl Counters {
 
     fn requested(&mut self, arrived: Time, handled: Time, conn: ConnId, request: &Request, broker: &Broker) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
-        let (api, mut appends, mut from_follower) = (request_api(&request.body), Vec::new(), false);
+
+        let api = request_api(&request.body);
+        let mut appends = Vec::new();
+        let mut from_follower = false;
         match &*request.body {
             RequestKind::Fetch(fetch) => {
+                // The replica id moved into `replica_state` in version 15 (KIP-903).
                 from_follower = fetch.replica_id.0.max(fetch.replica_state.replica_id.0) >= 0
             }
             RequestKind::Produce(produce) => {
                 topics::appends(produce, broker.image(), &mut self.spare);
+                // No response will follow, so the request is counted now.
                 if produce.acks == 0 {
-                    self.spare.drain(..).for_each(|append| self.topics.appended(&append, None));
+                    for append in self.spare.drain(..) {
+                        self.topics.appended(&append, None);
+                    }
                     let stages = Stages { queue: handled.since(arrived), ..Stages::default() };
-                    return self.requests.of(RequestName::Api(api)).completed(
-                        handled,
-                        request.api_version,
-                        stages,
-                    );
+                    let of_api = self.requests.of(RequestName::Api(api));
+                    return of_api.completed(handled, request.api_version, stages);
                 }
                 appends = std::mem::take(&mut self.spare);
             }
             _ => {}
         }
+
         connection.unanswered.push_back(InFlight {
             api,
             from_follower,
@@ -154,6 +161,8 @@ impl Counters {
     fn responded(&mut self, at: Time, conn: ConnId, response: &Response, broker: &Broker) {
         let Some(connection) = self.connections.get_mut(&conn) else { return };
         let Some(request) = connection.unanswered.pop_front() else { return };
+
+        // Kafka mutes a connection until its previous request is answered and any throttle time has passed.
         let began = request.arrived.max(connection.unmuted);
         let stages = Stages {
             queue: request.handled.since(began),
@@ -162,6 +171,7 @@ impl Counters {
             throttle: Span::from_millis(throttle_time_ms(&response.body).max(0) as u64),
         };
         connection.unmuted = at + stages.throttle;
+
         let of_api = self.requests.of(match request.api {
             ApiKey::Fetch if request.from_follower => RequestName::FetchFollower,
             ApiKey::Fetch => RequestName::FetchConsumer,
@@ -169,6 +179,7 @@ impl Counters {
         });
         of_api.completed(at, response.api_version, stages);
         of_api.count_errors(&response.body);
+
         match &*response.body {
             ResponseKind::Produce(produce) => {
                 self.topics.produced(&request.appends, produce, broker.image());

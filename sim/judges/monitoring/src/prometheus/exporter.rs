@@ -17,8 +17,12 @@ pub(super) fn scrape(now: Time, survey: &Survey<'_>, history: &OffsetHistory, ou
             [("id", Number(broker.broker_id.0)), ("address", Text(address.as_deref().unwrap_or_default()))];
         out.put(&labels, &[(Metric::BrokerInfo, 1.0)]);
     }
-    survey.image.topics().values().for_each(|image| topic(survey, image, out));
-    survey.groups().iter().for_each(|(name, state)| group(now, survey, history, name, state, out));
+    for image in survey.image.topics().values() {
+        topic(survey, image, out);
+    }
+    for (name, state) in survey.groups().iter() {
+        group(now, survey, history, name, state, out);
+    }
 }
 
 fn topic(survey: &Survey<'_>, topic: &TopicImage, out: &mut Samples) {
@@ -53,17 +57,23 @@ fn group(
     out: &mut Samples,
 ) {
     // The two exporters name this label differently.
-    let (consumergroup, group_label) = (("consumergroup", Text(name)), ("group", Text(name)));
+    let consumergroup = ("consumergroup", Text(name));
+    let group_label = ("group", Text(name));
     out.put(&[consumergroup], &[(Metric::Members, group.members as f64)]);
-    let (mut records_max, mut seconds_max) = (ABSENT, ABSENT);
+
+    let mut records_max = ABSENT;
+    let mut seconds_max = ABSENT;
     for (topic, offsets) in &group.topics {
         let Some(image) = survey.topic(topic) else { continue };
         let topic = ("topic", Text(topic));
-        let (mut committed_sum, mut lag_sum) = (0.0, 0.0);
+
+        let mut committed_sum = 0.0;
+        let mut lag_sum = 0.0;
         for &(partition, committed) in offsets {
             let lag = history.lag(now, survey, image, (partition, committed));
             let (records, seconds) =
                 lag.map_or((ABSENT, ABSENT), |(records, age)| (records as f64, age.as_millis() as f64 / 1e3));
+
             let partition = ("partition", Number(partition));
             out.put(
                 &[consumergroup, topic, partition],
@@ -73,11 +83,14 @@ fn group(
                 &[group_label, topic, partition],
                 &[(Metric::GroupLag, records), (Metric::GroupLagSeconds, seconds)],
             );
+
             committed_sum += committed.0 as f64;
             lag_sum += lag.map_or(0.0, |_| records);
-            (records_max, seconds_max) = (records_max.max(records), seconds_max.max(seconds));
+            records_max = records_max.max(records);
+            seconds_max = seconds_max.max(seconds);
         }
         out.put(&[consumergroup, topic], &[(Metric::CommittedSum, committed_sum), (Metric::LagSum, lag_sum)]);
     }
+
     out.put(&[group_label], &[(Metric::GroupLagMax, records_max), (Metric::GroupLagSecondsMax, seconds_max)]);
 }

@@ -58,7 +58,8 @@ pub(super) struct Pod<'a> {
 
 impl Pod<'_> {
     pub fn scrape(&self, now: Time, out: &mut Samples) {
-        let (pod, container) = (("pod", Text(&self.name)), ("container", Text("kafka")));
+        let pod = ("pod", Text(&self.name));
+        let container = ("container", Text("kafka"));
         let is_running = matches!(self.state, HostState::Running | HostState::Paused);
         out.put(
             &[pod, container],
@@ -68,6 +69,7 @@ impl Pod<'_> {
                 (Metric::ContainerReady, self.is_ready.into()),
             ],
         );
+
         if is_running {
             // Each start makes a new container, and with it new series.
             let id = format!("/kubepods/{}/{}", self.name, self.starts);
@@ -77,6 +79,7 @@ impl Pod<'_> {
             ];
             out.put(&[pod, container, ("id", Text(&id))], &values);
         }
+
         if self.state == HostState::Off {
             return;
         }

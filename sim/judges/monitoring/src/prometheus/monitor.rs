@@ -115,8 +115,12 @@ impl Monitor {
         let Monitor { settings, samples, exporters } = self;
         for (node, probe) in exporters.nodes.values_mut().zip(probes) {
             node.metrics.tick(now, probe.busy, probe.node, &mut exporters.group_epochs);
-            if let (Some(broker), Some(_)) = (probe.node, &settings.kubernetes) {
-                node.volumes.iter_mut().for_each(|volume| volume.measure(broker));
+            if let Some(broker) = probe.node
+                && settings.kubernetes.is_some()
+            {
+                for volume in &mut node.volumes {
+                    volume.measure(broker);
+                }
             }
         }
         if let Some(survey) = Probe::survey(probes) {

@@ -36,6 +36,13 @@ impl Busy {
     }
 }
 
+/// The machine's work up to a moment.
+#[derive(Clone, Copy, Debug, Default)]
+struct Tick {
+    at: Time,
+    busy: Busy,
+}
+
 /// The state of one node's exporter.
 #[derive(Clone, Debug, Default)]
 pub(super) struct NodeMetrics {
@@ -44,7 +51,7 @@ pub(super) struct NodeMetrics {
     pub starts: u32,
     /// The machine's work before this process, as of the last tick before it.
     pub inherited: Busy,
-    last_tick: (Time, Busy),
+    last_tick: Tick,
     network_busy: f64,
     /// The epochs of the KIP-848 groups at the last tick.
     group_epochs: BTreeMap<String, i32>,
@@ -56,7 +63,7 @@ impl NodeMetrics {
         *self = NodeMetrics {
             counters: Counters::new(at),
             starts: self.starts + 1,
-            inherited: self.last_tick.1,
+            inherited: self.last_tick.busy,
             last_tick: self.last_tick,
             ..NodeMetrics::default()
         };
@@ -71,8 +78,9 @@ impl NodeMetrics {
         broker: Option<&Broker>,
         counted_epochs: &mut BTreeMap<String, i32>,
     ) {
-        let (then, before) = std::mem::replace(&mut self.last_tick, (now, busy));
-        self.network_busy = share(busy.network - before.network, now.since(then));
+        let before = std::mem::replace(&mut self.last_tick, Tick { at: now, busy });
+        self.network_busy = share(busy.network - before.busy.network, now.since(before.at));
+
         let known = std::mem::take(&mut self.group_epochs);
         let Some(broker) = broker else { return };
         group_entries(broker, &mut |entry| {
@@ -112,6 +120,7 @@ impl NodeMetrics {
             } else {
                 counters.busy - counters.busy_until.since(now)
             };
+
         out.put(
             &[],
             &[
@@ -123,6 +132,7 @@ impl NodeMetrics {
                 (Metric::NetworkIdleAlias, 1.0 - self.network_busy),
             ],
         );
+
         for (port, count) in counters.connections() {
             let listener = match port {
                 BROKER_PORT => "PLAINTEXT",
@@ -240,16 +250,24 @@ fn replicas(broker: &Broker, out: &mut Samples) {
     use Metric::{AtMinIsr, Leaders, Reassigning, Replicas, UnderMinIsr, UnderReplicated};
     let mut totals =
         [Replicas, Leaders, UnderReplicated, UnderMinIsr, AtMinIsr, Reassigning].map(|metric| (metric, 0.0));
+
     for replica in broker.replica_gauges() {
-        let (log, leads) = (replica.log, replica.isr.is_some());
+        let log = replica.log;
+        let leads = replica.isr.is_some();
         let (isr, min_isr) = replica.isr.unwrap_or_default();
         let led = replica.isr.and_then(|_| broker.image().partition(replica.id));
         // Replicas that a reassignment is adding are not missed (KIP-352).
         let factor = led.map_or(0, |led| led.replicas.len() - led.adding_replicas.len());
-        let (under_replicated, under_min, at_min) = (isr < factor, isr < min_isr, leads && isr == min_isr);
+        let under_replicated = isr < factor;
+        let under_min = isr < min_isr;
+        let at_min = leads && isr == min_isr;
+
         let counts =
             [true, leads, under_replicated, under_min, at_min, led.is_some_and(|led| led.is_reassigning())];
-        totals.iter_mut().zip(counts).for_each(|((_, total), counts)| *total += f64::from(counts));
+        for ((_, total), counts) in totals.iter_mut().zip(counts) {
+            *total += f64::from(counts);
+        }
+
         out.put(
             &[("topic", Text(replica.topic.as_str())), ("partition", Number(replica.id.partition))],
             &[
@@ -266,5 +284,6 @@ fn replicas(broker: &Broker, out: &mut Samples) {
             ],
         );
     }
+
     out.put(&[], &totals);
 }

@@ -38,7 +38,9 @@ impl Quantiles {
 
     pub fn add(&mut self, other: &Quantiles) {
         self.zero += other.zero;
-        other.weights.iter().for_each(|&(ms, weight)| self.insert(ms, weight));
+        for &(ms, weight) in &other.weights {
+            self.insert(ms, weight);
+        }
     }
 
     /// Adds a time of 0 for each time in `other`.
@@ -61,7 +63,9 @@ impl Quantiles {
     /// Returns the time in ms at each of [`QUANTILES`].
     pub fn values(&self) -> [f64; QUANTILES.len()] {
         let total = self.total();
-        let (mut rest, mut below, mut ms) = (self.weights.iter(), self.zero, 0);
+        let mut rest = self.weights.iter();
+        let mut below = self.zero;
+        let mut ms = 0;
         QUANTILES.map(|(_, quantile)| {
             while below < total * quantile
                 && let Some((next, weight)) = rest.next()

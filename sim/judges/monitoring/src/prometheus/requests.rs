@@ -65,9 +65,13 @@ impl RequestMetrics {
     }
 
     pub fn scrape(&self, out: &mut Samples) {
-        self.0.iter().flatten().for_each(|kind| kind.scrape(out));
+        for kind in self.0.iter().flatten() {
+            kind.scrape(out);
+        }
         let mut fetch = OfKind::new(RequestName::Api(ApiKey::Fetch));
-        self.0.iter().take(FETCH_KINDS).flatten().for_each(|kind| fetch.add(OfKind::clone(kind)));
+        for kind in self.0.iter().take(FETCH_KINDS).flatten() {
+            fetch.add(OfKind::clone(kind));
+        }
         fetch.scrape(out);
     }
 }
@@ -86,7 +90,9 @@ impl OfKind {
     #[inline]
     fn decay_until(&mut self, at: Time) {
         while self.next_decay < at {
-            self.times.iter_mut().chain([&mut self.only_remote]).for_each(Quantiles::decay);
+            for times in self.times.iter_mut().chain([&mut self.only_remote]) {
+                times.decay();
+            }
             self.next_decay += DECAY_STEP;
         }
     }
@@ -101,9 +107,15 @@ impl OfKind {
         }
         self.decay_until(other.next_decay);
         other.decay_until(self.next_decay);
-        other.by_version.iter().for_each(|&(version, more)| count(&mut self.by_version, version, more));
-        other.by_error.iter().for_each(|&(code, more)| count(&mut self.by_error, code, more));
-        self.times.iter_mut().zip(&other.times).for_each(|(times, more)| times.add(more));
+        for &(version, more) in &other.by_version {
+            count(&mut self.by_version, version, more);
+        }
+        for &(code, more) in &other.by_error {
+            count(&mut self.by_error, code, more);
+        }
+        for (times, more) in self.times.iter_mut().zip(&other.times) {
+            times.add(more);
+        }
         self.only_remote.add(&other.only_remote);
     }
 
@@ -128,18 +140,36 @@ impl OfKind {
         let mut add = |code| count(&mut self.by_error, code, 1);
         match response {
             R::Produce(r) => {
-                r.responses.iter().flat_map(|t| &t.partition_responses).for_each(|p| add(p.error_code))
+                for partition in r.responses.iter().flat_map(|t| &t.partition_responses) {
+                    add(partition.error_code);
+                }
             }
             R::Fetch(r) => {
                 add(r.error_code);
-                r.responses.iter().flat_map(|t| &t.partitions).for_each(|p| add(p.error_code));
+                for partition in r.responses.iter().flat_map(|t| &t.partitions) {
+                    add(partition.error_code);
+                }
             }
-            R::ListOffsets(r) => r.topics.iter().flat_map(|t| &t.partitions).for_each(|p| add(p.error_code)),
-            R::OffsetCommit(r) => r.topics.iter().flat_map(|t| &t.partitions).for_each(|p| add(p.error_code)),
+            R::ListOffsets(r) => {
+                for partition in r.topics.iter().flat_map(|t| &t.partitions) {
+                    add(partition.error_code);
+                }
+            }
+            R::OffsetCommit(r) => {
+                for partition in r.topics.iter().flat_map(|t| &t.partitions) {
+                    add(partition.error_code);
+                }
+            }
             R::TxnOffsetCommit(r) => {
-                r.topics.iter().flat_map(|t| &t.partitions).for_each(|p| add(p.error_code))
+                for partition in r.topics.iter().flat_map(|t| &t.partitions) {
+                    add(partition.error_code);
+                }
             }
-            R::Metadata(r) => r.topics.iter().for_each(|t| add(t.error_code)),
+            R::Metadata(r) => {
+                for topic in &r.topics {
+                    add(topic.error_code);
+                }
+            }
             R::JoinGroup(r) => add(r.error_code),
             R::SyncGroup(r) => add(r.error_code),
             R::Heartbeat(r) => add(r.error_code),
@@ -167,8 +197,12 @@ impl OfKind {
         );
         let mut times = self.times.clone();
         let [total, queue, local, remote, throttle] = &mut times;
-        [total, remote].into_iter().for_each(|times| times.add(&self.only_remote));
-        [queue, local, throttle].into_iter().for_each(|times| times.add_zeros(&self.only_remote));
+        for times in [total, remote] {
+            times.add(&self.only_remote);
+        }
+        for times in [queue, local, throttle] {
+            times.add_zeros(&self.only_remote);
+        }
         let times = times.each_ref().map(Quantiles::values);
         for (place, (quantile, _)) in QUANTILES.iter().enumerate() {
             let values: [_; TIMES.len()] = std::array::from_fn(|stage| (TIMES[stage], times[stage][place]));

@@ -138,7 +138,9 @@ fn cached_name(
 
     // Prometheus refuses a label that comes twice, or that has a colon.
     let mut seen = BTreeSet::new();
-    named.labels.iter_mut().for_each(|(label, _)| *label = label.replace(':', "_"));
+    for (label, _) in &mut named.labels {
+        *label = label.replace(':', "_");
+    }
     named.labels.retain(|(label, _)| seen.insert(label.clone()));
     Some(named)
 }

@@ -141,7 +141,9 @@ impl Samples {
         let Some((first_metric, _)) = kept.peek() else { return };
         self.key.first_metric = *first_metric;
         self.key.labels.clear();
-        labels.iter().for_each(|(name, value)| push_label(&mut self.key.labels, name, *value));
+        for (name, value) in labels.iter() {
+            push_label(&mut self.key.labels, name, *value);
+        }
         let expected =
             self.rows.get(self.cursor).map(|row| row.next).filter(|next| self.rows[*next].key == self.key);
         let place = expected.or_else(|| self.index.get(&self.key).copied()).unwrap_or(self.rows.len());
@@ -157,13 +159,17 @@ impl Samples {
         self.cursor = place;
         let row = &mut self.rows[place];
         row.seen = self.scrapes;
-        row.columns.iter_mut().zip(kept).for_each(|(column, (_, value))| column.set(self.scrapes, *value));
+        for (column, (_, value)) in row.columns.iter_mut().zip(kept) {
+            column.set(self.scrapes, *value);
+        }
     }
 
     /// Ends a scrape. The series that it lacked go stale.
     pub(super) fn end_scrape(&mut self) {
         for row in self.rows.iter_mut().filter(|row| row.seen + 1 == self.scrapes) {
-            row.columns.iter_mut().for_each(|column| column.set(self.scrapes, ABSENT));
+            for column in &mut row.columns {
+                column.set(self.scrapes, ABSENT);
+            }
         }
         self.scrapes += 1;
     }

@@ -35,9 +35,12 @@ impl Samples {
         let stride = if may_thin { self.partition_stride() } else { 1 };
         let partition_interval = (stride > 1).then(|| self.interval.times(stride.into()));
         let mut exported = Exported { partition_interval, ..Exported::default() };
+
+        // All series share their timestamps, so each is formatted once.
         let wall = |scrape| self.wall_start_ms + self.time_of(scrape).since(Time::ZERO).as_millis() as i64;
         let endings: Vec<String> =
             (0..self.scrapes).map(|scrape| format!(" {}\n", wall(scrape) as f64 / 1e3)).collect();
+
         for family in self.families(Reader::Export, &|_| true) {
             out.write_all(header(&family, true).as_bytes())?;
             for series in &family.series {
@@ -49,6 +52,7 @@ impl Samples {
                     for scrape in
                         (scrapes.start.next_multiple_of(stride)..scrapes.end).step_by(stride as usize)
                     {
+                        // The value is formatted once per run, and only if the stride leaves a sample of it.
                         if line.len() == name_length {
                             write!(line, " {value}")?;
                         }
@@ -60,6 +64,7 @@ impl Samples {
                 exported.series += 1;
             }
         }
+
         out.write_all(b"# EOF\n")?;
         out.flush().map(|()| exported)
     }
@@ -89,7 +94,8 @@ impl Samples {
         let mut input = Vec::new();
         for family in self.families(Reader::Rules, wants) {
             for series in &family.series {
-                let (mut values, mut next) = (String::new(), 0);
+                let mut values = String::new();
+                let mut next = 0;
                 for (scrapes, value) in series.runs(self, start_ms) {
                     values += &gap(next, scrapes.start);
                     values += &match (value, scrapes.len() - 1) {

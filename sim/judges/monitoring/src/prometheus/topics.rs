@@ -126,7 +126,9 @@ impl TopicMetrics {
         let mut all = Totals::default().values();
         for (id, totals) in &self.by_id {
             let values = totals.values();
-            all.iter_mut().zip(values).for_each(|((_, sum), (_, value))| *sum += value);
+            for ((_, sum), (_, value)) in all.iter_mut().zip(values) {
+                *sum += value;
+            }
             if let Some(topic) = image.topic(Uuid::from_u128(*id)) {
                 out.put(&[("topic", Text(topic.name.as_str()))], &values);
             }

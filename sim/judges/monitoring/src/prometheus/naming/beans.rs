@@ -105,6 +105,7 @@ pub(in crate::prometheus) fn is_of_jmx(metric: Metric) -> bool {
 fn bean(metric: Metric) -> Option<(&'static str, &'static str, &'static str, Role)> {
     use Metric as M;
     use Role::{Events, Gauge, MeanRate, Number, Percentile, Samples, Text};
+
     let server = |kind, name, role| ("kafka.server", kind, name, role);
     let replicas = |name, role| server("ReplicaManager", name, role);
     let topics = |name| server("BrokerTopicMetrics", name, Events);
@@ -116,6 +117,7 @@ fn bean(metric: Metric) -> Option<(&'static str, &'static str, &'static str, Rol
     let log = |name| ("kafka.log", "Log", name, Gauge);
     let partition = |name| ("kafka.cluster", "Partition", name, Gauge);
     let controller = |name| ("kafka.controller", "KafkaController", name, Gauge);
+
     Some(match metric {
         M::BrokerState => server("KafkaServer", "BrokerState", Gauge),
         M::Leaders => replicas("LeaderCount", Gauge),
@@ -192,7 +194,8 @@ fn bean(metric: Metric) -> Option<(&'static str, &'static str, &'static str, Rol
 
 /// Returns labels for each shape of series that a metric has.
 fn example_labels(metric: Metric) -> Vec<Vec<(&'static str, &'static str)>> {
-    let (topic, request) = (("topic", "orders"), ("request", "Produce"));
+    let topic = ("topic", "orders");
+    let request = ("request", "Produce");
     let labels = match (metric, bean(metric)) {
         (Metric::ReplicationIn | Metric::ReplicationOut, _) => Vec::new(),
         (_, Some((_, "BrokerTopicMetrics", ..))) => return vec![Vec::new(), vec![topic]],

@@ -54,7 +54,9 @@ impl JmxConfig {
         let mut named = self.rules.iter().find_map(|rule| rule.apply(&bean, attribute))??;
         named.is_counter |= self.infers_counters && named.name.ends_with("_total");
         if self.lowercase_labels {
-            named.labels.iter_mut().for_each(|(label, _)| label.make_ascii_lowercase());
+            for (label, _) in &mut named.labels {
+                label.make_ascii_lowercase();
+            }
         }
         Some(named)
     }

@@ -105,7 +105,8 @@ fn strimzi(attribute: &Attribute) -> Option<Named> {
 
 fn confluent(attribute: &Attribute) -> Option<Named> {
     use Metric::{BytesIn, BytesOut, Connections, Fetches, HandlersIdleTime, MessagesIn, Produces, Requests};
-    let (bean, name) = (attribute.bean, attribute.name.as_str());
+    let bean = attribute.bean;
+    let name = attribute.name.as_str();
     let has_tags = !attribute.tags.is_empty();
     let mut named = match (attribute.role, attribute.metric) {
         (Role::Gauge | Role::Events | Role::Samples | Role::Percentile, _) => joined(attribute, &[bean]),
@@ -130,7 +131,8 @@ fn confluent(attribute: &Attribute) -> Option<Named> {
 }
 
 fn reporter(attribute: &Attribute) -> Option<Named> {
-    let (bean, name) = (attribute.bean, attribute.name.as_str());
+    let bean = attribute.bean;
+    let name = attribute.name.as_str();
     Some(match attribute.role {
         Role::Gauge => joined(attribute, &[bean]),
         Role::Percentile => {

@@ -37,7 +37,9 @@ static USUAL: LazyLock<BTreeMap<String, Vec<Usual>>> = LazyLock::new(|| {
             entry.push(Usual { exporter, attribute: attribute.clone(), named });
         }
     }
-    usual.values_mut().for_each(|all| all.sort_by_key(|usual| usual.exporter));
+    for all in usual.values_mut() {
+        all.sort_by_key(|usual| usual.exporter);
+    }
     usual
 });
 
