@@ -144,7 +144,9 @@ impl ChangelogReader {
                 && let Some((local, key)) = tasks.get_mut(task).zip(record.key)
             {
                 local.task.restore(local.changelogs[*number].store, key, record.value, record.timestamp);
-                local.tenure.iter_mut().for_each(|tenure| tenure.restored += 1);
+                if let Some(tenure) = &mut local.tenure {
+                    tenure.restored += 1;
+                }
             } else if let Some(global) = self.globals.get_mut(&index) {
                 let record = self.arena.record(record);
                 global.latest.insert(record.key.clone(), record.clone());

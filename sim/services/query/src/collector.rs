@@ -71,6 +71,7 @@ impl Collector {
         if !self.waiting.is_empty() {
             self.begin_if_needed();
         }
+
         while let Some((own_partition, emitted)) = self.waiting.front() {
             let slot = TopicSlot(emitted.topic.0);
             let partition = match emitted.route() {
@@ -83,15 +84,15 @@ impl Collector {
                 Route::Partition(partition) => Some(partition),
                 Route::Any => None,
             };
-            let (key, value) = (emitted.key.as_deref(), emitted.value.as_deref());
             let record = ProducerRecord {
                 timestamp: emitted.timestamp,
-                key,
-                value,
+                key: emitted.key.as_deref(),
+                value: emitted.value.as_deref(),
                 partition,
                 headers: &[],
                 token: self.sent,
             };
+
             self.sent += 1;
             match self.producer.send(now, io, slot, &record) {
                 Ok(()) => self.waiting.pop_front(),

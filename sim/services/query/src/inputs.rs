@@ -50,7 +50,8 @@ impl Arena {
     }
 
     pub fn record(&mut self, record: &RecordRef<'_>) -> LogRecord {
-        let (key, value) = (self.copy(record.key), self.copy(record.value));
+        let key = self.copy(record.key);
+        let value = self.copy(record.value);
         LogRecord { offset: Offset(record.offset), timestamp: record.timestamp, key, value }
     }
 }

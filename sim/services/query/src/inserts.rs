@@ -57,8 +57,9 @@ impl Inserter {
             .try_for_each(|delivery| delivery.outcome.map(drop))
             .map_err(|it| it.error)?;
         let Some(row) = self.rows.front().filter(|_| self.producer.is_idle()) else { return Ok(()) };
-        let (key, value, timestamp) =
-            (row.key.as_deref(), row.value.as_deref(), row.timestamp.unwrap_or(now.wall_ms));
+        let key = row.key.as_deref();
+        let value = row.value.as_deref();
+        let timestamp = row.timestamp.unwrap_or(now.wall_ms);
         let record = ProducerRecord { timestamp, key, value, partition: None, headers: &[], token: 0 };
         let topic = self.producer.topic(&row.topic);
         match self.producer.send(now, io, topic, &record) {

@@ -60,7 +60,7 @@ pub(crate) struct Changelog {
 pub(crate) struct Tenure {
     pub id: TenureId,
     pub since: Time,
-    pub stage: Stage,
+    pub stage: TaskStage,
     pub inputs: Vec<InputQueue>,
     pub restored: u64,
     pub commits: u64,
@@ -68,7 +68,7 @@ pub(crate) struct Tenure {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Stage {
+pub(crate) enum TaskStage {
     /// Waits for stable committed offsets. Until then the last owner may still commit to the changelogs.
     AwaitOffsets,
     Restoring,
@@ -91,7 +91,7 @@ impl LocalTask {
     pub fn role(&self) -> Role {
         match &self.tenure {
             None => Role::Standby,
-            Some(Tenure { stage: Stage::Running, .. }) => Role::Active,
+            Some(Tenure { stage: TaskStage::Running, .. }) => Role::Active,
             Some(_) => Role::Restoring,
         }
     }

@@ -46,20 +46,26 @@ impl TopicSetup {
                 self.note(now, refusal);
             }
         }
+
         let metadata = admin.metadata();
-        if self.creating
-            || std::mem::replace(&mut self.metadata_version, metadata.version()) == metadata.version()
-        {
+        if self.creating {
             return Ok(None);
         }
+        let last_seen = std::mem::replace(&mut self.metadata_version, metadata.version());
+        if last_seen == metadata.version() {
+            return Ok(None);
+        }
+
         let topics = || (0..plan.topics().len()).map(|slot| metadata.topic(TopicSlot(slot)));
         if let Some(topic) = topics().find(|topic| topic.error.is_some_and(|error| !error.is_retriable())) {
-            let (name, error) = (topic.name.as_str(), topic.error.map_or("", errors::name));
+            let name = topic.name.as_str();
+            let error = topic.error.map_or("", errors::name);
             return Err(format!("cannot use topic {name}: {error}; check its name and the ACLs"));
         }
         if topics().any(|topic| !topic.known && topic.error.is_none()) {
             return Ok(None);
         }
+
         let existing = |name: &str| Some(metadata.partition_count(TopicSlot(plan.topic_id(name)?.0))? as u32);
         let counts = match plan.partition_counts(existing) {
             Ok(counts) => counts,
@@ -69,6 +75,7 @@ impl TopicSetup {
             }
             Err(error) => return Err(error.to_string()),
         };
+
         let missing = missing_topics(plan, &counts, settings, &existing)?;
         if missing.is_empty() {
             return Ok(Some(counts));
@@ -100,19 +107,19 @@ fn missing_topics(
                 ));
             }
             Some(_) => {}
-            None => missing.push(NewTopic {
-                name: topic_name(name),
-                partitions: needed as i32,
-                replication_factor: settings.replication_factor,
-                assignments: Vec::new(),
-                configs: configs
-                    .iter()
-                    .map(|(name, value)| ((*name).to_owned(), value.clone()))
-                    .chain(settings.topic.clone())
-                    .collect(),
-            }),
+            None => {
+                let planned = configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
+                missing.push(NewTopic {
+                    name: topic_name(name),
+                    partitions: needed as i32,
+                    replication_factor: settings.replication_factor,
+                    assignments: Vec::new(),
+                    configs: planned.chain(settings.topic.clone()).collect(),
+                });
+            }
         }
     }
+
     Ok(missing)
 }
 

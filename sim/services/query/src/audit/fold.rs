@@ -60,18 +60,29 @@ impl<'a> Fold<'a> {
         ending: &'a Ending<'a>,
         outcome: &mut Outcome,
     ) -> Fold<'a> {
-        let (tasks, emitted, repeated, repeated_since, next) = Default::default();
-        let answers = Answers::new(&account.plan, &ending.pulls);
-        let mut fold =
-            Fold { account, logs, ending, tasks, emitted, repeated, repeated_since, next, answers };
+        let mut fold = Fold {
+            account,
+            logs,
+            ending,
+            tasks: Default::default(),
+            emitted: Default::default(),
+            repeated: Default::default(),
+            repeated_since: Default::default(),
+            next: Default::default(),
+            answers: Answers::new(&account.plan, &ending.pulls),
+        };
+
         let commits = fold.commits(outcome);
         fold.count_abandoned_work(&commits, outcome);
+
         let mut batches = BTreeMap::new();
         for commit in commits {
             let tenure = &account.tenures[&commit.tenure];
             let left = batches.entry(commit.tenure).or_insert_with(|| tenure.batches().zip(1..).peekable());
             while let Some((steps, _)) = left.next_if(|(_, number)| *number <= commit.number) {
-                steps.iter().for_each(|step| fold.repeat(tenure, *step, outcome));
+                for step in steps.iter() {
+                    fold.repeat(tenure, *step, outcome);
+                }
             }
             fold.advance(tenure.task, commit.topic, commit.offset, outcome);
         }
@@ -79,11 +90,13 @@ impl<'a> Fold<'a> {
             fold.advance_to_ends(outcome);
         }
         outcome.is_behind = fold.has_unread_input();
+
         for (task, what) in fold.answers.finish(&fold.tasks, !outcome.is_behind) {
             if fold.is_exact(task, Time::MAX) {
                 outcome.violations.push((Property::Result, what));
             }
         }
+
         outcome.tasks = fold.tasks.iter().map(|(id, task)| (*id, task.counts())).collect();
         for counts in outcome.tasks.values() {
             outcome.counts.processed += counts.processed;
@@ -157,7 +170,8 @@ impl<'a> Fold<'a> {
     }
 
     fn repeat(&mut self, tenure: &TenureAccount, step: Step, outcome: &mut Outcome) {
-        let (id, Account { plan, settings, .. }) = (tenure.task, self.account);
+        let id = tenure.task;
+        let Account { plan, settings, .. } = self.account;
         let place = match step {
             Step::Input(topic, offset) if !self.take_input(id, topic, offset, outcome) => return,
             Step::Input(topic, offset) => Some((topic, id.partition, offset)),

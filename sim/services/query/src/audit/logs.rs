@@ -38,7 +38,8 @@ impl Logs {
         for &tp in broker.changed_replicas() {
             let Some(replica) = broker.replica(tp).or_else(|| broker.lost_replica(tp)) else { continue };
             let Some(topic) = self.0.get_mut(replica.topic.as_str()) else { continue };
-            let (log, end) = (topic.entry(tp.partition).or_default(), replica.high_watermark);
+            let log = topic.entry(tp.partition).or_default();
+            let end = replica.high_watermark;
             log.recreated |= *log.topic_id.get_or_insert(tp.topic_id) != tp.topic_id;
             if end > log.end && !log.recreated {
                 broker.records(disk, tp, std::mem::replace(&mut log.end, end), &mut |record| {
@@ -87,7 +88,8 @@ impl PartitionLog {
         if view.transactional {
             self.open.entry(view.producer_id).or_default().push(self.records.len());
         }
-        let (key, value) = (self.arena.copy(view.key), self.arena.copy(view.value));
+        let key = self.arena.copy(view.key);
+        let value = self.arena.copy(view.value);
         let record = LogRecord { offset: view.offset, timestamp: view.timestamp, key, value };
         self.records.push(Written { record, producer: view.producer_id, committed: !view.transactional });
     }

@@ -183,7 +183,9 @@ impl Audit {
             if let Some(index) =
                 self.outcomes.iter().position(|it| it.application == config.plan.application_id())
             {
-                journal.entries.iter().for_each(|entry| self.note(at, index, &config.name, *entry));
+                for entry in &journal.entries {
+                    self.note(at, index, &config.name, *entry);
+                }
             }
         }
     }

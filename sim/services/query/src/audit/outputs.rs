@@ -28,32 +28,37 @@ struct Copies {
 
 pub(super) fn compare(fold: &Fold<'_>, outcome: &mut Outcome) {
     let sinks = fold.account.plan.sub_topologies().iter().flat_map(|part| &part.sinks);
-    BTreeSet::from_iter(sinks).into_iter().for_each(|topic| compare_topic(fold, *topic, outcome));
+    for topic in BTreeSet::from_iter(sinks) {
+        compare_topic(fold, *topic, outcome);
+    }
 }
 
 fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
-    let (topic, is_final) = (fold.account.plan.topic(id), fold.account.plan.has_final_results(id));
+    let topic = fold.account.plan.topic(id);
+    let is_final = fold.account.plan.has_final_results(id);
     let is_exact = fold.account.tenures.values().all(|tenure| fold.is_exact(tenure.task, Time::MAX));
     let may_reopen = fold.account.plan.has_inclusive_windows();
     let is_sink = topic.kind == TopicKind::External;
+
     for (key, history) in histories(fold, id) {
         let mut report = |property, what| {
             outcome.violations.push((property, format!("{}, key {}: {what}", topic.name, shown(key))))
         };
-        let (written, folded, differences) =
-            (history.written.len(), history.folded.len(), outcome.differences);
+        let written = history.written.len();
+        let folded = history.folded.len();
+        let differences = outcome.differences;
         outcome.outputs += if is_sink { written as u64 } else { 0 };
+
         // A sink may have `LogAppendTime`.
         for ((value, _), Copies { written, folded, promised }) in history.copies(!is_sink) {
             outcome.differences.missing += folded.saturating_sub(written);
             outcome.differences.surplus += written.saturating_sub(folded);
             if written < promised || (is_exact && written > folded) {
-                report(
-                    Property::Result,
-                    format!("the log has {written} of {}, but the input gives {folded}", shown(value)),
-                );
+                let what = format!("the log has {written} of {}, but the input gives {folded}", shown(value));
+                report(Property::Result, what);
             }
         }
+
         if is_final && key.is_some() && written > 1 {
             if may_reopen && written <= folded {
                 outcome.reopened_windows += 1;
@@ -62,9 +67,11 @@ fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
                 report(Property::FinalWindow, format!("the window has {written} final results"));
             }
         }
+
         if is_exact && outcome.differences == differences && history.is_reordered() {
             report(Property::Result, "the records are in another order than the input gives".to_owned());
         }
+
         if fold.ending.partitions_fixed
             && let Some(partition) = history.wrong_partition(fold.logs.0[&topic.name].len())
         {

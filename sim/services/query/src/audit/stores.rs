@@ -13,13 +13,16 @@ use crate::{Instance, Role, TaskId};
 pub(super) fn compare(fold: &Fold<'_>, instances: &[&Instance], outcome: &mut Outcome) {
     let mut instances = instances.to_vec();
     instances.retain(|instance| instance.config.plan.application_id() == outcome.application);
-    fold.tasks.keys().for_each(|task| compare_task(fold, *task, &instances, outcome));
+    for task in fold.tasks.keys() {
+        compare_task(fold, *task, &instances, outcome);
+    }
 }
 
 fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome: &mut Outcome) {
     let plan = &fold.account.plan;
     let is_exact = fold.is_exact(task, Time::MAX);
     let touched = if is_exact { Some(BTreeSet::new()) } else { touched_keys(fold, task) };
+
     for (store, changelog) in task.logged_stores(plan) {
         let mut check = |property, one: &Store, other: &Store, between: String| {
             let keys = differing_keys(one, other);
@@ -28,7 +31,8 @@ fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome:
             if let Some(touched) = &touched
                 && let Some(key) = keys.into_iter().find(|key| !touched.contains(*key))
             {
-                let (name, key) = (&plan.store(store).name, shown(Some(key)));
+                let name = &plan.store(store).name;
+                let key = shown(Some(key));
                 let what = format!(
                     "store {name} of task {task} differs between {between} in {count} of its keys, such as {key}"
                 );
@@ -40,13 +44,11 @@ fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome:
             held.filter(move |(_, local)| local.role() == role)
                 .map(|(name, local)| (name, local.task.store(store)))
         };
+
         let logged = fold.logs.rebuild(plan, (store, changelog), task.partition);
-        check(
-            Property::Result,
-            &logged,
-            fold.tasks[&task].store(store),
-            "its changelog and the folded input".to_owned(),
-        );
+        let folded = fold.tasks[&task].store(store);
+        check(Property::Result, &logged, folded, "its changelog and the folded input".to_owned());
+
         for (owner, active) in copies(Role::Active) {
             check(Property::Changelog, active, &logged, format!("{owner} and its changelog"));
             for (follower, standby) in copies(Role::Standby) {

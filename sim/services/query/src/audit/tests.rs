@@ -12,7 +12,7 @@ use super::*;
 use crate::InstanceConfig;
 use crate::commit_metadata::CommitMetadata;
 use crate::pull::ActiveAnswer;
-use crate::task::{LocalTask, Stage, Tenure};
+use crate::task::{LocalTask, TaskStage, Tenure};
 
 const TASK: TaskId = TaskId { sub_topology: 0, partition: 0 };
 const EXACTLY_ONCE: &str = "exactly_once_v2";
@@ -109,7 +109,7 @@ impl Rig {
     }
 
     fn outcome(mut self) -> Outcome {
-        let (id, since, stage) = (TenureId(0), Time::ZERO, Stage::Running);
+        let (id, since, stage) = (TenureId(0), Time::ZERO, TaskStage::Running);
         self.active.tenure = Some(Tenure {
             id,
             since,

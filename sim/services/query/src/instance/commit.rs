@@ -102,10 +102,12 @@ impl Instance {
         if !self.config.settings.exactly_once {
             self.consumer
                 .commit(now, &Vec::from_iter(offsets.iter().map(|(index, offset, _)| (*index, *offset))));
-            return offsets
-                .into_iter()
-                .for_each(|(index, _, metadata)| self.consumer.set_commit_metadata(index, metadata));
+            for (index, _, metadata) in offsets {
+                self.consumer.set_commit_metadata(index, metadata);
+            }
+            return;
         }
+
         let named =
             offsets.iter().map(|(index, offset, _)| (self.input_partition(*index), *offset)).collect();
         self.collector.begin_if_needed();
@@ -125,7 +127,9 @@ impl Instance {
         self.session.commit = None;
         self.session.commit_at = now.mono + self.config.settings.commit_interval;
         for local in self.tasks.values_mut().filter(|local| local.role() == Role::Active) {
-            local.tenure.iter_mut().for_each(|tenure| tenure.uncommitted = false);
+            if let Some(tenure) = &mut local.tenure {
+                tenure.uncommitted = false;
+            }
             if !self.config.settings.exactly_once {
                 self.directory.save_if_due(now.mono, io, local);
             }

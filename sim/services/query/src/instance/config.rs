@@ -42,7 +42,9 @@ impl InstanceConfig {
             AdminConfig { network: given.network.clone(), api_timeout: given.default_api_timeout, via: None };
         config.network.set_behavior(self.behavior);
         let mut admin = Admin::new(config, self.client_id("admin"), self.bootstrap.clone())?;
-        topics::names(&self.plan).for_each(|name| _ = admin.metadata_mut().add_topic(&name));
+        for name in topics::names(&self.plan) {
+            admin.metadata_mut().add_topic(&name);
+        }
         Ok(admin)
     }
 

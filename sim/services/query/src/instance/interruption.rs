@@ -6,7 +6,7 @@ use trial_streams::TopicId;
 use trial_wire::ErrorCode;
 
 use super::rebalance::list;
-use super::{ACCEPTED, Instance, Phase, Session};
+use super::{ACCEPTED, ConsumerSession, Instance, Phase};
 use crate::collector::{Collector, WriteError};
 
 /// A reason why the active tasks cannot go on.
@@ -58,22 +58,28 @@ impl Instance {
                 fix(error).map_or((reason.clone(), false), |fix| (format!("{reason}; {fix}"), true))
             }
         };
+
         let lost =
             Vec::from_iter(self.tasks.extract_if(.., |_, local| local.tenure.is_some()).map(|(id, _)| id));
-        lost.iter().for_each(|task| self.reader.unfollow(*task));
+        for task in &lost {
+            self.reader.unfollow(*task);
+        }
         let what = format!("{} [{}]: {reason}", self.config.plan.application_id(), list(&lost));
         io.trace(TraceEvent::TasksLost { what });
+
         if is_fatal {
             self.failure.get_or_insert(reason);
             self.stopping = true;
         }
+
         self.emitted.clear();
         self.collector.producer.close(ErrorCode::ProducerFenced, io);
         self.collector = Collector::new(self.config.producer().expect(ACCEPTED));
-        self.session = Session {
+        self.session = ConsumerSession {
             abort_by: now.mono + self.config.settings.producer.transaction_timeout,
-            ..Session::default()
+            ..ConsumerSession::default()
         };
+
         self.consumer.close(now);
         self.consumer.revoked(now);
         self.phase = Phase::Leaving;

@@ -52,7 +52,7 @@ pub struct Instance {
     pub(crate) tasks: BTreeMap<TaskId, LocalTask>,
     /// The tasks of all members, as of the last rebalance.
     placements: Vec<Placement>,
-    session: Session,
+    session: ConsumerSession,
     pub(crate) journal: Journal,
     stopping: bool,
     failure: Option<String>,
@@ -73,7 +73,7 @@ enum Phase {
 
 /// The state that ends with the main consumer.
 #[derive(Clone, Debug, Default)]
-struct Session {
+struct ConsumerSession {
     /// The member has its assignment and is not rejoining. Otherwise the group would refuse a commit.
     stable: bool,
     /// The task and the number of its input, by the consumer's partition index.
@@ -108,7 +108,7 @@ impl Instance {
             counts: PartitionCounts { topics: Vec::new(), tasks: Vec::new() },
             tasks: BTreeMap::new(),
             placements: Vec::new(),
-            session: Session::default(),
+            session: ConsumerSession::default(),
             journal: Journal { enabled: config.audited, entries: Vec::new() },
             stopping: false,
             failure: None,
@@ -157,8 +157,9 @@ impl Instance {
             self.collector.producer.topic(&name);
         }
         for topic in plan.sub_topologies().iter().flat_map(|part| &part.global_sources) {
-            (0..counts.topics[topic.0])
-                .for_each(|partition| self.reader.follow_global(*topic, partition as i32));
+            for partition in 0..counts.topics[topic.0] {
+                self.reader.follow_global(*topic, partition as i32);
+            }
         }
         let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
         self.consumer.subscribe(&Vec::from_iter(sources.map(|topic| topic_name(&plan.topic(*topic).name))));
@@ -245,7 +246,9 @@ impl Instance {
 
     /// Sends the requests that are due, and returns the time of the next step.
     fn poll_clients(&mut self, now: Now, io: &mut Io<'_>) -> Option<Time> {
-        self.consumers().for_each(|consumer| consumer.poll(now, io));
+        for consumer in self.consumers() {
+            consumer.poll(now, io);
+        }
         self.admin.poll(now, io);
         self.collector.producer.poll(now, io);
         if let Some(id) = self.collector.producer.id()
@@ -265,7 +268,7 @@ impl Instance {
     }
 
     fn next_timer(&self, now: Time) -> Option<Time> {
-        let Session { commit, commit_at, rejoin_at, abort_by, .. } = self.session;
+        let ConsumerSession { commit, commit_at, rejoin_at, abort_by, .. } = self.session;
         let poll_by = self
             .config
             .settings
@@ -301,7 +304,11 @@ impl App for Instance {
         match input {
             _ if self.is_stopped() => return,
             Some(input) => self.dispatch(now, input, io),
-            None => self.consumers().for_each(|consumer| consumer.wake(now, io)),
+            None => {
+                for consumer in self.consumers() {
+                    consumer.wake(now, io);
+                }
+            }
         }
         if let Err(interruption) = self.advance(now, io) {
             self.interrupt(now, io, interruption);

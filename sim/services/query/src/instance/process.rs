@@ -7,7 +7,7 @@ use super::{Instance, Interruption};
 use crate::changelog_reader::GlobalRecord;
 use crate::inputs::next_record;
 use crate::journal::Step;
-use crate::task::Stage;
+use crate::task::TaskStage;
 use crate::{Settings, TaskId};
 
 /// Applies the exception handlers to the result of a task's call.
@@ -46,7 +46,8 @@ impl Instance {
                 && let Some(local) = self.tasks.get_mut(task)
                 && let Some(tenure) = &mut local.tenure
             {
-                let (record, has_choice) = (self.arena.record(record), tenure.inputs.len() > 1);
+                let record = self.arena.record(record);
+                let has_choice = tenure.inputs.len() > 1;
                 let input = &mut tenure.inputs[*number];
                 let source = record.source(input.topic, task.partition);
                 let time = if has_choice { local.task.timestamp_of(&source) } else { record.timestamp };
@@ -59,7 +60,7 @@ impl Instance {
         let settings = &self.config.settings;
         for local in self.tasks.values_mut() {
             let Some(tenure) = &mut local.tenure else { continue };
-            while tenure.stage == Stage::Running
+            while tenure.stage == TaskStage::Running
                 && self.collector.has_room()
                 && let Some((topic, record)) =
                     next_record(&mut tenure.inputs, now.mono, &self.consumer, settings.max_task_idle)
@@ -76,10 +77,9 @@ impl Instance {
                 handle_error(result, settings, &mut self.first_error)?;
                 self.collector.send(now, io, local.id, &mut self.emitted)?;
             }
-            tenure
-                .inputs
-                .iter_mut()
-                .for_each(|input| input.throttle(&mut self.consumer, settings.buffered_records));
+            for input in &mut tenure.inputs {
+                input.throttle(&mut self.consumer, settings.buffered_records);
+            }
         }
         Ok(())
     }
@@ -93,7 +93,8 @@ impl Instance {
     ) -> Result<(), Interruption> {
         for (topic, partition, record) in records {
             for local in self.tasks.values_mut().filter(|local| only.is_none_or(|task| task == local.id)) {
-                if let Some(tenure) = local.tenure.as_ref().filter(|tenure| tenure.stage == Stage::Running)
+                if let Some(tenure) =
+                    local.tenure.as_ref().filter(|tenure| tenure.stage == TaskStage::Running)
                     && self.config.plan.sub_topologies()[local.id.sub_topology].global_sources.contains(topic)
                 {
                     local.task.set_clock(now.wall_ms);

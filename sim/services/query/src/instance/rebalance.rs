@@ -10,7 +10,7 @@ use crate::assignor::{self, Placement, Subscription};
 use crate::encoding::{decode, encode};
 use crate::inputs::InputQueue;
 use crate::journal::TenureId;
-use crate::task::{LocalTask, Stage, Tenure};
+use crate::task::{LocalTask, TaskStage, Tenure};
 use crate::{TaskId, topics};
 
 /// A member's user data in SyncGroup: its index, all placements, and the leader's partition counts.
@@ -39,7 +39,11 @@ impl Instance {
 
     pub(super) fn handle_events(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), Interruption> {
         for event in Vec::from_iter(self.consumer.events()) {
-            let topic = |index| TopicId(self.consumer.partition(index).0.0);
+            let topic = |index| {
+                let (slot, _) = self.consumer.partition(index);
+                TopicId(slot.0)
+            };
+
             match event {
                 ConsumerEvent::Assigned { .. } => self.adopt_assignment(now, io)?,
                 ConsumerEvent::Revoking { partitions } => self.session.revoking = partitions,
@@ -55,9 +59,8 @@ impl Instance {
                 ConsumerEvent::NoPosition { index } if self.skipped_own_records(index) => self.rewind(index),
                 ConsumerEvent::NoPosition { index } => {
                     let name = &self.config.plan.topic(topic(index)).name;
-                    return Err(Interruption::Fatal(format!(
-                        "no valid offset in topic {name}; set auto.offset.reset"
-                    )));
+                    let reason = format!("no valid offset in topic {name}; set auto.offset.reset");
+                    return Err(Interruption::Fatal(reason));
                 }
                 ConsumerEvent::PositionReset { index, from: Offset::UNKNOWN, .. }
                     if self.skipped_own_records(index) =>
@@ -189,7 +192,7 @@ impl Instance {
         local.tenure = Some(Tenure {
             id: TenureId(io.rng.next_u64()),
             since: now.mono,
-            stage: Stage::AwaitOffsets,
+            stage: TaskStage::AwaitOffsets,
             inputs,
             restored: 0,
             commits: 0,

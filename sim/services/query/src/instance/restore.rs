@@ -9,7 +9,7 @@ use trial_wire::{ErrorCode, ResponseKind};
 use super::{Instance, Interruption};
 use crate::commit_metadata::CommitMetadata;
 use crate::journal::Entry;
-use crate::task::{LocalTask, Stage};
+use crate::task::{LocalTask, TaskStage};
 use crate::{Role, TaskId, topics};
 
 /// The ListOffsets timestamp for the high watermark. Restoring only to the last stable offset would miss
@@ -29,7 +29,9 @@ impl Instance {
                 let tenure = local.tenure.take();
                 *local =
                     LocalTask { tenure, ..LocalTask::new(&self.config.plan, local.id, local.cache_bytes) };
-                local.tenure.iter_mut().for_each(|tenure| tenure.stage = Stage::AwaitOffsets);
+                if let Some(tenure) = &mut local.tenure {
+                    tenure.stage = TaskStage::AwaitOffsets;
+                }
                 self.reader.follow(local);
             } else if local.role() == Role::Standby {
                 self.directory.save_if_due(now.mono, io, local);
@@ -56,11 +58,12 @@ impl Instance {
     fn begin_restoring(&mut self, now: Now, task: TaskId) {
         let local = self.tasks.get_mut(&task).expect("the task is open");
         let has_offsets = local.inputs().iter().all(|input| self.consumer.position(input.index).is_some());
-        let Some(tenure) = local.tenure.as_mut().filter(|it| has_offsets && it.stage == Stage::AwaitOffsets)
+        let Some(tenure) =
+            local.tenure.as_mut().filter(|it| has_offsets && it.stage == TaskStage::AwaitOffsets)
         else {
             return;
         };
-        tenure.stage = Stage::Restoring;
+        tenure.stage = TaskStage::Restoring;
         let mut topics = Vec::from_iter(tenure.inputs.iter().map(|input| input.topic));
         // With weaker acks, the changelog may never get back to where the commit says.
         let commit = last_commit(&self.consumer, local).filter(|_| self.config.settings.producer.acks == -1);
@@ -69,7 +72,9 @@ impl Instance {
             (changelog.listed_end, changelog.committed_end) = (None, ends.next().unwrap_or_default());
             topics.push(changelog.topic);
         }
-        topics.into_iter().for_each(|topic| self.look_up_end(now, task, topic));
+        for topic in topics {
+            self.look_up_end(now, task, topic);
+        }
     }
 
     fn look_up_end(&mut self, now: Now, task: TaskId, topic: TopicId) {
@@ -91,6 +96,7 @@ impl Instance {
                 self.look_up_end(now, task, topic);
                 continue;
             };
+
             if let Some(error) = ErrorCode::try_from_code(listed.error_code) {
                 return Err(Interruption::Refused(Some(topic), error));
             }
@@ -98,19 +104,22 @@ impl Instance {
                 let what = format!("task {task} waits up to task.timeout.ms for committed changelog records");
                 io.trace(TraceEvent::ClientError { what });
             }
+
             let inputs = local
                 .tenure
                 .iter_mut()
                 .flat_map(|it| &mut it.inputs)
                 .map(|it| (it.topic, &mut it.listed_end));
             let ends = local.changelogs.iter_mut().map(|it| (it.topic, &mut it.listed_end)).chain(inputs);
-            ends.filter(|(of, _)| *of == topic).for_each(|(_, end)| *end = Some(Offset(listed.offset)));
+            for (_, end) in ends.filter(|(of, _)| *of == topic) {
+                *end = Some(Offset(listed.offset));
+            }
         }
         Ok(())
     }
 
     fn is_restored(&self, now: Now, local: &LocalTask) -> bool {
-        let Some(tenure) = local.tenure.as_ref().filter(|it| it.stage == Stage::Restoring) else {
+        let Some(tenure) = local.tenure.as_ref().filter(|it| it.stage == TaskStage::Restoring) else {
             return false;
         };
         // A changelog that stays shorter than the last commit says has lost records for good.
@@ -133,8 +142,9 @@ impl Instance {
             self.directory.wipe(io, task);
         }
         let tenure = local.tenure.as_mut().expect("the task is active");
-        tenure.stage = Stage::Running;
-        let (restored, took) = (tenure.restored, now.mono.since(tenure.since));
+        tenure.stage = TaskStage::Running;
+        let restored = tenure.restored;
+        let took = now.mono.since(tenure.since);
         self.journal.push(Entry::Started {
             tenure: tenure.id,
             task,

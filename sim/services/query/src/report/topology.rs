@@ -75,8 +75,10 @@ fn lay_out(nodes: &[TopologyNode]) -> Vec<Place> {
 }
 
 fn edge(class: &str, from: Place, to: Place) -> String {
-    let ((from_x, from_y), (to_x, to_y)) = (from.top(), to.top());
-    let (start, bend) = (from_y + BOX_HEIGHT, to_y.saturating_sub(GAP * 2 / 3));
+    let (from_x, from_y) = from.top();
+    let (to_x, to_y) = to.top();
+    let start = from_y + BOX_HEIGHT;
+    let bend = to_y.saturating_sub(GAP * 2 / 3);
     format!("<path class=\"{class}\" d=\"M{from_x} {start}V{bend}H{to_x}V{to_y}m-4 -5l4 5l4 -5\"/>")
 }
 

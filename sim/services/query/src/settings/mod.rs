@@ -91,7 +91,9 @@ impl Settings {
     /// # Errors
     /// [`OpenError::Config`] for an invalid value, or for unknown names, all of which it lists.
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<Settings, OpenError> {
-        let (mut settings, mut own, mut clients) = (Settings::default(), Given::new(), Given::new());
+        let mut settings = Settings::default();
+        let mut own = Given::new();
+        let mut clients = Given::new();
         let mut unknown = Vec::new();
         for (name, value) in given {
             let name = Settings::standard_name(name);

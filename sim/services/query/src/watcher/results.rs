@@ -70,7 +70,9 @@ impl QueryWatcher {
 
         let mut surplus: BTreeMap<Row<'_>, i64> = BTreeMap::new();
         for (rows, sign) in [(&ours, 1), (&theirs, -1)] {
-            rows.iter().for_each(|row| *surplus.entry(*row).or_default() += sign);
+            for row in rows.iter() {
+                *surplus.entry(*row).or_default() += sign;
+            }
         }
         let common = ours.len() - surplus.values().filter(|count| **count > 0).sum::<i64>() as usize;
         Expectation {
