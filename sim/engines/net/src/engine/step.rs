@@ -143,12 +143,14 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             let host = self.hosts[host as usize].core.name.clone();
             self.failed.get_or_insert(WorldError::Livelock { at, host, steps });
         }
+
         if let Err(error) = self.encode(host) {
             self.effects.clear();
             self.frames.clear();
             self.failed.get_or_insert(error);
             return;
         }
+
         let h = &mut self.hosts[host as usize];
         let step = Step {
             at: self.now,
@@ -162,6 +164,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         if observer.step(step) == ControlFlow::Break(()) {
             self.stopped = true;
         }
+
         self.carry_out(host, observer);
     }
 

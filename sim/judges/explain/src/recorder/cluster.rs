@@ -134,6 +134,7 @@ impl Recorder {
     /// Records the newest committed metadata.
     fn metadata(&mut self, at: Time, broker: &dyn BrokerView) {
         self.settings(at, broker, None, &BROKER_CONFIGS);
+
         let mut before = std::mem::take(&mut self.cluster.assignments);
         let mut changes = Vec::new();
         let mut count = 0;
@@ -147,6 +148,7 @@ impl Recorder {
             if view.id.partition == 0 {
                 self.settings(at, broker, Some(view.topic), &TOPIC_CONFIGS);
             }
+
             let hosts = |nodes: &[NodeId]| nodes.iter().map(|node| self.node(*node)).collect();
             let [replicas, isr, elr] = [view.replicas, view.isr, view.elr].map(hosts);
             let leader = self.nodes.get(&view.leader).copied();
@@ -157,6 +159,7 @@ impl Recorder {
             }
             self.cluster.assignments.insert(view.id, assignment);
         });
+
         let deletions: Vec<Fact> = before.keys().map(|id| Fact::Deleted(self.cluster.ids[id])).collect();
         for fact in deletions.into_iter().chain(changes) {
             self.push(at, HostIndex::NONE, fact);

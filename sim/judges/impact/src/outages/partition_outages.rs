@@ -90,7 +90,7 @@ impl Analysis<'_> {
         let mut outage = Explanation::new(period);
         let producers = self.producers(tp);
 
-        // The order matters: later steps explain only the time that earlier ones have left.
+        // The order matters: most steps explain only the time that earlier ones have left.
         for (part, state) in partition.states(period) {
             self.explain_state(&mut outage, part, state);
         }

@@ -23,6 +23,7 @@ pub(super) fn periods(
     let mut pending = Vec::new();
     let mut from = 0;
     let mut true_since = 0;
+
     for period in states.chunk_by(PartialEq::eq) {
         let to = from + period.len();
         match period[0] {
@@ -43,6 +44,7 @@ pub(super) fn periods(
         }
         from = to;
     }
+
     (firings, pending)
 }
 
