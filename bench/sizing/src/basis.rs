@@ -11,7 +11,7 @@ use super::question::SizeQuestion;
 use super::search::CandidateSearch;
 use super::slice::CLIENTS_MAX;
 
-/// The model's error, which `scripts/accuracy` writes.
+/// The model's error, which `scripts/measure/accuracy` writes.
 const ACCURACY: &str = include_str!("accuracy.txt").trim_ascii_end();
 /// The rule of thumb for partitions per cluster.
 const CLUSTER_PARTITIONS_MAX: u32 = 200_000;

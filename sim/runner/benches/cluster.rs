@@ -1,7 +1,7 @@
 //! Benchmarks a whole cluster with all checkers on, under load (`leader-crash`) and without (`idle`).
 //!
 //! Criterion's elements are simulated RPCs for `leader-crash` and simulated seconds for `idle`.
-//! `scripts/speed` prints both rates for both scenarios, using CPU time instead of wall time.
+//! `scripts/measure/speed` prints both rates for both scenarios, using CPU time instead of wall time.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use trial_runner::{Finished, Run, RunOptions};

@@ -1,4 +1,4 @@
-//! Prints records per CPU-second for four plans and for restoring. `scripts/streams/Speed.java` runs the same plans.
+//! Prints records per CPU-second for four plans and for restoring. `scripts/real/streams/Speed.java` runs the same plans.
 
 use std::error::Error;
 use std::io::{Write, stdout};

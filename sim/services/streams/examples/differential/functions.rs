@@ -1,4 +1,4 @@
-//! The functions of random plans. `scripts/streams/Functions.java` has the same ones.
+//! The functions of random plans. `scripts/real/streams/Functions.java` has the same ones.
 //!
 //! They hash their arguments, so that a wrong argument or a wrong order of calls changes the output.
 

@@ -1,4 +1,4 @@
-//! Prints random plans, their input and our output, for `scripts/streams/Differential.java` to check.
+//! Prints random plans, their input and our output, for `scripts/real/streams/Differential.java` to check.
 //!
 //! Usage: `differential FIRST_SEED LAST_SEED [--plant]`
 

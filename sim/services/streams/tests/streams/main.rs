@@ -1,4 +1,4 @@
-//! Tests of plans and tasks. `scripts/streams/differential` compares the same operators with Kafka Streams.
+//! Tests of plans and tasks. `scripts/real/streams/differential` compares the same operators with Kafka Streams.
 
 #[path = "../../examples/differential/functions.rs"]
 mod functions;

@@ -43,7 +43,7 @@ fn from_snapshots() {
     });
 }
 
-/// Guards Kafka's semantics where there is no Java. Update the hash only after `scripts/streams/differential` passes.
+/// Guards Kafka's semantics where there is no Java. Update the hash only after `scripts/real/streams/differential` passes.
 #[test]
 fn results_are_those_that_kafka_confirmed() {
     let mut hash = Xxh3::new();
