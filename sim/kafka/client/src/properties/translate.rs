@@ -204,9 +204,7 @@ fn java_value(name: &str, written: &str, value: &str) -> String {
 
 /// Returns advice on a property name that a client of this kind does not know, or `None` if it does.
 pub fn advice_if_unknown(kind: ClientKind, name: &str) -> Option<String> {
-    // A translation skips the names that only have a meaning with a value.
-    let is_unknown = !is_unset(name, "") && meaning(kind, name).is_none();
-    is_unknown.then(|| fix_for(kind, name))
+    meaning(kind, name).is_none().then(|| fix_for(kind, name))
 }
 
 fn fix_for(kind: ClientKind, unknown: &str) -> String {
