@@ -42,10 +42,6 @@ mod verify;
 mod why;
 
 use out::stale; // SHIM
-// SHIM
-mod repeat {
-    pub use trial_campaign::command::path_word;
-}
 
 use std::process::ExitCode;
 

@@ -32,7 +32,7 @@ struct Terminal {
 /// Answers the question. Returns true if the goal is met.
 pub fn size(flags: &Size) -> Result<bool> {
     if let Some(folder) = &flags.report {
-        crate::stale::remove_report(folder, "size.json");
+        crate::out::stale::remove_report(folder, "size.json");
     }
 
     let mut catalog = Catalog::built_in();
