@@ -1,6 +1,6 @@
 //! Turns a run's record into HTML, CSV and JSON reports.
 //!
-//! [`RunRecord`] holds all results of a run; `docs/report-formats.md` describes its JSON form. [`write`] saves it to a
+//! [`RunRecord`] holds all results of a run; `docs/reference/formats.md` describes its JSON form. [`write`] saves it to a
 //! folder as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.

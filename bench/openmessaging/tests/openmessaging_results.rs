@@ -60,7 +60,7 @@ fn load(name: &str, seconds: u64, keeps_latencies: bool) -> LoadResult {
 }
 
 fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
-    let setting = |(of, name, value): (&str, &str, &str)| Setting {
+    let setting = |(of, name, value): (&str, &str, &str)| BenchSetting {
         of: of.to_owned(),
         name: name.to_owned(),
         value: value.to_owned(),
@@ -81,7 +81,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
         schema: BENCH_SCHEMA.to_owned(),
         commit: "unknown".to_owned(),
         started: None,
-        target: Target { kind, name: "a cluster".to_owned(), brokers: 3, profile: None },
+        target: BenchTarget { kind, name: "a cluster".to_owned(), brokers: 3, profile: None },
         question: String::new(),
         answer: String::new(),
         notes: Vec::new(),

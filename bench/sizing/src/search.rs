@@ -96,6 +96,7 @@ impl CandidateSearch {
         let stronger = self.failed.iter().rfind(|(other, failed)| {
             let ours = &candidate.hardware;
             let its = &other.hardware;
+            // If disk stalls caused the failure, more memory does not count as stronger.
             let disks_decide = failed.stalled_by == Some(StallKind::Journal);
             (&candidate.tuning, candidate.brokers, candidate.partitions)
                 == (&other.tuning, other.brokers, other.partitions)

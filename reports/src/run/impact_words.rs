@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::{Anomaly, AnomalyKind, FaultSpan, Fencing, GroupRecord, Outage, OutageKind, Reason, RunRecord};
+use crate::{Anomaly, AnomalyKind, Fencing, GroupRecord, Outage, OutageKind, Reason, RunRecord};
 use trial_text::format::{count, counted, listed, seconds, span};
 
 /// One of the four counts of records that went wrong. Every output words them from here.

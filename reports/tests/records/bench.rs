@@ -89,8 +89,8 @@ pub fn sweep() -> BenchRecord {
 }
 
 /// A real cluster.
-pub fn sweep_target() -> Target {
-    Target {
+pub fn sweep_target() -> BenchTarget {
+    BenchTarget {
         kind: TargetKind::Real,
         name: "Apache Kafka at localhost:9092, 3 brokers".into(),
         brokers: 3,
@@ -117,7 +117,7 @@ pub fn simulated() -> BenchRecord {
         schema: BENCH_SCHEMA.into(),
         commit: "0dc1754".into(),
         started: None,
-        target: Target {
+        target: BenchTarget {
             kind: TargetKind::Simulated,
             name: "Simulated cluster, 3 brokers".into(),
             brokers: 3,
@@ -258,8 +258,8 @@ fn latencies(noise: &mut Noise, records: u64, median: u64) -> Histogram {
     histogram
 }
 
-fn settings(all: &[(&str, &str, &str, bool)]) -> Vec<Setting> {
-    let setting = |(of, name, value, given): &(&str, &str, &str, bool)| Setting {
+fn settings(all: &[(&str, &str, &str, bool)]) -> Vec<BenchSetting> {
+    let setting = |(of, name, value, given): &(&str, &str, &str, bool)| BenchSetting {
         of: (*of).into(),
         name: (*name).into(),
         value: (*value).into(),

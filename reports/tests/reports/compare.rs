@@ -22,7 +22,7 @@ const SMALL: Shape = Shape {
 
 fn record(shape: Shape, linger: &str) -> BenchRecord {
     let linger =
-        Setting { of: "producer".into(), name: "linger.ms".into(), value: linger.into(), given: true };
+        BenchSetting { of: "producer".into(), name: "linger.ms".into(), value: linger.into(), given: true };
     BenchRecord {
         settings: vec![linger],
         notes: vec![],
@@ -169,7 +169,7 @@ fn results_of_the_openmessaging_benchmark_are_read() {
 /// One part of a load, started `began` seconds after 14:00.
 fn part(share: &str, began: u64, shape: Shape) -> BenchRecord {
     let mut record = record(shape, "5");
-    let share = Setting { of: "load".into(), name: "share".into(), value: share.into(), given: true };
+    let share = BenchSetting { of: "load".into(), name: "share".into(), value: share.into(), given: true };
     record.settings.push(share);
     record.target = records::sweep_target();
     record.started = Some(format!("2026-03-02T14:00:{began:02}Z"));

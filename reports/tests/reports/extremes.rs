@@ -50,7 +50,8 @@ fn no_number_makes_a_report_panic() {
     record.runs[0].machines = vec![MachineUse::default()];
     let part = |nth| {
         let mut part = record.clone();
-        let share = Setting { of: "load".into(), name: SHARE.into(), value: format!("{nth}/2"), given: true };
+        let share =
+            BenchSetting { of: "load".into(), name: SHARE.into(), value: format!("{nth}/2"), given: true };
         part.settings.push(share);
         part
     };

@@ -1,7 +1,7 @@
 //! Estimates the memory that a run needs, so that one which cannot fit is refused before it starts.
 //!
 //! The estimate errs low: a load that is wrongly admitted still stops with a report, but one that is wrongly
-//! refused never runs. The costs below are a little under the measured ones; `docs/limits.md` has the method.
+//! refused never runs. The costs below are a little under the measured ones; `docs/reference/commands.md` has the method.
 
 mod flow;
 #[cfg(test)]

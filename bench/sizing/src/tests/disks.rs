@@ -79,7 +79,10 @@ fn a_limit_on_space_is_confirmed_by_a_run_with_larger_disks() {
     let limit = limits::disk_space(&Lab::new(question, &script), &candidate, &loads).unwrap().unwrap();
     // An hour takes 1.8 GB, and 70 % of a disk may be used.
     let run = limit.raised.unwrap();
-    assert_eq!((limit.raised_disk_bytes, run.rate, run.verdict), (Some(3_000_000_000), 5.0, Verdict::Holds));
+    assert_eq!(
+        (limit.raised_disk_bytes, run.rate, run.verdict),
+        (Some(3_000_000_000), 5.0, GoalVerdict::Holds)
+    );
 }
 
 #[test]

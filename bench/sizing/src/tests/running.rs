@@ -63,7 +63,7 @@ fn about(existing: &Existing) -> SizeQuestion {
     let mut question = question(existing.rate.unwrap() / 10.0);
     existing.fill_in(&mut question.pins);
     question.demand.retention = existing.retention;
-    question.goal.survive = State::BrokerDown;
+    question.goal.survive = ClusterHealth::BrokerDown;
     SizeQuestion { existing: Some(existing.clone()), ..question }
 }
 

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time, TransactionEvent, TransactionOutcome};
 use trial_node::{TopicPartition, TransactionId};
 
-/// Renders the history as one JSON object per line. `docs/report-formats.md` describes the fields.
+/// Renders the history as one JSON object per line. `docs/reference/formats.md` describes the fields.
 pub fn history_ndjson(history: &[(Time, ClientEvent)]) -> String {
     let mut text = String::new();
     for (at, event) in history {

@@ -1,5 +1,5 @@
 //! Bugs that Apache Kafka once had, which a special build puts back to test the checkers and the nemesis.
-//! `docs/known-bugs.md` says how quickly each is found.
+//! `docs/dev/testing.md` says how quickly each is found.
 //!
 //! Nodes branch on [`Behavior::has_bug`](crate::Behavior::has_bug). Unlike a [`KafkaFault`](crate::KafkaFault), a
 //! bug never reports itself.

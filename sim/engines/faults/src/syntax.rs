@@ -156,7 +156,7 @@ faults! {
         },
         write: Fault::SlowDisk { on, factor } => SlowDiskForm { on, factor },
     }
-    /// No fsync returns. A broker is single-threaded, so it stalls at its next fsync.
+    /// No fsync returns. The whole broker stalls at its next fsync.
     FsyncStall {
         fsync_stall: T,
         example: "T",

@@ -47,7 +47,7 @@ pub struct ProduceEntry {
     /// The size of each value, from 0 to `"256MiB"`, or a range such as `"100B..10kB"`. Defaults to 200 bytes.
     #[serde(default)]
     pub value_bytes: ValueSize,
-    /// Keys and values with fields, instead of `keys` and `value_bytes`; see [Structured records](records.md).
+    /// Keys and values with fields, instead of `keys` and `value_bytes`; see "Structured records" in `docs/how-to/streams.md`.
     pub records: Option<Box<Records>>,
     /// Kafka producer configs.
     #[serde(default)]

@@ -24,6 +24,7 @@ pub enum Attack {
     /// The messages on one link are held up, so that retries and other connections overtake them.
     StalledLink,
     /// A transactional client's link to a broker is held up, or briefly all that reaches the broker.
+    /// It strikes just as that client is about to write.
     LateWrite,
 }
 

@@ -1,7 +1,7 @@
 //! The queueing model of a machine that runs a Kafka broker or client.
 //!
 //! A host with a [`Model`] pays for its messages on threads, cores, a network card and a disk. Latency is the
-//! time spent in their queues. `docs/machines.md` describes the model and what it leaves out.
+//! time spent in their queues. `docs/how-to/sizing.md` describes the model and what it leaves out.
 
 mod broker;
 mod cargo;

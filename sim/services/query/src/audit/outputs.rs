@@ -60,6 +60,8 @@ fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
         }
 
         if is_final && key.is_some() && written > 1 {
+            // Session and sliding windows can reopen, so a second result is no violation if the run without
+            // failures has it too.
             if may_reopen && written <= folded {
                 outcome.reopened_windows += 1;
             } else if is_exact && (written > folded || fold.ending.partitions_fixed) {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use trial_client::consumer::{Assignor, ConsumerConfig, GroupProtocol};
 use trial_client::producer::ProducerConfig;
+use trial_client::properties::advice_if_unknown;
 use trial_client::properties::{ClientKind, Properties, Translation, invalid};
 use trial_node::config::plain_value;
 use trial_node::{OpenError, Span};
