@@ -54,7 +54,8 @@ pub enum Command {
     Compare(compare::CompareArgs),
     /// Fit a simulated machine to the brokers of a real cluster.
     Calibrate(Box<bench::Calibrate>),
-    /// Write a scenario from your cluster, its server.properties, Strimzi resources or a compose file.
+    /// Write a scenario from your cluster, or from its server.properties, compose file, Kubernetes resources,
+    /// Helm values or Terraform.
     Import(import::ImportArgs),
     /// List the built-in scenarios, or print one.
     List(list::ListArgs),

@@ -254,7 +254,7 @@ pub enum TraceEvent {
         /// The facts, in one sentence.
         what: String,
     },
-    /// An instance of a query got other tasks than it had.
+    /// An instance of a stream program got other tasks than it had.
     TasksAssigned {
         /// The application with its active and standby tasks.
         what: String,
@@ -264,7 +264,7 @@ pub enum TraceEvent {
         /// The task, the number of records and the time taken.
         what: String,
     },
-    /// An instance of a query dropped its active tasks without committing.
+    /// An instance of a stream program dropped its active tasks without committing.
     TasksLost {
         /// The tasks and the reason.
         what: String,

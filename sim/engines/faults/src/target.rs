@@ -28,7 +28,7 @@ pub enum Target {
     GroupCoordinatorOf(String),
     /// The transaction coordinator for a `transactional.id`.
     TransactionCoordinatorOf(String),
-    /// The instances of queries whose active tasks read a partition.
+    /// The hosts on which a service is processing a partition.
     InstanceOf(TopicPartition),
     /// The active controller (the quorum leader).
     Controller,
@@ -85,7 +85,7 @@ pub trait Roles {
     fn rack(&self, _name: &str) -> Vec<String> {
         Vec::new()
     }
-    /// The instances of queries whose active tasks read a partition.
+    /// The hosts on which a service is processing a partition.
     fn instances_of(&self, _tp: &TopicPartition) -> Vec<String> {
         Vec::new()
     }

@@ -8,7 +8,7 @@ use trial_reports::RunRecord;
 use crate::recording::duration;
 use crate::state::until;
 use crate::{
-    Event, Fact, HostIndex, PartitionIndex, QueryError, Recording, Selection, Snapshot, State, WhyQuestion,
+    Event, Fact, HostIndex, PartitionIndex, LookupError, Recording, Selection, Snapshot, State, WhyQuestion,
 };
 
 const HELP: &str = "\
@@ -74,8 +74,8 @@ impl<'a> Debugger<'a> {
     /// Runs one command and returns its output, or `None` if the command was `quit`.
     ///
     /// # Errors
-    /// [`QueryError`]; the position is then unchanged.
-    pub fn execute(&mut self, line: &str) -> Result<Option<String>, QueryError> {
+    /// [`LookupError`]; the position is then unchanged.
+    pub fn execute(&mut self, line: &str) -> Result<Option<String>, LookupError> {
         let mut words = line.split_whitespace();
         let command = words.next().unwrap_or_default().to_lowercase();
         let words: Vec<&str> = words.collect();
@@ -99,15 +99,15 @@ impl<'a> Debugger<'a> {
             ("kinds", []) => self.kinds().join(" "),
             ("help" | "h" | "?", _) => HELP.to_owned(),
             ("quit" | "q" | "exit", []) => return Ok(None),
-            _ => return Err(QueryError::Command(line.to_owned())),
+            _ => return Err(LookupError::Command(line.to_owned())),
         }))
     }
 
     /// Moves to a time, or by a duration with a sign.
     ///
     /// # Errors
-    /// [`QueryError`] if `text` is not a time within the run.
-    pub fn goto(&mut self, text: &str) -> Result<String, QueryError> {
+    /// [`LookupError`] if `text` is not a time within the run.
+    pub fn goto(&mut self, text: &str) -> Result<String, LookupError> {
         let Recording { roster, events } = self.recording;
         self.now = match text.split_at_checked(1) {
             Some(("+", by)) => (self.now + duration(by)?).min(roster.end),
@@ -171,7 +171,7 @@ impl<'a> Debugger<'a> {
         matching.take(search.count.unwrap_or(default)).collect()
     }
 
-    fn search<'w>(&self, words: &[&'w str], with_traffic: bool) -> Result<Search<'w>, QueryError> {
+    fn search<'w>(&self, words: &[&'w str], with_traffic: bool) -> Result<Search<'w>, LookupError> {
         let mut search = Search { count: None, terms: Vec::new(), with_traffic };
         for word in words {
             match word.parse() {
@@ -185,7 +185,7 @@ impl<'a> Debugger<'a> {
         Ok(search)
     }
 
-    fn term<'w>(&self, word: &'w str) -> Result<Term<'w>, QueryError> {
+    fn term<'w>(&self, word: &'w str) -> Result<Term<'w>, LookupError> {
         let Recording { roster, events } = self.recording;
         let mut partitions = roster.all_partitions();
         partitions.retain(|p| roster.entry(*p).topic == word || roster.partition(*p) == word);
@@ -205,7 +205,7 @@ impl<'a> Debugger<'a> {
         }
         known.extend(roster.hosts.iter().map(|host| host.name.clone()));
         known.extend(roster.all_partitions().into_iter().map(|p| roster.partition(p)));
-        Err(QueryError::unknown("partition, host, group or kind of event", word, &known))
+        Err(LookupError::unknown("partition, host, group or kind of event", word, &known))
     }
 
     fn is_wanted(&self, event: &Event, search: &Search<'_>) -> bool {

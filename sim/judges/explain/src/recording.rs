@@ -104,7 +104,7 @@ pub enum Harm {
 
 /// A question that the recording cannot answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum QueryError {
+pub enum LookupError {
     /// A name does not occur in the run.
     #[error("there is no {kind} {name:?} in this run{hint}")]
     Unknown {
@@ -126,15 +126,15 @@ pub enum QueryError {
     Command(String),
 }
 
-impl QueryError {
-    pub(crate) fn unknown(kind: &'static str, name: &str, known: &[String]) -> QueryError {
+impl LookupError {
+    pub(crate) fn unknown(kind: &'static str, name: &str, known: &[String]) -> LookupError {
         const LISTED_MAX: usize = 8;
         let hint = match nearest(name, known.iter().map(String::as_str)) {
             Some(near) => format!("; did you mean {near:?}?"),
             None if known.is_empty() => String::new(),
             None => format!("; try {}", known[..known.len().min(LISTED_MAX)].join(", ")),
         };
-        QueryError::Unknown { kind, name: name.to_owned(), hint }
+        LookupError::Unknown { kind, name: name.to_owned(), hint }
     }
 }
 
@@ -164,11 +164,11 @@ impl Roster {
     /// Parses a time within the run: a duration since its start, a number of seconds, or `end`.
     ///
     /// # Errors
-    /// [`QueryError::NotATime`], [`QueryError::AfterEnd`].
-    pub fn time(&self, text: &str) -> Result<Time, QueryError> {
+    /// [`LookupError::NotATime`], [`LookupError::AfterEnd`].
+    pub fn time(&self, text: &str) -> Result<Time, LookupError> {
         let at =
             if text.trim().eq_ignore_ascii_case("end") { self.end } else { Time::ZERO + duration(text)? };
-        if at > self.end { Err(QueryError::AfterEnd(self.end)) } else { Ok(at) }
+        if at > self.end { Err(LookupError::AfterEnd(self.end)) } else { Ok(at) }
     }
 
     pub(crate) fn host(&self, host: HostIndex) -> &str {
@@ -199,11 +199,11 @@ impl Roster {
         all
     }
 
-    pub(crate) fn find_partition(&self, name: &str) -> Result<PartitionIndex, QueryError> {
+    pub(crate) fn find_partition(&self, name: &str) -> Result<PartitionIndex, LookupError> {
         let all = self.all_partitions();
         let names: Vec<String> = all.iter().map(|partition| self.partition(*partition)).collect();
         let found = names.iter().position(|known| known == name.trim());
-        found.map(|place| all[place]).ok_or_else(|| QueryError::unknown("partition", name, &names))
+        found.map(|place| all[place]).ok_or_else(|| LookupError::unknown("partition", name, &names))
     }
 
     /// Returns true for the events that tell a run's story: no traffic, configs or internal partitions.
@@ -217,8 +217,8 @@ impl Roster {
 }
 
 /// Parses a duration as scenarios write it or reports print it. A bare number counts seconds.
-pub(crate) fn duration(text: &str) -> Result<Span, QueryError> {
+pub(crate) fn duration(text: &str) -> Result<Span, LookupError> {
     let plain = text.replace(' ', "").to_lowercase();
     let parsed = quantity::parse_span(&plain).or_else(|_| quantity::parse_span(&format!("{plain}s")));
-    parsed.map_err(|_| QueryError::NotATime(text.to_owned()))
+    parsed.map_err(|_| LookupError::NotATime(text.to_owned()))
 }

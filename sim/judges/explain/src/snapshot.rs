@@ -10,7 +10,7 @@ use trial_reports::Frame;
 
 use crate::describe::{api, printable};
 use crate::state::until;
-use crate::{Fact, HostIndex, PartitionIndex, Process, QueryError, Recording, Roster, State};
+use crate::{Fact, HostIndex, PartitionIndex, Process, LookupError, Recording, Roster, State};
 
 /// The most rows per table, unless the reader asks for all.
 const ROWS_MAX: usize = 24;
@@ -66,8 +66,8 @@ impl Selection {
     /// Selects one topic or partition.
     ///
     /// # Errors
-    /// [`QueryError::Unknown`].
-    pub fn of(roster: &Roster, name: &str) -> Result<Selection, QueryError> {
+    /// [`LookupError::Unknown`].
+    pub fn of(roster: &Roster, name: &str) -> Result<Selection, LookupError> {
         let mut selection = Selection::all(roster);
         selection.partitions.retain(|partition| roster.entry(*partition).topic == name);
         if selection.partitions.is_empty() {

@@ -25,7 +25,7 @@ use trial_node::{Span, Time};
 use trial_reports::{Chain, Expectation, Explanation, FaultWeight, RunRecord, Subject};
 
 use crate::describe::when;
-use crate::{Fact, QueryError, Recording, Roster};
+use crate::{Fact, LookupError, Recording, Roster};
 use facts::{Facts, pick};
 use inquiry::Inquiry;
 use violation::Place;
@@ -91,12 +91,12 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
 /// Answers one question about a run.
 ///
 /// # Errors
-/// [`QueryError`] if the question names something that the run does not have.
+/// [`LookupError`] if the question names something that the run does not have.
 pub fn answer(
     recording: &Recording,
     record: &RunRecord,
     question: &WhyQuestion,
-) -> Result<Explanation, QueryError> {
+) -> Result<Explanation, LookupError> {
     let facts = Facts::new(recording);
     let roster = &recording.roster;
     let find = |name: &Option<String>| name.as_deref().map(|name| roster.find_partition(name)).transpose();
@@ -114,7 +114,7 @@ pub fn answer(
                 |index: usize| names[index] == trial_text::dashed(name) || name.parse() == Ok(index + 1);
             let chains = Some(facts.violations(record, &mut is_meant)).filter(|chains| !chains.is_empty());
             chains.ok_or_else(|| {
-                QueryError::unknown("violation", name, &Vec::from_iter(BTreeSet::from_iter(names)))
+                LookupError::unknown("violation", name, &Vec::from_iter(BTreeSet::from_iter(names)))
             })?
         }
         WhyQuestion::Record(name) => facts.follow(name)?,

@@ -8,14 +8,14 @@ use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::slow::Write;
 use crate::describe::when;
-use crate::{Append, Fact, PartitionIndex, QueryError};
+use crate::{Append, Fact, PartitionIndex, LookupError};
 
 /// The most reads of a record that are listed.
 const READS_MAX: usize = 4;
 
 impl<'a> Facts<'a> {
     /// Follows the record named `PRODUCER:NUMBER` or `NUMBER`, or all that were at `PARTITION@OFFSET`.
-    pub(super) fn follow(&'a self, name: &str) -> Result<Vec<Chain>, QueryError> {
+    pub(super) fn follow(&'a self, name: &str) -> Result<Vec<Chain>, LookupError> {
         let (owner, number) = name.rsplit_once([':', '@']).unwrap_or(("0", name));
         let chains = match (owner.trim().parse(), number.trim().replace(',', "").parse::<i64>()) {
             (_, Err(_) | Ok(..0)) => Vec::new(),
@@ -33,7 +33,7 @@ impl<'a> Facts<'a> {
         if chains.is_empty() {
             let hint =
                 "; name one that was sent as PRODUCER:NUMBER (0:812) or PARTITION@OFFSET (orders-0@812)";
-            return Err(QueryError::Unknown { kind: "record", name: name.to_owned(), hint: hint.to_owned() });
+            return Err(LookupError::Unknown { kind: "record", name: name.to_owned(), hint: hint.to_owned() });
         }
         Ok(chains)
     }
