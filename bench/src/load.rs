@@ -14,7 +14,7 @@ pub struct Load {
     /// The name shown in reports.
     pub name: String,
     /// The topics to write and read.
-    pub topics: Vec<Topic>,
+    pub topics: Vec<BenchTopic>,
     /// Producers per topic.
     pub producers: u32,
     /// Combined send rate of all producers.
@@ -46,7 +46,7 @@ pub fn mean_bytes(values: &Corpus) -> u64 {
 
 /// A topic of a load.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Topic {
+pub struct BenchTopic {
     /// Topic name.
     pub name: String,
     /// Number of partitions.

@@ -28,7 +28,7 @@ pub enum BenchQuestion {
     /// The effect of varying one producer or consumer config.
     Sweep {
         /// The client that the config applies to.
-        of: Side,
+        of: ClientSide,
         /// The Kafka config name.
         setting: String,
         /// The values to try, one run each.
@@ -58,7 +58,7 @@ impl BenchQuestion {
 
 /// The kind of client that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Side {
+pub enum ClientSide {
     /// Producers.
     Producer,
     /// Consumers.
@@ -175,8 +175,8 @@ fn ask<E: Engine<Member>>(
                 let config = Properties::from([(setting.clone(), value.clone())]);
                 let name = format!("{setting}={value}");
                 match of {
-                    Side::Producer => BenchStage { name, producer: config, ..base_stage.clone() },
-                    Side::Consumer => BenchStage { name, consumer: config, ..base_stage.clone() },
+                    ClientSide::Producer => BenchStage { name, producer: config, ..base_stage.clone() },
+                    ClientSide::Consumer => BenchStage { name, consumer: config, ..base_stage.clone() },
                 }
             };
             let stages = values.iter().map(with).collect();

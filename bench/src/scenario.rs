@@ -4,7 +4,7 @@ use trial_scenarios::corpus::{Contents, CorpusError};
 use trial_scenarios::{Scenario, properties};
 use trial_workloads::{Lifetime, Pace, ProduceEntry, Rate, Workload};
 
-use crate::load::{Group, Load, Topic};
+use crate::load::{BenchTopic, Group, Load};
 
 /// A scenario whose load cannot be measured.
 #[derive(Debug, thiserror::Error)]
@@ -65,7 +65,7 @@ pub fn loads(
         let total = rates.iter().map(|rate| rate.records_per_1000_s().max(1)).fold(0, u64::saturating_add);
         loads.push(Load {
             name: topic.name.clone(),
-            topics: vec![Topic {
+            topics: vec![BenchTopic {
                 name: topic.name.clone(),
                 partitions: topic.partitions,
                 replication_factor: topic.replication_factor,

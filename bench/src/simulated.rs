@@ -4,11 +4,11 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_node::Span;
 use trial_runner::{Member, cluster};
 use trial_scenarios::machines::Fleet;
-use trial_scenarios::write::{ClusterSpec, Draft, Section};
+use trial_scenarios::write::{ClusterSpec, Draft, DraftSection};
 use trial_scenarios::{Scenario, ScenarioError};
 use trial_world::{Credits, Hardware, Latency, MachineProfile, World, WorldConfig, WorldError};
 
-use crate::load::{Group, Load, Properties, Topic};
+use crate::load::{BenchTopic, Group, Load, Properties};
 use crate::memory;
 use crate::miniature::Miniature;
 use crate::question::BenchQuestion;
@@ -207,12 +207,12 @@ fn describe(mut cluster: ClusterSpec, loads: &[Load], site: &Site) -> Result<Sce
 /// their configs are checked against the brokers' limits.
 fn draft(cluster: &ClusterSpec, loads: &[Load]) -> Draft {
     let mut draft = Draft::new("bench", "The load of a benchmark.", Span::from_secs(30));
-    draft.sections.push(Section::cluster(cluster));
+    draft.sections.push(DraftSection::cluster(cluster));
     for load in loads {
-        for Topic { name, partitions, replication_factor, config } in &load.topics {
-            draft.sections.push(Section::topic(name, *partitions, *replication_factor, config));
+        for BenchTopic { name, partitions, replication_factor, config } in &load.topics {
+            draft.sections.push(DraftSection::topic(name, *partitions, *replication_factor, config));
             for Group { id, consumers, config } in &load.groups {
-                draft.sections.push(Section::consumers(name, id.as_deref(), *consumers, config.clone()));
+                draft.sections.push(DraftSection::consumers(name, id.as_deref(), *consumers, config.clone()));
             }
         }
     }

@@ -1,12 +1,12 @@
 //! Tests that burst credits do not hide an overload from a benchmark.
 
-use trial_bench::load::{Load, Properties, Topic};
+use trial_bench::load::{BenchTopic, Load, Properties};
 use trial_bench::session::{BenchStage, Timing, Unattended};
 use trial_bench::simulated::{self, Setup};
 use trial_node::Span;
 use trial_reports::{BenchRun, RunState};
 use trial_scenarios::corpus::Contents;
-use trial_scenarios::machines::Catalog;
+use trial_scenarios::machines::MachineCatalog;
 use trial_scenarios::write::ClusterSpec;
 use trial_workloads::{Keys, Pace, Rate};
 use trial_world::{Credits, Hardware};
@@ -18,11 +18,11 @@ const RATE: Rate = Rate { records: 20, per: SECOND };
 /// Lets a broker idle, sends a trickle for `quiet`, and then measures a second at [`RATE`].
 fn run(credits: Credits, quiet: Span) -> BenchRun {
     let mut hardware =
-        Hardware { credits, ..Catalog::built_in().machine("m5.large").unwrap().hardware(None) };
+        Hardware { credits, ..MachineCatalog::built_in().machine("m5.large").unwrap().hardware(None) };
     hardware.network.per_s = 1_000_000;
     let load = Load {
         name: "load".to_owned(),
-        topics: vec![Topic {
+        topics: vec![BenchTopic {
             name: "load".to_owned(),
             partitions: 1,
             replication_factor: 1,

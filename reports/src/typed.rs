@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
 
-use crate::{GroupRecord, RunRecord, ViolationRecord};
+use crate::{GroupFigures, RunRecord, ViolationRecord};
 
 /// The figure that an expectation puts a bound on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,7 +77,7 @@ impl ViolationRecord {
     }
 }
 
-impl GroupRecord {
+impl GroupFigures {
     /// Returns the name that the group with this `group.id` has in a record and in its outages.
     pub fn name_of(id: &str) -> String {
         format!("group {id}")

@@ -46,7 +46,7 @@ pub use tables::fault::{NO_SLOW_DISK, too_often};
 pub use tables::nemesis::{Aspect, Branch, NemesisEntry};
 pub use tables::network::Network;
 pub use tables::topic::{Topic, is_topic_name};
-pub use tables::variants::{GroupProtocol, NoSuchVariant, Variant, Variants};
+pub use tables::variants::{NoSuchVariant, ProtocolChoice, Variant, Variants};
 pub use text::{culprit, explain, of_key};
 pub use trial_metadata::config::{TOPIC_CONFIGS, broker_configs};
 pub use trial_node::config::{Value, properties};

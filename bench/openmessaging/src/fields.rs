@@ -4,7 +4,7 @@ use std::path::Path;
 
 use trial_node::Span;
 use trial_text::nearest;
-use trial_text::yaml::{Content, Yaml};
+use trial_text::yaml::{Yaml, YamlValue};
 
 use super::OpenmessagingError;
 
@@ -43,7 +43,7 @@ impl<'a> Fields<'a> {
             .map_err(|error| wrong(Some(error.line), &format!("{}; {EXPECTED}", error.what)))?;
         let root = match &documents[..] {
             [] => return Err(wrong(None, &format!("the file is empty; {EXPECTED}"))),
-            [root] if matches!(root.content, Content::Mapping(_)) => root,
+            [root] if matches!(root.content, YamlValue::Mapping(_)) => root,
             [root] => {
                 return Err(wrong(
                     Some(root.line),
@@ -63,11 +63,11 @@ impl<'a> Fields<'a> {
                 return Err(wrong(Some(value.line), &what));
             }
             let (text, is_literal) = match &value.content {
-                Content::Scalar { text, is_literal } => (Ok(text.to_string()), *is_literal),
-                Content::List(_) => (Err("a list"), false),
-                Content::Mapping(_) => (Err("a mapping"), false),
+                YamlValue::Scalar { text, is_literal } => (Ok(text.to_string()), *is_literal),
+                YamlValue::List(_) => (Err("a list"), false),
+                YamlValue::Mapping(_) => (Err("a mapping"), false),
                 // An empty field counts as absent, but its name is still checked.
-                Content::Nothing => (Err(""), false),
+                YamlValue::Nothing => (Err(""), false),
             };
             given.push((key.to_owned(), Value { line: value.line, text, is_literal }));
         }

@@ -3,7 +3,7 @@
 use trial_node::Span;
 
 use super::address::Address;
-use super::probe::Software;
+use super::probe::RabbitSoftware;
 use super::question::UnsupportedQuestion;
 use super::topology::UnsupportedLoad;
 
@@ -70,7 +70,7 @@ pub enum RabbitError {
     )]
     NoQuorumQueues {
         /// The broker's product and version.
-        software: Software,
+        software: RabbitSoftware,
     },
     /// The user or the password is wrong.
     #[error("RabbitMQ refused the login for {user}; check the user name and password{}", guest(.user))]

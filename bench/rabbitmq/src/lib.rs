@@ -27,9 +27,9 @@ use trial_reports::BenchSetting as Shown;
 
 pub use address::{Address, AddressError, AddressOption};
 pub use error::RabbitError;
-pub use probe::Software;
+pub use probe::RabbitSoftware;
 pub use question::UnsupportedQuestion;
-pub use topology::{Exchange, Queue, Reader, Topology, UnsupportedLoad};
+pub use topology::{Exchange, Queue, QueueReader, Topology, UnsupportedLoad};
 
 /// Upper bound on the number of runs in a benchmark.
 const RUNS_MAX: u64 = 24;
@@ -42,7 +42,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Clone, Debug, PartialEq)]
 pub struct RabbitMeasurement {
     /// The broker's product and version.
-    pub software: Software,
+    pub software: RabbitSoftware,
     /// The answer and its runs.
     pub answer: BenchAnswer,
     /// The effective settings.
@@ -85,7 +85,7 @@ async fn run_and_clean_up(
     question: &BenchQuestion,
     timing: Timing,
     progress: &mut dyn ProgressListener,
-) -> Result<(Software, BenchAnswer), RabbitError> {
+) -> Result<(RabbitSoftware, BenchAnswer), RabbitError> {
     let software = probe::probe(address).await?;
     let connection = broker::connect(address, "trial-bench").await?;
     let answer = async {

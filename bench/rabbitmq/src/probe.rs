@@ -27,14 +27,14 @@ const QUORUM_QUEUES: [u32; 2] = [3, 8];
 
 /// The product and version that a broker reports.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Software {
+pub struct RabbitSoftware {
     /// `RabbitMQ`, or the name of another AMQP broker.
     pub product: String,
     /// For example `3.10.8`; empty if not reported.
     pub version: String,
 }
 
-impl Software {
+impl RabbitSoftware {
     /// Returns true if the broker has quorum queues, which are replicated like Kafka partitions.
     pub fn has_quorum_queues(&self) -> bool {
         let mut numbers = self.version.split(['.', '-', '+']).map_while(|part| part.parse::<u32>().ok());
@@ -43,7 +43,7 @@ impl Software {
     }
 }
 
-impl fmt::Display for Software {
+impl fmt::Display for RabbitSoftware {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.product, self.version)
     }
@@ -53,7 +53,7 @@ impl fmt::Display for Software {
 ///
 /// # Errors
 /// Nothing is listening, the server is not RabbitMQ, or it has no quorum queues.
-pub async fn probe(address: &Address) -> Result<Software, RabbitError> {
+pub async fn probe(address: &Address) -> Result<RabbitSoftware, RabbitError> {
     let at = address.endpoint();
     let silent = || RabbitError::TimedOut { at: at.clone() };
     let host = address.uri.authority.host.as_str();
@@ -71,7 +71,7 @@ pub async fn probe(address: &Address) -> Result<Software, RabbitError> {
 }
 
 /// Sends the protocol header and reads the reply; `None` if the reply is not AMQP.
-async fn greet(stream: &mut TcpStream) -> std::io::Result<Option<Software>> {
+async fn greet(stream: &mut TcpStream) -> std::io::Result<Option<RabbitSoftware>> {
     stream.write_all(PROTOCOL_HEADER).await?;
     let mut head = [0; HEAD];
     stream.read_exact(&mut head).await?;
@@ -84,14 +84,14 @@ async fn greet(stream: &mut TcpStream) -> std::io::Result<Option<Software>> {
     Ok(software(&content))
 }
 
-fn software(content: &[u8]) -> Option<Software> {
+fn software(content: &[u8]) -> Option<RabbitSoftware> {
     let (_, method) = parse_class(content).ok()?;
     let AMQPClass::Connection(AMQPMethod::Start(start)) = method else { return None };
     let says = |name: &str| match start.server_properties.inner().get(name) {
         Some(AMQPValue::LongString(text)) => text.to_string(),
         _ => String::new(),
     };
-    Some(Software { product: says("product"), version: says("version") })
+    Some(RabbitSoftware { product: says("product"), version: says("version") })
 }
 
 #[cfg(test)]
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn quorum_queues_came_with_3_8() {
         let has = |product: &str, version: &str| {
-            Software { product: product.to_owned(), version: version.to_owned() }.has_quorum_queues()
+            RabbitSoftware { product: product.to_owned(), version: version.to_owned() }.has_quorum_queues()
         };
         assert!(has("RabbitMQ", "3.8.0") && has("RabbitMQ", "3.10.8") && has("RabbitMQ", "4.1.0-rc.1"));
         assert!(!has("RabbitMQ", "3.7.28") && !has("RabbitMQ", "") && !has("LavinMQ", "4.0.0"));

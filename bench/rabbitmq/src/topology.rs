@@ -70,12 +70,12 @@ pub struct Queue {
     /// Number of replicas, if the cluster has enough nodes.
     pub replicas: u32,
     /// The queue's consumer, if any.
-    pub reader: Option<Reader>,
+    pub reader: Option<QueueReader>,
 }
 
 /// A consumer of a group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Reader {
+pub struct QueueReader {
     /// Index of the group within the load.
     pub group: usize,
     /// Index among the consumers of all loads.
@@ -118,7 +118,7 @@ impl Topology {
                         exchange,
                         partition,
                         replicas: topic.replication_factor,
-                        reader: group.map(|group| Reader {
+                        reader: group.map(|group| QueueReader {
                             group,
                             consumer: consumers + partition as usize % readers,
                         }),
@@ -189,12 +189,16 @@ mod tests {
     use trial_workloads::{Corpus, Keys, Pace};
 
     use super::*;
-    use trial_bench::load::{Group, Properties, Topic};
+    use trial_bench::load::{BenchTopic, Group, Properties};
 
     fn load(partitions: u32, groups: &[u32]) -> Load {
         let config = Properties::new();
-        let topic =
-            Topic { name: "orders".to_owned(), partitions, replication_factor: 3, config: config.clone() };
+        let topic = BenchTopic {
+            name: "orders".to_owned(),
+            partitions,
+            replication_factor: 3,
+            config: config.clone(),
+        };
         let group = |(n, consumers): (usize, &u32)| Group {
             id: Some(n.to_string()),
             consumers: *consumers,

@@ -7,7 +7,7 @@ use super::candidate::{Candidate, Tuning};
 use super::error::Result;
 use super::lab::{ExperimentResult, Lab};
 use super::price;
-use super::question::{Configs, HEADROOM, SizeQuestion, set};
+use super::question::{ConfigsByOwner, HEADROOM, SizeQuestion, set};
 use super::search::CandidateSearch;
 use super::slice::require_whole_load;
 
@@ -62,7 +62,7 @@ fn at_peak(lab: &Lab<'_>, change: &str, candidate: &Candidate) -> Result<Alterna
 fn other_settings(question: &SizeQuestion, chosen: &Candidate) -> Result<Vec<(String, Candidate)>> {
     let demand = &question.demand;
     let mut list = Vec::new();
-    let mut add = |change: &str, edit: &dyn Fn(&mut Configs)| -> Result<()> {
+    let mut add = |change: &str, edit: &dyn Fn(&mut ConfigsByOwner)| -> Result<()> {
         let refitted = chosen.with_configs(question, edit)?.with_brokers(question, chosen.brokers);
         list.push((change.to_owned(), Candidate { partitions: chosen.partitions, ..refitted }));
         Ok(())
@@ -74,11 +74,11 @@ fn other_settings(question: &SizeQuestion, chosen: &Candidate) -> Result<Vec<(St
         }
     }
 
-    let zstd = |configs: &mut Configs| set(&mut configs.producer, "compression.type", "zstd");
+    let zstd = |configs: &mut ConfigsByOwner| set(&mut configs.producer, "compression.type", "zstd");
     let can_compress = !demand.compressed && chosen.tuning.codec() != Compression::Zstd;
     let can_read_nearer = demand.zones > 1 && demand.groups > 0 && !chosen.tuning.reads_nearest();
     if can_read_nearer {
-        add("nearest-replica reads", &Configs::read_nearest)?;
+        add("nearest-replica reads", &ConfigsByOwner::read_nearest)?;
     }
     if can_compress {
         add("zstd", &zstd)?;

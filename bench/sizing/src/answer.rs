@@ -8,7 +8,7 @@ use trial_reports::size::{ClusterHealth, GoalVerdict, SCHEMA, SizeRecord, Sizing
 use super::candidate::Candidate;
 use super::error::{Result, SizeError};
 use super::lab::{Lab, Supervisor};
-use super::question::{Configs, SizeQuestion, set};
+use super::question::{ConfigsByOwner, SizeQuestion, set};
 use super::search::{CandidateSearch, any_that_holds};
 use super::slice::{require_whole_load, simulated_brokers};
 use super::{alternatives, basis, capacity, conclusion, interruption, limits, price, restore};
@@ -156,7 +156,7 @@ fn repeat_worst_state(lab: &Lab<'_>, chosen: &Candidate, record: &SizeRecord) ->
 /// The configs to paste. Figures that only sum up a running cluster's topics are left out: as a setting, a mean
 /// retention would delete records.
 pub(super) fn settings(question: &SizeQuestion, chosen: &Candidate) -> BTreeMap<String, Properties> {
-    let Configs { mut broker, mut topic, producer, mut consumer } = chosen.tuning.configs.clone();
+    let ConfigsByOwner { mut broker, mut topic, producer, mut consumer } = chosen.tuning.configs.clone();
     let read = question.existing.as_ref();
     topic.retain(|name, value| read.is_none_or(|read| read.topic_config.get(name) != Some(value)));
     if read.is_none_or(|read| read.replication_factor.is_none()) {

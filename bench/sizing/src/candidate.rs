@@ -12,7 +12,7 @@ use trial_world::costs::{self, SERIALIZE};
 use trial_world::{Allowance, Device, Hardware};
 
 use super::error::Result;
-use super::question::{Configs, HardwareChanges, Pins, SizeQuestion, set};
+use super::question::{ConfigsByOwner, HardwareChanges, Pins, SizeQuestion, set};
 use super::{price, slice};
 
 /// Enough for a failed broker's leaders to spread over the others.
@@ -34,7 +34,7 @@ pub(super) const SOCKET_BUFFERS: [&str; 3] =
 /// Kafka configs, with the figures that follow from them.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Tuning {
-    pub configs: Configs,
+    pub configs: ConfigsByOwner,
     pub producer: ProducerConfig,
     /// The size of a record on the wire and on disk.
     pub stored_bytes: f64,
@@ -59,7 +59,7 @@ pub(super) struct Candidate {
 }
 
 impl Tuning {
-    pub fn new(question: &SizeQuestion, mut configs: Configs) -> Result<Tuning> {
+    pub fn new(question: &SizeQuestion, mut configs: ConfigsByOwner) -> Result<Tuning> {
         if question.demand.compressed {
             configs.producer.retain(|name, _| !name.starts_with("compression."));
         }
@@ -134,7 +134,7 @@ impl Tuning {
 
 impl SizeQuestion {
     /// The producing side of the peak load, as far as it is known without a candidate.
-    pub(super) fn typical_load(&self, configs: &Configs) -> Load {
+    pub(super) fn typical_load(&self, configs: &ConfigsByOwner) -> Load {
         let SizeQuestion { demand, pins, .. } = self;
         let partitions = pins.partitions.unwrap_or(pins.brokers.unwrap_or(3) * PARTITIONS_PER_BROKER);
         let producers = demand.producers.unwrap_or_else(|| demand.clients(demand.rate));
@@ -142,7 +142,7 @@ impl SizeQuestion {
     }
 }
 
-impl Configs {
+impl ConfigsByOwner {
     pub(super) fn read_nearest(&mut self) {
         set(&mut self.broker, REPLICA_SELECTOR, "org.apache.kafka.common.replica.RackAwareReplicaSelector");
     }
@@ -189,7 +189,11 @@ impl Candidate {
     }
 
     /// The same hardware with other configs.
-    pub fn with_configs(&self, question: &SizeQuestion, change: &dyn Fn(&mut Configs)) -> Result<Candidate> {
+    pub fn with_configs(
+        &self,
+        question: &SizeQuestion,
+        change: &dyn Fn(&mut ConfigsByOwner),
+    ) -> Result<Candidate> {
         let mut configs = self.tuning.configs.clone();
         change(&mut configs);
         Ok(Candidate { tuning: Tuning::new(question, configs)?, ..self.clone() })

@@ -7,7 +7,7 @@ use trial_wire::batch::{HEADER_LEN, RECORD_OVERHEAD_MAX};
 
 use super::candidate::{Candidate, Tuning};
 use super::error::{Result, require};
-use super::question::{CONTROLLERS, Configs, Demand, SizeQuestion};
+use super::question::{CONTROLLERS, ConfigsByOwner, Demand, SizeQuestion};
 use super::slice::{OPEN_S_MAX, batching, require_whole_load};
 use super::{bounds, price};
 
@@ -66,7 +66,7 @@ impl SizeQuestion {
 
     /// Checks the configs that runs cannot show, because their records are stand-ins and their logs short.
     fn check_logs(&self) -> Result<()> {
-        let Configs { topic, broker, .. } = &self.pins.configs;
+        let ConfigsByOwner { topic, broker, .. } = &self.pins.configs;
         let tuning = Tuning::given(self)?;
         for name in topic.keys().chain(broker.keys()) {
             let unit = name.trim_start_matches("log.").strip_prefix("retention.");
@@ -139,7 +139,7 @@ impl SizeQuestion {
     }
 
     fn check_clients(&self) -> Result<()> {
-        let Configs { producer, consumer, .. } = &self.pins.configs;
+        let ConfigsByOwner { producer, consumer, .. } = &self.pins.configs;
         ConsumerConfig::from_properties(consumer)?;
         require(
             !producer.contains_key("transactional.id"),

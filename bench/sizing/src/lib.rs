@@ -38,4 +38,4 @@ pub use answer::answer;
 pub use error::SizeError;
 pub use existing::Existing;
 pub use lab::Supervisor;
-pub use question::{Configs, Demand, Goal, HEADROOM, HardwareChanges, Pins, SizeQuestion, Sweep};
+pub use question::{ConfigsByOwner, Demand, Goal, HEADROOM, HardwareChanges, Pins, SizeQuestion, Sweep};

@@ -1,6 +1,6 @@
 //! A sizing question: the load, the goal, and the choices that are already made.
 
-use trial_bench::load::{Load, Properties, Topic};
+use trial_bench::load::{BenchTopic, Load, Properties};
 use trial_node::Span;
 use trial_reports::size::ClusterHealth;
 use trial_scenarios::corpus::Contents;
@@ -108,7 +108,7 @@ pub struct Pins {
     /// True if consumers read from a replica in their zone (KIP-392).
     pub nearest_replica: Option<bool>,
     /// Kafka configs.
-    pub configs: Configs,
+    pub configs: ConfigsByOwner,
 }
 
 /// Figures that replace those of a machine type.
@@ -130,7 +130,7 @@ pub struct HardwareChanges {
 
 /// Kafka configs, by their owner.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Configs {
+pub struct ConfigsByOwner {
     /// Broker configs.
     pub broker: Properties,
     /// Topic configs.
@@ -152,12 +152,12 @@ impl Demand {
     }
 
     /// The producing side of the load, on one topic.
-    pub(super) fn load(&self, configs: &Configs, partitions: u32, producers: u32, rate: f64) -> Load {
+    pub(super) fn load(&self, configs: &ConfigsByOwner, partitions: u32, producers: u32, rate: f64) -> Load {
         let name = "load".to_owned();
         let replication_factor = self.replication_factor;
         Load {
             name: name.clone(),
-            topics: vec![Topic { name, partitions, replication_factor, config: configs.topic.clone() }],
+            topics: vec![BenchTopic { name, partitions, replication_factor, config: configs.topic.clone() }],
             producers,
             pace: Pace::Steady(per_second(rate)),
             keys: if self.keyed { Keys::Unique } else { Keys::None },
@@ -194,7 +194,7 @@ impl SizeQuestion {
 
     /// The given `min.insync.replicas`, or else the usual one.
     pub(super) fn min_insync_replicas(&self) -> u32 {
-        let Configs { topic, broker, .. } = &self.pins.configs;
+        let ConfigsByOwner { topic, broker, .. } = &self.pins.configs;
         let given = [topic, broker].into_iter().find_map(|of| of.get("min.insync.replicas")?.parse().ok());
         given.unwrap_or(if self.demand.replication_factor >= 3 { 2 } else { 1 })
     }

@@ -7,7 +7,7 @@ use trial_reports::size::{ClusterHealth, Restore};
 use super::candidate::Candidate;
 use super::error::Result;
 use super::lab::Lab;
-use super::question::{Configs, seconds, set};
+use super::question::{ConfigsByOwner, seconds, set};
 use super::rig::Rig;
 use super::stalls::Latencies;
 
@@ -45,7 +45,7 @@ pub(super) fn unthrottled(lab: &Lab<'_>, candidate: &Candidate, state: ClusterHe
 pub(super) fn throttled(lab: &Lab<'_>, candidate: &Candidate, unthrottled: &Restore) -> Result<Restore> {
     let inflow = inflow(lab, candidate);
     let gain = unthrottled.gain_bytes_per_s * THROTTLED_SHARE;
-    let mut throttle = Configs::default();
+    let mut throttle = ConfigsByOwner::default();
     // The throttle also counts the records that keep arriving.
     let rate = ((inflow + gain) as u64).next_multiple_of(100_000);
     set(&mut throttle.broker, "follower.replication.throttled.rate", rate);

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use trial_node::Span;
 use trial_reports::size::{CapacityLimit, ClusterHealth, GoalVerdict, Restore, SizeRecord, SizingRun};
 use trial_scenarios::corpus::Contents;
-use trial_scenarios::machines::{Catalog, MachineType};
+use trial_scenarios::machines::{MachineCatalog, MachineType};
 use trial_world::{Allowance, Resource};
 
 use super::candidate::{Candidate, Tuning};
@@ -45,7 +45,7 @@ fn until(stop_at: &'static str) -> Script {
 
 /// Asks for `megabytes` a second in records of 100 kB, on m6i.large with gp3.
 pub(super) fn question(megabytes: f64) -> SizeQuestion {
-    let catalog = Catalog::built_in();
+    let catalog = MachineCatalog::built_in();
     SizeQuestion {
         demand: Demand {
             rate: megabytes * 10.0,
@@ -89,7 +89,7 @@ pub(super) fn cluster(question: &SizeQuestion, brokers: u32) -> Candidate {
 }
 
 fn machine(name: &str) -> MachineType {
-    Catalog::built_in().machine(name).unwrap().clone()
+    MachineCatalog::built_in().machine(name).unwrap().clone()
 }
 
 fn refusal(question: &SizeQuestion) -> String {
@@ -174,7 +174,7 @@ fn limits_are_named_in_order_and_confirmed() {
 #[test]
 fn the_search_gives_the_same_cluster_on_any_number_of_threads() {
     let mut question = question(1.0);
-    question.pins.machines.insert(0, Catalog::built_in().machine("m6i.8xlarge").unwrap().clone());
+    question.pins.machines.insert(0, MachineCatalog::built_in().machine("m6i.8xlarge").unwrap().clone());
     let slow = MachineType {
         network_bytes_per_s: 2_000_000,
         burst_bytes_per_s: 0,
@@ -196,7 +196,7 @@ fn the_search_gives_the_same_cluster_on_any_number_of_threads() {
 #[test]
 fn an_interrupted_search_answers_with_a_cluster_that_holds() {
     let mut question = question(1.0);
-    question.pins.machines.push(Catalog::built_in().machine("m6i.8xlarge").unwrap().clone());
+    question.pins.machines.push(MachineCatalog::built_in().machine("m6i.8xlarge").unwrap().clone());
     let record = answer(&question, &until("candidate 1")).unwrap();
     assert!(record.met && record.answer.starts_with("Interrupted. So far: 3 x m6i.8xlarge"), "{record:#?}");
 }
@@ -289,7 +289,7 @@ fn a_limit_that_must_be_raised_twice_is_named_once() {
 #[test]
 fn a_dearer_machine_is_not_run_with_disks_that_have_failed() {
     let mut question = question(5.0);
-    question.pins.machines.push(Catalog::built_in().machine("r6i.large").unwrap().clone());
+    question.pins.machines.push(MachineCatalog::built_in().machine("r6i.large").unwrap().clone());
     question.pins.brokers = Some(3);
     question.pins.hardware.disk_bytes_per_s = Some(10_000_000);
     question.goal.p99 = Some(Span::from_millis(200));

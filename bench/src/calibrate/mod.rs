@@ -1,6 +1,6 @@
 //! Fits a machine's CPU and disk costs to a real cluster.
 //!
-//! Kafka's protocol shows neither, so each [`Probe`] is a load that one cost limits. [`measure`] runs it on the
+//! Kafka's protocol shows neither, so each [`CostProbe`] is a load that one cost limits. [`measure`] runs it on the
 //! cluster, and [`fit`] changes that cost until the simulation has the same throughput.
 
 mod probe;
@@ -14,7 +14,7 @@ use trial_world::{Allowance, Hardware};
 use crate::session::{SessionError, Unattended};
 use crate::simulated::{self, Setup, SimulatedError};
 
-pub use probe::{Budget, Measurement, Probe, TIMING, measure};
+pub use probe::{Budget, CostProbe, Measurement, TIMING, measure};
 
 const CPU_PERCENTS: RangeInclusive<u64> = 10..=10_000;
 const FSYNC_MICROS: RangeInclusive<u64> = 1..=1_000_000;
@@ -39,7 +39,7 @@ pub enum FitError {
 pub struct Calibration {
     /// The fitted machine.
     pub hardware: Hardware,
-    /// The simulated bytes per second of [`Probe::Check`] before the fit.
+    /// The simulated bytes per second of [`CostProbe::Check`] before the fit.
     pub check_before: u64,
     /// The same after the fit.
     pub check_after: u64,
@@ -66,7 +66,7 @@ impl Calibration {
     }
 }
 
-/// Fits the brokers of `assumed` to the measurements of [`Probe::ALL`].
+/// Fits the brokers of `assumed` to the measurements of [`CostProbe::ALL`].
 ///
 /// # Errors
 /// [`FitError`].
@@ -76,7 +76,7 @@ pub fn fit(assumed: &Setup, measured: [Measurement; 4]) -> Result<Calibration, F
     let mut notes = Vec::new();
 
     let brokers = assumed.cluster.nodes;
-    let mut written = disk.bytes_per_s * u64::from(Probe::Disk.replicas(brokers)) / u64::from(brokers);
+    let mut written = disk.bytes_per_s * u64::from(CostProbe::Disk.replicas(brokers)) / u64::from(brokers);
     if disk.client_bound || written * 10 >= hardware.network.peak_per_s() * 9 {
         notes.push("The client or the network limited the disk probe, so the disks may be faster.");
         written = written.max(hardware.disk.bytes.per_s);
@@ -87,7 +87,7 @@ pub fn fit(assumed: &Setup, measured: [Measurement; 4]) -> Result<Calibration, F
     unbounded.disk.bytes = Allowance::steady(1 << 40);
     unbounded.disk.operations = Allowance::steady(1 << 30);
     let percent = solve(CPU_PERCENTS, cpu.bytes_per_s, |percent| {
-        predict(assumed, Hardware { cpu_percent: percent as u32, ..unbounded }, Probe::Cpu)
+        predict(assumed, Hardware { cpu_percent: percent as u32, ..unbounded }, CostProbe::Cpu)
     })?;
     if cpu.client_bound || percent == *CPU_PERCENTS.start() {
         notes.push(
@@ -100,11 +100,11 @@ pub fn fit(assumed: &Setup, measured: [Measurement; 4]) -> Result<Calibration, F
     hardware.disk.latency = Span::from_micros(solve(FSYNC_MICROS, fsync.bytes_per_s, |micros| {
         let mut tried = hardware;
         tried.disk.latency = Span::from_micros(micros);
-        predict(assumed, tried, Probe::Fsync)
+        predict(assumed, tried, CostProbe::Fsync)
     })?);
 
-    let check_before = predict(assumed, assumed.brokers, Probe::Check)?;
-    let check_after = predict(assumed, hardware, Probe::Check)?;
+    let check_before = predict(assumed, assumed.brokers, CostProbe::Check)?;
+    let check_after = predict(assumed, hardware, CostProbe::Check)?;
     notes.extend(doubts(&hardware, check_after, check.bytes_per_s));
     Ok(Calibration { hardware, check_before, check_after, notes })
 }
@@ -147,18 +147,18 @@ fn solve(
 }
 
 /// Simulates a probe of one partition, on just the brokers that hold it. Returns its bytes per second.
-fn predict(assumed: &Setup, brokers: Hardware, probe: Probe) -> Result<u64, FitError> {
+fn predict(assumed: &Setup, brokers: Hardware, probe: CostProbe) -> Result<u64, FitError> {
     let mut setup = Setup { brokers, miniature: true, ..assumed.clone() };
     setup.clients.cpu_percent = OWN_CLIENT_PERCENT;
     setup.cluster.nodes = probe.replicas(assumed.cluster.nodes);
     let mut session = simulated::form(&setup, &[probe.load("probe", setup.cluster.nodes)], TIMING, 1)?;
-    let bytes = SIMULATED.bytes * if probe == Probe::Check { 8 } else { 1 };
+    let bytes = SIMULATED.bytes * if probe == CostProbe::Check { 8 } else { 1 };
     Ok(probe::run(&mut session, Budget { bytes, ..SIMULATED }, &mut Unattended)?.bytes_per_s)
 }
 
 #[cfg(test)]
 mod tests {
-    use trial_scenarios::machines::{Catalog, DEFAULT};
+    use trial_scenarios::machines::{DEFAULT, MachineCatalog};
 
     use super::*;
     use crate::load::Properties;
@@ -167,12 +167,12 @@ mod tests {
     #[test]
     #[ignore = "slow; scripts/soak runs it"]
     fn the_fit_recovers_a_machine_from_its_throughputs() {
-        let usual = Catalog::built_in().machine(DEFAULT).unwrap().hardware(None);
+        let usual = MachineCatalog::built_in().machine(DEFAULT).unwrap().hardware(None);
         let assumed = Setup::new(ClusterSpec::new(1, Properties::new()), usual);
         let mut actual = Hardware { cpu_percent: 300, ..usual };
         actual.disk.latency = Span::from_millis(4);
-        let measured = Probe::ALL.map(|probe| Measurement {
-            bytes_per_s: if probe == Probe::Disk {
+        let measured = CostProbe::ALL.map(|probe| Measurement {
+            bytes_per_s: if probe == CostProbe::Disk {
                 200_000_000
             } else {
                 predict(&assumed, actual, probe).unwrap()

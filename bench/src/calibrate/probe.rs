@@ -9,7 +9,7 @@ use trial_scenarios::corpus;
 use trial_workloads::{Keys, Pace};
 use trial_world::Engine;
 
-use crate::load::{Load, Properties, Topic};
+use crate::load::{BenchTopic, Load, Properties};
 use crate::session::{BenchSession, BenchStage, ProgressListener, SessionError, Timing};
 
 /// A probe checks its budget at this interval.
@@ -21,7 +21,7 @@ const PATIENCE: Span = Span::from_secs(30);
 
 /// An unthrottled load whose throughput depends on one cost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Probe {
+pub enum CostProbe {
     /// Small requests on one connection. A broker serves them one at a time, and the next is always waiting, so
     /// the network's latency does not count.
     Cpu,
@@ -51,36 +51,36 @@ pub struct Measurement {
     pub client_bound: bool,
 }
 
-impl Probe {
+impl CostProbe {
     /// All probes, in the order in which they run.
-    pub const ALL: [Probe; 4] = [Probe::Cpu, Probe::Fsync, Probe::Disk, Probe::Check];
+    pub const ALL: [CostProbe; 4] = [CostProbe::Cpu, CostProbe::Fsync, CostProbe::Disk, CostProbe::Check];
 
     /// A name of one word.
     pub fn name(self) -> &'static str {
         match self {
-            Probe::Cpu => "cpu",
-            Probe::Fsync => "fsync",
-            Probe::Disk => "disk",
-            Probe::Check => "check",
+            CostProbe::Cpu => "cpu",
+            CostProbe::Fsync => "fsync",
+            CostProbe::Disk => "disk",
+            CostProbe::Check => "check",
         }
     }
 
     /// Describes the load that the cluster gets.
     pub fn describe(self) -> &'static str {
         match self {
-            Probe::Cpu => "small batches on one connection; about one core of one broker",
-            Probe::Fsync => "the same, with an fsync for each batch",
-            Probe::Disk => "large synced batches from 8 producers; saturates the disks of all brokers",
-            Probe::Check => "one producer with Kafka's defaults, to test the result",
+            CostProbe::Cpu => "small batches on one connection; about one core of one broker",
+            CostProbe::Fsync => "the same, with an fsync for each batch",
+            CostProbe::Disk => "large synced batches from 8 producers; saturates the disks of all brokers",
+            CostProbe::Check => "one producer with Kafka's defaults, to test the result",
         }
     }
 
     /// The replication factor on a cluster of `brokers`.
     pub fn replicas(self, brokers: u32) -> u32 {
         match self {
-            Probe::Cpu | Probe::Fsync => 1,
-            Probe::Disk => brokers.min(9),
-            Probe::Check => brokers.min(3),
+            CostProbe::Cpu | CostProbe::Fsync => 1,
+            CostProbe::Disk => brokers.min(9),
+            CostProbe::Check => brokers.min(3),
         }
     }
 
@@ -94,22 +94,22 @@ impl Probe {
             ("buffer.memory", "524288"),
         ];
         let (partitions, producers, value_bytes, producer): (_, _, _, &[_]) = match self {
-            Probe::Cpu | Probe::Fsync => (1, 1, 200, PIPELINED),
-            Probe::Disk => {
+            CostProbe::Cpu | CostProbe::Fsync => (1, 1, 200, PIPELINED),
+            CostProbe::Disk => {
                 (12 * brokers, 8, 10_000, &[("batch.size", "1000000"), ("buffer.memory", "16000000")])
             }
-            Probe::Check => (1, 1, 1_024, &[("buffer.memory", "1048576")]),
+            CostProbe::Check => (1, 1, 1_024, &[("buffer.memory", "1048576")]),
         };
 
         let mut config = properties(&[("min.insync.replicas", "1"), ("compression.type", "producer")]);
-        if matches!(self, Probe::Fsync | Probe::Disk) {
+        if matches!(self, CostProbe::Fsync | CostProbe::Disk) {
             config.extend(properties(&[("flush.messages", "1")]));
         }
 
         let name = format!("{prefix}-{}", self.name());
         Load {
             name: self.name().to_owned(),
-            topics: vec![Topic { name, partitions, replication_factor: self.replicas(brokers), config }],
+            topics: vec![BenchTopic { name, partitions, replication_factor: self.replicas(brokers), config }],
             producers,
             pace: Pace::Unlimited,
             keys: Keys::None,

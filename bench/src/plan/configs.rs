@@ -3,7 +3,7 @@
 use trial_node::{OpenError, Span, Time};
 use trial_workloads::{Corpus, DrainWorkload, Keys, Pace, Share, StreamWorkload, WorkloadConfig, topic_name};
 
-use super::PlanError;
+use super::BenchPlanError;
 use crate::load::{Load, Properties};
 
 /// Returns true if the client recognizes all its config names, even if the values are invalid.
@@ -12,13 +12,13 @@ pub(super) fn is_known(client: &dyn WorkloadConfig) -> bool {
 }
 
 /// Rejects configs that the clients would reject at startup.
-pub(super) fn check(load: &Load) -> Result<(), PlanError> {
-    stream(load.producer.clone(), load.transaction).check().map_err(PlanError::Producers)?;
+pub(super) fn check(load: &Load) -> Result<(), BenchPlanError> {
+    stream(load.producer.clone(), load.transaction).check().map_err(BenchPlanError::Producers)?;
     load.groups.iter().try_for_each(|group| {
         // Some configs, such as enable.auto.commit, are valid only in a group.
         let workload =
             DrainWorkload { group: group.id.clone().map(Into::into), ..drain(group.config.clone()) };
-        workload.check().map_err(PlanError::Consumers)
+        workload.check().map_err(BenchPlanError::Consumers)
     })
 }
 

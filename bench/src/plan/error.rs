@@ -9,7 +9,7 @@ use crate::scenario::LoadError;
 
 /// A request that makes no benchmark. Where there is a source, the message only names the place.
 #[derive(Debug, thiserror::Error)]
-pub enum PlanError {
+pub enum BenchPlanError {
     /// The size of a value is out of range.
     #[error("--size: must be from 1 byte to 1 MB")]
     Size,

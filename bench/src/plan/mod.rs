@@ -16,14 +16,14 @@ use trial_scenarios::{Machine, Scenario};
 use trial_workloads::{Pace, Rate, WorkloadConfig};
 
 use crate::amounts::is_too_fast;
-use crate::load::{Group, Load, Properties, Topic};
-use crate::question::{BenchQuestion, Side};
+use crate::load::{BenchTopic, Group, Load, Properties};
+use crate::question::{BenchQuestion, ClientSide};
 use crate::scenario;
 use crate::simulated::short_retention;
 use configs::{check, drain, is_known, stream};
 
-pub use error::PlanError;
-pub use request::{BenchRequest, Overrides};
+pub use error::BenchPlanError;
+pub use request::{BenchRequest, LoadOverrides};
 pub use wishes::Wishes;
 
 /// A benchmark to run, independent of how it was specified.
@@ -53,8 +53,8 @@ impl BenchPlan {
     /// Takes the load from the request alone.
     ///
     /// # Errors
-    /// [`PlanError`].
-    pub fn of_flags(request: &BenchRequest) -> Result<BenchPlan, PlanError> {
+    /// [`BenchPlanError`].
+    pub fn of_flags(request: &BenchRequest) -> Result<BenchPlan, BenchPlanError> {
         let contents = request.contents()?;
         let cluster = ClusterSpec::new(request.brokers, request.broker_config.clone());
         Ok(BenchPlan {
@@ -73,18 +73,18 @@ impl BenchPlan {
     /// Takes the loads from a scenario and ignores its faults. `named` is its path or name as the user typed it.
     ///
     /// # Errors
-    /// [`PlanError`].
+    /// [`BenchPlanError`].
     pub fn of_scenario(
         request: &BenchRequest,
         named: &str,
         scenario: &Scenario,
-    ) -> Result<BenchPlan, PlanError> {
+    ) -> Result<BenchPlan, BenchPlanError> {
         let values = |bytes: u32| match &request.payload {
             Some(path) => corpus::read(path, request.size.and_then(|size| u32::try_from(size).ok())),
             None => Ok(Contents::built_in(bytes)),
         };
         let (mut loads, contents) = scenario::loads(scenario, values)
-            .map_err(|error| PlanError::Scenario(named.to_owned(), error))?;
+            .map_err(|error| BenchPlanError::Scenario(named.to_owned(), error))?;
 
         let count = loads.len() as u64;
         for load in &mut loads {
@@ -98,7 +98,7 @@ impl BenchPlan {
                 load.pace = Pace::Steady(Rate::per_1000_s((rate.records_per_1000_s() / count).max(1)));
             }
             if matches!(load.pace, Pace::Steady(rate) if is_too_fast(rate)) {
-                return Err(PlanError::TooFast { scenario: named.to_owned(), load: load.name.clone() });
+                return Err(BenchPlanError::TooFast { scenario: named.to_owned(), load: load.name.clone() });
             }
         }
 
@@ -133,12 +133,12 @@ impl BenchPlan {
     /// Takes the load and the question from a workload file and a driver file.
     ///
     /// # Errors
-    /// [`PlanError`].
+    /// [`BenchPlanError`].
     pub fn of_openmessaging(
         request: &BenchRequest,
         workload: &Path,
         driver: Option<&Path>,
-    ) -> Result<BenchPlan, PlanError> {
+    ) -> Result<BenchPlan, BenchPlanError> {
         let mut described = Openmessaging::read(workload, driver)?;
         if let Some(id) = &described.client_id {
             described.producer.insert("client.id".to_owned(), id.clone());
@@ -153,7 +153,7 @@ impl BenchPlan {
             config.extend(described.topic_config.clone());
             config.extend(described.real_topic_config.clone().into_iter().filter(|_| real));
             let replicas = described.replication_factor.map_or(3.min(request.brokers), u32::from);
-            Topic { name: name.clone(), partitions: *partitions, replication_factor: replicas, config }
+            BenchTopic { name: name.clone(), partitions: *partitions, replication_factor: replicas, config }
         };
         let groups = (0..described.subscriptions_per_topic).map(|n| Group {
             id: Some(format!("sub-{n:03}")),
@@ -210,8 +210,8 @@ impl BenchPlan {
     /// Applies the overrides, and checks the clients' configs.
     ///
     /// # Errors
-    /// [`PlanError`].
-    pub fn apply(&mut self, overrides: &Overrides) -> Result<(), PlanError> {
+    /// [`BenchPlanError`].
+    pub fn apply(&mut self, overrides: &LoadOverrides) -> Result<(), BenchPlanError> {
         for load in &mut self.loads {
             load.producer.extend(overrides.producer.clone());
             for topic in &mut load.topics {
@@ -226,10 +226,10 @@ impl BenchPlan {
 
         self.check_back_pressure()?;
         // A config that producers do not know is taken for one of consumers.
-        if let BenchQuestion::Sweep { of: Side::Consumer, setting, .. } = &self.question {
+        if let BenchQuestion::Sweep { of: ClientSide::Consumer, setting, .. } = &self.question {
             let config = Properties::from([(setting.clone(), String::new())]);
             if !is_known(&drain(config.clone())) {
-                stream(config, None).check().map_err(PlanError::Sweep)?;
+                stream(config, None).check().map_err(BenchPlanError::Sweep)?;
             }
         }
         Ok(())
@@ -257,8 +257,12 @@ impl BenchPlan {
     /// precedence. Returns the names of the properties that no client takes.
     ///
     /// # Errors
-    /// [`PlanError`].
-    pub fn connect(&mut self, properties: &Properties, login: &Properties) -> Result<Vec<String>, PlanError> {
+    /// [`BenchPlanError`].
+    pub fn connect(
+        &mut self,
+        properties: &Properties,
+        login: &Properties,
+    ) -> Result<Vec<String>, BenchPlanError> {
         let mut unsupported = Vec::new();
         for (name, value) in properties {
             let one = Properties::from([(name.clone(), value.clone())]);
@@ -267,7 +271,7 @@ impl BenchPlan {
             let of_consumers = is_known(&drain(one.clone())) && name != "group.id";
 
             if of_producers {
-                stream(one, None).check().map_err(|error| PlanError::Property(name.clone(), error))?;
+                stream(one, None).check().map_err(|error| BenchPlanError::Property(name.clone(), error))?;
                 for load in &mut self.loads {
                     load.producer.entry(name.clone()).or_insert_with(|| value.clone());
                 }
@@ -294,7 +298,7 @@ impl BenchPlan {
     }
 
     /// Rejects unthrottled runs with `acks=0`.
-    fn check_back_pressure(&self) -> Result<(), PlanError> {
+    fn check_back_pressure(&self) -> Result<(), BenchPlanError> {
         let swept = match &self.question {
             BenchQuestion::Sweep { setting, values, .. } => {
                 setting == "acks" && values.iter().any(|acks| acks == "0")
@@ -306,7 +310,7 @@ impl BenchPlan {
             let unthrottled =
                 load.pace == Pace::Unlimited || matches!(self.question, BenchQuestion::HighestRate { .. });
             if no_acks && unthrottled {
-                return Err(PlanError::NoBackPressure);
+                return Err(BenchPlanError::NoBackPressure);
             }
         }
         Ok(())

@@ -6,10 +6,10 @@ use trial_node::Span;
 use trial_scenarios::corpus::{self, Contents};
 use trial_workloads::{Keys, Pace, PaceStep, Rate};
 
-use super::PlanError;
+use super::BenchPlanError;
 use super::configs::{is_known, stream};
-use crate::load::{Group, Load, Properties, Topic};
-use crate::question::{BenchQuestion, Side};
+use crate::load::{BenchTopic, Group, Load, Properties};
+use crate::question::{BenchQuestion, ClientSide};
 use crate::simulated::short_retention;
 
 /// The default value size.
@@ -68,7 +68,7 @@ pub struct BenchRequest {
 
 /// Settings that apply however the load was described.
 #[derive(Clone, Debug, Default)]
-pub struct Overrides {
+pub struct LoadOverrides {
     /// Replicas per partition.
     pub replication_factor: Option<u32>,
     /// Topic configs.
@@ -81,16 +81,16 @@ pub struct Overrides {
 
 impl BenchRequest {
     /// Reads or generates the record payloads.
-    pub(super) fn contents(&self) -> Result<Contents, PlanError> {
+    pub(super) fn contents(&self) -> Result<Contents, BenchPlanError> {
         let size = match self.size {
             None => None,
             Some(size) => {
                 let size = u32::try_from(size).ok().filter(|size| (1..=1_000_000).contains(size));
-                Some(size.ok_or(PlanError::Size)?)
+                Some(size.ok_or(BenchPlanError::Size)?)
             }
         };
         Ok(match (&self.payload, self.random) {
-            (Some(path), _) => corpus::read(path, size).map_err(PlanError::Payload)?,
+            (Some(path), _) => corpus::read(path, size).map_err(BenchPlanError::Payload)?,
             (None, Some(percent)) => corpus::random(size.unwrap_or(VALUE_BYTES), percent, None),
             (None, None) => Contents::built_in(size.unwrap_or(VALUE_BYTES)),
         })
@@ -105,7 +105,7 @@ impl BenchRequest {
         let keeps = self.is_real || self.backlog.is_some();
         let topic_config = if keeps { Properties::new() } else { short_retention() };
         let topics = self.topics.unwrap_or(1);
-        let topics = (0..topics).map(|n| Topic {
+        let topics = (0..topics).map(|n| BenchTopic {
             name: numbered(topics, n),
             partitions: self.partitions.unwrap_or(12),
             // Lowered after connecting if a real cluster has fewer brokers.
@@ -134,7 +134,7 @@ impl BenchRequest {
     pub(super) fn question(&self, described: Option<BenchQuestion>) -> BenchQuestion {
         if let Some((setting, values)) = &self.sweep {
             let of = Properties::from([(setting.clone(), String::new())]);
-            let of = if is_known(&stream(of, None)) { Side::Producer } else { Side::Consumer };
+            let of = if is_known(&stream(of, None)) { ClientSide::Producer } else { ClientSide::Consumer };
             return BenchQuestion::Sweep { of, setting: setting.clone(), values: values.clone() };
         }
         match (self.codecs, self.backlog) {

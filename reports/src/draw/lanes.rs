@@ -2,7 +2,7 @@
 
 use super::axis::{LEFT, TimeAxis};
 use crate::layout::{esc, shortened};
-use crate::{HostState, Lane};
+use crate::{Lane, LaneState};
 use trial_text::format::{count, counted, seconds};
 
 /// Height of a detailed broker lane.
@@ -72,7 +72,7 @@ fn stops(lane: &Lane, time: TimeAxis, place: (f64, f64)) -> String {
             lane.states.iter().filter(|s| s.state == state).map(|s| (s.from_ns, s.to_ns)).collect();
         periods(word(state), word(state), &spans, time, place)
     };
-    draw(HostState::Down) + &draw(HostState::Paused)
+    draw(LaneState::Down) + &draw(LaneState::Paused)
 }
 
 /// Draws periods, sorted by their start. Those too close to tell apart share a shape.
@@ -132,7 +132,7 @@ fn levels(counts: &[(u64, u32)], time: TimeAxis, grain_ns: u64) -> Vec<((u64, u6
 /// Draws one lane for many hosts, showing how many are up.
 pub(crate) fn group(name: &str, lanes: &[&Lane], time: TimeAxis, y: f64) -> String {
     let mut changes: Vec<(u64, i64)> = Vec::new();
-    for span in lanes.iter().flat_map(|l| &l.states).filter(|s| s.state == HostState::Up) {
+    for span in lanes.iter().flat_map(|l| &l.states).filter(|s| s.state == LaneState::Up) {
         changes.extend([(span.from_ns, 1), (span.to_ns, -1)]);
     }
     changes.sort_unstable();
@@ -184,7 +184,7 @@ fn steps(
 /// Labels `down` and `paused` bars where there is room.
 fn state_words(lane: &Lane, time: TimeAxis, y: f64) -> String {
     let mut out = String::new();
-    for span in lane.states.iter().filter(|s| s.state != HostState::Up) {
+    for span in lane.states.iter().filter(|s| s.state != LaneState::Up) {
         let from = time.x(span.from_ns);
         let to = time.x(span.to_ns);
         let word = word(span.state);
@@ -227,10 +227,10 @@ pub(crate) fn host_name(class: &str, name: &str, y: f64, max: usize) -> String {
 }
 
 /// Returns the state's name, which is also its CSS class.
-pub(crate) fn word(state: HostState) -> &'static str {
+pub(crate) fn word(state: LaneState) -> &'static str {
     match state {
-        HostState::Up => "up",
-        HostState::Down => "down",
-        HostState::Paused => "paused",
+        LaneState::Up => "up",
+        LaneState::Down => "down",
+        LaneState::Paused => "paused",
     }
 }

@@ -7,7 +7,7 @@ use super::fault_bands::{self, FAULT_ROW};
 use super::glyph::Mark;
 use super::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
 use crate::layout::{esc, shortened};
-use crate::{HostState, Lane, Timeline, TimelineEvent, ViolationRecord};
+use crate::{Lane, LaneState, Timeline, TimelineEvent, ViolationRecord};
 use trial_text::format::{count, counted, seconds};
 
 /// The most brokers with a detailed lane. The others get one row each.
@@ -205,8 +205,8 @@ pub(crate) fn legend(timeline: &Timeline, violations: &[ViolationRecord]) -> Str
         ("controller", "active controller", has_brokers),
         ("leads", "partitions led", has_brokers),
         ("isr", "ISR memberships", has_brokers),
-        (lanes::word(HostState::Down), "down", in_state(HostState::Down)),
-        (lanes::word(HostState::Paused), "paused", in_state(HostState::Paused)),
+        (lanes::word(LaneState::Down), "down", in_state(LaneState::Down)),
+        (lanes::word(LaneState::Paused), "paused", in_state(LaneState::Paused)),
         ("fault", "fault", !timeline.faults.is_empty()),
     ];
     let mut out = String::from("<p class=\"legend\">");

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 pub struct Outage {
     /// The kind of thing that was out.
     pub kind: OutageKind,
-    /// The topic, or the [`GroupRecord::name`], or `metadata quorum`.
+    /// The topic, or the [`GroupFigures::name`], or `metadata quorum`.
     pub name: String,
     /// The affected partitions. Those of a topic share an entry if they have the same reasons and faults, and
     /// times within 2 s of the first, which was out longest.
@@ -149,7 +149,7 @@ pub struct Fencing {
 
 /// A consumer group, or the consumers of one workload without a group. Times are in ns of simulated time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct GroupRecord {
+pub struct GroupFigures {
     /// A name for display: `group billing` or `consumers of orders`.
     pub name: String,
     /// `group.id`.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::{Anomaly, AnomalyKind, Fencing, GroupRecord, Outage, OutageKind, Reason, RunRecord};
+use crate::{Anomaly, AnomalyKind, Fencing, GroupFigures, Outage, OutageKind, Reason, RunRecord};
 use trial_text::format::{count, counted, listed, seconds, span};
 
 /// One of the four counts of records that went wrong. Every output words them from here.
@@ -73,7 +73,7 @@ impl Fencing {
     }
 }
 
-impl GroupRecord {
+impl GroupFigures {
     /// Says that members were too slow to stay in the group, if they were.
     pub fn slow_polls(&self) -> Option<String> {
         let times = counted(self.poll_timeouts, "time");
@@ -154,8 +154,8 @@ impl RunRecord {
     }
 
     /// Returns at most `max` groups, highest lag first.
-    pub fn worst_groups(&self, max: usize) -> Vec<&GroupRecord> {
-        let mut groups: Vec<&GroupRecord> = self.groups.iter().collect();
+    pub fn worst_groups(&self, max: usize) -> Vec<&GroupFigures> {
+        let mut groups: Vec<&GroupFigures> = self.groups.iter().collect();
         groups.sort_by_key(|group| Reverse(group.lag_max));
         groups.truncate(max);
         groups

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupRecord, Leaderless, Outage};
+use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupFigures, Leaderless, Outage};
 
 /// The JSON schema version.
 pub const SCHEMA: &str = "trial.run/1";
@@ -92,7 +92,7 @@ pub struct RunRecord {
     pub anomalies: Vec<Anomaly>,
     /// The consumer groups.
     #[serde(default)]
-    pub groups: Vec<GroupRecord>,
+    pub groups: Vec<GroupFigures>,
     /// The transactional ids whose producers were fenced.
     #[serde(default)]
     pub fenced: Vec<Fencing>,
@@ -141,7 +141,7 @@ pub struct RunRecord {
     /// Latencies in ns of simulated time, from the intended send time.
     pub latency_ns: Latencies,
     /// Record and batch sizes.
-    pub compression: Compression,
+    pub compression: CompressionFigures,
     /// Every outage, earliest first.
     #[serde(default)]
     pub outages: Vec<Outage>,
@@ -411,7 +411,7 @@ pub struct Distribution {
 
 /// The size of the produced data before and after batching and compression.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Compression {
+pub struct CompressionFigures {
     /// Uncompressed key and value bytes of the acknowledged records.
     pub record_bytes: u64,
     /// Bytes of committed batches, including headers, in one replica of the workloads' topics.
@@ -433,8 +433,8 @@ impl RunRecord {
     }
 }
 
-impl Compression {
-    /// Returns true if [`Compression::ratio`] means anything.
+impl CompressionFigures {
+    /// Returns true if [`CompressionFigures::ratio`] means anything.
     pub fn is_measured(&self) -> bool {
         self.batch_bytes > 0 && !self.partial
     }
@@ -533,13 +533,13 @@ pub struct StateSpan {
     /// End, in ns of simulated time.
     pub to_ns: u64,
     /// The state during the period.
-    pub state: HostState,
+    pub state: LaneState,
 }
 
 /// The state of a host's process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum HostState {
+pub enum LaneState {
     /// Running.
     Up,
     /// Not running.

@@ -103,7 +103,7 @@ pub fn leader_crash() -> RunRecord {
             produce: distribution(60_000, 620_000, 3_900 * MS),
             end_to_end: distribution(60_000, 1_240_000, 4_300 * MS),
         },
-        compression: Compression { record_bytes: 13_120_544, batch_bytes: 6_402_118, partial: false },
+        compression: CompressionFigures { record_bytes: 13_120_544, batch_bytes: 6_402_118, partial: false },
         unavailability: gaps
             .map(|(partition, ms)| Unavailability {
                 partition: format!("orders-{partition}"),
@@ -174,7 +174,7 @@ pub fn unclean() -> RunRecord {
         what: "make broker-3 give up the leadership of the quorum".into(),
     });
     record.timeline.lanes[2].states =
-        vec![state(0, 40, HostState::Up), state(40, 46, HostState::Paused), state(46, 64, HostState::Up)];
+        vec![state(0, 40, LaneState::Up), state(40, 46, LaneState::Paused), state(46, 64, LaneState::Up)];
     record.unavailability[2].to_ns = None;
     record
 }
@@ -189,7 +189,7 @@ pub fn empty() -> RunRecord {
         read_records: 0,
         expectations: vec![],
         latency_ns: Latencies::default(),
-        compression: Compression::default(),
+        compression: CompressionFigures::default(),
         unavailability: vec![],
         series: Series::default(),
         timeline: Timeline::default(),
@@ -292,10 +292,10 @@ pub fn small() -> RunRecord {
     record.latency_ns = Latencies { produce: d(1), end_to_end: d(2) };
     record.timeline.lanes.retain(|l| ["broker-2", "producer-0"].contains(&l.host.as_str()));
     record.timeline.lanes[0].states =
-        vec![state(0, 1, HostState::Up), state(1, 2, HostState::Down), state(2, 3, HostState::Up)];
+        vec![state(0, 1, LaneState::Up), state(1, 2, LaneState::Down), state(2, 3, LaneState::Up)];
     record.timeline.lanes[0].leads = vec![(0, 2), (S, 0), (2 * S, 1)];
     record.timeline.lanes[0].in_isr = vec![(0, 2), (S, 0), (2 * S, 2)];
-    record.timeline.lanes[1].states = vec![state(0, 3, HostState::Up)];
+    record.timeline.lanes[1].states = vec![state(0, 3, LaneState::Up)];
     record.timeline.faults = vec![FaultSpan {
         had_no_effect: false,
         from_ns: S,
@@ -328,7 +328,7 @@ fn with_impact(record: RunRecord) -> RunRecord {
             reasons,
             faults: vec![0],
         }],
-        groups: vec![GroupRecord {
+        groups: vec![GroupFigures {
             name,
             group: Some("<script>".into()),
             join_ns: Some(S / 2),
@@ -336,7 +336,7 @@ fn with_impact(record: RunRecord) -> RunRecord {
             lag: vec![(from_ns, 4), (to_ns, 0)],
             rebalances: vec![(0, S / 2)],
             stalls: vec![(from_ns, to_ns)],
-            ..GroupRecord::default()
+            ..GroupFigures::default()
         }],
         duplicated_records: 2,
         anomalies: vec![Anomaly {
@@ -364,7 +364,7 @@ fn expectation(what: &str, met: bool, found: &str) -> Expectation {
     Expectation { what: what.into(), met, found: found.into(), subject: Default::default() }
 }
 
-fn state(from_s: u64, to_s: u64, state: HostState) -> StateSpan {
+fn state(from_s: u64, to_s: u64, state: LaneState) -> StateSpan {
     StateSpan { from_ns: from_s * S, to_ns: to_s * S, state }
 }
 
@@ -403,7 +403,7 @@ fn distribution(count: u64, min: u64, max: u64) -> Distribution {
 }
 
 fn lanes(end: u64) -> Vec<Lane> {
-    let up = vec![StateSpan { from_ns: 0, to_ns: end, state: HostState::Up }];
+    let up = vec![StateSpan { from_ns: 0, to_ns: end, state: LaneState::Up }];
     let broker = |host: &str| Lane { host: host.into(), broker: true, states: up.clone(), ..Lane::default() };
     let mut lanes = vec![
         Lane {
@@ -414,9 +414,9 @@ fn lanes(end: u64) -> Vec<Lane> {
         },
         Lane {
             states: vec![
-                state(0, 20, HostState::Up),
-                state(20, 30, HostState::Down),
-                state(30, 64, HostState::Up),
+                state(0, 20, LaneState::Up),
+                state(20, 30, LaneState::Down),
+                state(30, 64, LaneState::Up),
             ],
             leads: vec![(S, 2), (20 * S, 0), (35 * S, 2)],
             in_isr: vec![(S, 6), (22 * S, 0), (32 * S, 2), (33 * S, 6)],

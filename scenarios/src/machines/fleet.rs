@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
-use trial_world::{Allowance, BrokerProcess, Hardware, MachineProfile, Model, Process, StandIn};
+use trial_world::{Allowance, BrokerProcess, Hardware, MachineProfile, Model, ProcessModel, StandIn};
 
 /// More threads than this in one pool make no difference.
 const THREADS_MAX: i64 = 1_024;
@@ -61,19 +61,19 @@ impl Fleet {
             replica_buffer: buffer(config, "replica.socket.receive.buffer.bytes", 64 << 10),
             controller_port: trial_broker::CONTROLLER_PORT,
         };
-        self.profile(self.brokers, Process::Broker(process), zone)
+        self.profile(self.brokers, ProcessModel::Broker(process), zone)
     }
 
     /// The profile of a producer or consumer with these configs.
     pub fn client(&self, config: &BTreeMap<String, String>, zone: u32) -> MachineProfile {
-        let process = Process::Client {
+        let process = ProcessModel::Client {
             in_flight_max: count(config, "max.in.flight.requests.per.connection", 5),
             receive_buffer: buffer(config, "receive.buffer.bytes", 64 << 10),
         };
         self.profile(self.clients, process, zone)
     }
 
-    fn profile(&self, hardware: Hardware, process: Process, zone: u32) -> MachineProfile {
+    fn profile(&self, hardware: Hardware, process: ProcessModel, zone: u32) -> MachineProfile {
         let Fleet { tls, zone_latency, stand_in, .. } = *self;
         Model { hardware, process, zone, zone_latency, tls, stand_in }.into()
     }

@@ -76,16 +76,16 @@ impl MachineError {
 
 /// The known machines and volumes.
 #[derive(Clone, Debug)]
-pub struct Catalog {
+pub struct MachineCatalog {
     machines: Vec<MachineType>,
     volumes: Vec<VolumeType>,
     notes: Vec<String>,
 }
 
-impl Catalog {
+impl MachineCatalog {
     /// The machines and volumes that come with Trial.
-    pub fn built_in() -> Catalog {
-        let mut catalog = Catalog { machines: Vec::new(), volumes: Vec::new(), notes: Vec::new() };
+    pub fn built_in() -> MachineCatalog {
+        let mut catalog = MachineCatalog { machines: Vec::new(), volumes: Vec::new(), notes: Vec::new() };
         for text in [include_str!("machines.csv"), include_str!("volumes.csv")] {
             catalog.add("built in", text).expect("the built-in profiles are valid");
         }

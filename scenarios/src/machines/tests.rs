@@ -4,8 +4,8 @@ use super::*;
 
 const HEADER: &str = "type,vcpu,memory_gib,network_gbit,volume_mb_s\n";
 
-fn with(text: &str) -> Result<Catalog, MachineError> {
-    let mut catalog = Catalog::built_in();
+fn with(text: &str) -> Result<MachineCatalog, MachineError> {
+    let mut catalog = MachineCatalog::built_in();
     catalog.add("my.csv", text).map(|()| catalog)
 }
 
@@ -28,7 +28,7 @@ fn the_slower_of_volume_and_link_counts_unless_it_is_overridden() {
 
 #[test]
 fn a_volume_costs_its_size_and_the_speed_beyond_what_is_included() {
-    let catalog = Catalog::built_in();
+    let catalog = MachineCatalog::built_in();
     let gp3 = catalog.volume("gp3").unwrap();
     assert_eq!(gp3.provision(1_000 << 30, 1_000 << 20, 0).usd_per_month.round() as u32, 80 + 35 + 5);
     assert_eq!(gp3.provision(1_000 << 30, 0, 13_000).usd_per_month.round() as u32, 80 + 50);
@@ -57,7 +57,7 @@ fn lines_above_the_header_are_skipped() {
 
 #[test]
 fn every_machine_survives_being_written() {
-    for machine in Catalog::built_in().machines() {
+    for machine in MachineCatalog::built_in().machines() {
         let copy = MachineType { name: "a, \"copy\"".to_owned(), ..machine.clone() };
         assert_eq!(with(&copy.to_csv()).unwrap().machine(&copy.name), Ok(&copy));
     }
@@ -93,7 +93,7 @@ fn mistakes_get_their_cause_and_fix() {
 
 #[test]
 fn a_volume_whose_speed_comes_with_size_is_bought_large_enough() {
-    let catalog = Catalog::built_in();
+    let catalog = MachineCatalog::built_in();
     let gib = |name, bytes_per_s| catalog.volume(name).unwrap().bytes_for(bytes_per_s, 0) >> 30;
     assert_eq!([gib("st1", 80 << 20), gib("gp2", 240 << 20), gib("gp3", 900 << 20)], [2_048, 320, 0]);
 }
@@ -153,7 +153,7 @@ fn a_column_of_remarks_gets_a_note() {
 
 #[test]
 fn every_rented_machine_has_a_price() {
-    for machine in Catalog::built_in().machines() {
+    for machine in MachineCatalog::built_in().machines() {
         assert_eq!(machine.usd_per_hour.is_none(), machine.provider == "on-premises", "{}", machine.name);
     }
 }

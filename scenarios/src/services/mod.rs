@@ -101,7 +101,7 @@ impl Scenario {
     pub(crate) fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
         let service = service(self)?;
         for topic in &service.inventory.topics {
-            let trial_service::NewTopic { name, partitions, replication_factor, config } =
+            let trial_service::ScenarioTopic { name, partitions, replication_factor, config } =
                 topic.get_ref().clone();
             let own = Topic { name, partitions, replication_factor, assignments: Vec::new(), config };
             self.topics.push(Spanned::new(topic.span(), own));

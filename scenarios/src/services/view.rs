@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
-use trial_service::{NewTopic, ScenarioView};
+use trial_service::{ScenarioTopic, ScenarioView};
 use trial_world::WorldConfig;
 
 use crate::tables::cluster::wrong_configs;
@@ -52,9 +52,9 @@ impl ScenarioView for Scenario {
         self.limit(name)
     }
 
-    fn topics(&self) -> Vec<NewTopic> {
+    fn topics(&self) -> Vec<ScenarioTopic> {
         let topics = self.topics.iter().map(|topic| topic.get_ref());
-        let topics = topics.map(|topic| NewTopic {
+        let topics = topics.map(|topic| ScenarioTopic {
             name: topic.name.clone(),
             partitions: topic.partitions,
             replication_factor: topic.replication_factor,

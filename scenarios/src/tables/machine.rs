@@ -7,7 +7,7 @@ use trial_node::Span;
 use trial_text::quantity;
 use trial_world::{Allowance, CpuProfile, Credits, DiskProfile, Hardware, Logs, MachineProfile};
 
-use crate::machines::{Catalog, Fleet, MachineError, MachineType, Volume};
+use crate::machines::{Fleet, MachineCatalog, MachineError, MachineType, Volume};
 use crate::text::explain;
 
 /// The keys that work without a `type`.
@@ -71,7 +71,7 @@ pub struct Machine {
     /// The machines that a scenario's `type` stands for.
     #[serde(skip)]
     pub fleet: Option<Fleet>,
-    /// See [`Catalog::notes`].
+    /// See [`MachineCatalog::notes`].
     #[serde(skip)]
     pub notes: Vec<String>,
 }
@@ -133,8 +133,8 @@ impl Machine {
     ///
     /// # Errors
     /// [`MachineError`] if the file cannot be read or is invalid.
-    pub fn catalog(&self) -> Result<Catalog, MachineError> {
-        let mut catalog = Catalog::built_in();
+    pub fn catalog(&self) -> Result<MachineCatalog, MachineError> {
+        let mut catalog = MachineCatalog::built_in();
         self.machines.iter().try_for_each(|path| catalog.add_file(path))?;
         Ok(catalog)
     }
@@ -143,7 +143,7 @@ impl Machine {
     ///
     /// # Errors
     /// [`MachineError`] if a name is unknown or a key is invalid.
-    pub fn resolve(&self, catalog: &Catalog) -> Result<Option<Fleet>, MachineError> {
+    pub fn resolve(&self, catalog: &MachineCatalog) -> Result<Option<Fleet>, MachineError> {
         let Some(name) = &self.kind else { return Ok(None) };
         self.check()?;
         let machine = catalog.machine(name)?;
@@ -199,7 +199,11 @@ impl Machine {
         problems.iter().find(|(_, wrong, _)| *wrong).map_or(Ok(()), |(key, _, what)| Err(invalid(key, *what)))
     }
 
-    fn attach(&self, machine: &MachineType, catalog: &Catalog) -> Result<Option<Volume>, MachineError> {
+    fn attach(
+        &self,
+        machine: &MachineType,
+        catalog: &MachineCatalog,
+    ) -> Result<Option<Volume>, MachineError> {
         let Some(name) = &self.volume else { return Ok(None) };
         if machine.local.is_some() {
             let what = format!("{} has local disks; remove the volume or choose another type", machine.name);

@@ -15,7 +15,7 @@ pub struct Variants {
     /// The `group.protocol` of all subscribing consumers. If omitted, they use their own config or Kafka's
     /// default, `classic`.
     #[serde(default)]
-    pub group_protocol: Vec<GroupProtocol>,
+    pub group_protocol: Vec<ProtocolChoice>,
     /// The `transaction.version` feature level, 1 or 2 (KIP-890). Defaults to 2.
     #[serde(default)]
     pub transaction_version: Vec<i16>,
@@ -24,7 +24,7 @@ pub struct Variants {
 /// The consumer group rebalance protocol.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum GroupProtocol {
+pub enum ProtocolChoice {
     /// JoinGroup and SyncGroup, with client-side assignment.
     Classic,
     /// ConsumerGroupHeartbeat, with broker-side assignment (KIP-848).
@@ -38,7 +38,7 @@ pub enum GroupProtocol {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Variant {
     /// `group.protocol`.
-    pub group_protocol: Option<GroupProtocol>,
+    pub group_protocol: Option<ProtocolChoice>,
     /// `transaction.version`.
     pub transaction_version: Option<i16>,
 }
@@ -60,26 +60,26 @@ pub struct NoSuchVariant {
     pub offered: Vec<String>,
 }
 
-impl GroupProtocol {
+impl ProtocolChoice {
     /// Every protocol choice.
-    pub const ALL: [GroupProtocol; 3] =
-        [GroupProtocol::Classic, GroupProtocol::Consumer, GroupProtocol::Mixed];
+    pub const ALL: [ProtocolChoice; 3] =
+        [ProtocolChoice::Classic, ProtocolChoice::Consumer, ProtocolChoice::Mixed];
 
     /// Returns Kafka's `group.protocol` value, or `mixed`.
     pub fn name(self) -> &'static str {
         match self {
-            GroupProtocol::Classic => "classic",
-            GroupProtocol::Consumer => "consumer",
-            GroupProtocol::Mixed => "mixed",
+            ProtocolChoice::Classic => "classic",
+            ProtocolChoice::Consumer => "consumer",
+            ProtocolChoice::Mixed => "mixed",
         }
     }
 
     /// Returns the `group.protocol` for the client at this index in its workload.
     pub fn of_client(self, client: u32) -> &'static str {
         match self {
-            GroupProtocol::Mixed if client.is_multiple_of(2) => GroupProtocol::Classic.name(),
-            GroupProtocol::Mixed => GroupProtocol::Consumer.name(),
-            GroupProtocol::Classic | GroupProtocol::Consumer => self.name(),
+            ProtocolChoice::Mixed if client.is_multiple_of(2) => ProtocolChoice::Classic.name(),
+            ProtocolChoice::Mixed => ProtocolChoice::Consumer.name(),
+            ProtocolChoice::Classic | ProtocolChoice::Consumer => self.name(),
         }
     }
 }
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn variants_are_all_combinations() {
         let variants = Variants {
-            group_protocol: vec![GroupProtocol::Classic, GroupProtocol::Consumer],
+            group_protocol: vec![ProtocolChoice::Classic, ProtocolChoice::Consumer],
             transaction_version: vec![2, 1],
         };
         let names: Vec<String> = variants.all().iter().map(Variant::to_string).collect();

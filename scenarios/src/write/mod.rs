@@ -1,6 +1,6 @@
 //! Writes scenario files as a person would: one header for each table, and one line for each key.
 //!
-//! A [`Draft`] is built from typed [`Section`]s, or taken from the edited tables of another scenario's file.
+//! A [`Draft`] is built from typed [`DraftSection`]s, or taken from the edited tables of another scenario's file.
 
 mod edit;
 mod entry;
@@ -17,7 +17,7 @@ use trial_node::Span;
 use entry::{Entry, Item};
 
 pub use edit::{pin_variant, section, tables, tables_mut};
-pub use sections::{ClusterSpec, FaultTarget, Section};
+pub use sections::{ClusterSpec, DraftSection, FaultTarget};
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
 const LEADING: [&str; 14] = [
@@ -44,7 +44,7 @@ pub struct Draft {
     pub notes: Vec<String>,
     head: Vec<Entry>,
     /// The tables, in the order in which they are written.
-    pub sections: Vec<Section>,
+    pub sections: Vec<DraftSection>,
 }
 
 impl Draft {
@@ -70,7 +70,7 @@ impl Draft {
             for entries in tables(file, key).map(entries) {
                 // Only this table means something when it is empty.
                 if !entries.is_empty() || key == "nemesis" {
-                    sections.push(Section { name: key.clone(), repeats: value.is_array(), entries });
+                    sections.push(DraftSection { name: key.clone(), repeats: value.is_array(), entries });
                 }
             }
         }
@@ -80,7 +80,7 @@ impl Draft {
     /// Returns the tables that the file would be read as.
     pub(crate) fn to_table(&self) -> Table {
         let mut file = entry::table(&self.head);
-        for Section { name, repeats, entries } in &self.sections {
+        for DraftSection { name, repeats, entries } in &self.sections {
             let table = Value::Table(entry::table(entries));
             match file.get_mut(name) {
                 Some(Value::Array(earlier)) => earlier.push(table),
@@ -104,7 +104,7 @@ impl fmt::Display for Draft {
             entry.write("", f)?;
         }
 
-        for Section { name, repeats, entries } in &self.sections {
+        for DraftSection { name, repeats, entries } in &self.sections {
             if *repeats {
                 writeln!(f, "\n[[{name}]]")?
             } else {

@@ -10,7 +10,7 @@ use crate::server_properties::Configs;
 
 /// One table of a [`super::Draft`].
 #[derive(Clone, Debug)]
-pub struct Section {
+pub struct DraftSection {
     pub(super) name: String,
     /// True for an item of a list, which has double brackets.
     pub(super) repeats: bool,
@@ -70,9 +70,9 @@ impl ClusterSpec {
     }
 }
 
-impl Section {
+impl DraftSection {
     /// `[cluster]`.
-    pub fn cluster(cluster: &ClusterSpec) -> Section {
+    pub fn cluster(cluster: &ClusterSpec) -> DraftSection {
         let mut entries = cluster.counts();
         for (key, racks) in [("racks", &cluster.racks), ("controller_racks", &cluster.controller_racks)] {
             if !racks.is_empty() {
@@ -85,43 +85,43 @@ impl Section {
         if !cluster.config.is_empty() {
             entries.push(Entry::new("config", Item::ConfigLines(cluster.config.clone())));
         }
-        Section { name: "cluster".to_owned(), repeats: false, entries }
+        DraftSection { name: "cluster".to_owned(), repeats: false, entries }
     }
 
     /// `[machine]`, for a machine type with a volume.
-    pub fn machine(kind: &str, volume: &str, volume_gib: Option<u32>) -> Section {
+    pub fn machine(kind: &str, volume: &str, volume_gib: Option<u32>) -> DraftSection {
         let mut entries = vec![Entry::text("type", kind), Entry::text("volume", volume)];
         entries.extend(volume_gib.map(|gib| Entry::text("volume_size", &format!("{gib}GiB"))));
-        Section { name: "machine".to_owned(), repeats: false, entries }
+        DraftSection { name: "machine".to_owned(), repeats: false, entries }
     }
 
     /// A `[[topic]]`.
-    pub fn topic(name: &str, partitions: u32, replication_factor: u32, config: &Configs) -> Section {
+    pub fn topic(name: &str, partitions: u32, replication_factor: u32, config: &Configs) -> DraftSection {
         let mut entries = vec![
             Entry::text("name", name),
             Entry::value("partitions", partitions),
             Entry::value("replication_factor", replication_factor),
         ];
         entries.extend(Entry::configs("config", config.clone()));
-        Section::item("topic", entries)
+        DraftSection::item("topic", entries)
     }
 
     /// Adds each partition's replicas to a topic.
     #[must_use]
-    pub fn assigned(mut self, replicas: Vec<Vec<String>>) -> Section {
+    pub fn assigned(mut self, replicas: Vec<Vec<String>>) -> DraftSection {
         self.entries.push(Entry::new("assignments", Item::Rows(replicas)));
         self
     }
 
     /// A `[[workload]]` of one producer, whose records have this many distinct `keys`.
-    pub fn producer(topic: &str, records_per_s: u32, keys: u32) -> Section {
+    pub fn producer(topic: &str, records_per_s: u32, keys: u32) -> DraftSection {
         let entries = vec![
             Entry::text("kind", "produce"),
             Entry::text("topic", topic),
             Entry::text("rate", &format!("{records_per_s}/s")),
             Entry::value("keys", keys),
         ];
-        Section::item("workload", entries)
+        DraftSection::item("workload", entries)
     }
 
     /// A `[[workload]]` of consumers. Their configs are written in the order given.
@@ -130,31 +130,31 @@ impl Section {
         group: Option<&str>,
         clients: u32,
         config: impl IntoIterator<Item = (String, String)>,
-    ) -> Section {
+    ) -> DraftSection {
         let mut entries = vec![Entry::text("kind", "consume"), Entry::text("topic", topic)];
         entries.extend(group.map(|group| Entry::text("group", group)));
         entries.push(Entry::value("clients", clients));
         entries.extend(Entry::configs("config", config));
-        Section::item("workload", entries)
+        DraftSection::item("workload", entries)
     }
 
     /// A `[[fault]]` that cuts the power of `target`.
-    pub fn power_off(at: Span, target: FaultTarget, lasts: Span) -> Section {
+    pub fn power_off(at: Span, target: FaultTarget, lasts: Span) -> DraftSection {
         let target = match target {
             FaultTarget::Controller => Item::Text("controller".to_owned()),
             FaultTarget::Host(name) => Item::Text(name),
             FaultTarget::LeaderOf(partition) => Item::Role("leader_of", partition),
             FaultTarget::Rack(rack) => Item::Role("rack", rack),
         };
-        Section::item(
+        DraftSection::item(
             "fault",
             vec![Entry::span("at", at), Entry::new("power_off", target), Entry::span("for", lasts)],
         )
     }
 
     /// An `[[admin]]` step that sets quotas, by client id.
-    pub fn client_quotas(at: Span, quotas: BTreeMap<String, Configs>) -> Section {
-        Section::item(
+    pub fn client_quotas(at: Span, quotas: BTreeMap<String, Configs>) -> DraftSection {
+        DraftSection::item(
             "admin",
             vec![Entry::span("at", at), Entry::new("client_quota", Item::ConfigsByName(quotas))],
         )
@@ -162,14 +162,14 @@ impl Section {
 
     /// Ends the table's first line with a comment.
     #[must_use]
-    pub fn commented(mut self, comment: &str) -> Section {
+    pub fn commented(mut self, comment: &str) -> DraftSection {
         if let Some(first) = self.entries.first_mut() {
             first.comment = Some(comment.replace(char::is_control, " "));
         }
         self
     }
 
-    fn item(list: &str, entries: Vec<Entry>) -> Section {
-        Section { name: list.to_owned(), repeats: true, entries }
+    fn item(list: &str, entries: Vec<Entry>) -> DraftSection {
+        DraftSection { name: list.to_owned(), repeats: true, entries }
     }
 }

@@ -21,13 +21,17 @@ fn draft(broker_config: Configs) -> Draft {
     let mut draft = Draft::new("drafted", "Says \"hello\".", Span::from_secs(90));
     draft.notes.push("two\nlines".to_owned());
     draft.sections = vec![
-        Section::cluster(&cluster).commented("a pair"),
-        Section::machine("m6i.2xlarge", "gp3", Some(100)),
-        Section::topic("orders", 1, 2, &configs("cleanup.policy", "compact")).assigned(replicas),
-        Section::producer("orders", 200, 10),
-        Section::consumers("orders", Some("billing"), 2, configs("enable.auto.commit", "false")),
-        Section::power_off(Span::from_millis(7_500), FaultTarget::Rack("b".to_owned()), Span::from_secs(60)),
-        Section::client_quotas(Span::from_secs(4), quotas),
+        DraftSection::cluster(&cluster).commented("a pair"),
+        DraftSection::machine("m6i.2xlarge", "gp3", Some(100)),
+        DraftSection::topic("orders", 1, 2, &configs("cleanup.policy", "compact")).assigned(replicas),
+        DraftSection::producer("orders", 200, 10),
+        DraftSection::consumers("orders", Some("billing"), 2, configs("enable.auto.commit", "false")),
+        DraftSection::power_off(
+            Span::from_millis(7_500),
+            FaultTarget::Rack("b".to_owned()),
+            Span::from_secs(60),
+        ),
+        DraftSection::client_quotas(Span::from_secs(4), quotas),
     ];
     draft
 }

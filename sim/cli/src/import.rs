@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
-use trial_import::{FailingPart, Imported, Options, PARTITIONS_DEFAULT};
+use trial_import::{FailingPart, ImportOptions, Imported, PARTITIONS_DEFAULT};
 
 use crate::input;
 use crate::out::{complain, say};
@@ -69,7 +69,7 @@ pub struct ImportArgs {
 
 /// Writes the scenario, and its notes to standard error.
 pub fn import(import: &ImportArgs) -> Result<bool> {
-    let options = Options {
+    let options = ImportOptions {
         cluster: import.cluster.clone(),
         brokers: import.brokers,
         zones: import.zones,
@@ -112,7 +112,7 @@ pub fn in_place_of_scenario(named: &str, no_load: bool) -> Result<Option<String>
         return Ok(None);
     }
 
-    let options = Options { no_load, variables: shell_variables(), ..Options::default() };
+    let options = ImportOptions { no_load, variables: shell_variables(), ..ImportOptions::default() };
     let imported = trial_import::from_files(&[named.into()], &options)?;
     print_notes(&imported);
     Ok(Some(imported.toml))

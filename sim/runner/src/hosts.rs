@@ -19,7 +19,7 @@ use trial_workloads::{
     ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
     ValueSize, WorkloadConfig,
 };
-use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, Server};
+use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, ServerRole};
 
 use crate::member::MemberConfig;
 
@@ -69,14 +69,15 @@ pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
 
     let plan = |index| {
         let node = cluster.node_id(index);
-        let server = Server { node, is_broker: index < cluster.nodes, is_voter: voters.contains_key(&node) };
+        let server =
+            ServerRole { node, is_broker: index < cluster.nodes, is_voter: voters.contains_key(&node) };
         let config = BrokerConfig {
             behavior: scenario.behavior(),
             node_id: node,
             roles: match server {
-                Server { is_broker: false, .. } => ProcessRoles::Controller,
-                Server { is_voter: false, .. } => ProcessRoles::Broker { host: host(index) },
-                Server { .. } => ProcessRoles::Combined,
+                ServerRole { is_broker: false, .. } => ProcessRoles::Controller,
+                ServerRole { is_voter: false, .. } => ProcessRoles::Broker { host: host(index) },
+                ServerRole { .. } => ProcessRoles::Combined,
             },
             cluster_id: StrBytes::from_string(cluster_id(scenario)),
             voters: voters.clone(),

@@ -5,8 +5,8 @@ use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
 use trial_reports::{
-    Compression, Expectation, FaultSpan, LostRecords, PipelineRecord, RunRecord, SCHEMA, Subject, Verdict,
-    ViolationFacts, ViolationRecord,
+    CompressionFigures, Expectation, FaultSpan, LostRecords, PipelineRecord, RunRecord, SCHEMA, Subject,
+    Verdict, ViolationFacts, ViolationRecord,
 };
 use trial_world::{ClusterId, Engine};
 
@@ -120,10 +120,10 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Compares the acknowledged records with the committed batches in one replica of the workloads' topics.
-    fn compression(&mut self, cluster: ClusterId) -> Result<Compression, DiskError> {
+    fn compression(&mut self, cluster: ClusterId) -> Result<CompressionFigures, DiskError> {
         if self.guest.is_some() || self.stopped.is_some() {
             // A real cluster's logs are not accessible, and a stopped run's batches are still on their way.
-            return Ok(Compression::default());
+            return Ok(CompressionFigures::default());
         }
 
         // Internal topics hold no workload records.
@@ -153,7 +153,7 @@ impl<E: Engine<Member>> Run<E> {
 
         let watch = self.watch.of(cluster);
         let partial = whole_logs < partitions.len() || watch.reached.contains("topic-deleted");
-        Ok(Compression { record_bytes: watch.load.acked_bytes, batch_bytes, partial })
+        Ok(CompressionFigures { record_bytes: watch.load.acked_bytes, batch_bytes, partial })
     }
 }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_faults::Roles;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, TopicPartition};
-use trial_world::{Engine, Role, Server};
+use trial_world::{Engine, Role, ServerRole};
 
 use crate::member::Member;
 use crate::view::ClusterView;
@@ -16,7 +16,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         Some(hosts[hosts.host_of(self.watch.id, node)?].name.clone())
     }
 
-    fn names_of(&self, is_wanted: impl Fn(Server) -> bool) -> Vec<String> {
+    fn names_of(&self, is_wanted: impl Fn(ServerRole) -> bool) -> Vec<String> {
         let wanted = self.servers().filter(|(_, server)| is_wanted(*server));
         wanted.map(|(host, _)| self.run.watch.hosts[host].name.clone()).collect()
     }

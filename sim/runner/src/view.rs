@@ -6,7 +6,7 @@ use trial_broker::Broker;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{Offset, TopicPartition};
 use trial_service::LogEnds;
-use trial_world::{ClusterId, Engine, HostId, HostRow, Server};
+use trial_world::{ClusterId, Engine, HostId, HostRow, ServerRole};
 
 use crate::member::Member;
 use crate::observe::ClusterWatch;
@@ -41,7 +41,7 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     }
 
     /// Lists its brokers and controllers, whether they run or not.
-    pub fn servers(&self) -> impl Iterator<Item = (HostId, Server)> + use<'a, E> {
+    pub fn servers(&self) -> impl Iterator<Item = (HostId, ServerRole)> + use<'a, E> {
         self.run.watch.hosts.servers(self.watch.id)
     }
 

@@ -7,7 +7,7 @@ use super::*;
 #[test]
 fn a_given_disk_speed_is_bought_and_capped_by_the_link() {
     let mut question = question(1.0);
-    question.pins.volumes = Catalog::built_in().volumes().to_vec();
+    question.pins.volumes = MachineCatalog::built_in().volumes().to_vec();
     question.pins.hardware.disk_bytes_per_s = Some(500_000_000);
     assert_eq!(cluster(&question, 3).hardware.disk.bytes.per_s, 81_250_000);
     assert!(refusal(&question).starts_with("none of these machines reaches --disk-speed"));
@@ -36,7 +36,7 @@ fn given_iops_are_priced_and_capped_by_the_link() {
 #[test]
 fn a_volume_grows_until_it_is_fast_enough() {
     let mut question = question(20.0);
-    question.pins.volumes = vec![Catalog::built_in().volume("st1").unwrap().clone()];
+    question.pins.volumes = vec![MachineCatalog::built_in().volume("st1").unwrap().clone()];
     assert_eq!(fewest_brokers(&question), 3);
 }
 
@@ -46,7 +46,7 @@ fn a_calibrated_disk_keeps_its_speed_and_latency() {
     let mut calibrated = MachineType { is_measured: true, ..machine("m6i.2xlarge") };
     calibrated.device.latency = Span::from_millis(7);
     question.pins.machines = vec![calibrated];
-    question.pins.volumes = Catalog::built_in().volumes().to_vec();
+    question.pins.volumes = MachineCatalog::built_in().volumes().to_vec();
     let [only] = &bounds::shortlist(&question).unwrap().candidates[..] else {
         panic!("one volume is measured")
     };

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_client::NewTopic;
-use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigResource, ElectionType};
+use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType};
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_node::config::{Value, properties};
 use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
@@ -107,10 +107,10 @@ impl AdminEntry {
 
         let mut resources = Vec::new();
         if !self.broker_config.is_empty() {
-            resources.push((ConfigResource::Broker(StrBytes::new()), changes(&self.broker_config)));
+            resources.push((ConfigTarget::Broker(StrBytes::new()), changes(&self.broker_config)));
         }
         resources.extend(self.topic_config.iter().map(|(topic, config)| {
-            (ConfigResource::Topic(TopicName(StrBytes::from_string(topic.clone()))), changes(config))
+            (ConfigTarget::Topic(TopicName(StrBytes::from_string(topic.clone()))), changes(config))
         }));
         if !resources.is_empty() {
             calls.push(AdminCall::AlterConfigs(resources));

@@ -9,7 +9,7 @@ use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
 use super::group;
 use crate::check::{Basis, Mistake};
 use crate::tables::cluster::number;
-use crate::{GroupProtocol, Scenario};
+use crate::{ProtocolChoice, Scenario};
 
 /// Limit on the records or transactions one workload may schedule, which the checkers count in 32 bits.
 const MOST_PLANNED: u64 = 4_000_000_000;
@@ -153,8 +153,8 @@ impl Scenario {
     /// Returns true if consumers with this config can use the classic protocol in the selected variant.
     fn may_be_classic(&self, config: &BTreeMap<String, Value>) -> bool {
         let chosen = config.get("group.protocol").map(Value::text);
-        let of_variant = self.variant.group_protocol != Some(GroupProtocol::Consumer);
-        chosen.map_or(of_variant, |name| name == GroupProtocol::Classic.name())
+        let of_variant = self.variant.group_protocol != Some(ProtocolChoice::Consumer);
+        chosen.map_or(of_variant, |name| name == ProtocolChoice::Classic.name())
     }
 }
 

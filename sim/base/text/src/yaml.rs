@@ -16,7 +16,7 @@ pub struct Yaml {
     /// The line where the value starts, 1-based.
     pub line: usize,
     /// The value itself.
-    pub content: Content,
+    pub content: YamlValue,
     height: usize,
     is_plain: bool,
     tag: Option<Rc<str>>,
@@ -25,7 +25,7 @@ pub struct Yaml {
 
 /// The kinds of YAML values.
 #[derive(Clone, Debug, Default)]
-pub enum Content {
+pub enum YamlValue {
     /// Null, or a value that is absent.
     #[default]
     Nothing,
@@ -61,7 +61,7 @@ impl Yaml {
         reader.values(0)
     }
 
-    /// Follows a path of field names. Gives [`Content::Nothing`] if one is missing.
+    /// Follows a path of field names. Gives [`YamlValue::Nothing`] if one is missing.
     pub fn at(&self, path: &[&str]) -> Yaml {
         let found = path.iter().try_fold(self, |value, wanted| {
             value.fields().rfind(|(name, _)| name == wanted).map(|(_, value)| value)
@@ -71,7 +71,7 @@ impl Yaml {
 
     /// Returns true unless the value is null or absent.
     pub fn is_set(&self) -> bool {
-        !matches!(self.content, Content::Nothing)
+        !matches!(self.content, YamlValue::Nothing)
     }
 
     /// Returns true for a scalar without quotes or a tag, which other programs may read as a number.
@@ -91,15 +91,15 @@ impl Yaml {
 
     /// A scalar's text.
     pub fn text(&self) -> Option<String> {
-        let Content::Scalar { text, .. } = &self.content else { return None };
+        let YamlValue::Scalar { text, .. } = &self.content else { return None };
         Some(text.to_string())
     }
 
     /// A list's items. Any other value counts as a list of itself.
     pub fn items(&self) -> &[Yaml] {
         match &self.content {
-            Content::List(items) => items,
-            Content::Nothing => &[],
+            YamlValue::List(items) => items,
+            YamlValue::Nothing => &[],
             _ => std::slice::from_ref(self),
         }
     }
@@ -111,7 +111,7 @@ impl Yaml {
 
     /// A mapping's fields. Other values have none.
     pub fn fields(&self) -> impl DoubleEndedIterator<Item = (&str, &Yaml)> {
-        let fields = if let Content::Mapping(fields) = &self.content { &fields[..] } else { &[] };
+        let fields = if let YamlValue::Mapping(fields) = &self.content { &fields[..] } else { &[] };
         fields.iter().map(|(name, value)| (&**name, value))
     }
 }
@@ -154,23 +154,23 @@ impl Reader<'_> {
 
         let own = if is_mapping { repeated_name(&values) } else { None };
         let repeated = own.or_else(|| values.iter().find_map(|value| value.repeated.clone()));
-        let content = if is_mapping { self.mapping(&values)? } else { Content::List(values.into()) };
+        let content = if is_mapping { self.mapping(&values)? } else { YamlValue::List(values.into()) };
         Ok(Yaml { line, content, height, repeated, ..Yaml::default() })
     }
 
     /// Pairs up names and values. A mapping's own fields win over merged ones, and earlier merges over later.
-    fn mapping(&mut self, values: &[Yaml]) -> Result<Content, YamlError> {
+    fn mapping(&mut self, values: &[Yaml]) -> Result<YamlValue, YamlError> {
         let (mut fields, mut bases) = (Vec::new(), Vec::new());
         for [name, value] in values.as_chunks().0 {
             match &name.content {
-                Content::Scalar { text, .. } if &**text == "<<" => bases.extend(value.items()),
-                Content::Scalar { text, .. } => fields.push((text.clone(), value.clone())),
+                YamlValue::Scalar { text, .. } if &**text == "<<" => bases.extend(value.items()),
+                YamlValue::Scalar { text, .. } => fields.push((text.clone(), value.clone())),
                 _ => return Err(invalid(name.line, "field names must be plain text")),
             }
         }
         let mut names: BTreeSet<Rc<str>> = fields.iter().map(|(name, _)| name.clone()).collect();
         for base in bases {
-            let Content::Mapping(inherited) = &base.content else {
+            let YamlValue::Mapping(inherited) = &base.content else {
                 return Err(invalid(base.line, "`<<` can only merge mappings"));
             };
             self.merged += inherited.len();
@@ -179,7 +179,7 @@ impl Reader<'_> {
             }
             fields.extend(inherited.iter().filter(|(name, _)| names.insert(name.clone())).cloned());
         }
-        Ok(Content::Mapping(fields.into()))
+        Ok(YamlValue::Mapping(fields.into()))
     }
 }
 
@@ -187,7 +187,7 @@ impl Reader<'_> {
 fn repeated_name(values: &[Yaml]) -> Option<(Rc<str>, usize)> {
     let mut seen = BTreeSet::new();
     values.iter().step_by(2).find_map(|name| match &name.content {
-        Content::Scalar { text, .. } if &**text != "<<" && !seen.insert(text) => {
+        YamlValue::Scalar { text, .. } if &**text != "<<" && !seen.insert(text) => {
             Some((text.clone(), name.line))
         }
         _ => None,
@@ -198,7 +198,7 @@ fn scalar(text: &str, style: ScalarStyle) -> Yaml {
     if style == ScalarStyle::Plain && matches!(text, "" | "~" | "null" | "Null" | "NULL") {
         return Yaml::default();
     }
-    let content = Content::Scalar { text: text.into(), is_literal: style == ScalarStyle::Literal };
+    let content = YamlValue::Scalar { text: text.into(), is_literal: style == ScalarStyle::Literal };
     Yaml { content, is_plain: style == ScalarStyle::Plain, ..Yaml::default() }
 }
 

@@ -7,7 +7,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::amounts;
-use trial_bench::calibrate::{self, Budget, Calibration, Measurement, Probe};
+use trial_bench::calibrate::{self, Budget, Calibration, CostProbe, Measurement};
 use trial_bench::load::Properties;
 use trial_bench::session::{BenchSession, ProgressListener};
 use trial_bench::simulated::Setup;
@@ -85,7 +85,7 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
 
     let mut progress = TerminalProgress::new(false, true)?;
     let mut measured = [Measurement { bytes_per_s: 0, client_bound: false }; 4];
-    for (probe, measurement) in Probe::ALL.into_iter().zip(&mut measured) {
+    for (probe, measurement) in CostProbe::ALL.into_iter().zip(&mut measured) {
         *measurement = run(probe, &mut cluster, budget, &mut progress)
             .with_context(|| format!("the {} probe", probe.name()))?;
         ensure!(!progress.is_interrupted(), "interrupted; no profile was written");
@@ -144,7 +144,7 @@ fn simulation(real: &RemoteCluster, fleet: &Fleet) -> Setup {
 /// Decides how much each probe may write, and says so.
 fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
     let brokers = cluster.brokers();
-    let probes = Probe::ALL.len() as u64;
+    let probes = CostProbe::ALL.len() as u64;
     // At worst, one broker has a replica of everything.
     let room = cluster.remote.free_space().room(1).map_or(PROBE_BYTES.1, |room| room / 2 / probes);
     ensure!(
@@ -159,7 +159,7 @@ fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
         "Each probe writes to a temporary topic as fast as it can, for {} or until it has written:",
         span(budget.time.0)
     );
-    for probe in Probe::ALL {
+    for probe in CostProbe::ALL {
         let written = bytes(budget.bytes * u64::from(probe.replicas(brokers)));
         say!("  {:<5} {written:>9}  {}", probe.name(), probe.describe());
     }
@@ -167,7 +167,7 @@ fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
 }
 
 fn run(
-    probe: Probe,
+    probe: CostProbe,
     cluster: &mut BenchCluster,
     budget: Budget,
     progress: &mut TerminalProgress,

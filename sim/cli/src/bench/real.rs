@@ -8,7 +8,7 @@ use trial_bench::load::{Load, Properties};
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
 use trial_node::{Behavior, Endpoint, Span};
-use trial_remote::{CLEANUP_PATIENCE, Needs, NewTopic, Remote, RemoteCluster};
+use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
 use trial_runner::Member;
 use trial_text::format::{bytes, counted};
 
@@ -111,10 +111,10 @@ impl BenchCluster {
     /// Creates the loads' topics, which [`BenchCluster::clean`] deletes again. Settings that the cluster
     /// refuses are left to it, and the loads then describe the topics as they are.
     pub fn create_topics(&mut self, loads: &mut [Load]) -> Result<()> {
-        let mut topics: Vec<NewTopic> = loads
+        let mut topics: Vec<TopicSpec> = loads
             .iter()
             .flat_map(|load| &load.topics)
-            .map(|topic| NewTopic {
+            .map(|topic| TopicSpec {
                 name: topic.name.clone(),
                 partitions: topic.partitions as i32,
                 replication_factor: topic.replication_factor as i16,

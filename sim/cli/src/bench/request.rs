@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::Properties;
-use trial_bench::plan::{BenchPlan, BenchRequest, Overrides};
+use trial_bench::plan::{BenchPlan, BenchRequest, LoadOverrides};
 
 use super::args::Bench;
 use crate::input;
@@ -31,7 +31,7 @@ pub fn plan(bench: &Bench) -> Result<BenchPlan> {
         ),
     };
 
-    plan.apply(&Overrides {
+    plan.apply(&LoadOverrides {
         replication_factor: bench.replication_factor,
         topic: properties(&bench.topic_config),
         producer: producer_properties(bench.acks.as_deref(), bench.codec.as_deref(), &bench.producer_config)?,

@@ -2,7 +2,7 @@
 
 use clap::Args;
 use clap::builder::TypedValueParser;
-use trial_scenarios::{GroupProtocol, Variant};
+use trial_scenarios::{ProtocolChoice, Variant};
 
 use super::{Choice, one_of};
 
@@ -12,7 +12,7 @@ pub struct VariantArgs {
     /// Run the variant with this consumer group protocol. Defaults to the first listed in the scenario's
     /// [variants].
     #[arg(long, value_parser = group_protocol(), value_name = "PROTOCOL")]
-    pub group_protocol: Option<GroupProtocol>,
+    pub group_protocol: Option<ProtocolChoice>,
     /// Run the variant with this transaction.version feature level (KIP-890).
     #[arg(long, value_name = "1|2", value_parser = clap::value_parser!(i16).range(1..=2))]
     pub transaction_version: Option<i16>,
@@ -25,11 +25,11 @@ impl VariantArgs {
     }
 }
 
-fn group_protocol() -> impl TypedValueParser<Value = GroupProtocol> {
-    let choice = |value: GroupProtocol, help| Choice { value, name: value.name(), help };
+fn group_protocol() -> impl TypedValueParser<Value = ProtocolChoice> {
+    let choice = |value: ProtocolChoice, help| Choice { value, name: value.name(), help };
     one_of(vec![
-        choice(GroupProtocol::Classic, "JoinGroup and SyncGroup"),
-        choice(GroupProtocol::Consumer, "KIP-848"),
-        choice(GroupProtocol::Mixed, "Clients alternate between the two"),
+        choice(ProtocolChoice::Classic, "JoinGroup and SyncGroup"),
+        choice(ProtocolChoice::Consumer, "KIP-848"),
+        choice(ProtocolChoice::Mixed, "Clients alternate between the two"),
     ])
 }

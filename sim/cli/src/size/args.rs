@@ -57,10 +57,10 @@ pub struct Size {
 pub struct LoadFlags {
     /// The peak that producers send, before compression: 200MB/s, 5TB/day, or 60k/s for records.
     #[arg(long, visible_alias = "throughput", value_name = "RATE", value_parser = flow, allow_hyphen_values = true)]
-    pub rate: Option<Flow>,
+    pub rate: Option<PerSecond>,
     /// The average rate, which fills the disks and is billed as traffic. [default: the peak]
     #[arg(long, value_name = "RATE", value_parser = flow)]
-    pub average: Option<Flow>,
+    pub average: Option<PerSecond>,
     /// Size of each record value. [default: 1kB, or the size of each record in --payload]
     #[arg(long, visible_alias = "record-size", value_name = "SIZE", value_parser = size)]
     pub size: Option<u64>,
@@ -200,7 +200,7 @@ pub struct RunningFlags {
 
 /// A rate per second.
 #[derive(Clone, Copy, Debug)]
-pub enum Flow {
+pub enum PerSecond {
     Bytes(f64),
     Records(f64),
 }
@@ -220,12 +220,12 @@ pub enum Replica {
     Nearest,
 }
 
-fn flow(text: &str) -> Result<Flow, &'static str> {
+fn flow(text: &str) -> Result<PerSecond, &'static str> {
     if text.trim().parse::<f64>().is_ok() {
         return Err("add a unit: MB/s for bytes, or /s for records");
     }
-    let bytes = quantity::parse_bandwidth(text).map(|bytes| Flow::Bytes(bytes as f64));
-    let flow = bytes.or_else(|_| amounts::rate(text).map(|rate| Flow::Records(rate.records_per_s())));
+    let bytes = quantity::parse_bandwidth(text).map(|bytes| PerSecond::Bytes(bytes as f64));
+    let flow = bytes.or_else(|_| amounts::rate(text).map(|rate| PerSecond::Records(rate.records_per_s())));
     flow.map_err(|_| "expected bytes or records per time, above zero, such as 200MB/s, 5TB/day or 60k/s")
 }
 

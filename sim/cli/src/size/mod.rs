@@ -11,7 +11,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use trial_bench::session::ProgressListener;
 use trial_node::Span;
 use trial_reports::size::{to_text, write};
-use trial_scenarios::machines::Catalog;
+use trial_scenarios::machines::MachineCatalog;
 use trial_sizing::{Existing, Supervisor, answer};
 
 use crate::bench::{TerminalProgress, free_folder};
@@ -35,7 +35,7 @@ pub fn size(flags: &Size) -> Result<bool> {
         crate::out::stale::remove_report(folder, "size.json");
     }
 
-    let mut catalog = Catalog::built_in();
+    let mut catalog = MachineCatalog::built_in();
     flags.cluster.machines.iter().try_for_each(|file| catalog.add_file(file)).context("--machines")?;
     for note in catalog.notes() {
         crate::out::complain!("note: {note}");

@@ -7,11 +7,11 @@ use trial_bench::load::mean_bytes;
 use trial_node::Span;
 use trial_reports::size::ClusterHealth;
 use trial_scenarios::corpus::{self, Contents, RECORD_BYTES_MAX};
-use trial_scenarios::machines::{Catalog, MachineType};
+use trial_scenarios::machines::{MachineCatalog, MachineType};
 use trial_scenarios::secret::Mask;
-use trial_sizing::{Configs, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, SizeQuestion};
+use trial_sizing::{ConfigsByOwner, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, SizeQuestion};
 
-use super::args::{ClusterFlags, Failure, Flow, Replica, Size};
+use super::args::{ClusterFlags, Failure, PerSecond, Replica, Size};
 use crate::bench::producer_properties;
 
 const VALUE_BYTES: u64 = 1_000;
@@ -20,7 +20,7 @@ const PROVIDER: &str = "aws";
 const OWN_MACHINE: &str = "onprem-nvme";
 
 /// Returns the choices that the flags make.
-pub fn pins(Size { cluster, settings, .. }: &Size, catalog: &Catalog) -> Result<Pins> {
+pub fn pins(Size { cluster, settings, .. }: &Size, catalog: &MachineCatalog) -> Result<Pins> {
     ensure!(cluster.disk_latency <= Some(Span::from_secs(10)), "--disk-latency: must be at most 10s");
 
     let mut machines = machines(cluster, catalog)?;
@@ -70,7 +70,7 @@ pub fn pins(Size { cluster, settings, .. }: &Size, catalog: &Catalog) -> Result<
             disk_latency: cluster.disk_latency,
         },
         nearest_replica: settings.read_from.map(|replica| replica == Replica::Nearest),
-        configs: Configs {
+        configs: ConfigsByOwner {
             broker: masked(&settings.broker_config).collect(),
             topic: masked(&settings.topic_config).collect(),
             producer: producer_properties(acks, codec, &Vec::from_iter(masked(&settings.producer_config)))?,
@@ -84,7 +84,7 @@ fn masked(configs: &[(String, String)]) -> impl Iterator<Item = (String, String)
     configs.iter().map(|(name, value)| (name.clone(), Mask::default().config(name, value)))
 }
 
-fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>> {
+fn machines(flags: &ClusterFlags, catalog: &MachineCatalog) -> Result<Vec<MachineType>> {
     if !flags.machine.is_empty() {
         return flags
             .machine
@@ -102,7 +102,7 @@ fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>>
     }
 
     let provider = flags.provider.as_deref().unwrap_or(PROVIDER);
-    let built_in = Catalog::built_in();
+    let built_in = MachineCatalog::built_in();
     let mut machines = catalog.machines().to_vec();
     machines.retain(|machine| {
         let is_added = !built_in.machines().contains(machine);
@@ -124,7 +124,7 @@ fn machines(flags: &ClusterFlags, catalog: &Catalog) -> Result<Vec<MachineType>>
 
 pub fn question(
     flags: &Size,
-    catalog: &Catalog,
+    catalog: &MachineCatalog,
     mut pins: Pins,
     existing: Option<Existing>,
 ) -> Result<SizeQuestion> {
@@ -166,7 +166,8 @@ fn demand(
     pins: &Pins,
     existing: Option<&Existing>,
 ) -> Result<Demand> {
-    let rate = load.rate.or(existing.and_then(|read| read.rate).map(|rate| Flow::Records(rate.max(1.0))));
+    let rate =
+        load.rate.or(existing.and_then(|read| read.rate).map(|rate| PerSecond::Records(rate.max(1.0))));
     let rate = rate.context(match existing {
         Some(_) => {
             "the cluster got no records while it was watched; give the load with --rate, or a longer --sample"
@@ -183,8 +184,8 @@ fn demand(
     };
     let record_bytes = mean_bytes(&contents.corpus).max(1);
     let records = |flow| match flow {
-        Flow::Bytes(bytes) => bytes / record_bytes as f64,
-        Flow::Records(records) => records,
+        PerSecond::Bytes(bytes) => bytes / record_bytes as f64,
+        PerSecond::Records(records) => records,
     };
 
     let three = pins.brokers.map_or(3, |brokers| brokers.min(3));

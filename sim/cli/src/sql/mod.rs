@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::Span;
-use trial_prompt::{Error, Flow, Options, SqlSession, Terminal};
+use trial_prompt::{AfterScript, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_scenarios::{BARE, Scenario};
 use trial_text::quantity::parse_span;
 
@@ -112,11 +112,11 @@ pub fn sql(args: &Sql) -> Result<bool> {
         Some(error) if error.kind() != ErrorKind::BrokenPipe => Err(anyhow!("standard output: {error}")),
         _ => result,
     };
-    let code = result.as_ref().err().map(|error| match error.downcast_ref().map(Error::cause) {
-        Some(Error::Interrupted) => INTERRUPTED,
+    let code = result.as_ref().err().map(|error| match error.downcast_ref().map(PromptError::cause) {
+        Some(PromptError::Interrupted) => INTERRUPTED,
         cause => {
             out::try_complaint(&format!("error: {error:#}"));
-            i32::from(if matches!(cause, Some(Error::QueryFailed { .. })) {
+            i32::from(if matches!(cause, Some(PromptError::QueryFailed { .. })) {
                 crate::FAILS
             } else {
                 crate::BAD_INPUT
@@ -136,16 +136,16 @@ fn open(
     output_error: &Arc<OnceLock<std::io::Error>>,
 ) -> Result<SqlSession> {
     let is_verbatim = matches!(args.format, Format::Csv) && !std::io::stdout().is_terminal();
-    let options = Options {
+    let options = PromptOptions {
         terminal: Box::new(Streams {
             interrupt: interrupt.clone(),
             error: output_error.clone(),
             is_verbatim,
         }),
         format: match (args.json, args.format) {
-            (true, _) | (_, Format::Json) => trial_prompt::Format::Json,
-            (_, Format::Table) => trial_prompt::Format::Table,
-            (_, Format::Csv) => trial_prompt::Format::Csv,
+            (true, _) | (_, Format::Json) => trial_prompt::OutputFormat::Json,
+            (_, Format::Table) => trial_prompt::OutputFormat::Table,
+            (_, Format::Csv) => trial_prompt::OutputFormat::Csv,
         },
         read_script: |file| input::script(Path::new(file)).map_err(|error| format!("{error:#}")),
         interrupt: interrupt.clone(),
@@ -165,25 +165,25 @@ fn open(
             "{named}: a scenario is simulated, so it cannot go with --bootstrap; pass statements with -e or --file"
         );
     }
-    let options = Options { seed: RandomState::new().build_hasher().finish(), ..options };
+    let options = PromptOptions { seed: RandomState::new().build_hasher().finish(), ..options };
     Ok(trial_shell::connect(args.remote.connect()?, options)?)
 }
 
 fn converse(args: &Sql, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<()> {
-    if run_arguments(args, session)? == Flow::Continue && args.reads_input() {
+    if run_arguments(args, session)? == AfterScript::Continue && args.reads_input() {
         run_input(args.has_prompt(), session, interrupt)?;
     }
     Ok(if args.has_prompt() { Ok(()) } else { session.catch_up() }?)
 }
 
-fn run_arguments(args: &Sql, session: &mut SqlSession) -> Result<Flow, Error> {
+fn run_arguments(args: &Sql, session: &mut SqlSession) -> Result<AfterScript, PromptError> {
     for file in args.script().into_iter().chain(&args.file) {
-        if session.run_script(file)? == Flow::Exit {
-            return Ok(Flow::Exit);
+        if session.run_script(file)? == AfterScript::Exit {
+            return Ok(AfterScript::Exit);
         }
     }
     let mut results = args.execute.iter().map(|statements| session.run(statements, 0));
-    results.find(|result| !matches!(result, Ok(Flow::Continue))).unwrap_or(Ok(Flow::Continue))
+    results.find(|result| !matches!(result, Ok(AfterScript::Continue))).unwrap_or(Ok(AfterScript::Continue))
 }
 
 /// Executes statements as they arrive. Only at a prompt does it go on after an error.
@@ -197,8 +197,8 @@ fn run_input(has_prompt: bool, session: &mut SqlSession, interrupt: &AtomicBool)
     let lines = Lines::open(has_prompt)?;
     while let Some(Typed { text, lines_before }) = next_input(&lines, session, interrupt)? {
         match session.run(&text, lines_before) {
-            Ok(Flow::Continue) => {}
-            Ok(Flow::Exit) => break,
+            Ok(AfterScript::Continue) => {}
+            Ok(AfterScript::Exit) => break,
             Err(error) if has_prompt => complain!("error: {error}"),
             Err(error) => return Err(error.into()),
         }
@@ -217,7 +217,7 @@ fn next_input(lines: &Lines, session: &mut SqlSession, interrupt: &AtomicBool) -
         match lines.typed.recv_timeout(Duration::from_millis(time.map_or(1, |_| TICK_MS))) {
             Ok(typed) => return typed.map(Some).map_err(|error| anyhow!("standard input: {error}")),
             Err(RecvTimeoutError::Disconnected) => return Ok(None),
-            Err(_) if interrupt.load(Ordering::Relaxed) => return Err(Error::Interrupted.into()),
+            Err(_) if interrupt.load(Ordering::Relaxed) => return Err(PromptError::Interrupted.into()),
             Err(_) if time.is_none() => session.wait(Span::from_millis(TICK_MS))?,
             Err(_) => {}
         }

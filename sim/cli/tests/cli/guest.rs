@@ -98,7 +98,7 @@ fn an_existing_topic_is_used_on_request_and_kept() {
     let at = trial_remote::bootstrap(&cluster.bootstrap).expect("an address");
     let mut admin =
         trial_remote::ClusterAdmin::connect(&at, &Default::default()).expect("the cluster is reachable");
-    let new = trial_remote::NewTopic {
+    let new = trial_remote::TopicSpec {
         name: "orders".to_owned(),
         partitions: 3,
         replication_factor: 3,
@@ -211,7 +211,7 @@ fn setup_errors_are_reported_quickly() {
         &Default::default(),
     )
     .expect("the cluster is reachable");
-    let compacted = trial_remote::NewTopic {
+    let compacted = trial_remote::TopicSpec {
         name: "orders".to_owned(),
         partitions: 3,
         replication_factor: 3,

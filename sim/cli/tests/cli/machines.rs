@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Output;
 
 use trial_bench::limits;
-use trial_remote::NewTopic;
+use trial_remote::TopicSpec;
 use trial_reports::{BenchRecord, BenchRun, RunState};
 use trial_world::Resource;
 
@@ -230,7 +230,7 @@ fn calibrate_loads_a_cluster_with_other_users_only_if_told_to() {
     let folder = folder("machines-calibrate");
     let served = Cluster::serve(&folder, &[]);
     let theirs =
-        NewTopic { name: "theirs".to_owned(), partitions: 1, replication_factor: 1, configs: [].into() };
+        TopicSpec { name: "theirs".to_owned(), partitions: 1, replication_factor: 1, configs: [].into() };
     served.admin("").create_topics(&[theirs]).unwrap();
     let calibrate =
         |flags| trial(&folder, &format!("calibrate --bootstrap {} --duration 1s {flags}", served.bootstrap));

@@ -52,7 +52,7 @@ pub struct TopicInfo {
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewTopic {
+pub struct TopicSpec {
     /// The topic name.
     pub name: String,
     /// Number of partitions; −1 uses the cluster's `num.partitions`.
@@ -120,7 +120,7 @@ impl ClusterAdmin {
     ///
     /// # Errors
     /// [`ClusterError`].
-    pub fn create_topics(&mut self, topics: &[NewTopic]) -> Result<(), ClusterError> {
+    pub fn create_topics(&mut self, topics: &[TopicSpec]) -> Result<(), ClusterError> {
         self.runtime.block_on(self.connections.create_topics(topics))
     }
 
@@ -129,7 +129,10 @@ impl ClusterAdmin {
     ///
     /// # Errors
     /// [`ClusterError`], if the cluster's own defaults do not help either.
-    pub fn create_topics_as_allowed(&mut self, topics: &mut [NewTopic]) -> Result<Vec<String>, ClusterError> {
+    pub fn create_topics_as_allowed(
+        &mut self,
+        topics: &mut [TopicSpec],
+    ) -> Result<Vec<String>, ClusterError> {
         self.runtime.block_on(self.connections.create_topics_as_allowed(topics))
     }
 

@@ -9,7 +9,7 @@ use trial_node::{Node, RunMark};
 use trial_world::WorldConfig;
 
 use crate::address::ClusterAddress;
-use crate::admin::{ClusterAdmin, ClusterInfo, NewTopic};
+use crate::admin::{ClusterAdmin, ClusterInfo, TopicSpec};
 use crate::cleanup::{Cleanup, Leftover, Resource};
 use crate::error::ClusterError;
 use crate::fabric::Remote;
@@ -96,7 +96,7 @@ impl RemoteCluster {
     ///
     /// # Errors
     /// [`ClusterError`]. Topics that may exist all the same are still cleaned up.
-    pub fn create_temporary_topics(&mut self, topics: &mut [NewTopic]) -> Result<Vec<String>, ClusterError> {
+    pub fn create_temporary_topics(&mut self, topics: &mut [TopicSpec]) -> Result<Vec<String>, ClusterError> {
         // The process may have to end while the request is under way.
         self.cleanup.add(Resource::Topics, topics.iter().map(|topic| topic.name.clone()));
         let notes = self.admin.create_topics_as_allowed(topics);

@@ -20,7 +20,7 @@ use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
 use crate::login::relay::hand_over;
 use crate::security::Security;
 use trial_net::engine::fabric::{Fabric, ToDriver};
-use trial_net::engine::kernel::{Call, Event, Kernel, Stack};
+use trial_net::engine::kernel::{Call, Kernel, KernelEvent, Stack};
 use trial_net::engine::links::Link;
 
 /// Connect timeout, including TLS (Kafka's `socket.connection.setup.timeout.ms`).
@@ -56,12 +56,12 @@ fn note(errors: &Errors, to: Endpoint, cause: ConnectFailure) {
 }
 
 /// The sockets of one host.
-pub struct Sockets {
+pub struct RemoteSockets {
     security: Security,
     errors: Errors,
 }
 
-impl Sockets {
+impl RemoteSockets {
     async fn open(&self, to: &Endpoint) -> Result<Stream, ConnectFailure> {
         if !self.security.fabric_logs_in() {
             return connect(to, self.security.tls.as_ref(), SETUP_MAX).await;
@@ -74,7 +74,7 @@ impl Sockets {
     }
 }
 
-impl Stack for Sockets {
+impl Stack for RemoteSockets {
     type Listener = ();
     type Stream = Stream;
 
@@ -140,7 +140,7 @@ impl Remote {
 
     fn start(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
         let (calls, taken) = unbounded_channel();
-        let stack = Sockets { security: self.security.clone(), errors: self.errors.clone() };
+        let stack = RemoteSockets { security: self.security.clone(), errors: self.errors.clone() };
         let kernel = Kernel { host, stack, events: to_driver.events, ids: to_driver.ids };
         self.tasks.spawn_local(kernel.run(taken));
         calls
@@ -199,7 +199,11 @@ impl Fabric for Remote {
         // Clients do not talk to each other, and we do not control their links to the cluster.
     }
 
-    fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String> {
+    fn pass(
+        &mut self,
+        until: Time,
+        events: &mut UnboundedReceiver<KernelEvent>,
+    ) -> Result<Option<KernelEvent>, String> {
         let wait = Duration::from_nanos(until.since(self.now()).0);
         let next = self.tasks.run_until(async {
             if wait.is_zero() {

@@ -40,7 +40,7 @@ mod topics;
 mod trust;
 
 pub use address::ClusterAddress;
-pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, NewTopic, TopicInfo, inspect};
+pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, TopicInfo, TopicSpec, inspect};
 pub use bootstrap::bootstrap;
 pub use cleanup::{Cleanup, Leftover};
 pub use cluster::{CLEANUP_PATIENCE, RemoteCluster, prefix};

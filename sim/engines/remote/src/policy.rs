@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use trial_wire::ErrorCode;
 
-use crate::admin::NewTopic;
+use crate::admin::TopicSpec;
 use crate::connections::{Connections, answer};
 use crate::error::ClusterError;
 use crate::topics::{TopicChange, TopicResult, metadata_of};
@@ -19,7 +19,7 @@ const USUAL_FACTOR: i16 = 3;
 
 /// A topic as the cluster accepts it.
 struct Accepted {
-    topic: NewTopic,
+    topic: TopicSpec,
     /// A note on each config that had to go.
     dropped: Vec<String>,
 }
@@ -32,12 +32,12 @@ fn objects_to_settings(outcome: &TopicResult) -> bool {
 impl Connections {
     pub async fn create_topics_as_allowed(
         &mut self,
-        topics: &mut [NewTopic],
+        topics: &mut [TopicSpec],
     ) -> Result<Vec<String>, ClusterError> {
         let mut outcomes = self.ask_to_create(topics).await?;
 
         // A benchmark may have a thousand topics with the same settings; one search serves them all.
-        let mut refused: BTreeMap<_, Vec<&mut NewTopic>> = BTreeMap::new();
+        let mut refused: BTreeMap<_, Vec<&mut TopicSpec>> = BTreeMap::new();
         for topic in topics {
             let is_refused =
                 outcomes.iter().any(|outcome| outcome.topic == topic.name && objects_to_settings(outcome));
@@ -57,7 +57,7 @@ impl Connections {
                 topic.configs.clone_from(&accepted.topic.configs);
             }
 
-            let again: Vec<NewTopic> = alike.iter().map(|topic| (**topic).clone()).collect();
+            let again: Vec<TopicSpec> = alike.iter().map(|topic| (**topic).clone()).collect();
             outcomes.retain(|outcome| again.iter().all(|topic| topic.name != outcome.topic));
             outcomes.extend(self.ask_to_create(&again).await?);
             changes.push((alike, asked_factor, accepted.dropped));
@@ -74,7 +74,7 @@ impl Connections {
     /// Fills in the replication factor that the topics got, and says how they differ from what was asked.
     async fn describe_change(
         &mut self,
-        mut alike: Vec<&mut NewTopic>,
+        mut alike: Vec<&mut TopicSpec>,
         asked_factor: i16,
         mut changes: Vec<String>,
     ) -> Result<Vec<String>, ClusterError> {
@@ -98,12 +98,12 @@ impl Connections {
 
     /// Returns the topic with as many of its settings as the cluster accepts, or `None` if it refuses even a
     /// topic without any.
-    async fn acceptable(&mut self, topic: &NewTopic) -> Result<Option<Accepted>, ClusterError> {
+    async fn acceptable(&mut self, topic: &TopicSpec) -> Result<Option<Accepted>, ClusterError> {
         // A policy may demand a config, so first try to keep them all.
         if let Some(topic) = self.with_accepted_factor(topic).await? {
             return Ok(Some(Accepted { topic, dropped: Vec::new() }));
         }
-        let plain = NewTopic { configs: BTreeMap::new(), ..topic.clone() };
+        let plain = TopicSpec { configs: BTreeMap::new(), ..topic.clone() };
         let Some(mut accepted) = self.with_accepted_factor(&plain).await? else { return Ok(None) };
 
         let mut dropped = Vec::new();
@@ -118,9 +118,9 @@ impl Connections {
     }
 
     /// Returns the topic with its own replication factor or else another, if the cluster accepts one.
-    async fn with_accepted_factor(&mut self, topic: &NewTopic) -> Result<Option<NewTopic>, ClusterError> {
+    async fn with_accepted_factor(&mut self, topic: &TopicSpec) -> Result<Option<TopicSpec>, ClusterError> {
         for replication_factor in [topic.replication_factor, DEFAULT_FACTOR, USUAL_FACTOR] {
-            let candidate = NewTopic { replication_factor, ..topic.clone() };
+            let candidate = TopicSpec { replication_factor, ..topic.clone() };
             if self.objection(&candidate).await?.is_none() {
                 return Ok(Some(candidate));
             }
@@ -129,7 +129,7 @@ impl Connections {
     }
 
     /// Returns the cluster's reason against the topic's settings, if it has one.
-    async fn objection(&mut self, topic: &NewTopic) -> Result<Option<String>, ClusterError> {
+    async fn objection(&mut self, topic: &TopicSpec) -> Result<Option<String>, ClusterError> {
         let outcomes = self.change(TopicChange::Validate(std::slice::from_ref(topic))).await?;
         match outcomes.iter().find(|outcome| objects_to_settings(outcome)) {
             Some(TopicResult { message: Some(message), .. }) => {

@@ -11,7 +11,7 @@ use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::{CreateTopicsRequest, DeleteTopicsRequest, MetadataRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
-use crate::admin::NewTopic;
+use crate::admin::TopicSpec;
 use crate::connections::{CHANGE_MAX, Connections, POLL_INTERVAL, answer, text};
 use crate::error::ClusterError;
 
@@ -24,9 +24,9 @@ const INTERRUPTED_DELETION_MAX: Duration = Duration::from_secs(5);
 /// A request to the controller about several topics.
 #[derive(Clone, Copy)]
 pub(super) enum TopicChange<'a> {
-    Create(&'a [NewTopic]),
+    Create(&'a [TopicSpec]),
     /// Asks if the topics could be created.
-    Validate(&'a [NewTopic]),
+    Validate(&'a [TopicSpec]),
     Delete(&'a [String]),
 }
 
@@ -62,7 +62,7 @@ impl TopicChange<'_> {
 }
 
 impl Connections {
-    pub async fn create_topics(&mut self, topics: &[NewTopic]) -> Result<(), ClusterError> {
+    pub async fn create_topics(&mut self, topics: &[TopicSpec]) -> Result<(), ClusterError> {
         let outcomes = self.ask_to_create(topics).await?;
         self.finish_creation(&outcomes).await
     }
@@ -70,7 +70,7 @@ impl Connections {
     /// Asks for the topics, and remembers those that may exist now.
     pub(super) async fn ask_to_create(
         &mut self,
-        topics: &[NewTopic],
+        topics: &[TopicSpec],
     ) -> Result<Vec<TopicResult>, ClusterError> {
         if topics.is_empty() {
             return Ok(Vec::new());
@@ -242,7 +242,7 @@ fn may_exist(outcomes: &[TopicResult]) -> Vec<String> {
     found.map(|outcome| outcome.topic.clone()).collect()
 }
 
-fn creatable(topic: &NewTopic) -> CreatableTopic {
+fn creatable(topic: &TopicSpec) -> CreatableTopic {
     let configs = topic.configs.iter().map(|(name, value)| {
         let value = Some(StrBytes::from_string(value.clone()));
         CreatableTopicConfig::default().with_name(StrBytes::from_string(name.clone())).with_value(value)

@@ -6,7 +6,7 @@ use trial_node::{Node, Signal};
 use crate::engine::Engine;
 use crate::observer::Observer;
 use crate::platform::LinkFault;
-use crate::trace::Kind;
+use crate::trace::HashedKind;
 use crate::world::HostId;
 
 /// A fault could not be injected or healed.
@@ -44,7 +44,7 @@ pub(crate) fn set<N: Node>(
     check(engine, fault)?;
     let now = engine.now();
     if let Some(trace) = engine.trace() {
-        let kind = if active { Kind::Fault } else { Kind::Heal };
+        let kind = if active { HashedKind::Fault } else { HashedKind::Heal };
         trace.text(now, NO_HOST, kind, fault);
         if trace.records() {
             trace.record(now, "", format!("{kind:?}: {fault}"));

@@ -23,7 +23,7 @@ impl ClusterId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// A broker, a controller or both.
-    Server(Server),
+    Server(ServerRole),
     /// The client that creates the topics and takes the admin steps.
     Operator,
     /// A client of the scenario's workload with this index.
@@ -38,7 +38,7 @@ pub enum Role {
 
 /// A host's place in its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Server {
+pub struct ServerRole {
     /// Its `node.id`.
     pub node: NodeId,
     /// False for a dedicated controller.
@@ -61,7 +61,7 @@ pub struct HostRow {
 impl HostRow {
     /// Returns the host's place in its cluster if it is a broker or controller.
     #[inline]
-    pub fn server(&self) -> Option<Server> {
+    pub fn server(&self) -> Option<ServerRole> {
         if let Role::Server(server) = self.role { Some(server) } else { None }
     }
 }
@@ -100,7 +100,7 @@ impl HostTable {
     }
 
     /// Lists the brokers and controllers of a cluster, by node id.
-    pub fn servers(&self, cluster: ClusterId) -> impl Iterator<Item = (HostId, Server)> + Clone {
+    pub fn servers(&self, cluster: ClusterId) -> impl Iterator<Item = (HostId, ServerRole)> + Clone {
         let hosts = self.servers.range((cluster, NodeId(i32::MIN))..=(cluster, NodeId(i32::MAX)));
         hosts.filter_map(|(_, host)| Some((*host, self[*host].server()?)))
     }

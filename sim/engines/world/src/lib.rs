@@ -41,16 +41,16 @@ pub use engine::Engine;
 pub use error::{Unsendable, WorldError};
 pub use faults::FaultError;
 pub use host::HostCore;
-pub use hosts::{ClusterId, HostRow, HostTable, Role, Server};
+pub use hosts::{ClusterId, HostRow, HostTable, Role, ServerRole};
 pub use lifecycle::HostControl;
 pub use machine::Work;
 pub use model::{
-    Allowance, BrokerProcess, Credits, Device, Hardware, Logs, Model, Process, Resource, Stall, StallKind,
-    StandIn, Usage, costs,
+    Allowance, BrokerProcess, Credits, Device, Hardware, Logs, Model, ProcessModel, Resource, Stall,
+    StallKind, StandIn, Usage, costs,
 };
 pub use observer::{Delivery, Ignore, Lifecycle, Observer, Step, StepFacts, StepInput};
 pub use outside::Arrival;
 pub use platform::{Exit, LinkFault, Platform};
 pub use step::hash_notice;
-pub use trace::{Checkpoint, Divergence, EventRecord, Kind, TraceHash, diff_checkpoints, diff_events};
+pub use trace::{Checkpoint, Divergence, EventRecord, HashedKind, TraceHash, diff_checkpoints, diff_events};
 pub use world::{Counters, HostId, HostState, RunEnd, World};

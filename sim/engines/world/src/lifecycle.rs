@@ -4,7 +4,7 @@ use trial_node::{HaltReason, Node, Signal};
 
 use crate::observer::{Lifecycle, Observer};
 use crate::platform::{Exit, Platform};
-use crate::trace::Kind;
+use crate::trace::HashedKind;
 use crate::world::{HostId, HostState};
 
 /// Power and process control, provided for every [`Platform`].
@@ -109,7 +109,7 @@ fn report<N: Node>(
     let now = platform.now();
     let name = platform.core(host).name.clone();
     if let Some(trace) = platform.trace() {
-        trace.text(now, host.0, Kind::Lifecycle, event);
+        trace.text(now, host.0, HashedKind::Lifecycle, event);
         if trace.records() {
             trace.record(now, &name, event.to_string());
         }

@@ -13,7 +13,7 @@ use crate::error::Unsendable;
 use crate::machine::Machine;
 use crate::net::EndState;
 use crate::step::{hash_message, hash_notice};
-use crate::trace::Kind;
+use crate::trace::HashedKind;
 use crate::world::{HostId, HostState, World};
 
 /// An input for an outside host: [`Input::Connected`], [`Input::Response`] or [`Input::Closed`].
@@ -132,7 +132,7 @@ impl<N: Node> World<N> {
             let (conn, end) = self.sim.net.pipe(pipe);
             if conn.ends[end].state == EndState::Open {
                 let reason = CloseReason::Reset;
-                self.sim.trace.event(now, host, Kind::Closed, id.0, reason as u64);
+                self.sim.trace.event(now, host, HashedKind::Closed, id.0, reason as u64);
                 self.arrive(host, Input::Closed { conn: id, reason });
             }
         }

@@ -7,7 +7,7 @@ use crate::host::HostCore;
 use crate::machine::{Busy, Pending};
 use crate::observer::{Observer, StepInput};
 use crate::queue::Event;
-use crate::trace::{Kind, TraceHash};
+use crate::trace::{HashedKind, TraceHash};
 use crate::world::{HostId, HostState, World};
 
 /// The engine-specific steps behind [`HostControl`](crate::HostControl) and [`Engine::apply`](crate::Engine::apply).
@@ -93,7 +93,7 @@ impl<N: Node> Platform<N> for World<N> {
             return Ok(());
         };
         core.disk.take_usage();
-        self.sim.trace.event(self.sim.now, host.0, Kind::Open, 0, 0);
+        self.sim.trace.event(self.sim.now, host.0, HashedKind::Open, 0, 0);
         self.nodes[h] = Some(core.open(config.clone(), &mut self.effects, self.sim.now)?);
         self.settle(host.0, StepInput::Open, Span::ZERO, observer);
         Ok(())

@@ -22,7 +22,7 @@ use crate::net::EndState;
 use crate::observer::{Delivery, Observer, Step, StepInput};
 use crate::queue::Event;
 use crate::sim::Sim;
-use crate::trace::{Kind, TraceHash, put_history, put_measure, put_text};
+use crate::trace::{HashedKind, TraceHash, put_history, put_measure, put_text};
 use crate::world::{HostId, HostState, World};
 
 /// More steps than this at one instant count as a livelock.
@@ -42,7 +42,7 @@ impl<N: Node> World<N> {
                 let node = self.nodes[h].as_ref().expect("a running host has a node");
                 // The node may have moved its deadline since the timer was set.
                 if node.poll_timeout().is_some_and(|at| at <= self.sim.now) {
-                    self.sim.trace.event(self.sim.now, host, Kind::Timeout, 0, 0);
+                    self.sim.trace.event(self.sim.now, host, HashedKind::Timeout, 0, 0);
                     self.handle(host, Input::Timeout, StepInput::Timeout, 0, self.sim.now, observer);
                     continue;
                 }
@@ -77,14 +77,14 @@ impl<N: Node> World<N> {
             Pending::Connected { conn, epoch } => {
                 let conn = sim.net.conns.get(conn as usize).filter(|conn| conn.epoch == epoch)?;
                 let id = conn.ends[0].id;
-                (Input::Connected { conn: id }, StepInput::Connected(id), Kind::Connected, id.0, 0)
+                (Input::Connected { conn: id }, StepInput::Connected(id), HashedKind::Connected, id.0, 0)
             }
             Pending::Accepted { conn, epoch } => {
                 let conn = sim.net.conns.get(conn as usize).filter(|conn| conn.epoch == epoch)?;
                 let id = conn.ends[1].id;
                 let port = conn.port;
                 let input = Input::Accepted { conn: id, port };
-                (input, StepInput::Accepted(id, port), Kind::Accepted, id.0, u64::from(port))
+                (input, StepInput::Accepted(id, port), HashedKind::Accepted, id.0, u64::from(port))
             }
             Pending::Closed { conn: slot, epoch, end, reason } => {
                 let conn = &mut sim.net.conns[slot as usize];
@@ -97,10 +97,10 @@ impl<N: Node> World<N> {
                 sim.machines[host as usize].conns.remove(id);
                 sim.net.forget_if_over(slot);
                 let input = Input::Closed { conn: id, reason };
-                (input, StepInput::Closed(id, reason), Kind::Closed, id.0, reason as u64)
+                (input, StepInput::Closed(id, reason), HashedKind::Closed, id.0, reason as u64)
             }
             Pending::Signal(signal) => {
-                (Input::Signal(signal), StepInput::Signal(signal), Kind::Signal, signal as u64, 0)
+                (Input::Signal(signal), StepInput::Signal(signal), HashedKind::Signal, signal as u64, 0)
             }
         };
 
@@ -371,21 +371,21 @@ impl Sim {
         let (kind, summary) = match self.net.messages.get_mut(place) {
             Input::Request { conn, request } => {
                 *conn = end.id;
-                (Kind::Request, StepInput::Request(end.id, request_api(&request.body)))
+                (HashedKind::Request, StepInput::Request(end.id, request_api(&request.body)))
             }
             Input::Response { conn, response } => {
                 *conn = end.id;
                 self.counters.rpcs += 1;
-                (Kind::Response, StepInput::Response(end.id, response_api(&response.body)))
+                (HashedKind::Response, StepInput::Response(end.id, response_api(&response.body)))
             }
             Input::HttpRequest { conn, .. } => {
                 *conn = end.id;
-                (Kind::Request, StepInput::HttpRequest(end.id))
+                (HashedKind::Request, StepInput::HttpRequest(end.id))
             }
             Input::HttpResponse { conn, .. } => {
                 *conn = end.id;
                 self.counters.rpcs += 1;
-                (Kind::Response, StepInput::HttpResponse(end.id))
+                (HashedKind::Response, StepInput::HttpResponse(end.id))
             }
             _ => unreachable!("the input is not a message"),
         };
@@ -414,7 +414,7 @@ pub(crate) fn hash_message(
             let api = request_api(&request.body);
             let version = request.api_version;
             let about = about(api, version, request.correlation_id);
-            let out = trace.begin(now, host, Kind::SendRequest, conn, about);
+            let out = trace.begin(now, host, HashedKind::SendRequest, conn, about);
             out.extend_from_slice(request.client_id.as_bytes());
             let start = out.len();
             let version = body_version(api, version);
@@ -428,7 +428,7 @@ pub(crate) fn hash_message(
             let api = response_api(&response.body);
             let version = response.api_version;
             let about = about(api, version, response.correlation_id);
-            let (out, apart) = trace.begin_around(now, host, Kind::SendResponse, conn, about);
+            let (out, apart) = trace.begin_around(now, host, HashedKind::SendResponse, conn, about);
             let start = out.len();
             if wire == Wire::Bytes {
                 encode_response(&response.body, version, out)?;
@@ -440,7 +440,7 @@ pub(crate) fn hash_message(
             out.len() - start + apart + response_overhead(api, version)
         }
         Message::HttpRequest(request) => {
-            let out = trace.begin(now, host, Kind::SendHttp, conn, 0);
+            let out = trace.begin(now, host, HashedKind::SendHttp, conn, 0);
             let start = out.len();
             request.encode(out)?;
             if wire == Wire::Bytes {
@@ -449,7 +449,7 @@ pub(crate) fn hash_message(
             out.len() - start
         }
         Message::HttpResponse(response) => {
-            let out = trace.begin(now, host, Kind::SendHttp, conn, 0);
+            let out = trace.begin(now, host, HashedKind::SendHttp, conn, 0);
             let start = out.len();
             response.encode(out);
             if wire == Wire::Bytes {
@@ -470,18 +470,18 @@ pub(crate) fn hash_message(
 pub fn hash_notice(trace: &mut TraceHash, now: Time, host: u32, effect: &Effect) {
     match effect {
         Effect::Send { .. } => unreachable!("messages are hashed by hash_message"),
-        Effect::Close { conn } => return trace.event(now, host, Kind::Close, conn.0, 0),
+        Effect::Close { conn } => return trace.event(now, host, HashedKind::Close, conn.0, 0),
         Effect::Connect { conn, to } => {
-            let out = trace.begin(now, host, Kind::Connect, conn.0, u64::from(to.port));
+            let out = trace.begin(now, host, HashedKind::Connect, conn.0, u64::from(to.port));
             out.extend_from_slice(to.host.as_bytes());
         }
         Effect::Trace(trial_node::TraceEvent::KafkaFault { .. }) => return,
-        Effect::Trace(event) => put_text(trace.begin(now, host, Kind::Trace, 0, 0), event),
-        Effect::History(event) => put_history(trace.begin(now, host, Kind::History, 0, 0), event),
+        Effect::Trace(event) => put_text(trace.begin(now, host, HashedKind::Trace, 0, 0), event),
+        Effect::History(event) => put_history(trace.begin(now, host, HashedKind::History, 0, 0), event),
         Effect::Measure(measure) => {
-            put_measure(trace.begin(now, host, Kind::Measure, 0, 0), measure);
+            put_measure(trace.begin(now, host, HashedKind::Measure, 0, 0), measure);
         }
-        Effect::Halt(reason) => put_text(trace.begin(now, host, Kind::Halt, 0, 0), reason),
+        Effect::Halt(reason) => put_text(trace.begin(now, host, HashedKind::Halt, 0, 0), reason),
     }
     trace.finish(now);
 }

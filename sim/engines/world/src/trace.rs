@@ -70,7 +70,7 @@ pub fn diff_events<'a>(
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 #[allow(missing_docs, reason = "as in Input, Effect and Fault")]
-pub enum Kind {
+pub enum HashedKind {
     Open = 1,
     Timeout,
     Connected,
@@ -126,7 +126,7 @@ impl TraceHash {
         }
     }
 
-    fn head(&self, at: Time, host: u32, kind: Kind, a: u64, b: u64) -> [u8; HEAD] {
+    fn head(&self, at: Time, host: u32, kind: HashedKind, a: u64, b: u64) -> [u8; HEAD] {
         let mut head = [0; HEAD];
         head[..16].copy_from_slice(&self.hash.to_le_bytes());
         head[16..24].copy_from_slice(&at.0.to_le_bytes());
@@ -138,19 +138,19 @@ impl TraceHash {
     }
 
     /// Hashes an event that has no body.
-    pub fn event(&mut self, at: Time, host: u32, kind: Kind, a: u64, b: u64) {
+    pub fn event(&mut self, at: Time, host: u32, kind: HashedKind, a: u64, b: u64) {
         let head = self.head(at, host, kind, a, b);
         self.roll(at, xxh3_128(&head));
     }
 
     /// Hashes an event by its text.
-    pub(crate) fn text(&mut self, at: Time, host: u32, kind: Kind, event: &impl fmt::Display) {
+    pub(crate) fn text(&mut self, at: Time, host: u32, kind: HashedKind, event: &impl fmt::Display) {
         put_text(self.begin(at, host, kind, 0, 0), event);
         self.finish(at);
     }
 
     /// Starts an event with a body. Append the body to the returned buffer, then call [`TraceHash::finish`].
-    pub fn begin(&mut self, at: Time, host: u32, kind: Kind, a: u64, b: u64) -> &mut BytesMut {
+    pub fn begin(&mut self, at: Time, host: u32, kind: HashedKind, a: u64, b: u64) -> &mut BytesMut {
         let head = self.head(at, host, kind, a, b);
         self.scratch.clear();
         self.scratch.extend_from_slice(&head);
@@ -163,7 +163,7 @@ impl TraceHash {
         &mut self,
         at: Time,
         host: u32,
-        kind: Kind,
+        kind: HashedKind,
         a: u64,
         b: u64,
     ) -> (&mut BytesMut, &mut Vec<(usize, Bytes)>) {
@@ -385,7 +385,7 @@ mod tests {
     fn run(values: &[u64]) -> TraceHash {
         let mut trace = TraceHash::new(1, 2);
         for (i, value) in values.iter().enumerate() {
-            trace.event(Time(i as u64), 0, Kind::Timeout, *value, 0);
+            trace.event(Time(i as u64), 0, HashedKind::Timeout, *value, 0);
         }
         trace
     }
@@ -393,10 +393,10 @@ mod tests {
     #[test]
     fn zero_copy_hash_matches_copied_hash() {
         let mut copied = run(&[1, 2]);
-        copied.begin(Time(3), 1, Kind::SendResponse, 4, 5).extend_from_slice(b"one-two-three");
+        copied.begin(Time(3), 1, HashedKind::SendResponse, 4, 5).extend_from_slice(b"one-two-three");
         copied.finish(Time(3));
         let mut around = run(&[1, 2]);
-        let (out, apart) = around.begin_around(Time(3), 1, Kind::SendResponse, 4, 5);
+        let (out, apart) = around.begin_around(Time(3), 1, HashedKind::SendResponse, 4, 5);
         out.extend_from_slice(b"one-");
         apart.push((out.len(), Bytes::from_static(b"two")));
         out.extend_from_slice(b"-");
@@ -404,8 +404,8 @@ mod tests {
         around.finish(Time(3));
         assert_eq!(around.hash(), copied.hash());
         // No state leaks into the next event.
-        copied.event(Time(4), 1, Kind::Timeout, 0, 0);
-        around.begin(Time(4), 1, Kind::Timeout, 0, 0);
+        copied.event(Time(4), 1, HashedKind::Timeout, 0, 0);
+        around.begin(Time(4), 1, HashedKind::Timeout, 0, 0);
         around.finish(Time(4));
         assert_eq!(around.hash(), copied.hash());
     }

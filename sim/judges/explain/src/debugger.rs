@@ -8,7 +8,7 @@ use trial_reports::RunRecord;
 use crate::recording::duration;
 use crate::state::until;
 use crate::{
-    Event, Fact, HostIndex, PartitionIndex, LookupError, Recording, Selection, Snapshot, State, WhyQuestion,
+    Event, Fact, HostIndex, LookupError, PartitionIndex, Recording, Selection, Snapshot, State, WhyQuestion,
 };
 
 const HELP: &str = "\

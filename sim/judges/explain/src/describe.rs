@@ -8,7 +8,7 @@ use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
 use crate::{
-    Assignment, Event, Fact, HostIndex, Offsets, Ownership, Process, Records, RequestOutcome, Roster,
+    Assignment, Event, Fact, HostIndex, Offsets, Ownership, ProcessState, RecordRange, RequestOutcome, Roster,
 };
 
 impl Roster {
@@ -148,16 +148,16 @@ impl crate::Group {
     }
 }
 
-impl fmt::Display for Process {
+impl fmt::Display for ProcessState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Process::Started => "started",
-            Process::Killed => "was killed",
-            Process::PoweredOff => "lost power",
-            Process::Paused => "was paused",
-            Process::Resumed => "resumed",
-            Process::ShutDown => "shut down",
-            Process::Failed(why) => return write!(f, "failed ({why})"),
+            ProcessState::Started => "started",
+            ProcessState::Killed => "was killed",
+            ProcessState::PoweredOff => "lost power",
+            ProcessState::Paused => "was paused",
+            ProcessState::Resumed => "resumed",
+            ProcessState::ShutDown => "shut down",
+            ProcessState::Failed(why) => return write!(f, "failed ({why})"),
         })
     }
 }
@@ -194,9 +194,9 @@ impl fmt::Display for Offsets {
     }
 }
 
-impl fmt::Display for Records {
+impl fmt::Display for RecordRange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Records { producer, first, count, .. } = *self;
+        let RecordRange { producer, first, count, .. } = *self;
         match count {
             1 => write!(f, "record {first} of producer {producer}"),
             _ => write!(f, "records {first} to {} of producer {producer}", first + u64::from(count) - 1),

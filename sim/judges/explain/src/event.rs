@@ -24,7 +24,7 @@ pub enum Fact {
     /// The fault at this index was healed.
     Healed(usize),
     /// The host's process changed its state.
-    Process(Process),
+    Process(ProcessState),
     /// The host spent this long on one input. Short steps are left out.
     Busy(Span),
     /// The host became the leader of the quorum in this epoch, or stopped leading it.
@@ -56,9 +56,9 @@ pub enum Fact {
     /// One attempt of the host to write a batch ended.
     Produced(PartitionIndex, Attempt),
     /// A workload's records were acknowledged, starting at this offset.
-    Acked(PartitionIndex, Records, Offset),
+    Acked(PartitionIndex, RecordRange, Offset),
     /// A producer gave up on a workload's records with this error.
-    Failed(Option<PartitionIndex>, Box<(Records, String)>),
+    Failed(Option<PartitionIndex>, Box<(RecordRange, String)>),
     /// A pipeline's outputs for these inputs were acknowledged, starting at the second partition and offset.
     Copied(PartitionIndex, Offsets, PartitionIndex, Offset),
     /// The host read these offsets.
@@ -72,18 +72,18 @@ pub enum Fact {
     /// A transactional id changed at its coordinator.
     Transaction(Box<Transaction>),
     /// A known fault of Kafka struck. The note's kind is the fault's name.
-    KafkaFault(Option<PartitionIndex>, Box<Note>),
+    KafkaFault(Option<PartitionIndex>, Box<TextFact>),
     /// The host throttled the client with this `client.id` for exceeding a quota.
-    Throttled(String, Box<Note>),
+    Throttled(String, Box<TextFact>),
     /// Any other trace event.
-    Traced(Option<PartitionIndex>, Box<Note>),
+    Traced(Option<PartitionIndex>, Box<TextFact>),
     /// A checker found a violation. These events have the order of the run record's violations.
-    Violated(Option<PartitionIndex>, Option<Offset>, Box<Note>),
+    Violated(Option<PartitionIndex>, Option<Offset>, Box<TextFact>),
 }
 
 /// The state of a host's process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Process {
+pub enum ProcessState {
     /// It has started.
     Started,
     /// It was killed.
@@ -236,7 +236,7 @@ pub struct Attempt {
 
 /// Consecutive records of one of the scenario's producers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Records {
+pub struct RecordRange {
     /// The producer's number.
     pub producer: u32,
     /// The first record's number.
@@ -288,7 +288,7 @@ pub struct Transaction {
 
 /// A fact that is only kept as text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Note {
+pub struct TextFact {
     /// Its kind, such as `isr-shrunk`.
     pub kind: String,
     /// The details.
@@ -339,10 +339,10 @@ impl Fact {
     }
 }
 
-impl Process {
+impl ProcessState {
     /// Returns true if the process no longer exists.
     pub fn is_down(&self) -> bool {
-        !matches!(self, Process::Started | Process::Paused | Process::Resumed)
+        !matches!(self, ProcessState::Started | ProcessState::Paused | ProcessState::Resumed)
     }
 }
 
@@ -367,7 +367,7 @@ impl Offsets {
     }
 }
 
-impl Records {
+impl RecordRange {
     /// The position of a record among these, if it is one of them.
     pub(crate) fn position(self, id: RecordId) -> Option<i64> {
         let position = id.sequence.checked_sub(self.first)?;

@@ -10,7 +10,7 @@ use trial_reports::Frame;
 
 use crate::describe::{api, printable};
 use crate::state::until;
-use crate::{Fact, HostIndex, PartitionIndex, Process, LookupError, Recording, Roster, State};
+use crate::{Fact, HostIndex, LookupError, PartitionIndex, ProcessState, Recording, Roster, State};
 
 /// The most rows per table, unless the reader asks for all.
 const ROWS_MAX: usize = 24;
@@ -128,10 +128,10 @@ impl View<'_> {
     fn hosts(&self) -> Table {
         let mut rows = self.state.processes.iter().map(|(host, (since, process))| {
             let state = match process {
-                Process::Started | Process::Resumed => "running",
-                Process::Paused => "paused",
-                Process::PoweredOff => "off",
-                Process::Killed | Process::ShutDown | Process::Failed(_) => "down",
+                ProcessState::Started | ProcessState::Resumed => "running",
+                ProcessState::Paused => "paused",
+                ProcessState::PoweredOff => "off",
+                ProcessState::Killed | ProcessState::ShutDown | ProcessState::Failed(_) => "down",
             };
             let notes = [
                 self.state.controllers.get(host).map(|epoch| format!("controller in epoch {epoch}")),

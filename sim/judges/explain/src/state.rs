@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use trial_node::{LeaderEpoch, Offset, Time};
 
 use crate::{
-    Assignment, Event, Fact, Group, HostIndex, Log, Ownership, PartitionIndex, Process, Recording, Roster,
-    SentRequest, Transaction,
+    Assignment, Event, Fact, Group, HostIndex, Log, Ownership, PartitionIndex, ProcessState, Recording,
+    Roster, SentRequest, Transaction,
 };
 
 /// The number of milestones that a state remembers.
@@ -19,7 +19,7 @@ const CHAPTER_EVENTS_MIN: usize = 16_384;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
     pub(crate) faults: BTreeSet<usize>,
-    pub(crate) processes: BTreeMap<HostIndex, (Time, Process)>,
+    pub(crate) processes: BTreeMap<HostIndex, (Time, ProcessState)>,
     /// The hosts that believe they lead the quorum.
     pub(crate) controllers: BTreeMap<HostIndex, LeaderEpoch>,
     pub(crate) fenced: BTreeSet<HostIndex>,

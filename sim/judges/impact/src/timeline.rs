@@ -1,7 +1,7 @@
 //! Builds the report's timeline, with one lane per host.
 
 use trial_node::{Time, TraceEvent};
-use trial_reports::{FaultSpan, HostState, Lane, StateSpan, Timeline, TimelineEvent};
+use trial_reports::{FaultSpan, Lane, LaneState, StateSpan, Timeline, TimelineEvent};
 use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
 
 /// The maximum number of trace events kept. Later events are only counted.
@@ -26,7 +26,7 @@ pub(crate) struct ReplicaCounts {
 struct LaneBuilder {
     lane: Lane,
     since: Time,
-    state: HostState,
+    state: LaneState,
     controller_since: Option<Time>,
 }
 
@@ -39,7 +39,7 @@ impl TimelineBuilder {
             LaneBuilder {
                 lane: Lane { host: row.name.clone(), broker, ..Lane::default() },
                 since: Time::ZERO,
-                state: HostState::Down,
+                state: LaneState::Down,
                 controller_since: None,
             }
         });
@@ -49,15 +49,15 @@ impl TimelineBuilder {
     /// Records that a process started, stopped or was paused.
     pub fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
         let state = match event {
-            Lifecycle::Started | Lifecycle::Resumed => HostState::Up,
-            Lifecycle::Paused => HostState::Paused,
+            Lifecycle::Started | Lifecycle::Resumed => LaneState::Up,
+            Lifecycle::Paused => LaneState::Paused,
             Lifecycle::Killed | Lifecycle::PoweredOff | Lifecycle::Halted(_) | Lifecycle::OpenFailed(_) => {
-                HostState::Down
+                LaneState::Down
             }
         };
         let Some(lane) = self.lanes.get_mut(host.0 as usize) else { return };
         lane.enter(at, state);
-        if state == HostState::Down {
+        if state == LaneState::Down {
             lane.controls(at, false);
         }
     }
@@ -117,7 +117,7 @@ impl TimelineBuilder {
     /// Ends every lane at `at`.
     pub fn finish(mut self, at: Time, faults: Vec<FaultSpan>) -> Timeline {
         for lane in &mut self.lanes {
-            lane.enter(at, HostState::Down);
+            lane.enter(at, LaneState::Down);
             lane.controls(at, false);
         }
         if self.dropped > 0 {
@@ -135,7 +135,7 @@ impl TimelineBuilder {
 }
 
 impl LaneBuilder {
-    fn enter(&mut self, at: Time, state: HostState) {
+    fn enter(&mut self, at: Time, state: LaneState) {
         if at > self.since {
             self.lane.states.push(StateSpan { from_ns: self.since.0, to_ns: at.0, state: self.state });
         }

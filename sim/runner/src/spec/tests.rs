@@ -1,7 +1,7 @@
 use std::ffi::OsString;
 
 use trial_node::Span;
-use trial_scenarios::GroupProtocol;
+use trial_scenarios::ProtocolChoice;
 use trial_scenarios::secret::Mask;
 
 use super::*;
@@ -36,7 +36,7 @@ fn with_everything() -> RunSpec {
     RunSpec {
         changes,
         alerts,
-        variant: Variant { group_protocol: Some(GroupProtocol::Mixed), transaction_version: Some(1) },
+        variant: Variant { group_protocol: Some(ProtocolChoice::Mixed), transaction_version: Some(1) },
         engine: EngineKind::Turmoil,
         wire: Wire::Bytes,
         legacy: true,

@@ -1,6 +1,6 @@
 //! Two clusters in one world. They have the same node ids, topics and client numbers.
 
-use trial_reports::{HostState, RunRecord, Verdict};
+use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::{Run, RunError, RunOptions};
 use trial_scenarios::{ReadOptions, Scenario};
 
@@ -59,7 +59,7 @@ fn a_role_names_a_host_of_the_faults_own_cluster() {
     let [east, west] = run(cluster("east", 10, "all", ""), cluster("west", 10, "all", kill));
     assert_eq!((east.verdict, west.verdict), (Verdict::Pass, Verdict::Pass));
 
-    let was_down = |lane: &&trial_reports::Lane| lane.states.iter().any(|span| span.state == HostState::Down);
+    let was_down = |lane: &&trial_reports::Lane| lane.states.iter().any(|span| span.state == LaneState::Down);
     let down = Vec::from_iter(west.timeline.lanes.iter().filter(was_down).map(|lane| lane.host.as_str()));
     assert_eq!(down, ["west-broker-1"]);
     assert!(east.outages.is_empty(), "{:?}", east.outages);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Now, Time};
 use trial_query::Instance;
 
-use crate::Error;
+use crate::PromptError;
 use crate::console::Console;
 
 /// A cluster with the session's node attached. A method fails if the cluster or its engine does.
@@ -20,10 +20,10 @@ pub trait Backend {
     fn console_mut(&mut self) -> &mut Console;
 
     /// Runs until the node has taken a step, or until `until`.
-    fn step(&mut self, until: Time) -> Result<(), Error>;
+    fn step(&mut self, until: Time) -> Result<(), PromptError>;
 
-    /// Fails with [`Error::OutOfMemory`] once the memory budget is spent.
-    fn check_memory(&self) -> Result<(), Error>;
+    /// Fails with [`PromptError::OutOfMemory`] once the memory budget is spent.
+    fn check_memory(&self) -> Result<(), PromptError>;
 
     /// Returns true if time passes only in [`Backend::step`].
     fn is_simulated(&self) -> bool {
@@ -41,29 +41,36 @@ pub trait Backend {
     }
 
     /// Fails if the cluster lacks a service or an ACL that a statement needs. Clients would only stall.
-    fn check(&mut self, _uses: &Uses) -> Result<(), Error> {
+    fn check(&mut self, _uses: &Uses) -> Result<(), PromptError> {
         Ok(())
     }
 
     /// Creates a topic with the cluster's defaults for the settings that it refuses, and returns a note on
     /// each. Returns `None` if the cluster has no such policy.
-    fn create_as_allowed(&mut self, _topic: &trial_sql::NewTopic) -> Result<Option<Vec<String>>, Error> {
+    fn create_as_allowed(
+        &mut self,
+        _topic: &trial_sql::StatementTopic,
+    ) -> Result<Option<Vec<String>>, PromptError> {
         Ok(None)
     }
 
     /// Creates a query's internal topics in the same way, and marks them and its group for [`Backend::clean_up`].
     /// Without such a policy the query's instance creates them.
-    fn prepare_application(&mut self, _group: &str, _topics: &[InternalTopic]) -> Result<Vec<String>, Error> {
+    fn prepare_application(
+        &mut self,
+        _group: &str,
+        _topics: &[InternalTopic],
+    ) -> Result<Vec<String>, PromptError> {
         Ok(Vec::new())
     }
 
     /// Deletes whatever is left of the session's groups and internal topics.
-    fn clean_up(&mut self) -> Result<(), Error> {
+    fn clean_up(&mut self) -> Result<(), PromptError> {
         Ok(())
     }
 
     /// Deletes groups that would outlive the session.
-    fn delete_groups(&mut self, _groups: &[String]) -> Result<(), Error> {
+    fn delete_groups(&mut self, _groups: &[String]) -> Result<(), PromptError> {
         Ok(())
     }
 }

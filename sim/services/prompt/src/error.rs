@@ -10,7 +10,7 @@ use crate::link::PATIENCE;
 /// The failure of a statement or of a session's start. A session can continue with the next statement.
 #[derive(Debug, thiserror::Error)]
 #[allow(missing_docs, reason = "the messages describe the variants and their fields")]
-pub enum Error {
+pub enum PromptError {
     #[error(transparent)]
     Sql(#[from] SqlError),
     #[error(transparent)]
@@ -24,7 +24,7 @@ pub enum Error {
     #[error("left behind on the cluster: {}", left.join("\n  "))]
     LeftBehind { left: Vec<String> },
     #[error("{context}: {error}")]
-    At { context: String, error: Box<Error> },
+    At { context: String, error: Box<PromptError> },
     #[error("cannot {action}: {why}")]
     Refused { action: String, why: String },
     #[error(
@@ -47,30 +47,30 @@ pub enum Error {
     Interrupted,
 }
 
-impl Error {
+impl PromptError {
     /// Wraps a failure of a [`Backend`](crate::Backend).
-    pub fn backend(error: impl std::error::Error + Send + Sync + 'static) -> Error {
-        Error::Backend(Box::new(error))
+    pub fn backend(error: impl std::error::Error + Send + Sync + 'static) -> PromptError {
+        PromptError::Backend(Box::new(error))
     }
 
     /// Returns the error without its place in the script.
-    pub fn cause(&self) -> &Error {
-        if let Error::At { error, .. } = self { error.cause() } else { self }
+    pub fn cause(&self) -> &PromptError {
+        if let PromptError::At { error, .. } = self { error.cause() } else { self }
     }
 
     pub(crate) fn is_out_of_memory(&self) -> bool {
-        matches!(self.cause(), Error::OutOfMemory(_))
+        matches!(self.cause(), PromptError::OutOfMemory(_))
     }
 
-    pub(crate) fn at(self, context: String) -> Error {
-        Error::At { context, error: Box::new(self) }
+    pub(crate) fn at(self, context: String) -> PromptError {
+        PromptError::At { context, error: Box::new(self) }
     }
 
-    pub(crate) fn refused(action: &str, code: ErrorCode, message: Option<&str>) -> Error {
+    pub(crate) fn refused(action: &str, code: ErrorCode, message: Option<&str>) -> PromptError {
         let name = trial_client::errors::name(code);
         let why = message
             .filter(|text| !text.is_empty())
             .map_or(name.to_owned(), |text| format!("{text} ({name})"));
-        Error::Refused { action: action.to_owned(), why }
+        PromptError::Refused { action: action.to_owned(), why }
     }
 }

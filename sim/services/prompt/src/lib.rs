@@ -14,6 +14,6 @@ mod session;
 
 pub use backend::{Backend, InternalTopic, Uses};
 pub use console::{Access, CLIENT_ID, Console};
-pub use error::Error;
-pub use output::{Format, Terminal};
-pub use session::{Flow, Options, SqlSession, is_complete};
+pub use error::PromptError;
+pub use output::{OutputFormat, Terminal};
+pub use session::{AfterScript, PromptOptions, SqlSession, is_complete};

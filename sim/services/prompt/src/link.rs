@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
 
 use crate::Backend;
-use crate::Error;
+use crate::PromptError;
 use crate::console::Console;
 
 /// The time without progress after which a statement fails.
@@ -46,20 +46,20 @@ impl Link {
     }
 
     /// Fails if the user or the memory budget ends the statement.
-    pub fn check_interrupt(&self) -> Result<(), Error> {
+    pub fn check_interrupt(&self) -> Result<(), PromptError> {
         if !self.is_closing {
             self.cluster.check_memory()?;
         }
-        if self.interrupt.swap(false, Ordering::Relaxed) { Err(Error::Interrupted) } else { Ok(()) }
+        if self.interrupt.swap(false, Ordering::Relaxed) { Err(PromptError::Interrupted) } else { Ok(()) }
     }
 
     /// Runs for a moment, at most until `until`.
-    pub fn step(&mut self, until: Time) -> Result<(), Error> {
+    pub fn step(&mut self, until: Time) -> Result<(), PromptError> {
         self.check_interrupt()?;
         self.cluster.step(until.min(self.now() + TICK))
     }
 
-    pub fn run_until(&mut self, until: Time) -> Result<(), Error> {
+    pub fn run_until(&mut self, until: Time) -> Result<(), PromptError> {
         while self.now() < until {
             self.step(until)?;
         }
@@ -71,7 +71,7 @@ impl Link {
         &mut self,
         action: &str,
         mut ready: impl FnMut(&dyn Backend) -> Option<T>,
-    ) -> Result<T, Error> {
+    ) -> Result<T, PromptError> {
         let deadline = self.now() + PATIENCE;
         while self.now() < deadline {
             match ready(&*self.cluster) {
@@ -79,17 +79,17 @@ impl Link {
                 None => self.step(deadline)?,
             }
         }
-        Err(Error::Stuck { action: action.to_owned() })
+        Err(PromptError::Stuck { action: action.to_owned() })
     }
 
-    pub fn list_topics(&mut self) -> Result<(), Error> {
+    pub fn list_topics(&mut self) -> Result<(), PromptError> {
         let answers = self.call("list the topics", vec![AdminCall::ListTopics(None)], PATIENCE)?;
         self.topics = answers.iter().flat_map(partition_counts).collect();
         Ok(())
     }
 
     /// Creates a topic, and returns a note on each setting that was left to the cluster.
-    pub fn create_topic(&mut self, topic: trial_sql::NewTopic) -> Result<Vec<String>, Error> {
+    pub fn create_topic(&mut self, topic: trial_sql::StatementTopic) -> Result<Vec<String>, PromptError> {
         let created = self.cluster.create_as_allowed(&topic);
         self.check_interrupt()?;
         if let Some(notes) = created? {
@@ -113,14 +113,14 @@ impl Link {
         &mut self,
         group: &str,
         topics: &[crate::InternalTopic],
-    ) -> Result<Vec<String>, Error> {
+    ) -> Result<Vec<String>, PromptError> {
         let notes = self.cluster.prepare_application(group, topics);
         self.check_interrupt()?;
         notes
     }
 
     /// Deletes those of the topics that exist.
-    pub fn delete_topics(&mut self, mut names: Vec<String>) -> Result<(), Error> {
+    pub fn delete_topics(&mut self, mut names: Vec<String>) -> Result<(), PromptError> {
         self.list_topics()?;
         names.retain(|name| self.topics.contains_key(name));
         if names.is_empty() {
@@ -136,7 +136,7 @@ impl Link {
     pub fn end_offsets(
         &mut self,
         topics: &[(String, u32)],
-    ) -> Result<BTreeMap<TopicPartition, Offset>, Error> {
+    ) -> Result<BTreeMap<TopicPartition, Offset>, PromptError> {
         let partitions = topics.iter().flat_map(|(topic, count)| {
             (0..count.cast_signed()).map(|partition| TopicPartition::new(topic.clone(), partition))
         });
@@ -151,18 +151,18 @@ impl Link {
         Ok(ends.collect())
     }
 
-    pub fn insert(&mut self, insert: Insert) -> Result<(), Error> {
+    pub fn insert(&mut self, insert: Insert) -> Result<(), PromptError> {
         let action = format!("write to `{}`", insert.topic);
         self.work().writer.send(insert);
         self.wait(&action, |cluster| cluster.console().writer.outcome)
-            .and_then(|outcome| outcome.map_err(|code| Error::refused(&action, code, None)))
+            .and_then(|outcome| outcome.map_err(|code| PromptError::refused(&action, code, None)))
             .inspect_err(|_| self.work().writer.reset())?;
         // The next row gets a later timestamp, so queries see rows in the order in which they were typed.
         self.run_until(self.now() + Span::from_millis(1))
     }
 
     /// Waits until every broker's topics satisfy `is_current`, since the next statement may ask any of them.
-    fn propagate(&mut self, is_current: impl Fn(&BTreeMap<String, u32>) -> bool) -> Result<(), Error> {
+    fn propagate(&mut self, is_current: impl Fn(&BTreeMap<String, u32>) -> bool) -> Result<(), PromptError> {
         let deadline = self.now() + PROPAGATION_MAX;
         loop {
             let brokers = self.cluster.console().admin.metadata().nodes().keys();
@@ -171,14 +171,19 @@ impl Link {
                 Ok(answers) if !answers.iter().all(|answer| is_current(&partition_counts(answer))) => {
                     self.run_until(self.now() + TICK)?;
                 }
-                Ok(_) | Err(Error::Stuck { .. }) => return self.list_topics(),
+                Ok(_) | Err(PromptError::Stuck { .. }) => return self.list_topics(),
                 Err(error) => return Err(error),
             }
         }
     }
 
     /// Makes the calls at once, and returns their responses in the same order.
-    fn call(&mut self, action: &str, calls: Vec<AdminCall>, limit: Span) -> Result<Vec<ResponseKind>, Error> {
+    fn call(
+        &mut self,
+        action: &str,
+        calls: Vec<AdminCall>,
+        limit: Span,
+    ) -> Result<Vec<ResponseKind>, PromptError> {
         let now = self.cluster.now();
         let console = self.work();
         console.answers.clear();
@@ -190,10 +195,13 @@ impl Link {
                     Some(Ok(response)) => return refusal(action, &response).map_or(Ok(response), Err),
                     None if self.now() < deadline => self.step(deadline)?,
                     None | Some(Err(CallError::TimedOut)) => {
-                        return Err(Error::Stuck { action: action.to_owned() });
+                        return Err(PromptError::Stuck { action: action.to_owned() });
                     }
                     Some(Err(error)) => {
-                        return Err(Error::Refused { action: action.to_owned(), why: error.to_string() });
+                        return Err(PromptError::Refused {
+                            action: action.to_owned(),
+                            why: error.to_string(),
+                        });
                     }
                 }
             }
@@ -215,8 +223,9 @@ fn partition_counts(response: &ResponseKind) -> BTreeMap<String, u32> {
         .collect()
 }
 
-fn refusal(action: &str, response: &ResponseKind) -> Option<Error> {
-    let refused = |code, message| Some(Error::refused(action, ErrorCode::try_from_code(code)?, message));
+fn refusal(action: &str, response: &ResponseKind) -> Option<PromptError> {
+    let refused =
+        |code, message| Some(PromptError::refused(action, ErrorCode::try_from_code(code)?, message));
     match response {
         ResponseKind::CreateTopics(r) => {
             r.topics.iter().find_map(|t| refused(t.error_code, t.error_message.as_deref()))

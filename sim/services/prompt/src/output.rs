@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_reports::layout::column_widths;
 use trial_reports::words::spreadsheet_text;
 use trial_sql::Listing;
-use trial_streams::{Column, Type, Value};
+use trial_streams::{RowColumn, Type, Value};
 use trial_text::format::counted;
 
 /// The most rows that a table holds back to find the widths of its columns.
@@ -25,7 +25,7 @@ pub trait Terminal {
 
 /// The layout of results.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Format {
+pub enum OutputFormat {
     /// Aligned columns.
     #[default]
     Table,
@@ -37,9 +37,9 @@ pub enum Format {
 
 /// Prints one result at a time: [`begin`](Self::begin), its rows, [`end`](Self::end).
 pub(crate) struct ResultWriter {
-    format: Format,
+    format: OutputFormat,
     terminal: Box<dyn Terminal>,
-    columns: Vec<Column>,
+    columns: Vec<RowColumn>,
     /// The rows of a table that are not printed yet.
     held: Vec<Vec<String>>,
     /// Empty until the table's header is printed.
@@ -49,13 +49,13 @@ pub(crate) struct ResultWriter {
 }
 
 impl ResultWriter {
-    pub fn new(format: Format, terminal: Box<dyn Terminal>) -> ResultWriter {
+    pub fn new(format: OutputFormat, terminal: Box<dyn Terminal>) -> ResultWriter {
         ResultWriter { format, terminal, columns: Vec::new(), held: Vec::new(), widths: Vec::new(), rows: 0 }
     }
 
     /// Prints prose, apart from the results if a program reads them.
     pub fn say(&mut self, text: &str) {
-        if self.format == Format::Table { self.terminal.print(text) } else { self.terminal.note(text) }
+        if self.format == OutputFormat::Table { self.terminal.print(text) } else { self.terminal.note(text) }
     }
 
     pub fn warn(&mut self, text: &str) {
@@ -70,22 +70,22 @@ impl ResultWriter {
     }
 
     pub fn listing(&mut self, Listing { header, rows }: Listing) {
-        self.begin(header.into_iter().map(|name| Column::new(name, Type::String)).collect());
+        self.begin(header.into_iter().map(|name| RowColumn::new(name, Type::String)).collect());
         for row in rows {
             self.row(&Vec::from_iter(row.into_iter().map(Value::from)));
         }
         self.end();
     }
 
-    pub fn begin(&mut self, mut columns: Vec<Column>) {
-        if self.format == Format::Json {
+    pub fn begin(&mut self, mut columns: Vec<RowColumn>) {
+        if self.format == OutputFormat::Json {
             rename_repeated(&mut columns);
         }
         self.columns = columns;
         self.widths.clear();
         self.rows = 0;
 
-        if self.format == Format::Csv {
+        if self.format == OutputFormat::Csv {
             let names =
                 self.columns.iter().map(|column| csv_cell(&column.name.as_str().into(), &Type::String));
             self.terminal.print(&Vec::from_iter(names).join(","));
@@ -98,9 +98,9 @@ impl ResultWriter {
             values.iter().zip(&self.columns).map(|(value, column)| cell(value, &column.ty)).collect()
         };
         match self.format {
-            Format::Table => self.held.push(cells(|value, ty| one_line(&value.to_text(ty)))),
-            Format::Csv => self.terminal.print(&cells(csv_cell).join(",")),
-            Format::Json => {
+            OutputFormat::Table => self.held.push(cells(|value, ty| one_line(&value.to_text(ty)))),
+            OutputFormat::Csv => self.terminal.print(&cells(csv_cell).join(",")),
+            OutputFormat::Json => {
                 let ty = Type::Struct(self.columns.as_slice().into());
                 self.terminal.print(&Value::row(values.iter().cloned()).to_json(&ty));
             }
@@ -112,7 +112,7 @@ impl ResultWriter {
 
     /// Prints the deletion of a table's row.
     pub fn tombstone(&mut self, key: &str) {
-        if self.format == Format::Json {
+        if self.format == OutputFormat::Json {
             self.rows += 1;
             return self
                 .terminal
@@ -140,7 +140,7 @@ impl ResultWriter {
     /// Ends a result, with `remarks` after the number of its rows.
     pub fn end_with(&mut self, remarks: &str) {
         let footer = format!("({}{remarks})", counted(self.rows, "row"));
-        if self.format == Format::Table {
+        if self.format == OutputFormat::Table {
             self.header();
             self.flush();
             self.terminal.print(&(footer + "\n"));
@@ -166,7 +166,7 @@ impl ResultWriter {
 }
 
 /// Numbers the later columns of one name, since readers of JSON keep only one member per name.
-fn rename_repeated(columns: &mut [Column]) {
+fn rename_repeated(columns: &mut [RowColumn]) {
     let mut taken = BTreeSet::from_iter(columns.iter().map(|column| column.name.clone()));
     let mut seen = BTreeSet::new();
     for column in columns.iter_mut().filter(|column| !seen.insert(column.name.clone())) {

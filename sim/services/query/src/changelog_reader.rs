@@ -10,7 +10,7 @@ use trial_streams::TopicId;
 use trial_wire::ErrorCode;
 
 use crate::TaskId;
-use crate::inputs::{Arena, LogRecord};
+use crate::inputs::{Arena, PartitionRecord};
 use crate::task::LocalTask;
 
 #[derive(Clone, Debug)]
@@ -27,13 +27,13 @@ pub(crate) struct ChangelogReader {
 struct GlobalPartition {
     topic: TopicId,
     partition: i32,
-    latest: BTreeMap<Option<Bytes>, LogRecord>,
+    latest: BTreeMap<Option<Bytes>, PartitionRecord>,
     /// The partition has been read to its end at least once.
     loaded: bool,
 }
 
 /// A record of a global table, with its topic and partition.
-pub(crate) type GlobalRecord = (TopicId, i32, LogRecord);
+pub(crate) type GlobalRecord = (TopicId, i32, PartitionRecord);
 
 /// The results of a read that the instance must act on.
 #[derive(Default)]

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{
-    Delivery, Producer, ProducerRecord, SendError, TransactionState, partition_for_key,
+    DeliveryReport, Producer, ProducerRecord, ProducerTransactionState, SendError, partition_for_key,
 };
 use trial_node::{Io, Now};
 use trial_streams::{Emitted, Plan, Route, TopicId, TopicKind};
@@ -41,7 +41,7 @@ impl Collector {
 
     /// Returns true if tasks may process records.
     pub fn has_room(&self) -> bool {
-        use TransactionState::{InTransaction, Ready};
+        use ProducerTransactionState::{InTransaction, Ready};
         self.waiting.is_empty()
             && matches!(self.producer.transaction_state(), None | Some(Ready | InTransaction))
     }
@@ -51,7 +51,7 @@ impl Collector {
     }
 
     pub fn begin_if_needed(&mut self) {
-        if self.producer.transaction_state() == Some(TransactionState::Ready) {
+        if self.producer.transaction_state() == Some(ProducerTransactionState::Ready) {
             self.producer.begin_transaction();
         }
     }
@@ -111,7 +111,7 @@ impl Collector {
         plan: &Plan,
         tasks: &mut BTreeMap<TaskId, LocalTask>,
     ) -> Result<(), WriteError> {
-        for Delivery { topic, partition, tokens, outcome, .. } in self.producer.deliveries() {
+        for DeliveryReport { topic, partition, tokens, outcome, .. } in self.producer.deliveries() {
             let topic = TopicId(topic.0);
             let base = outcome.map_err(|failure| WriteError { error: failure.error, topic: Some(topic) })?;
             if let TopicKind::Changelog(store) = plan.topic(topic).kind
@@ -127,8 +127,10 @@ impl Collector {
 
     fn failure(&self) -> Option<ErrorCode> {
         match self.producer.transaction_state()? {
-            TransactionState::AbortableError(error) | TransactionState::FatalError(error) => Some(error),
-            TransactionState::Uninitialized => Some(ErrorCode::TransactionalIdAuthorizationFailed),
+            ProducerTransactionState::AbortableError(error) | ProducerTransactionState::FatalError(error) => {
+                Some(error)
+            }
+            ProducerTransactionState::Uninitialized => Some(ErrorCode::TransactionalIdAuthorizationFailed),
             _ => None,
         }
     }

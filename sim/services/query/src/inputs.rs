@@ -10,7 +10,7 @@ use trial_wire::RecordRef;
 
 /// A record of a partition.
 #[derive(Clone, Debug)]
-pub struct LogRecord {
+pub struct PartitionRecord {
     /// Its offset.
     pub offset: Offset,
     /// Its timestamp, in milliseconds since the Unix epoch.
@@ -21,7 +21,7 @@ pub struct LogRecord {
     pub value: Option<Bytes>,
 }
 
-impl LogRecord {
+impl PartitionRecord {
     pub(crate) fn source(&self, topic: TopicId, partition: i32) -> SourceRecord<'_> {
         SourceRecord {
             topic,
@@ -49,10 +49,10 @@ impl Arena {
         Some(self.0.split().freeze())
     }
 
-    pub fn record(&mut self, record: &RecordRef<'_>) -> LogRecord {
+    pub fn record(&mut self, record: &RecordRef<'_>) -> PartitionRecord {
         let key = self.copy(record.key);
         let value = self.copy(record.value);
-        LogRecord { offset: Offset(record.offset), timestamp: record.timestamp, key, value }
+        PartitionRecord { offset: Offset(record.offset), timestamp: record.timestamp, key, value }
     }
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct InputQueue {
     /// The partition's index in the consumer.
     pub index: usize,
     /// The records, each with its event time.
-    pub records: VecDeque<(i64, LogRecord)>,
+    pub records: VecDeque<(i64, PartitionRecord)>,
     /// The end of the log at the task's start, for use until a fetch reports one.
     pub listed_end: Option<Offset>,
     /// The end of the wait for producers, once the queue has run dry.
@@ -119,7 +119,7 @@ pub(crate) fn next_record(
     now: Time,
     consumer: &Consumer,
     max_idle: Option<Span>,
-) -> Option<(TopicId, LogRecord)> {
+) -> Option<(TopicId, PartitionRecord)> {
     let mut held_up = false;
     for input in inputs.iter_mut() {
         held_up |= max_idle.is_some_and(|max_idle| input.holds_up(now, consumer, max_idle));

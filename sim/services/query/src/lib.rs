@@ -35,4 +35,4 @@ pub use report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, Topolo
 pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs};
 pub use settings::Settings;
 pub use task::TaskId;
-pub use view::{InstanceView, Role, State, StoreView, TaskView};
+pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};

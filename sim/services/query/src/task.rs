@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{Offset, Time};
 use trial_streams::{Plan, StoreId, Task, TopicId};
 
-use crate::Role;
+use crate::TaskRole;
 use crate::inputs::InputQueue;
 use crate::journal::TenureId;
 
@@ -88,11 +88,11 @@ impl LocalTask {
         LocalTask { id, task, cache_bytes, changelogs: changelogs.collect(), tenure: None }
     }
 
-    pub fn role(&self) -> Role {
+    pub fn role(&self) -> TaskRole {
         match &self.tenure {
-            None => Role::Standby,
-            Some(Tenure { stage: TaskStage::Running, .. }) => Role::Active,
-            Some(_) => Role::Restoring,
+            None => TaskRole::Standby,
+            Some(Tenure { stage: TaskStage::Running, .. }) => TaskRole::Active,
+            Some(_) => TaskRole::Restoring,
         }
     }
 

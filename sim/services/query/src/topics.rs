@@ -4,7 +4,7 @@ use trial_client::admin::{Admin, AdminCall, NewTopic};
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{Now, Span, Time, TopicPartition};
-use trial_streams::{PartitionCounts, PartitionError, Plan, Topic, TopicId, TopicKind};
+use trial_streams::{PartitionCounts, PartitionError, Plan, PlanTopic, TopicId, TopicKind};
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
 use trial_workloads::topic_name;
 
@@ -98,7 +98,7 @@ fn missing_topics(
     existing: &dyn Fn(&str) -> Option<u32>,
 ) -> Result<Vec<NewTopic>, String> {
     let mut missing = Vec::new();
-    for (Topic { name, kind, configs, .. }, &needed) in plan.topics().iter().zip(&counts.topics) {
+    for (PlanTopic { name, kind, configs, .. }, &needed) in plan.topics().iter().zip(&counts.topics) {
         match existing(name) {
             Some(found) if found != needed && *kind != TopicKind::External => {
                 return Err(format!(

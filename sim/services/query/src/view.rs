@@ -13,7 +13,7 @@ pub struct InstanceView {
     /// The name of its process.
     pub name: String,
     /// Its state.
-    pub state: State,
+    pub state: InstanceState,
     /// True if it has processed records since its last commit.
     pub uncommitted: bool,
     /// Its active and standby tasks.
@@ -26,7 +26,7 @@ pub struct InstanceView {
 
 /// The state of an instance.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum State {
+pub enum InstanceState {
     /// It is looking up and creating topics.
     Starting,
     /// It is joining or leaving its group, or restoring.
@@ -41,7 +41,7 @@ pub enum State {
 
 /// A task's role on an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
+pub enum TaskRole {
     /// It processes records.
     Active,
     /// It will be active once its stores are complete.
@@ -56,7 +56,7 @@ pub struct TaskView {
     /// The task.
     pub id: TaskId,
     /// Its role.
-    pub role: Role,
+    pub role: TaskRole,
     /// The next offset to process in each input, or a standby's in each changelog.
     pub inputs: Vec<AssignedPartition>,
     /// Its stores.

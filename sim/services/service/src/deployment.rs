@@ -44,7 +44,7 @@ pub struct Inventory {
     /// Its hosts. Faults can name them, and the nemesis attacks them as it does clients.
     pub hosts: Vec<ServiceHost>,
     /// Topics for the operator to create, each with the span of the entry that asks for it.
-    pub topics: Vec<Spanned<NewTopic>>,
+    pub topics: Vec<Spanned<ScenarioTopic>>,
     /// The topics that it creates itself, with their numbers of partitions.
     pub internal_topics: Vec<(String, u32)>,
     /// Its consumer groups.
@@ -70,7 +70,7 @@ pub struct ServiceHost {
 
 /// A topic that exists before the load starts.
 #[derive(Clone, Debug)]
-pub struct NewTopic {
+pub struct ScenarioTopic {
     /// Its name.
     pub name: String,
     /// The number of partitions.

@@ -19,7 +19,7 @@ pub use toml::Spanned;
 use trial_node::PropertyInfo;
 use trial_reports::{ResultSet, ServiceRecord};
 
-pub use deployment::{Deployment, Inventory, NewTopic, ServiceHost};
+pub use deployment::{Deployment, Inventory, ScenarioTopic, ServiceHost};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
 pub use watcher::{Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
 
-use crate::NewTopic;
+use crate::ScenarioTopic;
 
 /// The rest of the scenario in which a service is deployed.
 pub trait ScenarioView {
@@ -32,7 +32,7 @@ pub trait ScenarioView {
     fn broker_limit(&self, name: &str) -> u64;
 
     /// The topics of the file and of the services that are deployed so far.
-    fn topics(&self) -> Vec<NewTopic>;
+    fn topics(&self) -> Vec<ScenarioTopic>;
     /// Returns a message for each invalid topic config, by name.
     fn wrong_topic_configs(&self, configs: &BTreeMap<String, Value>) -> BTreeMap<String, String>;
 

@@ -13,7 +13,7 @@ use std::{env, fs, io};
 use serde_json::Value as Tree;
 use trial_sql::{Catalog, PushQuery, Source, SourceKind, Statement};
 use trial_streams::format::json;
-use trial_streams::{Codec, Column, Driver, Format, TopicKind, Type, Value, Window, WindowKind};
+use trial_streams::{Codec, Format, RowColumn, TopicKind, TopologyDriver, Type, Value, Window, WindowKind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Outcome {
@@ -127,7 +127,7 @@ struct Message {
 }
 
 impl Message {
-    fn pipe_into(&self, driver: &mut Driver) {
+    fn pipe_into(&self, driver: &mut TopologyDriver) {
         // ksqlDB also skips the records that it cannot read.
         driver.pipe(&self.topic, self.key.as_deref(), self.value.as_deref(), self.timestamp).ok();
     }
@@ -235,7 +235,7 @@ fn compare_rows(response: Json, mut found: Vec<Tree>) -> Result<(), String> {
 /// Computes the rows of a push or pull query.
 fn answer(statement: &Statement, catalog: &Catalog, log: &[Message]) -> Option<Vec<Tree>> {
     let replay = |plan| {
-        let mut driver = Driver::new(plan);
+        let mut driver = TopologyDriver::new(plan);
         log.iter().for_each(|message| message.pipe_into(&mut driver));
         driver
     };
@@ -261,7 +261,7 @@ fn answer(statement: &Statement, catalog: &Catalog, log: &[Message]) -> Option<V
         }
         _ => return None,
     };
-    let cell = |(value, column): (&Value, &Column)| {
+    let cell = |(value, column): (&Value, &RowColumn)| {
         serde_json::from_str::<Tree>(&value.to_json(&column.ty)).unwrap_or_default()
     };
     let to_tree = |row: &Value| {
@@ -273,7 +273,7 @@ fn answer(statement: &Statement, catalog: &Catalog, log: &[Message]) -> Option<V
 /// Passes each input through all queries, and returns the records of all topics in order.
 fn run(catalog: &Catalog, inputs: Vec<Message>) -> Vec<Message> {
     let mut drivers: Vec<_> =
-        catalog.queries().map(|query| (&query.plan, Driver::new(&query.plan))).collect();
+        catalog.queries().map(|query| (&query.plan, TopologyDriver::new(&query.plan))).collect();
     let mut log = Vec::new();
     for input in inputs {
         let mut pending = VecDeque::from([input]);

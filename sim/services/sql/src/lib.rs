@@ -31,5 +31,5 @@ pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, value_text};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{
-    Caveat, Insert, Listing, NewTopic, Print, PushQuery, Query, Source, SourceKind, Statement,
+    Caveat, Insert, Listing, Print, PushQuery, Query, Source, SourceKind, Statement, StatementTopic,
 };

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_streams::{Codec, Column, Plan, Schema, WindowKind};
+use trial_streams::{Codec, Plan, RowColumn, Schema, WindowKind};
 use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;
@@ -20,14 +20,14 @@ pub enum Statement {
         /// The new stream or table.
         source: Source,
         /// Its topic, unless that exists.
-        create_topic: Option<NewTopic>,
+        create_topic: Option<StatementTopic>,
     },
     /// `CREATE ... AS SELECT` or `INSERT INTO ... SELECT`.
     Persistent {
         /// The query to start.
         query: Query,
         /// Its sink topic, unless that exists.
-        create_topic: Option<NewTopic>,
+        create_topic: Option<StatementTopic>,
         /// The query to stop first. The new one has the same id, and continues with its offsets and state.
         replaces: Option<String>,
     },
@@ -119,7 +119,7 @@ pub struct Source {
 
 /// A topic to create.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NewTopic {
+pub struct StatementTopic {
     /// The name.
     pub name: String,
     /// The partition count.
@@ -199,7 +199,7 @@ pub struct PushQuery {
     /// A plan that writes rows and tombstones to [`PushQuery::TOPIC`], with [`Codec::INTERNAL`].
     pub plan: Arc<Plan>,
     /// The fields of each row. More may follow them, for the ranking.
-    pub columns: Vec<Column>,
+    pub columns: Vec<RowColumn>,
     /// The number of rows after which it ends.
     pub limit: Option<u64>,
     /// Tells whether the rows are events or updates.

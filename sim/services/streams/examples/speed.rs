@@ -6,7 +6,8 @@ use std::io::{Write, stdout};
 use rustix::time::{ClockId, clock_gettime};
 use trial_streams::serdes::{long, string};
 use trial_streams::{
-    Consumed, Driver, JoinKind, JoinWindows, Plan, Produced, StoreId, StreamsBuilder, Task, Value, Windows,
+    Consumed, JoinKind, JoinWindows, Plan, Produced, StoreId, StreamsBuilder, Task, TopologyDriver, Value,
+    Windows,
 };
 
 const RECORDS: usize = 1_000_000;
@@ -43,7 +44,7 @@ fn plan(name: &str) -> Plan {
 fn process(plan: &Plan) -> f64 {
     let keys: Vec<String> = (0..KEYS).map(|index| format!("key-{index}")).collect();
     let topics = ["left", plan.topic_id("right").map_or("left", |_| "right")];
-    let (mut driver, mut outputs) = (Driver::new(plan), 0);
+    let (mut driver, mut outputs) = (TopologyDriver::new(plan), 0);
     let rate = per_cpu_second(|index| {
         let (key, value) = (keys[index % KEYS].as_bytes(), (index as i64).to_be_bytes());
         driver

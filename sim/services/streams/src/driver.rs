@@ -10,7 +10,7 @@ const FOLLOW_UPS_MAX: usize = 1_000_000;
 /// A plan with one partition per topic and no cluster. It commits after every record, and its clock shows the
 /// timestamp of the last piped one.
 #[derive(Clone, Debug)]
-pub struct Driver {
+pub struct TopologyDriver {
     plan: Plan,
     tasks: Vec<Task>,
     topics: Vec<TopicState>,
@@ -25,7 +25,7 @@ struct TopicState {
     next_offset: i64,
 }
 
-impl Driver {
+impl TopologyDriver {
     /// Starts a plan without a cache.
     pub fn new(plan: &Plan) -> Self {
         Self::with_cache(plan, 0)

@@ -1,7 +1,7 @@
 //! Stream processing with the semantics of Kafka Streams, and without I/O.
 //!
 //! A [`StreamsBuilder`] makes a [`Plan`]. A [`Task`] runs one part of it on one partition: records go in, and
-//! records and changelog writes come out. A [`Driver`] runs all parts in memory.
+//! records and changelog writes come out. A [`TopologyDriver`] runs all parts in memory.
 //!
 //! ```
 //! use trial_streams::{Consumed, Driver, StreamsBuilder, Value, Windows, serdes};
@@ -39,16 +39,16 @@ pub use builder::{
     Produced, Repartitioned, StreamsBuilder, Suppressed,
 };
 pub use context::Context;
-pub use driver::Driver;
+pub use driver::TopologyDriver;
 pub use format::{Codec, DecodeError, Format};
 pub use plan::{
-    NodeDescription, PartitionCounts, PartitionError, Plan, StoreId, StoreSpec, SubTopology, Topic, TopicId,
-    TopicKind,
+    NodeDescription, PartitionCounts, PartitionError, Plan, PlanTopic, StoreId, StoreSpec, SubTopology,
+    TopicId, TopicKind,
 };
 pub use record::{Emitted, Position, Record, RecordError, Route, SourceRecord};
 pub use serdes::{Serde, Serializer};
 pub use setting::{COMPILER_SETTINGS, standard_setting_name};
 pub use store::Store;
 pub use task::{Counts, InvalidProgress, Progress, Task};
-pub use value::{Column, Decimal, Schema, Type, Value};
+pub use value::{Decimal, RowColumn, Schema, Type, Value};
 pub use window::{JoinWindows, Window, WindowKind, Windows};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
-use trial_client::consumer::{CommitId, ConsumerConfig, GroupConfig};
+use trial_client::consumer::{CommitId, ConsumerConfig, MembershipConfig};
 use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
@@ -154,7 +154,7 @@ enum Role {
 /// Commits offsets manually, like an application that processes each record immediately.
 #[derive(Clone, Debug)]
 struct Committer {
-    config: GroupConfig,
+    config: MembershipConfig,
     /// The time of the next commit.
     at: Option<Time>,
     /// The commit in progress.
@@ -166,7 +166,7 @@ struct Committer {
 }
 
 impl Committer {
-    fn new(config: GroupConfig) -> Committer {
+    fn new(config: MembershipConfig) -> Committer {
         Committer { config, at: None, under_way: None, revoking: false, polled: None }
     }
 

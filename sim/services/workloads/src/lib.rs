@@ -42,7 +42,7 @@ pub use operator::{OperateWorkload, Operation, ScheduledCall};
 pub use pace::{Pace, PaceStep, Timetable};
 pub use pipeline::{PipelineEntry, PipelineWorkload, Semantics};
 pub use produce::{ProduceEntry, ProduceWorkload};
-pub use records::{RecordGenerator, Records};
+pub use records::{RecordGenerator, StructuredRecords};
 pub use schedule::RateChange;
 pub use setup::SetupWorkload;
 pub use source::PollLoop;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_client::errors;
 use trial_client::network::TopicSlot;
-use trial_client::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::producer::{DeliveryReport, Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_client::properties::invalid;
 use trial_client::timeout;
 use trial_node::config::Value;
@@ -21,7 +21,7 @@ use super::clients::ClientSet;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
 use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
-use super::records::{RecordGenerator, Records};
+use super::records::{RecordGenerator, StructuredRecords};
 use super::schedule::{RateChange, Schedule};
 use super::value_size::ValueSize;
 use super::view::{ClientView, ProducerView};
@@ -48,7 +48,7 @@ pub struct ProduceEntry {
     #[serde(default)]
     pub value_bytes: ValueSize,
     /// Keys and values with fields, instead of `keys` and `value_bytes`; see "Structured records" in `docs/how-to/streams.md`.
-    pub records: Option<Box<Records>>,
+    pub records: Option<Box<StructuredRecords>>,
     /// Kafka producer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
@@ -413,7 +413,7 @@ impl ProduceApp {
             return;
         }
         let producer = self.number;
-        for Delivery { partition, tokens, outcome, .. } in self.producer.deliveries() {
+        for DeliveryReport { partition, tokens, outcome, .. } in self.producer.deliveries() {
             let sequences = tokens.to_vec();
             self.outstanding -= sequences.len() as u64;
             let tp = TopicPartition { topic: self.plan.topic.clone(), partition };

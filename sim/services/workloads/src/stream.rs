@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_client::producer::{
-    Delivery, Producer, ProducerConfig, ProducerRecord, SendError, Series, TokenRun, Tokens, TransactionState,
+    DeliveryReport, Producer, ProducerConfig, ProducerRecord, ProducerTransactionState, RecordSource,
+    SendError, TokenRun, Tokens,
 };
 use trial_client::properties::invalid;
 use trial_client::timeout;
@@ -181,7 +182,7 @@ struct RecordSeries<'a> {
     now: Time,
 }
 
-impl Series for RecordSeries<'_> {
+impl RecordSource for RecordSeries<'_> {
     fn at(&self, n: u64) -> Time {
         match &self.plan.timetable {
             Some(timetable) => timetable.intended(n).max(self.free_since),
@@ -424,7 +425,7 @@ impl Stream {
             None => true,
             Some(_) => matches!(
                 self.producer.transaction_state(),
-                Some(TransactionState::Ready | TransactionState::InTransaction)
+                Some(ProducerTransactionState::Ready | ProducerTransactionState::InTransaction)
             ),
         }
     }
@@ -542,7 +543,9 @@ impl Stream {
     fn report(&mut self, io: &mut Io<'_>) -> bool {
         let producer = self.number;
         let any = self.producer.has_deliveries();
-        for Delivery { partition, tokens, payload, sent, size, outcome, .. } in self.producer.deliveries() {
+        for DeliveryReport { partition, tokens, payload, sent, size, outcome, .. } in
+            self.producer.deliveries()
+        {
             self.outstanding -= tokens.len() as u64;
             let tp = TopicPartition { topic: self.plan.workload.topic.clone(), partition };
             let intended = self.plan.intended(&tokens);
@@ -569,7 +572,8 @@ impl Stream {
             (_, Some((_, until))) => Some(until),
             (Some(since), None) => self.plan.workload.transaction.map(|span| since + span),
             (None, None) => {
-                let waits = self.producer.transaction_state() == Some(TransactionState::Uninitialized);
+                let waits =
+                    self.producer.transaction_state() == Some(ProducerTransactionState::Uninitialized);
                 waits.then_some(open.initialize_at)
             }
         }
@@ -578,7 +582,7 @@ impl Stream {
     /// Begins a transaction for the next record, unless one is open.
     fn begin_transaction(&mut self, now: Now) {
         if let Some(transaction) = &mut self.transaction
-            && self.producer.transaction_state() == Some(TransactionState::Ready)
+            && self.producer.transaction_state() == Some(ProducerTransactionState::Ready)
         {
             self.producer.begin_transaction();
             transaction.since = Some(now.mono);
@@ -591,11 +595,11 @@ impl Stream {
 
         let until = now.mono + self.config.max_block;
         match self.producer.transaction_state().expect("the producer is transactional") {
-            TransactionState::Uninitialized if open.initialize_at <= now.mono => {
+            ProducerTransactionState::Uninitialized if open.initialize_at <= now.mono => {
                 self.producer.init_transactions();
             }
-            TransactionState::Uninitialized | TransactionState::Initializing => {}
-            TransactionState::Ready => {
+            ProducerTransactionState::Uninitialized | ProducerTransactionState::Initializing => {}
+            ProducerTransactionState::Ready => {
                 if open.since.take().is_some() {
                     open.ending = None;
                     open.number += 1;
@@ -603,7 +607,7 @@ impl Stream {
                 self.transaction = Some(open);
                 return;
             }
-            TransactionState::InTransaction => {
+            ProducerTransactionState::InTransaction => {
                 let length = self.plan.workload.transaction.unwrap_or(Span::ZERO);
                 let over = open.since.is_some_and(|since| since + length <= now.mono);
                 if !over && !self.stopped {
@@ -612,17 +616,17 @@ impl Stream {
                 self.producer.commit_transaction();
                 open.ending = Some((true, until));
             }
-            TransactionState::AbortableError(_) => {
+            ProducerTransactionState::AbortableError(_) => {
                 self.producer.abort_transaction();
                 open.ending = Some((false, until));
             }
-            TransactionState::Committing | TransactionState::Aborting => {
+            ProducerTransactionState::Committing | ProducerTransactionState::Aborting => {
                 if open.ending.is_none_or(|(_, until)| until > now.mono) {
                     return;
                 }
                 return self.replace_producer(now, io, ErrorCode::RequestTimedOut);
             }
-            TransactionState::FatalError(error) => return self.replace_producer(now, io, error),
+            ProducerTransactionState::FatalError(error) => return self.replace_producer(now, io, error),
         }
 
         self.transaction = Some(open);

@@ -5,7 +5,7 @@
 
 use trial_client::consumer::GroupMetadata;
 use trial_client::errors;
-use trial_client::producer::TransactionState;
+use trial_client::producer::ProducerTransactionState;
 use trial_node::{
     ClientEvent, Io, Now, Offset, Time, TopicPartition, TraceEvent, TransactionEvent, TransactionId,
     TransactionOutcome,
@@ -81,7 +81,7 @@ impl Transactor {
     /// Adds offsets to the open transaction, which must be active.
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
         // Error states are handled in `settle`.
-        if self.writer.producer().transaction_state() == Some(TransactionState::InTransaction) {
+        if self.writer.producer().transaction_state() == Some(ProducerTransactionState::InTransaction) {
             self.writer.producer_mut().send_offsets(offsets, group);
         }
     }
@@ -100,7 +100,7 @@ impl Transactor {
     pub fn is_ready(&self) -> bool {
         self.open.is_none()
             && self.writer.partitions().is_some()
-            && self.writer.producer().transaction_state() == Some(TransactionState::Ready)
+            && self.writer.producer().transaction_state() == Some(ProducerTransactionState::Ready)
     }
 
     pub fn poll_timeout(&self) -> Option<Time> {
@@ -132,8 +132,10 @@ impl Transactor {
         // Error states are handled in `settle`.
         let producer = self.writer.producer_mut();
         match producer.transaction_state() {
-            Some(TransactionState::InTransaction) if commit => producer.commit_transaction(),
-            Some(TransactionState::InTransaction | TransactionState::AbortableError(_)) if !commit => {
+            Some(ProducerTransactionState::InTransaction) if commit => producer.commit_transaction(),
+            Some(ProducerTransactionState::InTransaction | ProducerTransactionState::AbortableError(_))
+                if !commit =>
+            {
                 producer.abort_transaction();
             }
             _ => {}
@@ -150,7 +152,7 @@ impl Transactor {
     pub fn settle(&mut self, now: Now, io: &mut Io<'_>) -> Option<TransactionOutcome> {
         let state = self.writer.producer().transaction_state().expect("the producer is transactional");
         match state {
-            TransactionState::Uninitialized => {
+            ProducerTransactionState::Uninitialized => {
                 if self.initialize_at.is_none_or(|at| at <= now.mono) {
                     self.initialize_at = None;
                     self.writer.producer_mut().init_transactions();
@@ -158,8 +160,8 @@ impl Transactor {
                 }
                 None
             }
-            TransactionState::FatalError(error) => self.give_up(now, io, error),
-            TransactionState::AbortableError(error) => {
+            ProducerTransactionState::FatalError(error) => self.give_up(now, io, error),
+            ProducerTransactionState::AbortableError(error) => {
                 if let Some(open) = &mut self.open
                     && self.writer.producer().commit_in_doubt()
                 {
@@ -169,11 +171,13 @@ impl Transactor {
                 self.writer.poll(now, io);
                 self.settle(now, io)
             }
-            TransactionState::InTransaction | TransactionState::Committing | TransactionState::Aborting => {
+            ProducerTransactionState::InTransaction
+            | ProducerTransactionState::Committing
+            | ProducerTransactionState::Aborting => {
                 let ending = self.open.and_then(|open| open.ending)?;
                 (ending.until <= now.mono).then(|| self.give_up(now, io, ErrorCode::RequestTimedOut))?
             }
-            TransactionState::Ready | TransactionState::Initializing => {
+            ProducerTransactionState::Ready | ProducerTransactionState::Initializing => {
                 let open = self.open.filter(|open| open.ending.is_some())?;
                 let committed = open.ending.is_some_and(|ending| ending.commit);
                 let outcome = match open.in_doubt {

@@ -2,7 +2,7 @@
 
 use trial_client::errors;
 use trial_client::network::{Holdup, TopicSlot};
-use trial_client::producer::{Delivery, Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_client::producer::{DeliveryReport, Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_node::{
     ClientEvent, ConnId, Content, Endpoint, Input, Io, Now, OpenError, RecordId, RunMark, Time,
     TopicPartition, TraceEvent,
@@ -179,7 +179,7 @@ impl Writer {
     /// Logs delivery results in the history.
     fn report(&mut self, io: &mut Io<'_>) {
         let producer = self.number;
-        for Delivery { partition, tokens, outcome, .. } in self.producer.deliveries() {
+        for DeliveryReport { partition, tokens, outcome, .. } in self.producer.deliveries() {
             let sequences = tokens.to_vec();
             self.outstanding -= sequences.len() as u64;
             let tp = TopicPartition { topic: self.topic_name.clone(), partition };

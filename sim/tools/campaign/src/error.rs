@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 /// A problem with the input or the machine. A failing run is not an error.
 #[derive(Debug, thiserror::Error)]
-pub enum Error {
+pub enum CampaignError {
     /// A file cannot be read or written.
     #[error("{0}: {1}")]
     File(PathBuf, io::Error),
@@ -58,6 +58,6 @@ pub enum Error {
 }
 
 /// Returns a function that attributes an I/O error to `path`.
-pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> Error {
-    move |error| Error::File(path.to_owned(), error)
+pub(crate) fn at(path: &Path) -> impl Fn(io::Error) -> CampaignError {
+    move |error| CampaignError::File(path.to_owned(), error)
 }

@@ -9,7 +9,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use trial_reports::{Junit, JunitCase};
 
-use crate::error::{Error, at};
+use crate::error::{CampaignError, at};
 
 /// A JUnit file with up to this many cases is rewritten after each one.
 const FEW_CASES: u64 = 500;
@@ -128,12 +128,12 @@ fn replace(path: &Path, fill: &mut dyn FnMut(&mut dyn Write) -> io::Result<()>) 
 }
 
 /// Writes a text file, and creates its folder if needed.
-pub(crate) fn put(path: &Path, text: &str) -> Result<(), Error> {
+pub(crate) fn put(path: &Path, text: &str) -> Result<(), CampaignError> {
     path.parent().map_or(Ok(()), fs::create_dir_all).map_err(at(path))?;
     replace(path, &mut |out| out.write_all(text.as_bytes())).map_err(at(path))
 }
 
-pub(crate) fn put_json(path: &Path, value: &impl Serialize) -> Result<(), Error> {
+pub(crate) fn put_json(path: &Path, value: &impl Serialize) -> Result<(), CampaignError> {
     put(path, &(serde_json::to_string_pretty(value).map_err(|error| at(path)(error.into()))? + "\n"))
 }
 
@@ -143,7 +143,7 @@ pub(crate) fn get_json<T: DeserializeOwned>(path: &Path) -> Option<T> {
 }
 
 /// Removes a file or folder, if it exists.
-pub(crate) fn remove(path: &Path) -> Result<(), Error> {
+pub(crate) fn remove(path: &Path) -> Result<(), CampaignError> {
     match if path.is_dir() { fs::remove_dir_all(path) } else { fs::remove_file(path) } {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(at(path)(error)),
         _ => Ok(()),

@@ -21,7 +21,7 @@ mod pool;
 pub mod shrink;
 mod worker;
 
-pub use error::Error;
+pub use error::CampaignError;
 pub use failure::{Abort, RunFailure};
 pub use files::JunitFile;
 pub use job::{Breakdown, Completed, Excerpt, Job, JobOutput, JobResult, OUT_OF_MEMORY, TopicShape};

@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
-use crate::Error;
+use crate::CampaignError;
 use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
 
 /// The number of jobs per worker that may run ahead of a slow one.
@@ -80,9 +80,9 @@ impl Pool {
     /// Creates a pool of this program's `worker` command, by default with one per core.
     ///
     /// # Errors
-    /// [`Error::NoProgram`].
-    pub fn of_workers(size: Option<NonZeroUsize>, hang_after: Duration) -> Result<Pool, Error> {
-        let mut command = Command::new(std::env::current_exe().map_err(Error::NoProgram)?);
+    /// [`CampaignError::NoProgram`].
+    pub fn of_workers(size: Option<NonZeroUsize>, hang_after: Duration) -> Result<Pool, CampaignError> {
+        let mut command = Command::new(std::env::current_exe().map_err(CampaignError::NoProgram)?);
         command.arg("worker");
         let size = size.or_else(|| std::thread::available_parallelism().ok()).unwrap_or(NonZeroUsize::MIN);
         Ok(Pool::new(command, size, hang_after))
@@ -101,13 +101,13 @@ impl Pool {
     /// Waits for the answer to the oldest job.
     ///
     /// # Errors
-    /// [`Error::Spawn`].
+    /// [`CampaignError::Spawn`].
     ///
     /// # Panics
     /// If no job is outstanding.
-    pub fn answer(&mut self) -> Result<JobResult, Error> {
+    pub fn answer(&mut self) -> Result<JobResult, CampaignError> {
         loop {
-            self.dispatch().map_err(Error::Spawn)?;
+            self.dispatch().map_err(CampaignError::Spawn)?;
             if let Some(answer) = self.tasks[0].answer.take() {
                 self.tasks.pop_front();
                 return Ok(answer);
@@ -117,7 +117,7 @@ impl Pool {
     }
 
     /// Runs one job on an idle pool.
-    pub(crate) fn run(&mut self, job: Job) -> Result<JobResult, Error> {
+    pub(crate) fn run(&mut self, job: Job) -> Result<JobResult, CampaignError> {
         self.submit(job);
         self.answer()
     }

@@ -1,7 +1,7 @@
 //! Lists what a scenario's clients need of a real cluster.
 
 use trial_remote::Needs;
-use trial_scenarios::{GroupProtocol, Scenario};
+use trial_scenarios::{ProtocolChoice, Scenario};
 use trial_wire::ErrorCode;
 
 /// Returns the needs of a scenario whose names are already those on the cluster.
@@ -10,7 +10,7 @@ pub(crate) fn of(scenario: &Scenario) -> Needs {
     let read = scenario.topics.iter().map(|topic| topic.get_ref().name.clone()).collect();
     let mut needs = Needs { read, ..Needs::default() };
     let of_variant =
-        scenario.variant().group_protocol.is_some_and(|protocol| protocol != GroupProtocol::Classic);
+        scenario.variant().group_protocol.is_some_and(|protocol| protocol != ProtocolChoice::Classic);
 
     for workload in scenario.workloads.iter().map(|workload| workload.get_ref()) {
         if let Some(producer) = workload.producer() {

@@ -6,7 +6,7 @@ use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
-use trial_remote::{ClusterInfo, NewTopic, TopicInfo};
+use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
 use trial_scenarios::{
     CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
 };
@@ -29,7 +29,7 @@ pub(crate) struct GuestPlan {
     /// The `exec` faults and client faults.
     pub faults: FaultPlan,
     /// The topics to create.
-    pub topics: Vec<NewTopic>,
+    pub topics: Vec<TopicSpec>,
     /// The groups that read the topics.
     pub groups: Vec<Subscription>,
     /// Skipped parts of the scenario, with reasons.
@@ -313,7 +313,7 @@ fn new_topic(
     defaults: &BTreeMap<String, Value>,
     cluster: &ClusterInfo,
     skipped: &mut Vec<String>,
-) -> Result<NewTopic, String> {
+) -> Result<TopicSpec, String> {
     let name = namespace.topic(&topic.name);
     let brokers = cluster.brokers.len();
     if name.len() > NAME_MAX {
@@ -355,7 +355,7 @@ fn new_topic(
     }
 
     topic.config = config;
-    Ok(NewTopic {
+    Ok(TopicSpec {
         name,
         partitions: topic.partitions as i32,
         replication_factor: topic.replication_factor as i16,
@@ -406,7 +406,7 @@ mod tests {
         ];
         let configs = configs.map(|(name, value)| (name.to_owned(), value.to_owned())).into();
         let topic =
-            NewTopic { name: "trial-1-orders".to_owned(), partitions: 6, replication_factor: 3, configs };
+            TopicSpec { name: "trial-1-orders".to_owned(), partitions: 6, replication_factor: 3, configs };
         assert_eq!(plan.topics, [topic]);
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::Configs;
 
-use crate::{ImportError, Options};
+use crate::{ImportError, ImportOptions};
 
 /// The most brokers that a scenario can have.
 pub(crate) const BROKERS_MAX: u32 = 99;
@@ -103,7 +103,7 @@ impl Description {
     }
 
     /// Picks one of the clusters that a source names.
-    pub fn choose(&mut self, names: &[String], options: &Options) -> Result<usize, ImportError> {
+    pub fn choose(&mut self, names: &[String], options: &ImportOptions) -> Result<usize, ImportError> {
         let Some(wanted) = &options.cluster else {
             self.leave_out("other clusters; choose one with --cluster", names.get(1..).unwrap_or_default());
             return Ok(0);

@@ -10,7 +10,7 @@ use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
 use crate::description::{Description, Node, listed};
-use crate::{ImportError, Options, compose, foreign, helm, kubernetes, properties, terraform};
+use crate::{ImportError, ImportOptions, compose, foreign, helm, kubernetes, properties, terraform};
 
 const FILE_MIB_MAX: u64 = 64;
 const EXPECTED: &str = "expected a broker's server.properties, a docker-compose file with a Kafka service, resources for \
@@ -51,7 +51,7 @@ struct Sources {
     rival_values: Option<ImportError>,
 }
 
-pub(crate) fn describe(paths: &[PathBuf], options: &Options) -> Result<Description, ImportError> {
+pub(crate) fn describe(paths: &[PathBuf], options: &ImportOptions) -> Result<Description, ImportError> {
     let origin = listed(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
     let mut cluster = Description { origin, ..Description::default() };
     let mut sources = Sources::default();
@@ -88,7 +88,7 @@ pub(crate) fn describe(paths: &[PathBuf], options: &Options) -> Result<Descripti
 
 impl Sources {
     /// Reads the formats in turn, until one describes nodes.
-    fn read(&mut self, options: &Options, cluster: &mut Description) -> Result<(), ImportError> {
+    fn read(&mut self, options: &ImportOptions, cluster: &mut Description) -> Result<(), ImportError> {
         let mut unused = Vec::new();
         kubernetes::read(&self.resources, options, cluster)?;
 
@@ -128,7 +128,7 @@ impl Sources {
     fn add_folder(
         &mut self,
         folder: &Path,
-        options: &Options,
+        options: &ImportOptions,
         cluster: &mut Description,
     ) -> Result<(), ImportError> {
         let known_compose = self.compose.len();
@@ -166,7 +166,7 @@ impl Sources {
         &mut self,
         folder: &Path,
         mut found: Vec<Document>,
-        options: &Options,
+        options: &ImportOptions,
         cluster: &mut Description,
     ) -> Result<(), ImportError> {
         let defaults = compose::default_files(folder, options)?;

@@ -6,7 +6,7 @@ use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 
 use crate::description::{BROKERS_MAX, Description, Node, counted, listed, number};
-use crate::{FailingPart, ImportError, Options};
+use crate::{FailingPart, ImportError, ImportOptions};
 
 /// The configs that need as many brokers as they say, with Kafka's defaults.
 const REPLICA_COUNTS: [(&str, u32); 4] = [
@@ -31,7 +31,7 @@ pub(crate) struct Layout {
 impl Layout {
     pub fn new(
         cluster: &mut Description,
-        options: &Options,
+        options: &ImportOptions,
         left_out: &mut LeftOut,
     ) -> Result<Layout, ImportError> {
         let mut nodes = std::mem::take(&mut cluster.nodes);
@@ -59,7 +59,11 @@ impl Layout {
         self.brokers.iter().position(|node| node.id == Some(id)).map(|index| format!("broker-{}", index + 1))
     }
 
-    fn count_brokers(&mut self, cluster: &mut Description, options: &Options) -> Result<(), ImportError> {
+    fn count_brokers(
+        &mut self,
+        cluster: &mut Description,
+        options: &ImportOptions,
+    ) -> Result<(), ImportError> {
         let known = self.brokers.len() as u32;
         let of_configs = REPLICA_COUNTS.map(|(name, default)| number(&self.config, name).unwrap_or(default));
         let needed =
@@ -118,7 +122,7 @@ impl Layout {
     }
 
     /// Gives every node a rack if any needs one, always choosing the emptiest.
-    fn fill_racks(&mut self, cluster: &mut Description, options: &Options) {
+    fn fill_racks(&mut self, cluster: &mut Description, options: &ImportOptions) {
         let mut zones = self.zones();
         let is_rack_aware = cluster.has_zones || !zones.is_empty();
         let is_asked = options.zones.is_some() || matches!(options.failure, Some(FailingPart::Zone(_)));

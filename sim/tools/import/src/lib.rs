@@ -38,7 +38,7 @@ use trial_scenarios::server_properties::LeftOut;
 use description::Description;
 use layout::Layout;
 
-pub use options::{FailingPart, Options, PARTITIONS_DEFAULT};
+pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
 
 /// A scenario that has been checked.
 #[derive(Clone, Debug)]
@@ -71,7 +71,7 @@ impl ImportError {
 ///
 /// # Errors
 /// [`ImportError`].
-pub fn from_files(paths: &[PathBuf], options: &Options) -> Result<Imported, ImportError> {
+pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported, ImportError> {
     convert(files::describe(paths, options)?, options)
 }
 
@@ -79,11 +79,11 @@ pub fn from_files(paths: &[PathBuf], options: &Options) -> Result<Imported, Impo
 ///
 /// # Errors
 /// [`ImportError`].
-pub fn from_survey(survey: Survey, options: &Options) -> Result<Imported, ImportError> {
+pub fn from_survey(survey: Survey, options: &ImportOptions) -> Result<Imported, ImportError> {
     convert(live::describe(survey), options)
 }
 
-fn convert(mut cluster: Description, options: &Options) -> Result<Imported, ImportError> {
+fn convert(mut cluster: Description, options: &ImportOptions) -> Result<Imported, ImportError> {
     let mut left_out = LeftOut::default();
     let layout = Layout::new(&mut cluster, options, &mut left_out)?;
     topics::fit(&mut cluster, &layout, options, &mut left_out)?;

@@ -8,7 +8,7 @@ pub const PARTITIONS_DEFAULT: u32 = 2_000;
 
 /// Settings of an import.
 #[derive(Clone, Debug, Default)]
-pub struct Options {
+pub struct ImportOptions {
     /// The cluster to take if the files describe several. Defaults to the first.
     pub cluster: Option<String>,
     /// Replaces the number of brokers.

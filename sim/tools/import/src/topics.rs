@@ -7,7 +7,7 @@ use trial_scenarios::server_properties::LeftOut;
 
 use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
-use crate::{ImportError, Options, PARTITIONS_DEFAULT};
+use crate::{ImportError, ImportOptions, PARTITIONS_DEFAULT};
 
 /// The most topics that get producers and consumers.
 pub(crate) const LOADED_MAX: usize = 8;
@@ -18,7 +18,7 @@ const DURABILITY: [&str; 3] = ["min.insync.replicas", "unclean.leader.election.e
 pub(crate) fn fit(
     cluster: &mut Description,
     layout: &Layout,
-    options: &Options,
+    options: &ImportOptions,
     left_out: &mut LeftOut,
 ) -> Result<(), ImportError> {
     select(cluster, &options.topics)?;

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use trial_node::Span;
 use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::{Configs, LeftOut};
-use trial_scenarios::write::{ClusterSpec, Draft, FaultTarget, Section};
+use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, FaultTarget};
 
 use crate::description::{Description, Node, Topic, counted, listed, number};
 use crate::layout::Layout;
 use crate::topics::LOADED_MAX;
-use crate::{FailingPart, ImportError, Imported, Options};
+use crate::{FailingPart, ImportError, ImportOptions, Imported};
 
 /// Records per second, over all topics.
 const RATE: u32 = 200;
@@ -28,7 +28,7 @@ const DEGRADED_S: u32 = 51;
 pub(crate) fn scenario(
     mut cluster: Description,
     layout: &Layout,
-    options: &Options,
+    options: &ImportOptions,
     left_out: &LeftOut,
 ) -> Result<Imported, ImportError> {
     let summary = summary(&cluster, layout);
@@ -41,7 +41,7 @@ pub(crate) fn scenario(
         let noticed_s = number(&layout.config, "broker.session.timeout.ms").unwrap_or(9_000) / 1_000;
         let lasts_s = DEGRADED_S + noticed_s;
         let lasts = Span::from_secs(lasts_s.into());
-        tables.push(Section::power_off(FAILURE_AT, target, lasts));
+        tables.push(DraftSection::power_off(FAILURE_AT, target, lasts));
         about += &format!(" {subject} loses power for {lasts_s} s.");
         duration = FAILURE_AT + lasts + Span::from_secs(15);
     }
@@ -50,10 +50,10 @@ pub(crate) fn scenario(
         tables.extend(workloads(&mut cluster, layout));
     }
     if !cluster.quotas.is_empty() {
-        tables.push(Section::client_quotas(Span::from_secs(4), cluster.quotas));
+        tables.push(DraftSection::client_quotas(Span::from_secs(4), cluster.quotas));
     }
     if let Some(machine) = &cluster.machine {
-        tables.push(Section::machine(&machine.kind, machine.volume, machine.volume_gib));
+        tables.push(DraftSection::machine(&machine.kind, machine.volume, machine.volume_gib));
     }
     tables.extend(cluster.topics.iter().map(|topic| topic_table(topic, layout)));
 
@@ -80,12 +80,12 @@ fn summary(cluster: &Description, layout: &Layout) -> String {
     present.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
 }
 
-fn cluster_table(cluster: &Description, layout: &Layout) -> Section {
+fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSection {
     let Layout { brokers, controllers, config } = layout;
     let racks = |nodes: &[Node]| nodes.iter().filter_map(|node| node.rack.clone()).collect();
     let combined = brokers.iter().filter(|node| node.is_controller).count();
     let by_default = if controllers.is_empty() { brokers.len() } else { 0 };
-    let table = Section::cluster(&ClusterSpec {
+    let table = DraftSection::cluster(&ClusterSpec {
         nodes: brokers.len() as u32,
         controllers: controllers.len() as u32,
         combined: (combined != by_default).then_some(combined as u32),
@@ -102,9 +102,9 @@ fn cluster_table(cluster: &Description, layout: &Layout) -> Section {
     }
 }
 
-fn topic_table(topic: &Topic, layout: &Layout) -> Section {
+fn topic_table(topic: &Topic, layout: &Layout) -> DraftSection {
     let partitions = topic.partitions.unwrap_or(1);
-    let table = Section::topic(&topic.name, partitions, topic.replicas.unwrap_or(1), &topic.config);
+    let table = DraftSection::topic(&topic.name, partitions, topic.replicas.unwrap_or(1), &topic.config);
     if topic.assignments.len() != partitions as usize {
         return table;
     }
@@ -114,12 +114,12 @@ fn topic_table(topic: &Topic, layout: &Layout) -> Section {
 }
 
 /// A producer for each of the first topics, and the groups that read it or else a new one.
-fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<Section> {
+fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<DraftSection> {
     let loaded = &cluster.topics[..cluster.topics.len().min(LOADED_MAX)];
     let mut tables = Vec::new();
     let mut used = BTreeSet::new();
     for topic in loaded {
-        tables.push(Section::producer(&topic.name, RATE / loaded.len() as u32, KEYS));
+        tables.push(DraftSection::producer(&topic.name, RATE / loaded.len() as u32, KEYS));
 
         let stand_in = GroupInfo { id: format!("{}-readers", topic.name), ..GroupInfo::default() };
         let readers =
@@ -141,7 +141,7 @@ fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<Section> {
     tables
 }
 
-fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> Section {
+fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> DraftSection {
     let session_ms = SESSION_TIMEOUT_MS
         .max(number(brokers, "group.min.session.timeout.ms").unwrap_or(0))
         .min(number(brokers, "group.max.session.timeout.ms").unwrap_or(u32::MAX));
@@ -155,7 +155,7 @@ fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> Section {
     };
 
     let config = config.into_iter().map(|(name, value)| (name.to_owned(), value));
-    Section::consumers(&topic.name, Some(&group.id), group.members.clamp(1, MEMBERS_MAX), config)
+    DraftSection::consumers(&topic.name, Some(&group.id), group.members.clamp(1, MEMBERS_MAX), config)
 }
 
 /// The fault's target, and its description.

@@ -5,11 +5,11 @@ mod simulated;
 #[cfg(test)]
 mod tests;
 
-use trial_prompt::Error;
+use trial_prompt::PromptError;
 
 pub use real::connect;
 pub use simulated::simulate;
 
-fn check_memory() -> Result<(), Error> {
-    trial_memory::spent().map_or(Ok(()), |reason| Err(Error::OutOfMemory(reason.into())))
+fn check_memory() -> Result<(), PromptError> {
+    trial_memory::spent().map_or(Ok(()), |reason| Err(PromptError::OutOfMemory(reason.into())))
 }

@@ -4,8 +4,10 @@ use std::ops::ControlFlow;
 
 use trial_net::engine::Driver;
 use trial_node::{Now, RunMark, Time};
-use trial_prompt::{Access, Backend, CLIENT_ID, Console, Error, InternalTopic, Options, SqlSession, Uses};
-use trial_remote::{CLEANUP_PATIENCE, Needs, NewTopic, Remote, RemoteCluster};
+use trial_prompt::{
+    Access, Backend, CLIENT_ID, Console, InternalTopic, PromptError, PromptOptions, SqlSession, Uses,
+};
+use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
 use trial_sql::Catalog;
 use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, MachineProfile, Observer, Step};
 
@@ -13,7 +15,7 @@ use trial_world::{Engine, HostControl, HostId, HostSpec, Ignore, Lifecycle, Mach
 ///
 /// # Errors
 /// If its clients cannot be set up.
-pub fn connect(cluster: RemoteCluster, options: Options) -> Result<SqlSession, Error> {
+pub fn connect(cluster: RemoteCluster, options: PromptOptions) -> Result<SqlSession, PromptError> {
     let mut catalog = Catalog::default();
     catalog.set_service_id(trial_remote::prefix(RunMark(options.seed)));
     let cluster = Real::start(cluster, options.seed)?;
@@ -27,9 +29,9 @@ struct Real {
 }
 
 impl Real {
-    fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, Error> {
+    fn start(cluster: RemoteCluster, seed: u64) -> Result<Real, PromptError> {
         let address = cluster.address();
-        let (mut driver, _) = cluster.engine(seed).map_err(Error::backend)?;
+        let (mut driver, _) = cluster.engine(seed).map_err(PromptError::backend)?;
         let host = driver.add_host(HostSpec {
             name: CLIENT_ID.to_owned(),
             ports: Vec::new(),
@@ -57,47 +59,54 @@ impl Backend for Real {
         self.driver.node_mut(self.host).expect("the console never halts")
     }
 
-    fn step(&mut self, until: Time) -> Result<(), Error> {
-        self.driver.run_until(until, &mut OneStep).map(drop).map_err(Error::backend)
+    fn step(&mut self, until: Time) -> Result<(), PromptError> {
+        self.driver.run_until(until, &mut OneStep).map(drop).map_err(PromptError::backend)
     }
 
-    fn check_memory(&self) -> Result<(), Error> {
+    fn check_memory(&self) -> Result<(), PromptError> {
         crate::check_memory()
     }
 
-    fn check(&mut self, uses: &Uses) -> Result<(), Error> {
+    fn check(&mut self, uses: &Uses) -> Result<(), PromptError> {
         let Uses { read, groups, transactional_ids } = uses.clone();
         let needs = Needs { read, groups, transactional_ids, ..Needs::default() };
-        self.cluster.admin().check_services(&needs).map_err(Error::backend)?;
-        self.cluster.admin().check_topics(&needs).map_err(Error::backend)
+        self.cluster.admin().check_services(&needs).map_err(PromptError::backend)?;
+        self.cluster.admin().check_topics(&needs).map_err(PromptError::backend)
     }
 
-    fn create_as_allowed(&mut self, topic: &trial_sql::NewTopic) -> Result<Option<Vec<String>>, Error> {
-        let new = NewTopic {
+    fn create_as_allowed(
+        &mut self,
+        topic: &trial_sql::StatementTopic,
+    ) -> Result<Option<Vec<String>>, PromptError> {
+        let new = TopicSpec {
             name: topic.name.clone(),
             partitions: topic.partitions.try_into().unwrap_or(i32::MAX),
             replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
             configs: topic.configs.clone().into_iter().collect(),
         };
-        self.cluster.admin().create_topics_as_allowed(&mut [new]).map(Some).map_err(Error::backend)
+        self.cluster.admin().create_topics_as_allowed(&mut [new]).map(Some).map_err(PromptError::backend)
     }
 
-    fn prepare_application(&mut self, group: &str, topics: &[InternalTopic]) -> Result<Vec<String>, Error> {
+    fn prepare_application(
+        &mut self,
+        group: &str,
+        topics: &[InternalTopic],
+    ) -> Result<Vec<String>, PromptError> {
         self.cluster.add_temporary_groups([group.to_owned()]);
         let topics =
             topics.iter().cloned().map(|InternalTopic { name, partitions, replication_factor, configs }| {
-                NewTopic { name, partitions, replication_factor, configs: configs.into_iter().collect() }
+                TopicSpec { name, partitions, replication_factor, configs: configs.into_iter().collect() }
             });
-        self.cluster.create_temporary_topics(&mut Vec::from_iter(topics)).map_err(Error::backend)
+        self.cluster.create_temporary_topics(&mut Vec::from_iter(topics)).map_err(PromptError::backend)
     }
 
-    fn clean_up(&mut self) -> Result<(), Error> {
+    fn clean_up(&mut self) -> Result<(), PromptError> {
         let left = Vec::from_iter(self.cluster.clean_up(CLEANUP_PATIENCE).iter().map(ToString::to_string));
-        if left.is_empty() { Ok(()) } else { Err(Error::LeftBehind { left }) }
+        if left.is_empty() { Ok(()) } else { Err(PromptError::LeftBehind { left }) }
     }
 
-    fn delete_groups(&mut self, groups: &[String]) -> Result<(), Error> {
-        self.cluster.admin().delete_groups(groups).map_err(Error::backend)
+    fn delete_groups(&mut self, groups: &[String]) -> Result<(), PromptError> {
+        self.cluster.admin().delete_groups(groups).map_err(PromptError::backend)
     }
 }
 

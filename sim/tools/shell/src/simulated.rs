@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_node::{CloseReason, ConnId, Effect, Input, Io, Message, Node, Now, Span, Time};
-use trial_prompt::{Access, Backend, CLIENT_ID, Console, Error, Options, SqlSession};
+use trial_prompt::{Access, Backend, CLIENT_ID, Console, PromptError, PromptOptions, SqlSession};
 use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
@@ -14,7 +14,11 @@ use trial_world::{HostCore, WorldConfig};
 ///
 /// # Errors
 /// If the scenario cannot run.
-pub fn simulate(scenario: Scenario, at: Option<Span>, options: Options) -> Result<SqlSession, Error> {
+pub fn simulate(
+    scenario: Scenario,
+    at: Option<Span>,
+    options: PromptOptions,
+) -> Result<SqlSession, PromptError> {
     let mut catalog = Catalog::default();
     for known in
         scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
@@ -27,10 +31,10 @@ pub fn simulate(scenario: Scenario, at: Option<Span>, options: Options) -> Resul
     SqlSession::after_scenario(Box::new(cluster), catalog, at, options)
 }
 
-fn failed(error: RunError) -> Error {
+fn failed(error: RunError) -> PromptError {
     match error {
-        RunError::OutOfMemory(reason) => Error::OutOfMemory(reason.into()),
-        error => Error::backend(error),
+        RunError::OutOfMemory(reason) => PromptError::OutOfMemory(reason.into()),
+        error => PromptError::backend(error),
     }
 }
 
@@ -49,9 +53,9 @@ struct Connection {
 }
 
 impl Simulated {
-    fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, Error> {
+    fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, PromptError> {
         if scenario.nemesis.is_some() {
-            return Err(Error::Nemesis);
+            return Err(PromptError::Nemesis);
         }
         // A session gives no verdict. Like the operator, it uses the listener that needs no login.
         scenario.expect.checkers = CheckerSelection::Named(Vec::new());
@@ -124,7 +128,7 @@ impl Backend for Simulated {
         &mut self.console
     }
 
-    fn step(&mut self, until: Time) -> Result<(), Error> {
+    fn step(&mut self, until: Time) -> Result<(), PromptError> {
         let wake = self.console.poll_timeout().unwrap_or(Time::MAX);
         let until = until.min(wake);
         while self.inputs.is_empty() && self.run.now() < until {
@@ -139,7 +143,7 @@ impl Backend for Simulated {
         Ok(())
     }
 
-    fn check_memory(&self) -> Result<(), Error> {
+    fn check_memory(&self) -> Result<(), PromptError> {
         crate::check_memory()
     }
 

@@ -7,7 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use expect_test::expect;
 use trial_node::Span;
-use trial_prompt::{Error, Flow, Format, Options, SqlSession, Terminal, is_complete};
+use trial_prompt::{
+    AfterScript, OutputFormat, PromptError, PromptOptions, SqlSession, Terminal, is_complete,
+};
 use trial_scenarios::{BARE, Scenario};
 
 const NOTES: &str = "CREATE STREAM notes (who STRING KEY, text STRING) WITH (KAFKA_TOPIC='notes', VALUE_FORMAT='JSON', PARTITIONS=3);";
@@ -33,9 +35,9 @@ struct Prompt {
 }
 
 impl Prompt {
-    fn new(format: Format) -> Prompt {
+    fn new(format: OutputFormat) -> Prompt {
         let screen = Screen::default();
-        let options = Options {
+        let options = PromptOptions {
             terminal: Box::new(screen.clone()),
             format,
             read_script: |file| match file {
@@ -90,7 +92,7 @@ fn a_select_sees_every_earlier_insert() {
         (2 rows)
 
     "#]]
-    .assert_eq(&Prompt::new(Format::Table).enter(&[NOTES, script].concat()));
+    .assert_eq(&Prompt::new(OutputFormat::Table).enter(&[NOTES, script].concat()));
 }
 
 #[test]
@@ -104,18 +106,18 @@ fn programs_get_rows_apart_from_prose() {
         '=ida,"a,b"
         jo,
     "#]]
-    .assert_eq(&printed(Format::Csv));
+    .assert_eq(&printed(OutputFormat::Csv));
     expect![[r#"
         ! Created STREAM NOTES on the topic notes
         {"WHO":"=ida","TEXT":"a,b"}
         {"WHO":"jo","TEXT":null}
     "#]]
-    .assert_eq(&printed(Format::Json));
+    .assert_eq(&printed(OutputFormat::Json));
 }
 
 #[test]
 fn drop_deletes_what_a_query_created() {
-    let mut prompt = Prompt::new(Format::Csv);
+    let mut prompt = Prompt::new(OutputFormat::Csv);
     prompt.given(NOTES);
     prompt.given("CREATE TABLE tally AS SELECT who, COUNT(*) AS n FROM notes GROUP BY who;");
     assert!(prompt.enter("SHOW ALL TOPICS;").contains("-changelog"));
@@ -133,7 +135,7 @@ fn drop_deletes_what_a_query_created() {
 
 #[test]
 fn a_refused_statement_leaves_no_trace() {
-    let mut prompt = Prompt::new(Format::Csv);
+    let mut prompt = Prompt::new(OutputFormat::Csv);
     let refused = prompt.enter(&NOTES.replace("PARTITIONS=3", "PARTITIONS=3, REPLICAS=9"));
     assert!(refused.starts_with("error: line 1: cannot create the topic `notes`"), "{refused}");
 
@@ -142,23 +144,23 @@ fn a_refused_statement_leaves_no_trace() {
 
 #[test]
 fn directives_steer_the_session() {
-    let mut prompt = Prompt::new(Format::Table);
+    let mut prompt = Prompt::new(OutputFormat::Table);
     let start = prompt.session.simulated_time().unwrap();
     prompt.given("WAIT 250ms;");
     assert_eq!(prompt.session.simulated_time().unwrap().since(start), Span::from_millis(250));
 
-    assert_eq!(prompt.session.run("RUN SCRIPT 'exit.sql'; DEFINE c='3';", 0).unwrap(), Flow::Exit);
+    assert_eq!(prompt.session.run("RUN SCRIPT 'exit.sql'; DEFINE c='3';", 0).unwrap(), AfterScript::Exit);
     assert_eq!(prompt.screen.0.take(), "Defined A\n");
     assert!(prompt.enter("RUN SCRIPT 'loop.sql';").ends_with("scripts nest at most 8 deep\n"));
 
     prompt.interrupt.store(true, Ordering::Relaxed);
-    assert!(matches!(prompt.session.run("WAIT 1h;", 0), Err(Error::Interrupted)));
+    assert!(matches!(prompt.session.run("WAIT 1h;", 0), Err(PromptError::Interrupted)));
     assert!(is_complete("exit") && !is_complete("SELECT ';'"));
 }
 
 #[test]
 fn a_wrong_topic_setting_is_refused_at_once() {
-    let mut prompt = Prompt::new(Format::Csv);
+    let mut prompt = Prompt::new(OutputFormat::Csv);
     let statements = [
         "SET 'topic.retenton.ms' = '5';",
         "SET 'ksql.streams.topic.x' = '5';",
@@ -181,7 +183,7 @@ fn a_wrong_topic_setting_is_refused_at_once() {
 
 #[test]
 fn a_ranking_of_final_results_has_no_row_until_every_partition_closes_the_window() {
-    let mut prompt = Prompt::new(Format::Csv);
+    let mut prompt = Prompt::new(OutputFormat::Csv);
     prompt.given(
         "CREATE STREAM uses (tag STRING) WITH (KAFKA_TOPIC='uses', VALUE_FORMAT='JSON', PARTITIONS=3);
         CREATE TABLE counts AS SELECT tag, COUNT(*) AS n FROM uses
@@ -212,7 +214,7 @@ fn a_ranking_of_final_results_has_no_row_until_every_partition_closes_the_window
 
 #[test]
 fn the_hints_lead_to_the_right_ranking_on_three_partitions() {
-    let mut prompt = Prompt::new(Format::Csv);
+    let mut prompt = Prompt::new(OutputFormat::Csv);
     prompt.given(NOTES);
     prompt.given(
         "CREATE TABLE tally AS SELECT who, COUNT(*) AS n FROM notes WINDOW TUMBLING (SIZE 30 SECONDS) GROUP BY who;",

@@ -7,15 +7,15 @@ use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault};
 use trial_node::{CloseReason, Effect, Node, Now, Span, Time};
 use trial_world::{
-    Checkpoint, Counters, Engine, EventRecord, HostControl, HostId, HostSpec, Kind, Observer, RunEnd,
+    Checkpoint, Counters, Engine, EventRecord, HashedKind, HostControl, HostId, HostSpec, Observer, RunEnd,
     TraceHash, WorldConfig, WorldError,
 };
 
 use super::fabric::{Fabric, ToDriver};
 use super::frames::Frames;
 use super::host::{Host, Waiting};
-use super::kernel::{Event, SocketId, SocketIds};
-use super::links::Links;
+use super::kernel::{KernelEvent, SocketId, SocketIds};
+use super::links::LinkTable;
 
 /// Interval between page cache write-backs (Linux `dirty_expire_centisecs`). Each flushes the data that was
 /// already dirty at the previous one.
@@ -26,11 +26,11 @@ pub struct Driver<N: Node, F> {
     pub(super) config: WorldConfig,
     pub(super) fabric: F,
     pub(super) to_driver: ToDriver,
-    events: UnboundedReceiver<Event>,
+    events: UnboundedReceiver<KernelEvent>,
     pub(super) now: Time,
     pub(super) hosts: Vec<Host<N>>,
     names: BTreeMap<String, u32>,
-    pub(super) links: Links,
+    pub(super) links: LinkTable,
     pub(super) trace: TraceHash,
     pub(super) counters: Counters,
     /// The current step's effects and encoded messages. Empty between steps.
@@ -58,7 +58,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             events,
             hosts: Vec::new(),
             names: BTreeMap::new(),
-            links: Links::default(),
+            links: LinkTable::default(),
             counters: Counters::default(),
             effects: Vec::new(),
             frames: Frames::default(),
@@ -79,16 +79,16 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 
     /// Queues a kernel event for its host.
-    fn take_in(&mut self, event: Event) {
+    fn take_in(&mut self, event: KernelEvent) {
         let (host, waiting) = match event {
-            Event::Accepted { host, process, port, socket } => {
+            KernelEvent::Accepted { host, process, port, socket } => {
                 (host, Waiting::Accepted { process, port, socket })
             }
-            Event::Connected { host, socket } => (host, Waiting::Connected { socket }),
-            Event::Frame { host, socket, frame } => (host, Waiting::Frame { socket, frame }),
-            Event::Closed { host, socket, reason } => (host, Waiting::Closed { socket, reason }),
-            Event::Garbled { host, socket, what } => return self.garbled(host, socket, what),
-            Event::Broken { host, what } => return self.fail(host, what),
+            KernelEvent::Connected { host, socket } => (host, Waiting::Connected { socket }),
+            KernelEvent::Frame { host, socket, frame } => (host, Waiting::Frame { socket, frame }),
+            KernelEvent::Closed { host, socket, reason } => (host, Waiting::Closed { socket, reason }),
+            KernelEvent::Garbled { host, socket, what } => return self.garbled(host, socket, what),
+            KernelEvent::Broken { host, what } => return self.fail(host, what),
         };
         let h = &mut self.hosts[host as usize];
         // Events for a dead process are dropped, which also closes any socket it had just accepted.
@@ -111,7 +111,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 
     /// Hashes or counts an event that has no body.
-    pub(super) fn event(&mut self, host: u32, kind: Kind, a: u64, b: u64) {
+    pub(super) fn event(&mut self, host: u32, kind: HashedKind, a: u64, b: u64) {
         if F::HASHES {
             self.trace.event(self.now, host, kind, a, b);
         } else {

@@ -4,14 +4,14 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender};
 use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
 
-use super::kernel::{Call, Event, SocketIds};
+use super::kernel::{Call, KernelEvent, SocketIds};
 use super::links::Link;
 
 /// A kernel's handle to the driver.
 #[derive(Clone, Debug)]
 pub struct ToDriver {
     /// Channel for socket events.
-    pub events: UnboundedSender<Event>,
+    pub events: UnboundedSender<KernelEvent>,
     /// Shared socket id allocator.
     pub ids: SocketIds,
 }
@@ -49,7 +49,11 @@ pub trait Fabric {
     ///
     /// # Errors
     /// The fabric has failed and the run cannot continue.
-    fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String>;
+    fn pass(
+        &mut self,
+        until: Time,
+        events: &mut UnboundedReceiver<KernelEvent>,
+    ) -> Result<Option<KernelEvent>, String>;
 
     /// Reports undecodable data from a peer. On `Ok`, the driver closes the connection.
     ///

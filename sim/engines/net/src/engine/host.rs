@@ -7,14 +7,14 @@ use trial_node::{CloseReason, ConnId, Endpoint, Node, Signal, Time};
 use trial_wire::ApiKey;
 use trial_world::{HostCore, HostSpec, WorldConfig};
 
-use super::kernel::{Call, Frame, Socket, SocketId};
+use super::kernel::{Call, ReceivedFrame, Socket, SocketId};
 
 /// An input queued for a node.
 #[derive(Debug)]
 pub(super) enum Waiting {
     Accepted { process: u32, port: u16, socket: Socket },
     Connected { socket: SocketId },
-    Frame { socket: SocketId, frame: Frame },
+    Frame { socket: SocketId, frame: ReceivedFrame },
     Closed { socket: SocketId, reason: CloseReason },
     Signal(Signal),
 }

@@ -121,24 +121,24 @@ pub enum Call {
 
 /// The bytes of one message.
 #[derive(Debug)]
-pub enum Frame {
+pub enum ReceivedFrame {
     /// A Kafka frame without its length prefix.
     Kafka(Bytes),
     /// An HTTP message.
     Http(Bytes),
 }
 
-impl Frame {
+impl ReceivedFrame {
     /// Removes the first message from `received`, once all of it is there.
-    fn split(received: &mut BytesMut, may_be_http: bool) -> Result<Option<Frame>, String> {
+    fn split(received: &mut BytesMut, may_be_http: bool) -> Result<Option<ReceivedFrame>, String> {
         if may_be_http && http::starts_message(received) {
-            return Ok(http::split(received).map_err(|error| error.to_string())?.map(Frame::Http));
+            return Ok(http::split(received).map_err(|error| error.to_string())?.map(ReceivedFrame::Http));
         }
-        Ok(frame::split(received, FRAME_MAX).map_err(|error| error.to_string())?.map(Frame::Kafka))
+        Ok(frame::split(received, FRAME_MAX).map_err(|error| error.to_string())?.map(ReceivedFrame::Kafka))
     }
 
     pub(super) fn size(&self) -> usize {
-        let (Frame::Kafka(bytes) | Frame::Http(bytes)) = self;
+        let (ReceivedFrame::Kafka(bytes) | ReceivedFrame::Http(bytes)) = self;
         bytes.len()
     }
 }
@@ -146,13 +146,13 @@ impl Frame {
 /// A notification from a kernel to the driver.
 #[derive(Debug)]
 #[allow(missing_docs, reason = "each variant explains its fields")]
-pub enum Event {
+pub enum KernelEvent {
     /// An inbound connection was accepted.
     Accepted { host: u32, process: u32, port: u16, socket: Socket },
     /// An outbound connection was established.
     Connected { host: u32, socket: SocketId },
     /// A whole message arrived.
-    Frame { host: u32, socket: SocketId, frame: Frame },
+    Frame { host: u32, socket: SocketId, frame: ReceivedFrame },
     /// A connection closed or failed to connect.
     Closed { host: u32, socket: SocketId, reason: CloseReason },
     /// The peer sent an invalid frame, which closes the connection.
@@ -168,7 +168,7 @@ pub struct Kernel<S> {
     /// Its sockets.
     pub stack: S,
     /// Channel to the driver.
-    pub events: UnboundedSender<Event>,
+    pub events: UnboundedSender<KernelEvent>,
     /// Shared socket id allocator.
     pub ids: SocketIds,
 }
@@ -206,7 +206,7 @@ async fn end(tasks: &RefCell<JoinSet<()>>) {
 }
 
 impl<S: Stack> Running<S> {
-    fn notify(&self, event: Event) {
+    fn notify(&self, event: KernelEvent) {
         // The driver may already have been dropped.
         drop(self.kernel.events.send(event));
     }
@@ -217,7 +217,7 @@ impl<S: Stack> Running<S> {
             Ok(listener) => listener,
             Err(error) => {
                 return running
-                    .notify(Event::Broken { host, what: format!("cannot listen on {port}: {error}") });
+                    .notify(KernelEvent::Broken { host, what: format!("cannot listen on {port}: {error}") });
             }
         };
         let shared = running.clone();
@@ -226,7 +226,7 @@ impl<S: Stack> Running<S> {
                 match S::accept(&listener).await {
                     Ok(stream) => {
                         let (socket, end) = Socket::new(&shared.kernel.ids);
-                        shared.notify(Event::Accepted { host, process, port, socket });
+                        shared.notify(KernelEvent::Accepted { host, process, port, socket });
                         Running::spawn(&shared, Some(stream), end, None);
                     }
                     Err(_) => tokio::time::sleep(ACCEPT_BACKOFF).await,
@@ -257,13 +257,13 @@ impl<S: Stack> Running<S> {
         let host = self.kernel.host;
         match self.kernel.stack.connect(to).await {
             Ok(stream) => {
-                self.notify(Event::Connected { host, socket });
+                self.notify(KernelEvent::Connected { host, socket });
                 Some(stream)
             }
             Err(error) => {
                 let timed_out = error.kind() == ErrorKind::TimedOut;
                 let reason = if timed_out { CloseReason::TimedOut } else { CloseReason::Refused };
-                self.notify(Event::Closed { host, socket, reason });
+                self.notify(KernelEvent::Closed { host, socket, reason });
                 None
             }
         }
@@ -276,8 +276,8 @@ impl<S: Stack> Running<S> {
         let reader = running.connected.borrow_mut().spawn_local(async move {
             let host = shared.kernel.host;
             shared.notify(match shared.read(reading, id, &window, to).await {
-                Ok(reason) => Event::Closed { host, socket: id, reason },
-                Err(what) => Event::Garbled { host, socket: id, what },
+                Ok(reason) => KernelEvent::Closed { host, socket: id, reason },
+                Err(what) => KernelEvent::Garbled { host, socket: id, what },
             });
         });
         // If a write fails, the reader also sees the disconnect and reports it.
@@ -300,11 +300,11 @@ impl<S: Stack> Running<S> {
     ) -> Result<CloseReason, String> {
         let mut received = BytesMut::with_capacity(READ);
         loop {
-            while let Some(frame) = Frame::split(&mut received, S::CARRIES_HTTP)? {
+            while let Some(frame) = ReceivedFrame::split(&mut received, S::CARRIES_HTTP)? {
                 let permits =
                     window.acquire_many(cost(frame.size())).await.map_err(|error| error.to_string())?;
                 permits.forget();
-                self.notify(Event::Frame { host: self.kernel.host, socket, frame });
+                self.notify(KernelEvent::Frame { host: self.kernel.host, socket, frame });
             }
 
             // Logs keep references into this buffer, so fill it before allocating another.
@@ -439,7 +439,7 @@ mod tests {
 
     /// Starts a kernel with one outbound connection. Returns the peer's stream, the events, the socket and
     /// the sender that keeps the kernel alive.
-    fn connected() -> (DuplexStream, UnboundedReceiver<Event>, Socket, UnboundedSender<Call>) {
+    fn connected() -> (DuplexStream, UnboundedReceiver<KernelEvent>, Socket, UnboundedSender<Call>) {
         let (near, far) = duplex(1 << 10);
         let (events, told) = unbounded_channel();
         let (calls, taken) = unbounded_channel();
@@ -466,7 +466,7 @@ mod tests {
             idle().await;
             let mut frames = || {
                 std::iter::from_fn(|| told.try_recv().ok())
-                    .filter(|event| matches!(event, Event::Frame { .. }))
+                    .filter(|event| matches!(event, KernelEvent::Frame { .. }))
                     .count()
             };
             assert_eq!(frames(), 4, "the window holds four of them");
@@ -486,8 +486,11 @@ mod tests {
             socket.send(Bytes::from_static(b"too late"));
             drop(far);
             idle().await;
-            let told: Vec<Event> = std::iter::from_fn(|| told.try_recv().ok()).collect();
-            assert!(matches!(told[..], [Event::Connected { .. }, Event::Closed { .. }]), "{told:?}");
+            let told: Vec<KernelEvent> = std::iter::from_fn(|| told.try_recv().ok()).collect();
+            assert!(
+                matches!(told[..], [KernelEvent::Connected { .. }, KernelEvent::Closed { .. }]),
+                "{told:?}"
+            );
         });
     }
 }

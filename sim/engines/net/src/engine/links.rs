@@ -39,12 +39,12 @@ impl LinkFaults {
 
 /// Every link between two different hosts.
 #[derive(Clone, Debug, Default)]
-pub struct Links {
+pub struct LinkTable {
     /// Indexed by the higher host id, then the lower.
     faults: Vec<Vec<LinkFaults>>,
 }
 
-impl Links {
+impl LinkTable {
     /// Adds the links for a new host.
     pub fn add_host(&mut self) {
         self.faults.push(vec![LinkFaults::default(); self.faults.len()]);
@@ -57,13 +57,13 @@ impl Links {
         self.link(from, to)
     }
 
-    /// Adds a delay in both directions. Returns the same as [`Links::cut`].
+    /// Adds a delay in both directions. Returns the same as [`LinkTable::cut`].
     pub fn delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
         self.faults_mut(a, b).delays.push((delay, jitter));
         self.link(a, b)
     }
 
-    /// Removes a delay. Returns the same as [`Links::cut`].
+    /// Removes a delay. Returns the same as [`LinkTable::cut`].
     pub fn end_delay(&mut self, a: u32, b: u32, delay: Span, jitter: Span) -> (u32, u32, Link) {
         let delays = &mut self.faults_mut(a, b).delays;
         if let Some(index) = delays.iter().position(|d| *d == (delay, jitter)) {
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn faults_on_one_link_add_up_and_end_one_by_one() {
-        let mut links = Links::default();
+        let mut links = LinkTable::default();
         (0..3).for_each(|_| links.add_host());
         assert_eq!(links.cut(2, 0, true), (0, 2, Link { cut: [false, true], ..Link::default() }));
         links.cut(0, 2, true);

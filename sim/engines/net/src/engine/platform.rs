@@ -1,7 +1,7 @@
 //! Host control and link faults on sockets.
 
 use trial_node::{Node, OpenError, Signal, Time};
-use trial_world::{Exit, HostCore, HostId, Kind, LinkFault, Observer, Platform, StepInput, TraceHash};
+use trial_world::{Exit, HashedKind, HostCore, HostId, LinkFault, Observer, Platform, StepInput, TraceHash};
 
 use super::driver::Driver;
 use super::fabric::Fabric;
@@ -27,7 +27,7 @@ impl<N: Node, F: Fabric> Platform<N> for Driver<N, F> {
     }
 
     fn launch(&mut self, host: HostId, observer: &mut impl Observer<N>) -> Result<(), OpenError> {
-        self.event(host.0, Kind::Open, 0, 0);
+        self.event(host.0, HashedKind::Open, 0, 0);
         let h = &mut self.hosts[host.0 as usize];
         h.process += 1;
         h.node = Some(h.core.open(h.config.clone(), &mut self.effects, self.now)?);

@@ -9,14 +9,14 @@ use trial_wire::frame::decode_response_frame;
 use trial_wire::http::{HttpError, HttpRequest, HttpResponse};
 use trial_wire::message::{request_api, response_api};
 use trial_world::{
-    Delivery, HostControl, HostId, HostState, Kind, Observer, Step, StepInput, Unsendable, WorldError,
+    Delivery, HashedKind, HostControl, HostId, HostState, Observer, Step, StepInput, Unsendable, WorldError,
     hash_notice,
 };
 
 use super::driver::Driver;
 use super::fabric::Fabric;
 use super::host::{End, Host, InFlightRequest, Waiting};
-use super::kernel::{Call, Frame, Socket};
+use super::kernel::{Call, ReceivedFrame, Socket};
 use crate::edge;
 
 /// More steps than this at one instant count as a livelock.
@@ -39,7 +39,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             let h = &mut self.hosts[host as usize];
             let node = h.node.as_ref().expect("a running host has a node");
             if node.poll_timeout().is_some_and(|at| at <= self.now) {
-                self.event(host, Kind::Timeout, 0, 0);
+                self.event(host, HashedKind::Timeout, 0, 0);
                 self.handle(host, Input::Timeout, StepInput::Timeout, observer);
                 continue;
             }
@@ -55,7 +55,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         let h = &mut self.hosts[host as usize];
         let (input, summary, kind, a, b) = match waiting {
             Waiting::Signal(signal) => {
-                (Input::Signal(signal), StepInput::Signal(signal), Kind::Signal, signal as u64, 0)
+                (Input::Signal(signal), StepInput::Signal(signal), HashedKind::Signal, signal as u64, 0)
             }
             Waiting::Accepted { process, port, socket } => {
                 // Ignore connections accepted by an earlier process.
@@ -67,17 +67,17 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 let conn = ConnId(h.core.last_conn);
                 h.ends.insert(conn, End { socket, to: None, in_flight: None });
                 let input = Input::Accepted { conn, port };
-                (input, StepInput::Accepted(conn, port), Kind::Accepted, conn.0, u64::from(port))
+                (input, StepInput::Accepted(conn, port), HashedKind::Accepted, conn.0, u64::from(port))
             }
             Waiting::Connected { socket } => {
                 let conn = h.ends.name(socket)?;
-                (Input::Connected { conn }, StepInput::Connected(conn), Kind::Connected, conn.0, 0)
+                (Input::Connected { conn }, StepInput::Connected(conn), HashedKind::Connected, conn.0, 0)
             }
             Waiting::Closed { socket, reason } => {
                 let conn = h.ends.name(socket)?;
                 h.ends.remove(conn);
                 let input = Input::Closed { conn, reason };
-                (input, StepInput::Closed(conn, reason), Kind::Closed, conn.0, reason as u64)
+                (input, StepInput::Closed(conn, reason), HashedKind::Closed, conn.0, reason as u64)
             }
             Waiting::Frame { socket, frame } => {
                 let conn = h.ends.name(socket)?;
@@ -96,9 +96,9 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                 let kind = match input {
                     Input::Response { .. } | Input::HttpResponse { .. } => {
                         self.counters.rpcs += 1;
-                        Kind::Response
+                        HashedKind::Response
                     }
-                    _ => Kind::Request,
+                    _ => HashedKind::Request,
                 };
                 (input, summary, kind, conn.0, bytes as u64)
             }
@@ -184,9 +184,9 @@ impl<N: Node, F: Fabric> Driver<N, F> {
                     message => self.frames.put_whole(message).map(|frame| {
                         if F::HASHES {
                             let kind = match message {
-                                Message::Request(_) => Kind::SendRequest,
-                                Message::Response(_) => Kind::SendResponse,
-                                Message::HttpRequest(_) | Message::HttpResponse(_) => Kind::SendHttp,
+                                Message::Request(_) => HashedKind::SendRequest,
+                                Message::Response(_) => HashedKind::SendResponse,
+                                Message::HttpRequest(_) | Message::HttpResponse(_) => HashedKind::SendHttp,
                             };
                             self.trace.begin(self.now, host, kind, conn.0, 0).extend_from_slice(frame);
                             self.trace.finish(self.now);
@@ -277,10 +277,10 @@ fn expected_response(request: &Request) -> Option<InFlightRequest> {
 }
 
 /// Decodes a frame: a request on an accepted connection, otherwise a response.
-fn decoded(conn: ConnId, end: &mut End, frame: Frame) -> Result<(Input, StepInput), String> {
+fn decoded(conn: ConnId, end: &mut End, frame: ReceivedFrame) -> Result<(Input, StepInput), String> {
     match frame {
-        Frame::Kafka(frame) => decoded_kafka(conn, end, frame),
-        Frame::Http(message) => decoded_http(conn, end, &message).map_err(|error| error.to_string()),
+        ReceivedFrame::Kafka(frame) => decoded_kafka(conn, end, frame),
+        ReceivedFrame::Http(message) => decoded_http(conn, end, &message).map_err(|error| error.to_string()),
     }
 }
 

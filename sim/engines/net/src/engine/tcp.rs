@@ -19,7 +19,7 @@ use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
 
 use super::fabric::{Fabric, ToDriver};
-use super::kernel::{Call, Event, Kernel, Stack};
+use super::kernel::{Call, Kernel, KernelEvent, Stack};
 use super::links::Link;
 
 /// Runs hosts on loopback sockets.
@@ -38,19 +38,19 @@ pub struct Tcp {
 type AddressBook = Rc<RefCell<BTreeMap<Endpoint, SocketAddr>>>;
 
 /// The sockets of one host.
-pub struct Sockets {
+pub struct LoopbackSockets {
     host: String,
     book: AddressBook,
 }
 
 /// A listener that removes itself from the address book on drop.
-pub struct Listener {
+pub struct LoopbackListener {
     listener: TcpListener,
     at: Endpoint,
     book: AddressBook,
 }
 
-impl Drop for Listener {
+impl Drop for LoopbackListener {
     fn drop(&mut self) {
         let mut book = self.book.borrow_mut();
         // A restarted process may already have replaced the entry.
@@ -60,19 +60,19 @@ impl Drop for Listener {
     }
 }
 
-impl Stack for Sockets {
-    type Listener = Listener;
+impl Stack for LoopbackSockets {
+    type Listener = LoopbackListener;
     type Stream = TcpStream;
     const CARRIES_HTTP: bool = true;
 
-    async fn listen(&self, port: u16) -> io::Result<Listener> {
+    async fn listen(&self, port: u16) -> io::Result<LoopbackListener> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let at = Endpoint::new(trial_wire::StrBytes::from_string(self.host.clone()), port);
         self.book.borrow_mut().insert(at.clone(), listener.local_addr()?);
-        Ok(Listener { listener, at, book: self.book.clone() })
+        Ok(LoopbackListener { listener, at, book: self.book.clone() })
     }
 
-    async fn accept(listener: &Listener) -> io::Result<TcpStream> {
+    async fn accept(listener: &LoopbackListener) -> io::Result<TcpStream> {
         let (stream, _) = listener.listener.accept().await?;
         stream.set_nodelay(true)?;
         Ok(stream)
@@ -104,7 +104,7 @@ impl Tcp {
 
     fn start(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
         let (calls, taken) = unbounded_channel();
-        let stack = Sockets { host: self.names[host as usize].clone(), book: self.book.clone() };
+        let stack = LoopbackSockets { host: self.names[host as usize].clone(), book: self.book.clone() };
         let kernel = Kernel { host, stack, events: to_driver.events, ids: to_driver.ids };
         self.tasks.spawn_local(kernel.run(taken));
         calls
@@ -163,7 +163,11 @@ impl Fabric for Tcp {
         // Link faults are rejected. Only power loss gets here, and it has already closed the sockets.
     }
 
-    fn pass(&mut self, until: Time, events: &mut UnboundedReceiver<Event>) -> Result<Option<Event>, String> {
+    fn pass(
+        &mut self,
+        until: Time,
+        events: &mut UnboundedReceiver<KernelEvent>,
+    ) -> Result<Option<KernelEvent>, String> {
         let wait = Duration::from_nanos(until.since(self.now()).0);
         let next = self.tasks.run_until(async {
             // Poll the sockets even if events are already queued.

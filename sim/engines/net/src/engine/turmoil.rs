@@ -22,7 +22,7 @@ use turmoil::net::{TcpListener, TcpStream};
 use turmoil::{Builder, Sim};
 
 use super::fabric::{Fabric, ToDriver};
-use super::kernel::{Call, Event, Kernel, Stack};
+use super::kernel::{Call, Kernel, KernelEvent, Stack};
 use super::links::Link;
 
 const TICK: Duration = Duration::from_millis(1);
@@ -51,12 +51,12 @@ pub struct Turmoil {
 }
 
 /// A kernel and its call channel, ready to start.
-type Boot = (Kernel<Sockets>, UnboundedReceiver<Call>);
+type Boot = (Kernel<TurmoilSockets>, UnboundedReceiver<Call>);
 
 /// The sockets of the currently running turmoil host.
-pub struct Sockets;
+pub struct TurmoilSockets;
 
-impl Stack for Sockets {
+impl Stack for TurmoilSockets {
     type Listener = TcpListener;
     type Stream = TcpStream;
     const CARRIES_HTTP: bool = true;
@@ -109,7 +109,7 @@ impl Turmoil {
     /// Prepares a kernel for the host's next boot.
     fn boot(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
         let (calls, taken) = unbounded_channel();
-        let kernel = Kernel { host, stack: Sockets, events: to_driver.events, ids: to_driver.ids };
+        let kernel = Kernel { host, stack: TurmoilSockets, events: to_driver.events, ids: to_driver.ids };
         *self.boots[host as usize].borrow_mut() = Some((kernel, taken));
         calls
     }
@@ -220,8 +220,8 @@ impl Fabric for Turmoil {
     fn pass(
         &mut self,
         _until: Time,
-        _events: &mut UnboundedReceiver<Event>,
-    ) -> Result<Option<Event>, String> {
+        _events: &mut UnboundedReceiver<KernelEvent>,
+    ) -> Result<Option<KernelEvent>, String> {
         self.deliver_one_way();
         self.sim.step().map_err(|error| error.to_string())?;
         Ok(None)

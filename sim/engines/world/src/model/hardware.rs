@@ -12,7 +12,7 @@ pub struct Model {
     /// The machine.
     pub hardware: Hardware,
     /// The process that runs on it.
-    pub process: Process,
+    pub process: ProcessModel,
     /// The availability zone.
     pub zone: u32,
     /// The latency that a message to another zone takes on top of its link's.
@@ -126,7 +126,7 @@ pub enum Logs {
 
 /// The threads and socket buffers of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Process {
+pub enum ProcessModel {
     /// A Kafka broker.
     Broker(BrokerProcess),
     /// A Java producer or consumer.

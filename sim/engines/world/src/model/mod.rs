@@ -27,7 +27,7 @@ use broker::BrokerThreads;
 use cargo::{Cargo, Scales};
 use client::ClientThreads;
 
-pub use hardware::{Allowance, BrokerProcess, Credits, Device, Hardware, Logs, Model, Process, StandIn};
+pub use hardware::{Allowance, BrokerProcess, Credits, Device, Hardware, Logs, Model, ProcessModel, StandIn};
 pub use stalls::{Stall, StallKind};
 pub(crate) use throttle::Throttle;
 pub use usage::{Resource, Usage};
@@ -48,8 +48,10 @@ pub(crate) enum Threads {
 impl Threads {
     pub(crate) fn new(model: Model, rng: Rng) -> Threads {
         match model.process {
-            Process::Broker(process) => Threads::Broker(Box::new(BrokerThreads::new(model, process, rng))),
-            Process::Client { in_flight_max, .. } => {
+            ProcessModel::Broker(process) => {
+                Threads::Broker(Box::new(BrokerThreads::new(model, process, rng)))
+            }
+            ProcessModel::Client { in_flight_max, .. } => {
                 Threads::Client(Box::new(ClientThreads::new(model, in_flight_max)))
             }
         }

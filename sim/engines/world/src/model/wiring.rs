@@ -5,7 +5,7 @@ use trial_node::{Node, Span, Time};
 use super::broker::{BrokerThreads, Context, Next};
 use super::channel::ChannelId;
 use super::job::Outbound;
-use super::{Credits, Process, Resource, Threads, Usage};
+use super::{Credits, ProcessModel, Resource, Threads, Usage};
 use crate::machine::{Machine, Pending, Work, transfer_time};
 use crate::net::EndState;
 use crate::observer::Observer;
@@ -102,9 +102,9 @@ impl Sim {
         let receiver = &self.machines[to as usize];
         let Some(model) = &receiver.profile.model else { return first };
         let buffer = match model.process {
-            Process::Broker(broker) if pipe & 1 == 0 => broker.request_buffer,
-            Process::Broker(broker) => broker.replica_buffer,
-            Process::Client { receive_buffer, .. } => receive_buffer,
+            ProcessModel::Broker(broker) if pipe & 1 == 0 => broker.request_buffer,
+            ProcessModel::Broker(broker) => broker.replica_buffer,
+            ProcessModel::Client { receive_buffer, .. } => receive_buffer,
         };
         let bytes =
             u64::from(bytes / self.machines[from as usize].broker().map_or(1, |broker| broker.lanes(pipe)));

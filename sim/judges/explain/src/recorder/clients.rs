@@ -1,6 +1,6 @@
 //! Records the history of the scenario's clients, a batch at a time.
 
-use crate::{Fact, HostIndex, Offsets, Ownership, PartitionIndex, Records};
+use crate::{Fact, HostIndex, Offsets, Ownership, PartitionIndex, RecordRange};
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, Time};
 
 use super::{Recorder, note, slot};
@@ -103,8 +103,8 @@ impl Recorder {
         slot(slot(&mut self.sends, producer as usize), sequence as usize)
     }
 
-    fn records(&mut self, producer: u32, run: &[u64]) -> Records {
-        Records {
+    fn records(&mut self, producer: u32, run: &[u64]) -> RecordRange {
+        RecordRange {
             producer,
             first: run[0],
             count: run.len() as u32,

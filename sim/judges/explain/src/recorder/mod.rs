@@ -8,7 +8,7 @@ mod roster;
 
 use std::collections::BTreeMap;
 
-use crate::{Event, Fact, HostIndex, Note, Partition, PartitionIndex, Process, Recording};
+use crate::{Event, Fact, HostIndex, Partition, PartitionIndex, ProcessState, Recording, TextFact};
 use trial_checkers::Violation;
 use trial_node::view::BrokerView;
 use trial_node::{
@@ -119,14 +119,14 @@ impl Recorder {
     /// Records a change in a host's state.
     pub fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
         let process = match event {
-            Lifecycle::Started => Process::Started,
-            Lifecycle::Killed => Process::Killed,
-            Lifecycle::PoweredOff => Process::PoweredOff,
-            Lifecycle::Paused => Process::Paused,
-            Lifecycle::Resumed => Process::Resumed,
-            Lifecycle::Halted(HaltReason::Shutdown) => Process::ShutDown,
-            Lifecycle::Halted(HaltReason::Fatal(why)) => Process::Failed(why.clone()),
-            Lifecycle::OpenFailed(_) => Process::Failed(event.to_string()),
+            Lifecycle::Started => ProcessState::Started,
+            Lifecycle::Killed => ProcessState::Killed,
+            Lifecycle::PoweredOff => ProcessState::PoweredOff,
+            Lifecycle::Paused => ProcessState::Paused,
+            Lifecycle::Resumed => ProcessState::Resumed,
+            Lifecycle::Halted(HaltReason::Shutdown) => ProcessState::ShutDown,
+            Lifecycle::Halted(HaltReason::Fatal(why)) => ProcessState::Failed(why.clone()),
+            Lifecycle::OpenFailed(_) => ProcessState::Failed(event.to_string()),
         };
         let is_down = process.is_down();
         self.push(at, HostIndex(host.0), Fact::Process(process));
@@ -186,8 +186,8 @@ impl Recorder {
     }
 }
 
-fn note(kind: &str, text: String) -> Box<Note> {
-    Box::new(Note { kind: kind.to_owned(), text })
+fn note(kind: &str, text: String) -> Box<TextFact> {
+    Box::new(TextFact { kind: kind.to_owned(), text })
 }
 
 /// Returns the item at `index`, growing the list if it is too short.

@@ -3,7 +3,7 @@
 use trial_node::{Offset, Span, Time};
 
 use crate::{
-    Append, Assignment, Attempt, Event, Fact, HostIndex, Log, PartitionIndex, Recording, Records, Roster,
+    Append, Assignment, Attempt, Event, Fact, HostIndex, Log, PartitionIndex, RecordRange, Recording, Roster,
 };
 
 /// Keeps the events whose fact matches a pattern, each paired with a value taken from it.
@@ -130,7 +130,7 @@ impl<'a> Facts<'a> {
             let events = self.during(answer.at, answer.at).filter(|event| event.host == answer.host);
             let mut acks = pick!(events, Fact::Acked(p, records, first) if *p == partition => (records, offset - *first));
             let (_, (records, position)) = acks.find(|(_, (it, position))| (0..it.count.into()).contains(position))?;
-            Some(Records { first: records.first + position as u64, count: 1, ..*records })
+            Some(RecordRange { first: records.first + position as u64, count: 1, ..*records })
         });
         id.map_or(format!("the record at {place}"), |id| format!("{id} ({place})"))
     }

@@ -7,7 +7,7 @@ use trial_reports::{Chain, ChainStep};
 
 use super::facts::{Facts, before};
 use crate::describe::{list, printable, when};
-use crate::{Event, Fact, Harm, HostIndex, Injection, Process, Roster};
+use crate::{Event, Fact, Harm, HostIndex, Injection, ProcessState, Roster};
 
 /// The most faults that one sentence spells out.
 const CITED_MAX: usize = 3;
@@ -168,8 +168,8 @@ impl<'a> Inquiry<'a> {
     pub(super) fn breakdown(&mut self, host: HostIndex, at: Time) -> Option<String> {
         let own = self.facts.rare(at).rev().filter(|event| event.host == host);
         let failure =
-            own.take_while(|event| event.fact != Fact::Process(Process::Started)).find(|event| {
-                matches!(event.fact, Fact::Process(Process::Failed(_)))
+            own.take_while(|event| event.fact != Fact::Process(ProcessState::Started)).find(|event| {
+                matches!(event.fact, Fact::Process(ProcessState::Failed(_)))
                     || event.fact.kind() == "log-dir-offline"
             })?;
         let what = match &failure.fact {

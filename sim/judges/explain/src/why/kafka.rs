@@ -8,7 +8,7 @@ use trial_reports::{CauseRecord, Chain};
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
 use crate::describe::when;
-use crate::{Event, Fact, HostIndex, Note};
+use crate::{Event, Fact, HostIndex, TextFact};
 
 impl<'a> Facts<'a> {
     /// Reports the first strike of each fault that none of `chains` blames.
@@ -18,7 +18,7 @@ impl<'a> Facts<'a> {
             pick!(self.rare(Time::MAX), Fact::KafkaFault(_, note) if seen.insert(&note.kind) => &**note);
         let others =
             struck.filter(|(_, note)| !chains.iter().any(|chain| chain.kafka_faults.contains(&note.kind)));
-        let report = |(event, note): (&Event, &Note)| {
+        let report = |(event, note): (&Event, &TextFact)| {
             let mut inquiry = Inquiry::new(self);
             inquiry.tell(event);
             inquiry.circumstances(event.at);
@@ -30,7 +30,7 @@ impl<'a> Facts<'a> {
 
 impl Inquiry<'_> {
     /// Names a fault as a root cause.
-    pub(super) fn kafka_fault(&mut self, event: &Event, note: &Note) {
+    pub(super) fn kafka_fault(&mut self, event: &Event, note: &TextFact) {
         self.blame_kafka(&note.kind, known_fault(note));
         self.tell(event);
         self.circumstances(event.at);
@@ -62,7 +62,7 @@ impl Inquiry<'_> {
     }
 }
 
-fn known_fault(note: &Note) -> String {
+fn known_fault(note: &TextFact) -> String {
     let title = note.kind.parse().map(KafkaFault::title).unwrap_or_default().trim_end_matches('.');
     format!("Apache Kafka has the known fault {} (\"{title}\")", note.kind)
 }

@@ -8,7 +8,9 @@ use trial_text::format::counted;
 use super::facts::{Facts, Found, pick};
 use super::inquiry::Inquiry;
 use crate::describe::when;
-use crate::{Append, Attempt, Cut, Event, Fact, HostIndex, Offsets, PartitionIndex, Process, RequestOutcome};
+use crate::{
+    Append, Attempt, Cut, Event, Fact, HostIndex, Offsets, PartitionIndex, ProcessState, RequestOutcome,
+};
 
 /// A batch, and the election that dropped it from the log.
 #[derive(Clone, Copy)]
@@ -237,7 +239,7 @@ impl<'a> Inquiry<'a> {
         let last_write =
             self.facts.log_reaches((loss.partition, host), loss.appended.at, &|log| log.end > loss.offset);
         let mut stops = self.facts.rare(event.at).filter(|it| it.host == host && Some(it.at) >= last_write);
-        let outage = stops.rfind(|it| it.fact == Fact::Process(Process::PoweredOff));
+        let outage = stops.rfind(|it| it.fact == Fact::Process(ProcessState::PoweredOff));
         let Some(outage) = outage.filter(|_| cut.at_restart && cut.removed.first >= cut.flushed) else {
             let cause = self.damage(host, event.at);
             return self.because(event.at, &shortened, cause);

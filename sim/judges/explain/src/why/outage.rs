@@ -1,7 +1,7 @@
 //! Explains why a partition took no writes.
 
 use trial_node::{Span, Time};
-use trial_reports::{GroupRecord, Outage, OutageKind};
+use trial_reports::{GroupFigures, Outage, OutageKind};
 
 use super::facts::before;
 use super::inquiry::Inquiry;
@@ -35,7 +35,7 @@ impl Inquiry<'_> {
         if outage.kind == OutageKind::Group {
             let roster = self.roster;
             let is_member =
-                |host| roster.group_of(host).is_some_and(|group| outage.name == GroupRecord::name_of(group));
+                |host| roster.group_of(host).is_some_and(|group| outage.name == GroupFigures::name_of(group));
             self.kafka_faults_where(&|event| is_member(event.host), from, to.unwrap_or(roster.end));
         }
 

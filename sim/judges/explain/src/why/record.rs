@@ -8,7 +8,7 @@ use super::group::GroupInput;
 use super::inquiry::Inquiry;
 use super::slow::Write;
 use crate::describe::when;
-use crate::{Append, Fact, PartitionIndex, LookupError};
+use crate::{Append, Fact, LookupError, PartitionIndex};
 
 /// The most reads of a record that are listed.
 const READS_MAX: usize = 4;
@@ -33,7 +33,11 @@ impl<'a> Facts<'a> {
         if chains.is_empty() {
             let hint =
                 "; name one that was sent as PRODUCER:NUMBER (0:812) or PARTITION@OFFSET (orders-0@812)";
-            return Err(LookupError::Unknown { kind: "record", name: name.to_owned(), hint: hint.to_owned() });
+            return Err(LookupError::Unknown {
+                kind: "record",
+                name: name.to_owned(),
+                hint: hint.to_owned(),
+            });
         }
         Ok(chains)
     }

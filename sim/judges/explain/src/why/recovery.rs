@@ -1,7 +1,7 @@
 //! Explains why a cluster did not recover.
 
 use trial_node::{Span, Time};
-use trial_reports::{GroupRecord, Outage, ReasonKind, RunRecord};
+use trial_reports::{GroupFigures, Outage, ReasonKind, RunRecord};
 use trial_text::quantity::parse_span;
 
 use super::facts::before;
@@ -53,8 +53,8 @@ impl Inquiry<'_> {
     }
 
     /// Names the groups that lost members to late polls and were still behind at the end.
-    fn late_polls(&mut self, groups: &[GroupRecord]) {
-        let is_behind = |group: &GroupRecord| group.lag.last().is_some_and(|(_, lag)| *lag > 0);
+    fn late_polls(&mut self, groups: &[GroupFigures]) {
+        let is_behind = |group: &GroupFigures| group.lag.last().is_some_and(|(_, lag)| *lag > 0);
         for group in groups.iter().filter(|it| it.poll_timeouts > 0 && is_behind(it)) {
             self.reason(format!(
                 "members of {} took longer than max.poll.interval.ms between polls",
@@ -79,7 +79,7 @@ impl Inquiry<'_> {
 
     /// Says how long the cluster had to recover, if all faults had ended. `settle` is only blamed if the recovery
     /// was under way, or if `unwell` had less time than Kafka needs to replace a broker's session.
-    fn time_allowed(&mut self, unwell: Option<PartitionIndex>, groups: &[GroupRecord]) {
+    fn time_allowed(&mut self, unwell: Option<PartitionIndex>, groups: &[GroupFigures]) {
         let facts = self.facts;
         let roster = self.roster;
         let end = self.roster.end;
@@ -119,7 +119,7 @@ impl Inquiry<'_> {
     }
 }
 
-fn is_catching_up(group: &GroupRecord, at: Time) -> bool {
+fn is_catching_up(group: &GroupFigures, at: Time) -> bool {
     let samples = &group.lag[..group.lag.partition_point(|(from, _)| *from <= at.0)];
     matches!(*samples, [.., (_, earlier), (from, lag)] if (1..earlier).contains(&lag) && from >= before(at, LAST_PROGRESS).0)
 }

@@ -8,7 +8,7 @@ use trial_wire::ErrorCode;
 use super::facts::Found;
 use super::inquiry::Inquiry;
 use crate::describe::{between, when};
-use crate::{Append, Attempt, BatchId, Event, HostIndex, PartitionIndex, Records, RequestOutcome};
+use crate::{Append, Attempt, BatchId, Event, HostIndex, PartitionIndex, RecordRange, RequestOutcome};
 
 /// The most attempts of one batch that are described.
 const ATTEMPTS_MAX: usize = 2;
@@ -91,7 +91,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Explains why a producer gave up on records.
-    pub(super) fn failure(&mut self, event: &Event, (records, failure): &(Records, String)) -> String {
+    pub(super) fn failure(&mut self, event: &Event, (records, failure): &(RecordRange, String)) -> String {
         let facts = self.facts;
         let from = records.intended;
         let client = self.roster.host(event.host);

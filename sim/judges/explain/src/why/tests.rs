@@ -10,8 +10,8 @@ use trial_reports::{Subject, Verdict, ViolationFacts, ViolationRecord};
 
 use super::*;
 use crate::{
-    Append, Archive, Assignment, Attempt, BatchId, Event, Harm, Host, HostIndex, Injection, Log, Note,
-    Offsets, Partition, PartitionIndex, Process, RequestOutcome, weigh_faults,
+    Append, Archive, Assignment, Attempt, BatchId, Event, Harm, Host, HostIndex, Injection, Log, Offsets,
+    Partition, PartitionIndex, ProcessState, RequestOutcome, TextFact, weigh_faults,
 };
 
 const BROKER_1: HostIndex = HostIndex(0);
@@ -80,7 +80,7 @@ impl BuiltRun {
     }
 
     /// Adds a fault that stops a host for five seconds.
-    fn stop(&mut self, millis: u64, host: HostIndex, process: Process) {
+    fn stop(&mut self, millis: u64, host: HostIndex, process: ProcessState) {
         let roster = &mut self.recording.roster;
         let span = roster.faults.len();
         roster.faults.push(Injection {
@@ -119,7 +119,7 @@ impl BuiltRun {
     }
 
     fn strike(&mut self, millis: u64, fault: KafkaFault) {
-        let note = Note { kind: fault.name().to_owned(), text: "it forgot a batch".to_owned() };
+        let note = TextFact { kind: fault.name().to_owned(), text: "it forgot a batch".to_owned() };
         self.at(millis, BROKER_1, Fact::KafkaFault(Some(ORDERS), Box::new(note)));
     }
 
@@ -130,7 +130,7 @@ impl BuiltRun {
         evidence: &str,
         partition: Option<PartitionIndex>,
     ) -> &mut ViolationRecord {
-        let note = Note { kind: property.to_string(), text: evidence.to_owned() };
+        let note = TextFact { kind: property.to_string(), text: evidence.to_owned() };
         self.at(30_000, HostIndex::NONE, Fact::Violated(partition, None, Box::new(note)));
 
         self.record.violations.push(ViolationRecord {
@@ -177,7 +177,7 @@ fn lost_record() -> BuiltRun {
     let mut run = BuiltRun::new();
     run.append(10_000, 0);
     run.attempt(9_999, 10_001, RequestOutcome::Answered, Offset(0));
-    run.stop(10_002, BROKER_1, Process::Killed);
+    run.stop(10_002, BROKER_1, ProcessState::Killed);
     run.assign(12_000, BROKER_2, 1, &[BROKER_2]);
     run.at(12_000, BROKER_2, Fact::Leads(ORDERS, LeaderEpoch(1), Offset(0)));
     run
@@ -187,7 +187,7 @@ fn lost_record() -> BuiltRun {
 fn retried_record() -> BuiltRun {
     let mut run = BuiltRun::new();
     run.append(10_000, 0);
-    run.stop(10_001, BROKER_1, Process::Paused);
+    run.stop(10_001, BROKER_1, ProcessState::Paused);
     run.attempt(9_999, 14_000, RequestOutcome::Abandoned, Offset::UNKNOWN);
     run.append(15_100, 1);
     run.attempt(14_100, 15_101, RequestOutcome::Answered, Offset(1));
@@ -198,7 +198,7 @@ fn retried_record() -> BuiltRun {
 fn record_read_again() -> BuiltRun {
     let mut run = BuiltRun::new();
     run.at(10_000, CONSUMER, Fact::Read(ORDERS, offsets(0, 3)));
-    run.stop(11_000, CONSUMER, Process::Killed);
+    run.stop(11_000, CONSUMER, ProcessState::Killed);
     run.at(17_000, CONSUMER, Fact::Read(ORDERS, offsets(0, 3)));
     run
 }
@@ -306,7 +306,7 @@ fn a_fault_of_kafka_gets_its_own_chain_only_if_no_other_blames_it() {
     run.strike(10_000, KafkaFault::ClockBehind);
     run.strike(10_001, KafkaFault::SixthBatch);
     run.attempt(9_999, 10_002, RequestOutcome::Disconnected, Offset::UNKNOWN);
-    let records = crate::Records { producer: 0, first: 0, count: 1, intended: ms(9_999) };
+    let records = crate::RecordRange { producer: 0, first: 0, count: 1, intended: ms(9_999) };
     run.at(10_003, PRODUCER, Fact::Failed(Some(ORDERS), Box::new((records, "NETWORK_EXCEPTION".to_owned()))));
 
     let headlines = Vec::from_iter(run.chains().into_iter().map(|chain| chain.headline));
@@ -332,7 +332,7 @@ fn an_archive_keeps_the_facts_that_json_leaves_out() {
 #[test]
 fn a_fault_mattered_if_the_harm_is_gone_without_it() {
     let mut run = lost_record().missing(Subject::Lost, "loses nothing");
-    run.stop(20_000, CONSUMER, Process::Paused);
+    run.stop(20_000, CONSUMER, ProcessState::Paused);
     let same = run.record.clone();
     run.record.why = Some(explain(&run.recording, &run.record));
 

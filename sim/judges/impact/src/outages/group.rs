@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_node::{Offset, PolledRecord, RecordId, Span, Time, TopicPartition};
-use trial_reports::GroupRecord;
+use trial_reports::GroupFigures;
 use trial_wire::{RequestKind, TopicName};
 use trial_world::HostId;
 
@@ -54,7 +54,7 @@ pub(super) struct GroupMember {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Group {
-    pub record: GroupRecord,
+    pub record: GroupFigures,
     pub reads_committed: bool,
     pub members: BTreeMap<HostId, GroupMember>,
     pub stalls: Vec<Stall>,
@@ -77,7 +77,7 @@ impl Progress {
 
 impl Group {
     pub fn new(name: String, group: Option<String>) -> Group {
-        Group { record: GroupRecord { name, group, ..GroupRecord::default() }, ..Group::default() }
+        Group { record: GroupFigures { name, group, ..GroupFigures::default() }, ..Group::default() }
     }
 
     /// Notes that the records from `base` up to `end` can be read.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::{Map, Value};
 use trial_scenarios::corpus::read_text;
 use trial_text::nearest;
-use trial_text::yaml::{Content, Yaml};
+use trial_text::yaml::{Yaml, YamlValue};
 
 use super::selectors::{Selector, selectors, tokens, words};
 use super::{AlertError, promtool};
@@ -195,7 +195,7 @@ fn scalars(rule: &Yaml) -> Result<Map<String, Value>, String> {
 fn labels(owner: &Yaml) -> Result<Vec<(String, Value)>, &'static str> {
     const WRONG: &str = "labels: expected lines like `severity: warning`";
     let labels = owner.at(&["labels"]);
-    if !matches!(labels.content, Content::Mapping(_) | Content::Nothing) {
+    if !matches!(labels.content, YamlValue::Mapping(_) | YamlValue::Nothing) {
         return Err(WRONG);
     }
     let set = labels.fields().filter(|(_, value)| value.is_set());

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_broker::{BROKER_PORT, Broker, CONTROLLER_PORT, Gauges, TLS_PORT};
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{NodeId, Span, Time};
-use trial_world::{Model, Process, Resource, Usage, Work};
+use trial_world::{Model, ProcessModel, Resource, Usage, Work};
 
 use super::counters::Counters;
 use super::lag::group_entries;
@@ -26,7 +26,7 @@ pub(super) struct Busy {
 impl Busy {
     pub fn new(work: Work, threads: Option<(Model, Usage)>) -> Busy {
         match threads {
-            Some((Model { hardware, process: Process::Broker(process), .. }, usage)) => Busy {
+            Some((Model { hardware, process: ProcessModel::Broker(process), .. }, usage)) => Busy {
                 cpu: work.cpu.times(hardware.cores.into()),
                 handlers: usage.total(Resource::RequestHandlers),
                 network: Span(usage.total(Resource::NetworkThreads).0 / u64::from(process.network_threads)),

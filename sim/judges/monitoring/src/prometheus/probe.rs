@@ -3,7 +3,7 @@
 use trial_broker::Broker;
 use trial_faults::{Fault, Links, ResolvedFault};
 use trial_node::Node;
-use trial_world::{Engine, HostId, HostState, Server};
+use trial_world::{Engine, HostId, HostState, ServerRole};
 
 use super::lag::Survey;
 use super::node::Busy;
@@ -20,7 +20,7 @@ pub enum Unanswered {
 /// One server, as monitoring finds it.
 pub struct Probe<'a> {
     /// Its place in the cluster.
-    pub server: Server,
+    pub server: ServerRole,
     /// Its node, while the process exists.
     pub node: Option<&'a Broker>,
     /// The state of its host.
@@ -34,7 +34,7 @@ impl<'a> Probe<'a> {
     /// Looks at the `host` of `server`. `faults` are all that are active.
     pub fn new<N: Node>(
         engine: &impl Engine<N>,
-        (host, server): (HostId, Server),
+        (host, server): (HostId, ServerRole),
         node: Option<&'a Broker>,
         state: HostState,
         faults: impl Iterator<Item = &'a ResolvedFault>,

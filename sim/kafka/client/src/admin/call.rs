@@ -41,19 +41,19 @@ pub struct NewTopic {
 
 /// A resource whose configs can be described or altered.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum ConfigResource {
+pub enum ConfigTarget {
     /// A topic.
     Topic(TopicName),
     /// A broker, by id. The empty name selects the cluster-wide default.
     Broker(StrBytes),
 }
 
-impl ConfigResource {
+impl ConfigTarget {
     /// Returns the resource type and name as sent on the wire.
     fn parts(&self) -> (i8, StrBytes) {
         match self {
-            ConfigResource::Topic(name) => (2, name.0.clone()),
-            ConfigResource::Broker(id) => (4, id.clone()),
+            ConfigTarget::Topic(name) => (2, name.0.clone()),
+            ConfigTarget::Broker(id) => (4, id.clone()),
         }
     }
 }
@@ -99,9 +99,9 @@ pub enum AdminCall {
     /// CreatePartitions: each topic with its new total partition count.
     CreatePartitions(Vec<(TopicName, i32)>),
     /// DescribeConfigs: lists all configs of each resource.
-    DescribeConfigs(Vec<ConfigResource>),
+    DescribeConfigs(Vec<ConfigTarget>),
     /// IncrementalAlterConfigs.
-    AlterConfigs(Vec<(ConfigResource, Vec<AlterConfig>)>),
+    AlterConfigs(Vec<(ConfigTarget, Vec<AlterConfig>)>),
     /// AlterClientQuotas.
     AlterQuotas(Vec<AlterQuota>),
     /// ElectLeaders; `None` means all partitions.

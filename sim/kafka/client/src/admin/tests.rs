@@ -66,7 +66,7 @@ fn topic_error_is_returned_in_the_response() {
 #[test]
 fn every_call_encodes_in_the_negotiated_version() {
     let topic = || topic_name("orders");
-    let resource = || ConfigResource::Topic(topic());
+    let resource = || ConfigTarget::Topic(topic());
     let change = AlterConfig {
         name: StrBytes::from_static_str("retention.ms"),
         value: Some(StrBytes::from_static_str("1")),
@@ -75,7 +75,7 @@ fn every_call_encodes_in_the_negotiated_version() {
         AdminCall::CreateTopics(vec![]),
         AdminCall::DeleteTopics(vec![topic()]),
         AdminCall::CreatePartitions(vec![(topic(), 6)]),
-        AdminCall::DescribeConfigs(vec![resource(), ConfigResource::Broker(StrBytes::from_static_str("1"))]),
+        AdminCall::DescribeConfigs(vec![resource(), ConfigTarget::Broker(StrBytes::from_static_str("1"))]),
         AdminCall::AlterConfigs(vec![(resource(), vec![change])]),
         AdminCall::ElectLeaders(ElectionType::Unclean, Some(vec![TopicPartition::new("orders", 0)])),
         AdminCall::ElectLeaders(ElectionType::Preferred, None),

@@ -9,7 +9,7 @@ use trial_wire::StrBytes;
 use crate::network::NetworkConfig;
 use crate::properties::{Properties, invalid};
 
-use super::group::GroupConfig;
+use super::group::MembershipConfig;
 
 /// `auto.offset.reset`: the fallback when a position is missing or out of range.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +63,7 @@ pub struct ConsumerConfig {
     /// `default.api.timeout.ms`: the time limit for [`super::Consumer::commit`], including retries.
     pub default_api_timeout: Span,
     /// Consumer group settings; present if `group.id` is set.
-    pub group: Option<GroupConfig>,
+    pub group: Option<MembershipConfig>,
 }
 
 impl Default for ConsumerConfig {
@@ -112,7 +112,7 @@ impl ConsumerConfig {
             config.rack = StrBytes::from_string(rack.to_owned());
         }
         properties.millis("default.api.timeout.ms", &mut config.default_api_timeout)?;
-        config.group = GroupConfig::read(&mut properties)?;
+        config.group = MembershipConfig::read(&mut properties)?;
         properties.finish()?;
         Ok(config)
     }

@@ -26,7 +26,7 @@ use records::Fetched;
 use session::FetchSessions;
 
 pub use config::{ConsumerConfig, ResetPolicy};
-pub use group::{Assignor, CommitId, GroupConfig, GroupMetadata, GroupProtocol};
+pub use group::{Assignor, CommitId, GroupMetadata, GroupProtocol, MembershipConfig};
 pub use partition::FetchPosition;
 pub use records::FetchedBatch;
 
@@ -47,7 +47,7 @@ pub use records::FetchedBatch;
 /// processed the previous records. Rebalances and auto-commits happen only inside it, and a consumer that
 /// does not call it for `max.poll.interval.ms` leaves the group. Heartbeats, pending commits and fetches
 /// continue regardless, as they do on Java's background thread. So do KIP-848 rebalances without a
-/// listener; see [`GroupConfig::rebalance_listener`].
+/// listener; see [`MembershipConfig::rebalance_listener`].
 #[derive(Clone, Debug)]
 pub struct Consumer {
     config: ConsumerConfig,

@@ -19,7 +19,9 @@ use crate::network::{NetworkFailure, Outgoing};
 
 use super::accumulator::Slot;
 use super::sender::PendingRequest;
-use super::transaction::{CoordinatorType, PendingOffsets, TransactionState, TxnRequest, is_retriable};
+use super::transaction::{
+    CoordinatorType, PendingOffsets, ProducerTransactionState, TxnRequest, is_retriable,
+};
 use super::{Producer, idempotence};
 
 /// The retry delay for a transaction's first request while the previous transaction is still completing.
@@ -261,7 +263,7 @@ impl Producer {
         let backoff = if soon { CONCURRENT_TXN_BACKOFF.min(backoff) } else { backoff };
         transactions.refused(txn_request, error, now.mono + backoff);
         self.network.note_error(now, error);
-        if transactions.state == TransactionState::Uninitialized {
+        if transactions.state == ProducerTransactionState::Uninitialized {
             let what = format!("{}: InitProducerId: {}", self.network.client_id(), errors::name(error));
             io.trace(TraceEvent::ClientError { what });
         }
@@ -271,7 +273,7 @@ impl Producer {
     /// Fails all batches after a fatal transaction error.
     pub(super) fn fail_if_fenced(&mut self) {
         if let Some(transactions) = &self.transactions
-            && let TransactionState::FatalError(error) = transactions.state
+            && let ProducerTransactionState::FatalError(error) = transactions.state
             && self.fatal.is_none()
         {
             self.fail_fatally(error);
@@ -285,7 +287,7 @@ impl Producer {
             return;
         }
         let error = match transactions.state {
-            TransactionState::AbortableError(error) => error,
+            ProducerTransactionState::AbortableError(error) => error,
             _ => ErrorCode::TransactionAbortable,
         };
         for id in self.accumulator.batch_ids() {

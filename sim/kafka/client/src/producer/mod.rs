@@ -29,9 +29,9 @@ use transaction::Transactions;
 pub use batch::ProducerRecord;
 pub use config::{Partitioner, ProducerConfig};
 pub use partitioner::{murmur2, partition_for_key};
-pub use series::Series;
+pub use series::RecordSource;
 pub use tokens::{TokenRun, Tokens};
-pub use transaction::TransactionState;
+pub use transaction::ProducerTransactionState;
 
 /// A Kafka producer.
 ///
@@ -49,7 +49,7 @@ pub struct Producer {
     flushing: bool,
     out_of_memory: bool,
     metadata_version: u64,
-    deliveries: Vec<Delivery>,
+    deliveries: Vec<DeliveryReport>,
     completions: Vec<Completion<PendingRequest>>,
     wake_at: Option<Time>,
     /// Only records have been added since the last poll, so polling can wait until `wake_at`.
@@ -61,7 +61,7 @@ pub struct Producer {
 
 /// The delivery report for one batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Delivery {
+pub struct DeliveryReport {
     /// The topic.
     pub topic: TopicSlot,
     /// The partition.
@@ -213,7 +213,7 @@ impl Producer {
     fn add_to_transaction(&mut self, slot: Slot) {
         let Some(transactions) = &mut self.transactions else { return };
         let state = transactions.state;
-        assert_eq!(state, TransactionState::InTransaction, "send requires an open transaction");
+        assert_eq!(state, ProducerTransactionState::InTransaction, "send requires an open transaction");
         if transactions.add(slot) {
             self.settled = false;
         }
@@ -229,7 +229,7 @@ impl Producer {
         now: Now,
         io: &mut Io<'_>,
         topic: TopicSlot,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         first: u64,
         end: u64,
     ) -> (u64, Option<SendError>) {
@@ -281,7 +281,7 @@ impl Producer {
         &self,
         now: Now,
         topic: TopicSlot,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         first: u64,
         end: u64,
     ) -> u64 {
@@ -302,7 +302,7 @@ impl Producer {
         if let Some(error) = self.fatal {
             return Err(SendError::Failed(error));
         }
-        if let Some(TransactionState::AbortableError(error)) = self.transaction_state() {
+        if let Some(ProducerTransactionState::AbortableError(error)) = self.transaction_state() {
             return Err(SendError::Failed(error));
         }
         let metadata = self.network.metadata();
@@ -335,7 +335,7 @@ impl Producer {
     }
 
     /// Returns the transaction state, or `None` if the producer is not transactional.
-    pub fn transaction_state(&self) -> Option<TransactionState> {
+    pub fn transaction_state(&self) -> Option<ProducerTransactionState> {
         self.transactions.as_ref().map(|transactions| transactions.state)
     }
 
@@ -345,11 +345,15 @@ impl Producer {
     }
 
     /// `initTransactions`: requests a producer id and epoch. This fences any other producer with the same
-    /// `transactional.id` and ends its transaction. The state must be [`TransactionState::Uninitialized`].
+    /// `transactional.id` and ends its transaction. The state must be [`ProducerTransactionState::Uninitialized`].
     pub fn init_transactions(&mut self) {
         let transactions = self.transactions_mut();
-        assert_eq!(transactions.state, TransactionState::Uninitialized, "init_transactions called twice");
-        transactions.state = TransactionState::Initializing;
+        assert_eq!(
+            transactions.state,
+            ProducerTransactionState::Uninitialized,
+            "init_transactions called twice"
+        );
+        transactions.state = ProducerTransactionState::Initializing;
     }
 
     /// The producer's id, once it has one.
@@ -362,21 +366,25 @@ impl Producer {
         Some(self.idempotence.as_ref()?.producer()?.1)
     }
 
-    /// Asks the coordinator for the next epoch (KIP-360). The state must be [`TransactionState::Ready`].
+    /// Asks the coordinator for the next epoch (KIP-360). The state must be [`ProducerTransactionState::Ready`].
     pub fn bump_epoch(&mut self) {
         let transactions = self.transactions_mut();
-        assert_eq!(transactions.state, TransactionState::Ready, "bump_epoch requires the Ready state");
-        transactions.state = TransactionState::Initializing;
+        assert_eq!(
+            transactions.state,
+            ProducerTransactionState::Ready,
+            "bump_epoch requires the Ready state"
+        );
+        transactions.state = ProducerTransactionState::Initializing;
     }
 
-    /// `beginTransaction`. The state must be [`TransactionState::Ready`].
+    /// `beginTransaction`. The state must be [`ProducerTransactionState::Ready`].
     pub fn begin_transaction(&mut self) {
         let implicit = self.network.transaction_version() >= 2;
         self.transactions_mut().begin(implicit);
     }
 
     /// `sendOffsetsToTransaction`: commits a group's next offsets to read as part of the transaction. Call at
-    /// most once per transaction, in [`TransactionState::InTransaction`].
+    /// most once per transaction, in [`ProducerTransactionState::InTransaction`].
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
         self.transactions_mut().send_offsets(offsets, group);
     }
@@ -389,14 +397,14 @@ impl Producer {
     }
 
     /// `commitTransaction`: flushes all records and commits once they are acknowledged. The state must be
-    /// [`TransactionState::InTransaction`], and returns to [`TransactionState::Ready`] on success.
+    /// [`ProducerTransactionState::InTransaction`], and returns to [`ProducerTransactionState::Ready`] on success.
     pub fn commit_transaction(&mut self) {
         self.transactions_mut().commit();
     }
 
     /// `abortTransaction`: drops unsent records and aborts. The state must be
-    /// [`TransactionState::InTransaction`] or [`TransactionState::AbortableError`], and returns to
-    /// [`TransactionState::Ready`] on success.
+    /// [`ProducerTransactionState::InTransaction`] or [`ProducerTransactionState::AbortableError`], and returns to
+    /// [`ProducerTransactionState::Ready`] on success.
     pub fn abort_transaction(&mut self) {
         self.transactions_mut().abort();
     }
@@ -425,7 +433,7 @@ impl Producer {
     }
 
     /// Drains the delivery reports.
-    pub fn deliveries(&mut self) -> std::vec::Drain<'_, Delivery> {
+    pub fn deliveries(&mut self) -> std::vec::Drain<'_, DeliveryReport> {
         self.deliveries.drain(..)
     }
 

@@ -15,7 +15,7 @@ use super::accumulator::Slot;
 use super::batch::{BatchId, ProducerBatch, Sequence};
 use super::idempotence::InitProducerId;
 use super::transaction::TxnRequest;
-use super::{Delivery, DeliveryError, Producer};
+use super::{DeliveryError, DeliveryReport, Producer};
 
 /// A request in flight, with the state needed to handle its response.
 #[derive(Clone, Debug)]
@@ -521,6 +521,6 @@ impl Producer {
     fn deliver(&mut self, batch: ProducerBatch, outcome: Result<Offset, DeliveryError>) {
         let ProducerBatch { slot: Slot { topic, partition }, tokens, payload, sent, size, .. } = batch;
         let partition = partition as i32;
-        self.deliveries.push(Delivery { topic, partition, tokens, payload, sent, size, outcome });
+        self.deliveries.push(DeliveryReport { topic, partition, tokens, payload, sent, size, outcome });
     }
 }

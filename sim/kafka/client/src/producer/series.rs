@@ -12,7 +12,7 @@ use crate::network::TopicSlot;
 use super::tokens::TokenRun;
 
 /// A sequence of records without keys or headers. A record's number determines its value and send time.
-pub trait Series {
+pub trait RecordSource {
     /// Returns the time at which record `n` is submitted. Never decreases as `n` grows.
     fn at(&self, n: u64) -> Time;
 
@@ -121,7 +121,7 @@ impl Templates {
     }
 
     /// Adds a record to a template.
-    pub fn grow(&mut self, TemplateId(at): TemplateId, series: &dyn Series) {
+    pub fn grow(&mut self, TemplateId(at): TemplateId, series: &dyn RecordSource) {
         let PlacedTemplate { place, template } = &mut self.templates[at];
         let before = template.size(template.len());
         template.push(series.value(*place, template.len()));

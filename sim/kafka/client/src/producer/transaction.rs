@@ -16,7 +16,7 @@ use super::accumulator::Slot;
 
 /// The state of a transactional producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TransactionState {
+pub enum ProducerTransactionState {
     /// [`super::Producer::init_transactions`] has not been called, or was not authorized and may be called
     /// again.
     Uninitialized,
@@ -26,7 +26,7 @@ pub enum TransactionState {
     Ready,
     /// The application may send records and offsets, commit or abort.
     InTransaction,
-    /// A commit is in progress. The state becomes [`TransactionState::Ready`] if it succeeds.
+    /// A commit is in progress. The state becomes [`ProducerTransactionState::Ready`] if it succeeds.
     Committing,
     /// An abort is in progress.
     Aborting,
@@ -102,7 +102,7 @@ enum ErrorAction {
 pub(super) struct Transactions {
     pub id: StrBytes,
     behavior: Behavior,
-    pub state: TransactionState,
+    pub state: ProducerTransactionState,
     /// The current transaction uses transaction version 2 or later.
     pub implicit: bool,
     /// The coordinator may know of the transaction, so EndTxn is required.
@@ -133,7 +133,7 @@ impl Transactions {
         Transactions {
             id,
             behavior,
-            state: TransactionState::Uninitialized,
+            state: ProducerTransactionState::Uninitialized,
             implicit: false,
             started: false,
             partitions: BTreeSet::new(),
@@ -151,8 +151,8 @@ impl Transactions {
     }
 
     pub fn begin(&mut self, implicit: bool) {
-        assert_eq!(self.state, TransactionState::Ready, "begin_transaction requires the Ready state");
-        self.state = TransactionState::InTransaction;
+        assert_eq!(self.state, ProducerTransactionState::Ready, "begin_transaction requires the Ready state");
+        self.state = ProducerTransactionState::InTransaction;
         self.implicit = implicit;
         self.commit_in_doubt = false;
     }
@@ -174,7 +174,11 @@ impl Transactions {
     }
 
     pub fn send_offsets(&mut self, offsets: Vec<(TopicPartition, Offset)>, group: GroupMetadata) {
-        assert_eq!(self.state, TransactionState::InTransaction, "send_offsets requires an open transaction");
+        assert_eq!(
+            self.state,
+            ProducerTransactionState::InTransaction,
+            "send_offsets requires an open transaction"
+        );
         assert!(self.offsets.is_none(), "send_offsets called twice in one transaction");
         // Under version 2 the group coordinator adds its partition itself.
         self.started |= self.implicit;
@@ -188,15 +192,17 @@ impl Transactions {
     }
 
     pub fn commit(&mut self) {
-        assert_eq!(self.state, TransactionState::InTransaction, "no open transaction to commit");
-        self.state = TransactionState::Committing;
+        assert_eq!(self.state, ProducerTransactionState::InTransaction, "no open transaction to commit");
+        self.state = ProducerTransactionState::Committing;
     }
 
     pub fn abort(&mut self) {
-        let abortable =
-            matches!(self.state, TransactionState::InTransaction | TransactionState::AbortableError(_));
+        let abortable = matches!(
+            self.state,
+            ProducerTransactionState::InTransaction | ProducerTransactionState::AbortableError(_)
+        );
         assert!(abortable, "no open transaction to abort");
-        self.state = TransactionState::Aborting;
+        self.state = ProducerTransactionState::Aborting;
         // Drop additions that were never sent. Those already sent must be confirmed, or the transaction could
         // stay open.
         if !self.new_asked {
@@ -206,12 +212,12 @@ impl Transactions {
     }
 
     pub fn is_committing(&self) -> bool {
-        self.state == TransactionState::Committing
+        self.state == ProducerTransactionState::Committing
     }
 
     /// Returns true if unsent records must be dropped.
     pub fn drops_unsent(&self) -> bool {
-        matches!(self.state, TransactionState::Aborting | TransactionState::AbortableError(_))
+        matches!(self.state, ProducerTransactionState::Aborting | ProducerTransactionState::AbortableError(_))
     }
 
     /// Returns the next request to send. `idle` means no records are outstanding. A transaction that never
@@ -221,14 +227,14 @@ impl Transactions {
             return None;
         }
         let txn_request = match self.state {
-            TransactionState::Initializing => TxnRequest::InitProducerId,
-            TransactionState::InTransaction | TransactionState::Committing | TransactionState::Aborting => {
-                self.next_in_transaction(idle)?
-            }
-            TransactionState::Uninitialized
-            | TransactionState::Ready
-            | TransactionState::AbortableError(_)
-            | TransactionState::FatalError(_) => return None,
+            ProducerTransactionState::Initializing => TxnRequest::InitProducerId,
+            ProducerTransactionState::InTransaction
+            | ProducerTransactionState::Committing
+            | ProducerTransactionState::Aborting => self.next_in_transaction(idle)?,
+            ProducerTransactionState::Uninitialized
+            | ProducerTransactionState::Ready
+            | ProducerTransactionState::AbortableError(_)
+            | ProducerTransactionState::FatalError(_) => return None,
         };
         match txn_request.coordinator() {
             Some(kind) if self.coordinator(kind).is_none() => Some(TxnRequest::FindCoordinator(kind)),
@@ -244,8 +250,8 @@ impl Transactions {
             return Some(if offsets.added { TxnRequest::CommitOffsets } else { TxnRequest::AddOffsets });
         }
         let commit = match self.state {
-            TransactionState::Committing => true,
-            TransactionState::Aborting => false,
+            ProducerTransactionState::Committing => true,
+            ProducerTransactionState::Aborting => false,
             _ => return None,
         };
         if !idle {
@@ -255,7 +261,7 @@ impl Transactions {
             return Some(TxnRequest::EndTxn { commit });
         }
         self.complete();
-        (self.state == TransactionState::Initializing).then_some(TxnRequest::InitProducerId)
+        (self.state == ProducerTransactionState::Initializing).then_some(TxnRequest::InitProducerId)
     }
 
     pub fn coordinator(&self, kind: CoordinatorType) -> Option<NodeId> {
@@ -300,7 +306,7 @@ impl Transactions {
         match txn_request {
             TxnRequest::FindCoordinator(_) => {}
             TxnRequest::InitProducerId => {
-                self.state = TransactionState::Ready;
+                self.state = ProducerTransactionState::Ready;
                 self.bump = false;
                 self.forgotten = false;
             }
@@ -314,7 +320,7 @@ impl Transactions {
             }
             TxnRequest::AddOffsets => {
                 self.started = true;
-                if self.state == TransactionState::Aborting {
+                if self.state == ProducerTransactionState::Aborting {
                     self.offsets = None;
                 } else if let Some(offsets) = &mut self.offsets {
                     offsets.added = true;
@@ -333,7 +339,8 @@ impl Transactions {
     }
 
     fn complete(&mut self) {
-        self.state = if self.bump { TransactionState::Initializing } else { TransactionState::Ready };
+        self.state =
+            if self.bump { ProducerTransactionState::Initializing } else { ProducerTransactionState::Ready };
         self.started = false;
         self.partitions.clear();
         self.new.clear();
@@ -357,19 +364,19 @@ impl Transactions {
                 self.forgotten |= error == ErrorCode::InvalidProducerIdMapping || (bump && cannot_abort);
                 self.undone(txn_request);
                 if cannot_abort && !bump {
-                    self.state = TransactionState::FatalError(error);
+                    self.state = ProducerTransactionState::FatalError(error);
                 } else {
                     self.fail(error);
                 }
             }
             ErrorAction::Uninitialize => {
-                self.state = TransactionState::Uninitialized;
+                self.state = ProducerTransactionState::Uninitialized;
                 self.retry_at = retry_at;
             }
             ErrorAction::Fatal => {
                 let fenced = matches!(error, ErrorCode::InvalidProducerEpoch | ErrorCode::ProducerFenced);
                 let error = if fenced { ErrorCode::ProducerFenced } else { error };
-                self.state = TransactionState::FatalError(error);
+                self.state = ProducerTransactionState::FatalError(error);
             }
         }
 
@@ -398,9 +405,9 @@ impl Transactions {
             ErrorCode::ProducerFenced
             | ErrorCode::TransactionalIdAuthorizationFailed
             | ErrorCode::ClusterAuthorizationFailed
-            | ErrorCode::UnsupportedVersion => self.state = TransactionState::FatalError(error),
+            | ErrorCode::UnsupportedVersion => self.state = ProducerTransactionState::FatalError(error),
             ErrorCode::InvalidProducerIdMapping if !self.behavior.is_legacy() => {
-                self.state = TransactionState::FatalError(error)
+                self.state = ProducerTransactionState::FatalError(error)
             }
             _ => {
                 // Only a new epoch can close the sequence gap (KIP-360).
@@ -413,16 +420,16 @@ impl Transactions {
     /// Moves to an error state that rules out a commit.
     fn fail(&mut self, error: ErrorCode) {
         match self.state {
-            TransactionState::InTransaction | TransactionState::Committing => {
-                self.state = TransactionState::AbortableError(error);
+            ProducerTransactionState::InTransaction | ProducerTransactionState::Committing => {
+                self.state = ProducerTransactionState::AbortableError(error);
             }
             // Let an abort continue, and keep the first error.
-            TransactionState::Aborting
-            | TransactionState::AbortableError(_)
-            | TransactionState::FatalError(_) => {}
-            TransactionState::Uninitialized | TransactionState::Initializing | TransactionState::Ready => {
-                self.state = TransactionState::FatalError(error)
-            }
+            ProducerTransactionState::Aborting
+            | ProducerTransactionState::AbortableError(_)
+            | ProducerTransactionState::FatalError(_) => {}
+            ProducerTransactionState::Uninitialized
+            | ProducerTransactionState::Initializing
+            | ProducerTransactionState::Ready => self.state = ProducerTransactionState::FatalError(error),
         }
     }
 

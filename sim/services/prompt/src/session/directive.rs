@@ -3,8 +3,8 @@
 use trial_node::Span;
 use trial_text::quantity::parse_span;
 
-use super::{Flow, SqlSession};
-use crate::Error;
+use super::{AfterScript, SqlSession};
+use crate::PromptError;
 
 const WAIT_MAX: Span = Span::from_secs(24 * 3600);
 const SCRIPT_DEPTH_MAX: usize = 8;
@@ -33,7 +33,7 @@ pub(super) enum Directive {
 
 impl Directive {
     /// Returns `None` for any other statement.
-    pub fn parse(statement: &str) -> Result<Option<Directive>, Error> {
+    pub fn parse(statement: &str) -> Result<Option<Directive>, PromptError> {
         let (word, rest) = first_word(statement.trim().trim_end_matches(';'));
         let (second, operand) = first_word(rest);
         Ok(match (word.as_str(), second.as_str()) {
@@ -42,7 +42,7 @@ impl Directive {
             ("RUN", "SCRIPT") => Some(Directive::RunScript(unquoted(operand))),
             ("WAIT", _) => {
                 let span = parse_span(&unquoted(rest).to_lowercase()).ok().filter(|span| *span <= WAIT_MAX);
-                Some(Directive::Wait(span.ok_or(Error::Wait)?))
+                Some(Directive::Wait(span.ok_or(PromptError::Wait)?))
             }
             _ => None,
         })
@@ -69,8 +69,8 @@ impl SqlSession {
     ///
     /// # Errors
     /// If the file cannot be read or a statement fails.
-    pub fn run_script(&mut self, file: &str) -> Result<Flow, Error> {
-        let refused = |why| Error::Refused { action: format!("run {file}"), why };
+    pub fn run_script(&mut self, file: &str) -> Result<AfterScript, PromptError> {
+        let refused = |why| PromptError::Refused { action: format!("run {file}"), why };
         if self.script_depth == SCRIPT_DEPTH_MAX {
             return Err(refused(format!("scripts nest at most {SCRIPT_DEPTH_MAX} deep")));
         }

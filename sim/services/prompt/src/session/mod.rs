@@ -19,16 +19,16 @@ use trial_streams::Plan;
 use crate::Backend;
 use crate::link::Link;
 use crate::output::ResultWriter;
-use crate::{Error, Format, Terminal};
+use crate::{OutputFormat, PromptError, Terminal};
 pub use directive::is_complete;
 use directive::{Directive, HELP};
 
 /// The settings of a [`SqlSession`].
-pub struct Options {
+pub struct PromptOptions {
     /// The destination of results and warnings.
     pub terminal: Box<dyn Terminal>,
     /// The layout of results.
-    pub format: Format,
+    pub format: OutputFormat,
     /// Returns the text of a file, or the reason why not.
     pub read_script: fn(&str) -> Result<String, String>,
     /// Ends the running statement when set. The session clears it.
@@ -45,7 +45,7 @@ pub struct Options {
 
 /// The caller's next move after a script.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Flow {
+pub enum AfterScript {
     /// Go on reading statements.
     Continue,
     /// The script said EXIT.
@@ -82,8 +82,8 @@ impl SqlSession {
         cluster: Box<dyn Backend>,
         catalog: Catalog,
         at: Option<Span>,
-        options: Options,
-    ) -> Result<SqlSession, Error> {
+        options: PromptOptions,
+    ) -> Result<SqlSession, PromptError> {
         let mut session = SqlSession::new(cluster, catalog, options);
         match session.run_scenario(at) {
             Err(error) if error.is_out_of_memory() => {
@@ -94,7 +94,7 @@ impl SqlSession {
         }
     }
 
-    fn run_scenario(&mut self, at: Option<Span>) -> Result<(), Error> {
+    fn run_scenario(&mut self, at: Option<Span>) -> Result<(), PromptError> {
         while at.is_none() && !self.link.cluster.is_load_over() {
             self.link.step(Time::MAX)?;
         }
@@ -102,8 +102,9 @@ impl SqlSession {
     }
 
     /// Opens a session that knows the streams and tables of `catalog`.
-    pub fn new(cluster: Box<dyn Backend>, catalog: Catalog, options: Options) -> SqlSession {
-        let Options { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } = options;
+    pub fn new(cluster: Box<dyn Backend>, catalog: Catalog, options: PromptOptions) -> SqlSession {
+        let PromptOptions { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } =
+            options;
         SqlSession {
             link: Link { cluster, interrupt, is_closing: false, topics: BTreeMap::new() },
             output: ResultWriter::new(format, terminal),
@@ -124,21 +125,21 @@ impl SqlSession {
     ///
     /// # Errors
     /// That statement's failure.
-    pub fn run(&mut self, script: &str, lines_before: usize) -> Result<Flow, Error> {
+    pub fn run(&mut self, script: &str, lines_before: usize) -> Result<AfterScript, PromptError> {
         for statement in trial_sql::split(script) {
             let result = self.execute(&statement);
             self.warn_of_skipped_records();
             match result {
-                Ok(Flow::Continue) => {}
-                Ok(Flow::Exit) | Err(Error::Interrupted) => return result,
-                Err(Error::Sql(mut error)) => {
+                Ok(AfterScript::Continue) => {}
+                Ok(AfterScript::Exit) | Err(PromptError::Interrupted) => return result,
+                Err(PromptError::Sql(mut error)) => {
                     error.line += lines_before;
                     return Err(error.into());
                 }
                 Err(error) => return Err(error.at(format!("line {}", lines_before + statement.line()))),
             }
         }
-        Ok(Flow::Continue)
+        Ok(AfterScript::Continue)
     }
 
     /// Returns the virtual time of a simulated cluster.
@@ -149,8 +150,8 @@ impl SqlSession {
     /// Lets the persistent queries run. On a real cluster, call this while waiting for input.
     ///
     /// # Errors
-    /// [`Error::Interrupted`], or a failure of the engine.
-    pub fn wait(&mut self, span: Span) -> Result<(), Error> {
+    /// [`PromptError::Interrupted`], or a failure of the engine.
+    pub fn wait(&mut self, span: Span) -> Result<(), PromptError> {
         self.link.run_until(self.link.now() + span)
     }
 
@@ -158,7 +159,7 @@ impl SqlSession {
     ///
     /// # Errors
     /// If one of them has failed or is stuck.
-    pub fn catch_up(&mut self) -> Result<(), Error> {
+    pub fn catch_up(&mut self) -> Result<(), PromptError> {
         let result = self.settle(self.own_queries());
         self.warn_of_skipped_records();
         result
@@ -168,7 +169,7 @@ impl SqlSession {
     ///
     /// # Errors
     /// If something is left behind.
-    pub fn close(mut self) -> Result<(), Error> {
+    pub fn close(mut self) -> Result<(), PromptError> {
         if self.simulated_time().is_some() {
             return Ok(());
         }
@@ -178,18 +179,18 @@ impl SqlSession {
         self.link.cluster.clean_up().and(terminated)
     }
 
-    fn execute(&mut self, text: &StatementText<'_>) -> Result<Flow, Error> {
+    fn execute(&mut self, text: &StatementText<'_>) -> Result<AfterScript, PromptError> {
         match Directive::parse(text.text())? {
-            Some(Directive::Exit) => return Ok(Flow::Exit),
+            Some(Directive::Exit) => return Ok(AfterScript::Exit),
             Some(Directive::Help) => self.output.say(HELP),
             Some(Directive::Wait(span)) => self.wait(span)?,
             Some(Directive::RunScript(file)) => return self.run_script(&file),
             None => self.execute_sql(text)?,
         }
-        Ok(Flow::Continue)
+        Ok(AfterScript::Continue)
     }
 
-    fn execute_sql(&mut self, text: &StatementText<'_>) -> Result<(), Error> {
+    fn execute_sql(&mut self, text: &StatementText<'_>) -> Result<(), PromptError> {
         let previous = self.inserting_into.take();
         // A run of INSERTs need not ask for all topics each time.
         if previous.is_none() || !text.text().get(..6).is_some_and(|word| word.eq_ignore_ascii_case("INSERT"))
@@ -210,7 +211,7 @@ impl SqlSession {
         self.catalog.retain_queries(|query| self.plans.contains_key(&query.id));
     }
 
-    fn apply(&mut self, statement: Statement, inserted_into: Option<String>) -> Result<(), Error> {
+    fn apply(&mut self, statement: Statement, inserted_into: Option<String>) -> Result<(), PromptError> {
         match statement {
             Statement::CreateSource { source, create_topic } => {
                 create_topic.map_or(Ok(()), |topic| self.create_topic(topic))?;
@@ -250,7 +251,7 @@ impl SqlSession {
     }
 
     /// Writes a row. Joins first take in the rows of other topics, so that they do not race.
-    fn insert(&mut self, insert: Insert, inserted_into: Option<String>) -> Result<(), Error> {
+    fn insert(&mut self, insert: Insert, inserted_into: Option<String>) -> Result<(), PromptError> {
         if inserted_into.as_ref() != Some(&insert.topic) {
             let joins = self.own_queries().into_iter().filter(|id| self.plans[id].input_topics().len() > 1);
             Vec::from_iter(joins).iter().try_for_each(|id| self.settle_unless_failed(id))?;

@@ -3,12 +3,12 @@
 use crate::Uses;
 use trial_node::Behavior;
 use trial_query::{Instance, InstanceConfig, transactional_id};
-use trial_sql::{NewTopic, Query, Source};
+use trial_sql::{Query, Source, StatementTopic};
 use trial_streams::{PartitionCounts, Plan, TopicKind};
 use trial_workloads::App;
 
 use super::SqlSession;
-use crate::Error;
+use crate::PromptError;
 use crate::console::CLIENT_ID;
 
 impl SqlSession {
@@ -25,9 +25,9 @@ impl SqlSession {
     pub(super) fn start(
         &mut self,
         query: &Query,
-        sink: Option<NewTopic>,
+        sink: Option<StatementTopic>,
         replaces: Option<String>,
-    ) -> Result<(), Error> {
+    ) -> Result<(), PromptError> {
         let plan = Plan::clone(&query.plan);
         let new = |name: &str| sink.as_ref().filter(|topic| topic.name == name).map(|topic| topic.partitions);
         let counts = plan.partition_counts(|name| self.link.topics.get(name).copied().or(new(name)))?;
@@ -73,7 +73,7 @@ impl SqlSession {
         Ok(())
     }
 
-    pub(super) fn create_topic(&mut self, topic: NewTopic) -> Result<(), Error> {
+    pub(super) fn create_topic(&mut self, topic: StatementTopic) -> Result<(), PromptError> {
         for note in self.link.create_topic(topic)? {
             self.output.warn(&note);
         }
@@ -81,7 +81,7 @@ impl SqlSession {
     }
 
     /// Creates the internal topics ahead of the instance, which could only repeat a request that a policy refuses.
-    fn create_internal_topics(&mut self, plan: &Plan, counts: &PartitionCounts) -> Result<(), Error> {
+    fn create_internal_topics(&mut self, plan: &Plan, counts: &PartitionCounts) -> Result<(), PromptError> {
         let settings = self.settings()?;
         let mut missing = Vec::new();
         for (topic, partitions) in plan.topics().iter().zip(&counts.topics) {
@@ -104,7 +104,7 @@ impl SqlSession {
     }
 
     /// Lists what a query's instance uses, apart from the topics that it creates or writes.
-    fn needs(&self, plan: &Plan) -> Result<Uses, Error> {
+    fn needs(&self, plan: &Plan) -> Result<Uses, PromptError> {
         let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources).map(|id| plan.topic(*id));
         let external = sources.filter(|topic| topic.kind == TopicKind::External);
         let transactional_id = self.settings()?.exactly_once.then(|| transactional_id(plan, CLIENT_ID));
@@ -115,7 +115,7 @@ impl SqlSession {
         })
     }
 
-    fn warn_if_written(&mut self, Source { topic, partitions, .. }: &Source) -> Result<(), Error> {
+    fn warn_if_written(&mut self, Source { topic, partitions, .. }: &Source) -> Result<(), PromptError> {
         if self.link.end_offsets(&[(topic.clone(), *partitions)])?.values().any(|end| end.0 > 0) {
             self.output.warn(&format!(
                 "the topic `{topic}` has been written before; the query adds its output to that"
@@ -125,9 +125,9 @@ impl SqlSession {
     }
 
     /// Lets queries process the records written so far, and terminates them.
-    pub(super) fn finish(&mut self, ids: &[String]) -> Result<(), Error> {
+    pub(super) fn finish(&mut self, ids: &[String]) -> Result<(), PromptError> {
         if let Some(id) = ids.iter().find(|id| self.plans.contains_key(*id) && !self.owns(id)) {
-            return Err(Error::NotOwned { id: id.clone() });
+            return Err(PromptError::NotOwned { id: id.clone() });
         }
         ids.iter().try_for_each(|id| self.settle_unless_failed(id))?;
         self.warn_of_skipped_records();
@@ -139,10 +139,10 @@ impl SqlSession {
     }
 
     /// Waits for a query, and only warns if it has failed. Ctrl-C at a prompt cuts the wait short.
-    pub(super) fn settle_unless_failed(&mut self, id: &str) -> Result<(), Error> {
+    pub(super) fn settle_unless_failed(&mut self, id: &str) -> Result<(), PromptError> {
         match self.settle(vec![id.to_owned()]) {
-            Err(Error::Interrupted) if self.is_attended => Ok(()),
-            Err(error @ (Error::QueryFailed { .. } | Error::Stuck { .. })) => {
+            Err(PromptError::Interrupted) if self.is_attended => Ok(()),
+            Err(error @ (PromptError::QueryFailed { .. } | PromptError::Stuck { .. })) => {
                 self.output.warn(&error.to_string());
                 Ok(())
             }
@@ -151,7 +151,7 @@ impl SqlSession {
     }
 
     /// Stops the session's own queries, and deletes what their instances have created.
-    pub(super) fn terminate(&mut self, ids: &[String]) -> Result<(), Error> {
+    pub(super) fn terminate(&mut self, ids: &[String]) -> Result<(), PromptError> {
         let plans: Vec<Plan> = ids.iter().filter_map(|id| self.plans.remove(id)).collect();
         if plans.is_empty() {
             return Ok(());
@@ -167,7 +167,7 @@ impl SqlSession {
         })
     }
 
-    fn stop(&mut self, plans: &[Plan]) -> Result<(), Error> {
+    fn stop(&mut self, plans: &[Plan]) -> Result<(), PromptError> {
         let is_among = |instance: &Instance| {
             plans.iter().any(|plan| plan.application_id() == instance.plan().application_id())
         };

@@ -1,11 +1,11 @@
 //! PRINT: a topic's records, whatever their format.
 
 use trial_sql::{Print, Source};
-use trial_streams::{Column, PartitionError, Type, Value};
+use trial_streams::{PartitionError, RowColumn, Type, Value};
 
 use super::SqlSession;
 use super::scan::{RecordSink, Scan};
-use crate::Error;
+use crate::PromptError;
 use crate::console::Fetched;
 use crate::output::ResultWriter;
 
@@ -18,13 +18,13 @@ const COLUMNS: [(&str, Type); 5] = [
 ];
 
 impl SqlSession {
-    pub(super) fn print(&mut self, print: &Print) -> Result<(), Error> {
+    pub(super) fn print(&mut self, print: &Print) -> Result<(), PromptError> {
         let Print { topic, from_beginning, interval, limit } = print.clone();
         let partitions =
             *self.link.topics.get(&topic).ok_or(PartitionError::MissingTopic { topic: topic.clone() })?;
         let sources = self.catalog.sources().filter(|source| source.topic == topic);
         let source = sources.max_by_key(|source| (source.window.is_some(), source.schema.key.len())).cloned();
-        self.output.begin(COLUMNS.map(|(name, ty)| Column::new(name, ty)).into());
+        self.output.begin(COLUMNS.map(|(name, ty)| RowColumn::new(name, ty)).into());
         let scan =
             Scan { topics: vec![(topic, partitions)], from_start: from_beginning, follows: true, limit };
         self.scan(&scan, &mut Printer { source, interval, seen: 0 })?;
@@ -41,7 +41,12 @@ struct Printer {
 }
 
 impl RecordSink for Printer {
-    fn accept(&mut self, record: &Fetched, _wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error> {
+    fn accept(
+        &mut self,
+        record: &Fetched,
+        _wall_ms: i64,
+        output: &mut ResultWriter,
+    ) -> Result<(), PromptError> {
         if self.seen.is_multiple_of(self.interval) {
             let source = self.source.as_ref();
             output.row(&[

@@ -4,7 +4,7 @@ use crate::Uses;
 use trial_node::{Span, Time};
 
 use super::SqlSession;
-use crate::Error;
+use crate::PromptError;
 use crate::console::{Fetched, Reader};
 use crate::link::{PATIENCE, reading};
 use crate::output::ResultWriter;
@@ -33,11 +33,16 @@ pub(super) trait RecordSink {
     }
 
     /// Takes a record at the time `wall_ms`.
-    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error>;
+    fn accept(
+        &mut self,
+        record: &Fetched,
+        wall_ms: i64,
+        output: &mut ResultWriter,
+    ) -> Result<(), PromptError>;
 }
 
 impl SqlSession {
-    pub(super) fn scan(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), Error> {
+    pub(super) fn scan(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), PromptError> {
         let read = scan.topics.iter().map(|(topic, _)| topic.clone()).collect();
         self.link.cluster.check(&Uses { read, ..Uses::default() })?;
 
@@ -59,7 +64,7 @@ impl SqlSession {
             );
         }
         match result {
-            Err(Error::Interrupted) if self.is_attended && scan.follows => Ok(()),
+            Err(PromptError::Interrupted) if self.is_attended && scan.follows => Ok(()),
             // The rows so far are right. Totals and rankings would not be, so they are never printed.
             Err(error) if error.is_out_of_memory() => {
                 self.output.end_with("; incomplete: stopped at the memory budget");
@@ -69,7 +74,7 @@ impl SqlSession {
         }
     }
 
-    fn settle_writers(&mut self, scan: &Scan) -> Result<(), Error> {
+    fn settle_writers(&mut self, scan: &Scan) -> Result<(), PromptError> {
         self.settle(scan.topics.iter().flat_map(|(topic, _)| self.writers_of(topic)).collect())
     }
 
@@ -77,7 +82,7 @@ impl SqlSession {
         self.link.cluster.console_mut().reader.as_mut().expect("a scan has a reader")
     }
 
-    fn read(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), Error> {
+    fn read(&mut self, scan: &Scan, sink: &mut dyn RecordSink) -> Result<(), PromptError> {
         let began = self.link.now();
         let mut last_record = began;
         let mut last_progress = began;
@@ -92,7 +97,7 @@ impl SqlSession {
             }
 
             if let Some(code) = self.reader().refusal {
-                return Err(Error::refused(&reading(&scan.topics), code, None));
+                return Err(PromptError::refused(&reading(&scan.topics), code, None));
             }
             if self.reader().is_drained() {
                 if self.reader().is_bounded()
@@ -103,7 +108,7 @@ impl SqlSession {
                 self.output.flush();
                 last_progress = now;
             } else if last_progress + PATIENCE < now {
-                return Err(Error::Stuck { action: reading(&scan.topics) });
+                return Err(PromptError::Stuck { action: reading(&scan.topics) });
             } else if last_progress + TRANSACTION_WAIT < now
                 && let Some(tp) = self.reader().skip_open_transactions()
             {

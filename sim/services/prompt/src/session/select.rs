@@ -12,14 +12,14 @@ use trial_text::format::counted;
 use super::SqlSession;
 use super::scan::{RecordSink, Scan};
 use super::settle::sized;
-use crate::Error;
+use crate::PromptError;
 use crate::console::Fetched;
 use crate::local_tasks::LocalTasks;
 use crate::output::ResultWriter;
 
 impl SqlSession {
     /// Reads a table from the stores of its query.
-    pub(super) fn pull(&mut self, query: &PullQuery) -> Result<(), Error> {
+    pub(super) fn pull(&mut self, query: &PullQuery) -> Result<(), PromptError> {
         self.settle(vec![query.query.clone()])?;
         let mut records = self.lookup(&query.table, &query.query, &query.store, query.keys.as_deref())?;
 
@@ -48,14 +48,16 @@ impl SqlSession {
         id: &str,
         store: &str,
         keys: Option<&[Value]>,
-    ) -> Result<Vec<Record>, Error> {
+    ) -> Result<Vec<Record>, PromptError> {
         let asked = self.link.now();
         let application = self.plans.get(id).map_or("", |plan| plan.application_id());
         let found = self.link.wait(&format!("read {table}"), |cluster| {
             Instance::lookup(&cluster.instances(application), store, keys)
         });
         let records = found.map_err(|error| match error {
-            Error::Stuck { action } => Error::Refused { action, why: format!("query {id} is not running") },
+            PromptError::Stuck { action } => {
+                PromptError::Refused { action, why: format!("query {id} is not running") }
+            }
             other => other,
         })?;
 
@@ -71,7 +73,7 @@ impl SqlSession {
         &mut self,
         query: &PullQuery,
         entries: &mut Vec<Record>,
-    ) -> Result<Option<Caveat>, Error> {
+    ) -> Result<Option<Caveat>, PromptError> {
         let running =
             query.final_results.as_ref().and_then(|it| Some((it, self.plans.get(&it.query)?.clone())));
         let Some((feeder, plan)) = running else {
@@ -90,7 +92,7 @@ impl SqlSession {
         Ok((rows > 0).then(|| Caveat::IncompleteRows { table: feeder.table.clone(), rows }))
     }
 
-    pub(super) fn push(&mut self, query: &PushQuery) -> Result<(), Error> {
+    pub(super) fn push(&mut self, query: &PushQuery) -> Result<(), PromptError> {
         let plan = &query.plan;
         let settings = self.settings()?;
         let counts = plan.partition_counts(|name| {
@@ -147,7 +149,12 @@ impl RecordSink for Results<'_> {
         self.tasks.event_time(record)
     }
 
-    fn accept(&mut self, record: &Fetched, wall_ms: i64, output: &mut ResultWriter) -> Result<(), Error> {
+    fn accept(
+        &mut self,
+        record: &Fetched,
+        wall_ms: i64,
+        output: &mut ResultWriter,
+    ) -> Result<(), PromptError> {
         self.tasks.process(record, wall_ms).or_else(|error| self.skip(&error, output))?;
         if let Some(failure) = self.tasks.first_failure.as_ref().filter(|_| !self.has_failed) {
             output.warn_of_failure("the SELECT", failure);
@@ -178,9 +185,9 @@ fn key_in_words(key: &Value, window: &[u8]) -> String {
 }
 
 impl Results<'_> {
-    fn skip(&mut self, error: &RecordError, output: &mut ResultWriter) -> Result<(), Error> {
+    fn skip(&mut self, error: &RecordError, output: &mut ResultWriter) -> Result<(), PromptError> {
         if self.fails_on_undecodable && matches!(error, RecordError::Undecodable { .. }) {
-            return Err(Error::QueryFailed { id: "SELECT".to_owned(), why: error.to_string() });
+            return Err(PromptError::QueryFailed { id: "SELECT".to_owned(), why: error.to_string() });
         }
         if self.skipped == 0 {
             output.warn(&format!("{error}; the query skips such records"));

@@ -6,7 +6,7 @@ use trial_node::Behavior;
 use trial_query::Settings;
 
 use super::SqlSession;
-use crate::Error;
+use crate::PromptError;
 
 /// Settings under which every update appears, and soon. SET overrides them.
 const DEFAULTS: [(&str, &str); 5] = [
@@ -31,7 +31,7 @@ enum SettingEffect {
 }
 
 impl SqlSession {
-    pub(super) fn settings(&self) -> Result<Settings, Error> {
+    pub(super) fn settings(&self) -> Result<Settings, PromptError> {
         let mut properties = self.link.cluster.console().access.properties(&DEFAULTS);
         let set = self.catalog.properties().iter();
         properties.extend(set.map(|(name, value)| (Settings::standard_name(name), value.clone())));
@@ -39,7 +39,7 @@ impl SqlSession {
     }
 
     /// Checks a setting that the catalog has taken.
-    pub(super) fn set(&mut self, name: &str, value: Option<String>) -> Result<(), Error> {
+    pub(super) fn set(&mut self, name: &str, value: Option<String>) -> Result<(), PromptError> {
         let settings = self.settings()?;
         let standard = Settings::standard_name(name);
         let effect = match standard.strip_prefix(TOPIC_PREFIX) {
@@ -70,7 +70,7 @@ fn topic_config_effect(
     config: &str,
     value: Option<&String>,
     is_simulated: bool,
-) -> Result<SettingEffect, Error> {
+) -> Result<SettingEffect, PromptError> {
     let refused = |why: String| Err(invalid(&format!("{TOPIC_PREFIX}{config}"), why).into());
     let Err(error) = ConfigScope::Topic.check(config, value.map_or("", String::as_str), Behavior::default())
     else {
@@ -109,7 +109,7 @@ mod tests {
         let effect = |config| topic_config_effect(config, Some(&"5".to_owned()), false);
 
         assert!(matches!(effect("retention.ms"), Ok(SettingEffect::Obeyed)));
-        assert!(matches!(effect("retenton.ms"), Err(Error::Setting(_))));
+        assert!(matches!(effect("retenton.ms"), Err(PromptError::Setting(_))));
         for config in ["confluent.placement.constraints", "message.timestamp.difference.max.ms"] {
             assert!(matches!(effect(config), Ok(SettingEffect::Unknown)), "{config}");
         }

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{Offset, Span, TopicPartition};
-use trial_query::{Instance, InstanceView, Role, State};
+use trial_query::{Instance, InstanceState, InstanceView, TaskRole};
 use trial_streams::{PartitionCounts, Plan, TopicId};
 
 use super::SqlSession;
-use crate::Error;
+use crate::PromptError;
 use crate::link::PATIENCE;
 
 /// The time between two looks at a query's instances.
@@ -17,7 +17,7 @@ type Offsets = BTreeMap<TopicPartition, Offset>;
 
 impl SqlSession {
     /// Waits for these queries, each after those that feed it.
-    pub(super) fn settle(&mut self, ids: Vec<String>) -> Result<(), Error> {
+    pub(super) fn settle(&mut self, ids: Vec<String>) -> Result<(), PromptError> {
         let mut seen = BTreeSet::new();
         ids.iter().try_for_each(|id| self.settle_from_upstream(id, &mut seen))
     }
@@ -32,21 +32,21 @@ impl SqlSession {
     }
 
     /// Waits until a new query knows where it starts to read.
-    pub(super) fn await_start(&mut self, id: &str) -> Result<(), Error> {
+    pub(super) fn await_start(&mut self, id: &str) -> Result<(), PromptError> {
         self.watch(id, |_, views| {
             let mut inputs = views.iter().flat_map(|view| &view.tasks).flat_map(|task| &task.inputs);
-            views.iter().all(|view| view.state == State::Running)
+            views.iter().all(|view| view.state == InstanceState::Running)
                 && inputs.all(|input| input.position.is_some())
         })
     }
 
-    fn settle_from_upstream(&mut self, id: &str, seen: &mut BTreeSet<String>) -> Result<(), Error> {
+    fn settle_from_upstream(&mut self, id: &str, seen: &mut BTreeSet<String>) -> Result<(), PromptError> {
         let Some(plan) = self.plans.get(id).filter(|_| seen.insert(id.to_owned())).cloned() else {
             return Ok(());
         };
         let counts = plan.partition_counts(|name| self.link.topics.get(name).copied());
         let counts =
-            counts.map_err(|error| Error::QueryFailed { id: id.to_owned(), why: error.to_string() })?;
+            counts.map_err(|error| PromptError::QueryFailed { id: id.to_owned(), why: error.to_string() })?;
         let sources = sized(&plan, &counts, plan.sub_topologies().iter().flat_map(|part| &part.sources));
         for writer in Vec::from_iter(sources.iter().flat_map(|(topic, _)| self.writers_of(topic))) {
             self.settle_from_upstream(&writer, seen)?;
@@ -57,7 +57,7 @@ impl SqlSession {
     }
 
     /// Each round takes the records through one more repartition topic. Under load, the ends never stand still.
-    fn settle_one(&mut self, id: &str, sources: &[(String, u32)]) -> Result<(), Error> {
+    fn settle_one(&mut self, id: &str, sources: &[(String, u32)]) -> Result<(), PromptError> {
         let mut reached = Offsets::new();
         for _ in sources {
             let ends = self.link.end_offsets(sources)?;
@@ -74,7 +74,7 @@ impl SqlSession {
         Ok(())
     }
 
-    fn await_commit(&mut self, id: &str) -> Result<(), Error> {
+    fn await_commit(&mut self, id: &str) -> Result<(), PromptError> {
         let mut due = BTreeMap::new();
         self.watch(id, |instances, views| {
             let waiting = instances.iter().zip(views).filter(|(instance, view)| {
@@ -90,18 +90,18 @@ impl SqlSession {
         &mut self,
         id: &str,
         mut is_ready: impl FnMut(&[&Instance], &[InstanceView]) -> bool,
-    ) -> Result<(), Error> {
+    ) -> Result<(), PromptError> {
         let mut last_positions = Offsets::new();
         let mut moved_at = self.link.now();
         loop {
             let instances = self.link.cluster.instances(self.plans[id].application_id());
             let views: Vec<_> = instances.iter().map(|instance| instance.view()).collect();
             for view in &views {
-                if let State::Failed(why) = &view.state {
-                    return Err(Error::QueryFailed { id: id.to_owned(), why: why.clone() });
+                if let InstanceState::Failed(why) = &view.state {
+                    return Err(PromptError::QueryFailed { id: id.to_owned(), why: why.clone() });
                 }
             }
-            if views.iter().all(|view| view.state == State::Stopped) || is_ready(&instances, &views) {
+            if views.iter().all(|view| view.state == InstanceState::Stopped) || is_ready(&instances, &views) {
                 return Ok(());
             }
 
@@ -114,9 +114,9 @@ impl SqlSession {
                     view.uncommitted && instance.next_commit() > self.link.now()
                 };
                 return Err(if instances.iter().zip(&views).any(awaits_commit) {
-                    Error::RareCommits { id: id.to_owned() }
+                    PromptError::RareCommits { id: id.to_owned() }
                 } else {
-                    Error::Stuck { action: format!("run query {id}") }
+                    PromptError::Stuck { action: format!("run query {id}") }
                 });
             }
 
@@ -135,7 +135,7 @@ pub(super) fn sized<'a>(
 }
 
 fn positions(views: &[InstanceView]) -> Offsets {
-    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == Role::Active);
+    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
     active
         .flat_map(|task| &task.inputs)
         .filter_map(|input| Some((input.tp.clone(), input.position?)))

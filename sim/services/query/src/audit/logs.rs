@@ -8,7 +8,7 @@ use trial_node::{Disk, DiskError, Offset, ProducerId};
 use trial_streams::{Plan, Store, StoreId, TopicId};
 use trial_wire::{ControlType, Uuid};
 
-use crate::inputs::{Arena, LogRecord};
+use crate::inputs::{Arena, PartitionRecord};
 
 /// The partitions of the watched topics.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ pub(super) struct PartitionLog {
 
 #[derive(Debug)]
 pub(super) struct Written {
-    pub record: LogRecord,
+    pub record: PartitionRecord,
     pub producer: ProducerId,
     /// False in an open or aborted transaction.
     pub committed: bool,
@@ -90,7 +90,7 @@ impl PartitionLog {
         }
         let key = self.arena.copy(view.key);
         let value = self.arena.copy(view.value);
-        let record = LogRecord { offset: view.offset, timestamp: view.timestamp, key, value };
+        let record = PartitionRecord { offset: view.offset, timestamp: view.timestamp, key, value };
         self.records.push(Written { record, producer: view.producer_id, committed: !view.transactional });
     }
 }

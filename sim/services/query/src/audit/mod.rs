@@ -22,7 +22,7 @@ use trial_streams::{Counts, Plan};
 use crate::journal::{Entry, Step, TenureId};
 use crate::{Instance, PullStats, QueryNode, Settings, TaskId};
 
-pub use crate::inputs::LogRecord;
+pub use crate::inputs::PartitionRecord;
 use fold::Fold;
 use logs::Logs;
 
@@ -230,7 +230,7 @@ impl Audit {
     }
 
     /// Lists every record that was committed to one of the plans' topics, by partition and offset.
-    pub fn committed(&self, topic: &str) -> impl Iterator<Item = (i32, &LogRecord)> + use<'_> {
+    pub fn committed(&self, topic: &str) -> impl Iterator<Item = (i32, &PartitionRecord)> + use<'_> {
         self.logs.committed(topic).map(|(partition, written)| (partition, &written.record))
     }
 }

@@ -7,13 +7,13 @@ use trial_node::Time;
 use trial_streams::{Route, TopicId, TopicKind};
 
 use super::fold::{Fold, Output};
-use super::{LogRecord, Outcome, Property, shown};
+use super::{Outcome, PartitionRecord, Property, shown};
 
 /// The records with one key in one topic.
 #[derive(Default)]
 struct KeyHistory<'a> {
     /// The application's committed records, with their partitions.
-    written: Vec<(i32, &'a LogRecord)>,
+    written: Vec<(i32, &'a PartitionRecord)>,
     folded: Vec<&'a Output>,
 }
 

@@ -8,7 +8,7 @@ use trial_streams::{Store, Task};
 
 use super::fold::Fold;
 use super::{Outcome, Property, shown};
-use crate::{Instance, Role, TaskId};
+use crate::{Instance, TaskId, TaskRole};
 
 pub(super) fn compare(fold: &Fold<'_>, instances: &[&Instance], outcome: &mut Outcome) {
     let mut instances = instances.to_vec();
@@ -49,9 +49,9 @@ fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome:
         let folded = fold.tasks[&task].store(store);
         check(Property::Result, &logged, folded, "its changelog and the folded input".to_owned());
 
-        for (owner, active) in copies(Role::Active) {
+        for (owner, active) in copies(TaskRole::Active) {
             check(Property::Changelog, active, &logged, format!("{owner} and its changelog"));
-            for (follower, standby) in copies(Role::Standby) {
+            for (follower, standby) in copies(TaskRole::Standby) {
                 check(Property::Standby, standby, active, format!("{owner} and the standby on {follower}"));
             }
         }

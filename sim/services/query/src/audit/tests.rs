@@ -69,7 +69,7 @@ impl Rig {
     }
 
     fn append(&mut self, topic: &str, key: Option<Bytes>, value: Option<Bytes>, timestamp: i64) {
-        let record = LogRecord { offset: Offset(self.log(topic).len() as i64), timestamp, key, value };
+        let record = PartitionRecord { offset: Offset(self.log(topic).len() as i64), timestamp, key, value };
         self.log(topic).push(Written { record, producer: ProducerId(1), committed: true });
     }
 
@@ -181,7 +181,7 @@ fn doubled_state_is_wrong_only_under_exactly_once() {
 #[test]
 fn a_final_result_must_arrive_exactly_once() {
     let (mut twice, mut never) = (correct(EXACTLY_ONCE), correct("at_least_once"));
-    let LogRecord { key, value, .. } = never.log("out").remove(0).record;
+    let PartitionRecord { key, value, .. } = never.log("out").remove(0).record;
     twice.append("out", key, value, 0);
     assert_eq!(twice.violated(), [Property::Result, Property::FinalWindow]);
     assert_eq!(never.violated(), [Property::Result]);

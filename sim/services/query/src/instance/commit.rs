@@ -2,7 +2,7 @@
 
 use trial_client::admin::AdminCall;
 use trial_client::errors;
-use trial_client::producer::TransactionState;
+use trial_client::producer::ProducerTransactionState;
 use trial_node::{Io, Now, Offset, Time, TopicPartition};
 use trial_streams::{TopicId, TopicKind};
 use trial_wire::{ErrorCode, StrBytes};
@@ -11,7 +11,7 @@ use super::process::handle_error;
 use super::{Instance, Interruption};
 use crate::commit_metadata::CommitMetadata;
 use crate::journal::Step;
-use crate::{Role, topics};
+use crate::{TaskRole, topics};
 
 /// A commit in progress.
 #[derive(Clone, Copy, Debug)]
@@ -57,7 +57,8 @@ impl Instance {
 
     pub(super) fn advance_commit(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), Interruption> {
         let Some(commit) = &mut self.session.commit else { return Ok(()) };
-        if commit.offsets_sent && self.collector.producer.transaction_state() == Some(TransactionState::Ready)
+        if commit.offsets_sent
+            && self.collector.producer.transaction_state() == Some(ProducerTransactionState::Ready)
         {
             self.committed(now, io);
         } else if commit.deadline <= now.mono {
@@ -126,7 +127,7 @@ impl Instance {
         }
         self.session.commit = None;
         self.session.commit_at = now.mono + self.config.settings.commit_interval;
-        for local in self.tasks.values_mut().filter(|local| local.role() == Role::Active) {
+        for local in self.tasks.values_mut().filter(|local| local.role() == TaskRole::Active) {
             if let Some(tenure) = &mut local.tenure {
                 tenure.uncommitted = false;
             }

@@ -12,7 +12,7 @@ use super::{Instance, Phase};
 use crate::assignor::Placement;
 use crate::pull::{self, PartitionAnswer};
 use crate::task::LocalTask;
-use crate::{InstanceView, Role, State, StoreView, TaskId, TaskView, topics};
+use crate::{InstanceState, InstanceView, StoreView, TaskId, TaskRole, TaskView, topics};
 
 impl Instance {
     /// Returns a snapshot. This allocates, so avoid calling it on every event.
@@ -20,7 +20,7 @@ impl Instance {
         InstanceView {
             application: self.config.plan.application_id().to_owned(),
             name: self.config.name.clone(),
-            state: self.failure.clone().map_or_else(|| self.state(), State::Failed),
+            state: self.failure.clone().map_or_else(|| self.state(), InstanceState::Failed),
             uncommitted: self.is_uncommitted(),
             tasks: self.tasks.values().map(|local| self.task_view(local)).collect(),
             first_error: self.first_error.clone(),
@@ -78,10 +78,10 @@ impl Instance {
     fn answer_for(&self, task: TaskId, store: StoreId, keys: Option<&[Value]>) -> PartitionAnswer {
         let standby_reads = self.config.settings.standby_reads;
         let answers = |local: &&LocalTask| {
-            local.role() == Role::Active || (standby_reads && !self.is_blank(local, store))
+            local.role() == TaskRole::Active || (standby_reads && !self.is_blank(local, store))
         };
         let local = self.tasks.get(&task).filter(answers);
-        let active = local.filter(|local| local.role() == Role::Active);
+        let active = local.filter(|local| local.role() == TaskRole::Active);
         let name = |placement: &Placement| placement.name.clone();
         PartitionAnswer {
             partition: task.partition,
@@ -122,13 +122,15 @@ impl Instance {
         local.inputs().iter().map(|it| Some((it.topic.0, it.position(&self.consumer)?.0))).collect()
     }
 
-    fn state(&self) -> State {
-        let is_restored = self.tasks.values().all(|local| local.role() != Role::Restoring);
+    fn state(&self) -> InstanceState {
+        let is_restored = self.tasks.values().all(|local| local.role() != TaskRole::Restoring);
         match &self.phase {
-            Phase::Starting(setup) => setup.problem.clone().map_or(State::Starting, State::Failed),
-            Phase::Member if self.session.stable && is_restored => State::Running,
-            Phase::Member | Phase::Leaving => State::Rebalancing,
-            Phase::Stopped => State::Stopped,
+            Phase::Starting(setup) => {
+                setup.problem.clone().map_or(InstanceState::Starting, InstanceState::Failed)
+            }
+            Phase::Member if self.session.stable && is_restored => InstanceState::Running,
+            Phase::Member | Phase::Leaving => InstanceState::Rebalancing,
+            Phase::Stopped => InstanceState::Stopped,
         }
     }
 
@@ -136,7 +138,7 @@ impl Instance {
         let plan = &self.config.plan;
         let inputs =
             local.inputs().iter().map(|it| (it.topic, it.position(&self.consumer), it.end(&self.consumer)));
-        let changelogs = local.changelogs.iter().enumerate().filter(|_| local.role() == Role::Standby);
+        let changelogs = local.changelogs.iter().enumerate().filter(|_| local.role() == TaskRole::Standby);
         let changelogs = changelogs
             .map(|(number, it)| (it.topic, Some(it.position), self.reader.end_offset(local.id, number)));
         let inputs = inputs.chain(changelogs).map(|(topic, position, end_offset)| AssignedPartition {

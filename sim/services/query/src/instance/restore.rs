@@ -10,7 +10,7 @@ use super::{Instance, Interruption};
 use crate::commit_metadata::CommitMetadata;
 use crate::journal::Entry;
 use crate::task::{LocalTask, TaskStage};
-use crate::{Role, TaskId, topics};
+use crate::{TaskId, TaskRole, topics};
 
 /// The ListOffsets timestamp for the high watermark. Restoring only to the last stable offset would miss
 /// committed records behind a zombie's open transaction (KAFKA-10167).
@@ -23,7 +23,7 @@ fn last_commit(consumer: &Consumer, local: &LocalTask) -> Option<CommitMetadata>
 impl Instance {
     pub(super) fn read_changelogs(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), Interruption> {
         let reading = self.reader.read(now, &mut self.tasks);
-        for local in self.tasks.values_mut().filter(|local| local.role() != Role::Active) {
+        for local in self.tasks.values_mut().filter(|local| local.role() != TaskRole::Active) {
             if reading.corrupted.contains(&local.id) {
                 self.directory.wipe(io, local.id);
                 let tenure = local.tenure.take();
@@ -33,7 +33,7 @@ impl Instance {
                     tenure.stage = TaskStage::AwaitOffsets;
                 }
                 self.reader.follow(local);
-            } else if local.role() == Role::Standby {
+            } else if local.role() == TaskRole::Standby {
                 self.directory.save_if_due(now.mono, io, local);
             }
         }
@@ -43,7 +43,7 @@ impl Instance {
 
     pub(super) fn restore(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), Interruption> {
         self.collect_end_offsets(now, io)?;
-        let restoring = self.tasks.values().filter(|local| local.role() == Role::Restoring);
+        let restoring = self.tasks.values().filter(|local| local.role() == TaskRole::Restoring);
         for task in Vec::from_iter(restoring.map(|local| local.id)) {
             self.begin_restoring(now, task);
             if self.is_restored(now, &self.tasks[&task]) {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
-use trial_service::{NewTopic, Problem, ScenarioView, Spanned};
+use trial_service::{Problem, ScenarioTopic, ScenarioView, Spanned};
 use trial_sql::{Catalog, Caveat, Insert, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
 use trial_workloads::topic_name;
@@ -23,7 +23,7 @@ pub(super) fn compile(
     entry: &mut Spanned<QueryEntry>,
     plans: &[Plan],
     scenario: &dyn ScenarioView,
-    topics: &mut Vec<NewTopic>,
+    topics: &mut Vec<ScenarioTopic>,
 ) -> Result<(), Problem> {
     let compiler = Compiler {
         scenario,
@@ -38,7 +38,7 @@ pub(super) fn compile(
 
 struct Compiler<'a> {
     scenario: &'a dyn ScenarioView,
-    topics: &'a mut Vec<NewTopic>,
+    topics: &'a mut Vec<ScenarioTopic>,
     /// The entry's offset in the file.
     from: usize,
     entry: &'a mut QueryEntry,
@@ -157,11 +157,11 @@ impl Compiler<'_> {
             .max(1)
     }
 
-    fn create(&mut self, topic: Option<trial_sql::NewTopic>) {
-        let Some(trial_sql::NewTopic { name, partitions, replicas, configs }) = topic else { return };
+    fn create(&mut self, topic: Option<trial_sql::StatementTopic>) {
+        let Some(trial_sql::StatementTopic { name, partitions, replicas, configs }) = topic else { return };
         let replication_factor = replicas.map_or(self.replication_factor(), u32::from);
         let config = configs.into_iter().map(|(name, value)| (name, Value::Text(value))).collect();
-        self.topics.push(NewTopic { name, partitions, replication_factor, config });
+        self.topics.push(ScenarioTopic { name, partitions, replication_factor, config });
     }
 
     fn application(&self, plan: &Plan, line: usize) -> Result<Application, Problem> {

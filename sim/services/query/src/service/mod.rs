@@ -11,7 +11,7 @@ use std::sync::Arc;
 use toml::Table;
 use trial_reports::{ResultSet, ServiceRecord};
 use trial_service::{
-    ConfigNames, Deployment, Inventory, Manifest, NewTopic, Problem, Process, ScenarioView, Service,
+    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioTopic, ScenarioView, Service,
     ServiceHost, Spanned, WatchOptions, Watcher,
 };
 use trial_sql::Catalog;
@@ -81,9 +81,9 @@ pub(crate) struct QueryDeployment {
     entries: Vec<Spanned<QueryEntry>>,
     pub expected: Vec<ExpectedQuery>,
     /// All topics of the scenario.
-    topics: Vec<NewTopic>,
+    topics: Vec<ScenarioTopic>,
     /// Those among them that statements create.
-    created: Vec<Spanned<NewTopic>>,
+    created: Vec<Spanned<ScenarioTopic>>,
 }
 
 impl QueryDeployment {

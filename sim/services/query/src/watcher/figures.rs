@@ -9,7 +9,7 @@ use trial_streams::{NodeDescription, Plan};
 use super::QueryWatcher;
 use crate::audit::Outcome;
 use crate::report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
-use crate::{InstanceView, Role, TaskId};
+use crate::{InstanceView, TaskId, TaskRole};
 
 const SAMPLE_INTERVAL_MIN: Span = Span::from_millis(250);
 /// Samples thin out as a run gets long: each waits for this part of the time so far.
@@ -77,7 +77,7 @@ impl QueryFigures {
 
     fn see(&mut self, instance: InstanceView) {
         let tasks = self.tasks.entry(instance.application).or_default();
-        for task in instance.tasks.into_iter().filter(|task| task.role == Role::Active) {
+        for task in instance.tasks.into_iter().filter(|task| task.role == TaskRole::Active) {
             let samples = tasks.entry(task.id).or_default();
             for (tp, position) in
                 task.inputs.into_iter().filter_map(|input| Some((input.tp, input.position?)))

@@ -18,7 +18,7 @@ use trial_service::{
 use crate::audit::{Audit, Ending};
 use crate::report::QueryRecords;
 use crate::service::{Queries, QueryDeployment};
-use crate::{Instance, PullStats, QueryNode, Role, TaskView};
+use crate::{Instance, PullStats, QueryNode, TaskRole, TaskView};
 use figures::QueryFigures;
 
 pub(crate) struct QueryWatcher {
@@ -57,7 +57,7 @@ impl Watcher for QueryWatcher {
 
     fn hosts_reading(&self, run: &dyn RunView, partition: &TopicPartition) -> Vec<String> {
         let reads = |task: &TaskView| {
-            task.role != Role::Standby && task.inputs.iter().any(|input| input.tp == *partition)
+            task.role != TaskRole::Standby && task.inputs.iter().any(|input| input.tp == *partition)
         };
         let views = run.processes().into_iter().flat_map(instances).map(Instance::view);
         views.filter(|view| view.tasks.iter().any(reads)).map(|view| view.name).collect()

@@ -7,7 +7,7 @@ use trial_service::LogEnds;
 use trial_workloads::AssignedPartition;
 
 use crate::service::Application;
-use crate::{Instance, InstanceView, Role, State};
+use crate::{Instance, InstanceState, InstanceView, TaskRole};
 
 type Ends = BTreeMap<TopicPartition, LogEnds>;
 
@@ -19,9 +19,10 @@ pub(super) fn of_application(
 ) -> Option<Pending> {
     let id = application.plan.application_id();
     let views = instances.iter().map(|instance| instance.view());
-    let views = Vec::from_iter(views.filter(|view| view.application == id && view.state != State::Stopped));
+    let views =
+        Vec::from_iter(views.filter(|view| view.application == id && view.state != InstanceState::Stopped));
 
-    let failure = views.iter().find(|view| matches!(view.state, State::Failed(_)));
+    let failure = views.iter().find(|view| matches!(view.state, InstanceState::Failed(_)));
     let busy = failure.into_iter().chain(&views).find_map(|view| of_instance(view, ends));
     let pending = busy.or_else(|| unread_partition(application, &views, ends))?;
     Some(Pending { summary: format!("query {id} {}", pending.summary), ..pending })
@@ -33,11 +34,13 @@ fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
         |input: &&AssignedPartition| input.position < ends.get(&input.tp).map(|end| end.high_watermark);
 
     Some(match &view.state {
-        State::Failed(why) => Pending::new(Symptom::ServiceFailed, format!("failed on {host}")).because(why),
-        State::Starting => {
+        InstanceState::Failed(why) => {
+            Pending::new(Symptom::ServiceFailed, format!("failed on {host}")).because(why)
+        }
+        InstanceState::Starting => {
             Pending::new(Symptom::ServiceStarting, format!("is still looking up its topics on {host}"))
         }
-        State::Rebalancing => {
+        InstanceState::Rebalancing => {
             Pending::new(Symptom::ServiceRebalancing, format!("is still rebalancing or restoring on {host}"))
         }
         _ if view.uncommitted => {
@@ -55,7 +58,7 @@ fn unread_partition(
     views: &[InstanceView],
     ends: &Ends,
 ) -> Option<Pending> {
-    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == Role::Active);
+    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
     let read = BTreeSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
     let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
     let sources = BTreeSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));

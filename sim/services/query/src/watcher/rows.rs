@@ -7,14 +7,14 @@ use trial_sql::{SourceKind, key_text, value_text};
 use trial_streams::Plan;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::audit::{Audit, LogRecord};
+use crate::audit::{Audit, PartitionRecord};
 use crate::service::{Application, QueryDeployment};
 
 /// The rows that a record keeps by default.
 const ROWS_KEPT: usize = 10;
 
 /// Returns the committed output with its partitions, or only each key's last record if it is a table.
-pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec<(i32, &'a LogRecord)> {
+pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec<(i32, &'a PartitionRecord)> {
     let rows = application.plan.output_topics().into_iter().flat_map(|topic| audit.committed(topic));
     if !is_table(application) {
         return rows.collect();
@@ -48,7 +48,7 @@ pub(super) fn result(
 
     let (plans, origins) = upstream(&application.plan, queries);
     let inputs = || origins.iter().flat_map(|topic| audit.committed(topic));
-    let with_time = |record: &LogRecord| hash(record, record.timestamp.cast_unsigned());
+    let with_time = |record: &PartitionRecord| hash(record, record.timestamp.cast_unsigned());
     ResultSet {
         topic: application.plan.output_topics().join(", "),
         is_table: is_table(application),
@@ -83,7 +83,7 @@ fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (BTreeSet<&'a s
     (plans, origins)
 }
 
-fn hash(record: &LogRecord, seed: u64) -> u64 {
+fn hash(record: &PartitionRecord, seed: u64) -> u64 {
     [&record.key, &record.value].iter().fold(seed, |hash, bytes| match bytes {
         Some(bytes) => xxh3_64_with_seed(bytes, hash),
         None => xxh3_64_with_seed(&[], !hash),

@@ -1,6 +1,6 @@
 //! Checks calls of functions.
 
-use trial_streams::{Column, Type};
+use trial_streams::{RowColumn, Type};
 
 use super::coerce::{convert, is_assignable};
 use super::{Binder, require_boolean};
@@ -103,7 +103,8 @@ impl Binder<'_> {
     fn lambda(&mut self, lambda: &ExprNode, types: &[Type], usage: &str) -> Result<Expr> {
         let Form::Lambda(names) = &lambda.form else { bail!(lambda.at, "expected a lambda; write {usage}") };
         ensure!(names.len() == types.len(), lambda.at, "wrong number of parameters; write {usage}");
-        self.lambdas.push(names.iter().zip(types).map(|(name, ty)| Column::new(name, ty.clone())).collect());
+        self.lambdas
+            .push(names.iter().zip(types).map(|(name, ty)| RowColumn::new(name, ty.clone())).collect());
         let body = self.bind(&lambda.args[0]);
         self.lambdas.pop();
         body

@@ -3,7 +3,7 @@
 use trial_streams::{Decimal, Type, Value};
 
 use crate::error::{Result, bail, ensure};
-use crate::expr::{Arithmetic, Comparison, Expr, Op, Slot, cast, parse_boolean};
+use crate::expr::{Arithmetic, ComparisonOperator, Expr, Op, Slot, cast, parse_boolean};
 use crate::syntax::number;
 
 /// Returns the narrowest type that holds the values of both.
@@ -152,10 +152,10 @@ pub fn convert(expr: &mut Expr, ty: &Type) -> Result<()> {
 }
 
 /// Checks that two expressions can be compared, and reads a string next to a time as a time.
-pub fn make_comparable(comparison: Comparison, a: &mut Expr, b: &mut Expr) -> Result<()> {
+pub fn make_comparable(comparison: ComparisonOperator, a: &mut Expr, b: &mut Expr) -> Result<()> {
     let has_null = a.ty == Type::Null || b.ty == Type::Null;
     ensure!(
-        !has_null || comparison == Comparison::Distinct,
+        !has_null || comparison == ComparisonOperator::Distinct,
         b.at,
         "a comparison with NULL is never true; use IS NULL or IS NOT NULL"
     );

@@ -1,6 +1,6 @@
 //! Resolves the names of columns.
 
-use trial_streams::{Column, Type};
+use trial_streams::{RowColumn, Type};
 
 use super::Binder;
 use crate::Source;
@@ -25,7 +25,7 @@ pub struct FromSource {
     pub alias: String,
     pub source: Source,
     /// The key, value and system columns.
-    pub columns: Vec<(Column, ColumnId)>,
+    pub columns: Vec<(RowColumn, ColumnId)>,
 }
 
 impl FromSource {
@@ -36,7 +36,7 @@ impl FromSource {
             .chain((0..).map(Slot::Value));
         let system =
             SYSTEM_COLUMNS.iter().filter(|(_, slot, _)| source.window.is_some() || !slot.is_window_bound());
-        let system = system.map(|(name, slot, ty)| (Column::new(*name, ty.clone()), *slot));
+        let system = system.map(|(name, slot, ty)| (RowColumn::new(*name, ty.clone()), *slot));
         let columns = schema
             .columns()
             .cloned()

@@ -4,10 +4,10 @@ mod calls;
 pub mod coerce;
 mod inputs;
 
-use trial_streams::{Column, Type};
+use trial_streams::{RowColumn, Type};
 
 use crate::error::{Mistake, Result, bail, ensure};
-use crate::expr::{Arithmetic, Comparison, Expr, Op, can_cast};
+use crate::expr::{Arithmetic, ComparisonOperator, Expr, Op, can_cast};
 use crate::syntax::{ExprNode, Form, Name, check_size};
 use coerce::{arithmetic_type, common_type, convert, is_assignable, make_comparable, unify};
 pub use inputs::{FromSource, system_slot};
@@ -17,11 +17,11 @@ pub use inputs::{FromSource, system_slot};
 pub struct Binder<'a> {
     pub inputs: &'a [FromSource],
     /// The key of a join that is no column of either side.
-    pub synthetic_key: Option<Column>,
+    pub synthetic_key: Option<RowColumn>,
     /// The window bounds are those of the query's own `WINDOW`.
     pub has_window: bool,
     /// The parameters of the enclosing lambdas, the innermost last.
-    lambdas: Vec<Vec<Column>>,
+    lambdas: Vec<Vec<RowColumn>>,
 }
 
 impl<'a> Binder<'a> {
@@ -117,7 +117,7 @@ fn predicate(form: &Form, args: &mut [Expr]) -> Result<Op> {
         }
         (Form::Between, [value, bounds @ ..]) => bounds
             .iter_mut()
-            .try_for_each(|bound| make_comparable(Comparison::LtEq, value, bound))
+            .try_for_each(|bound| make_comparable(ComparisonOperator::LtEq, value, bound))
             .map(|()| Op::Between),
         (Form::In, args) => unify(args.iter_mut().collect()).map(|_| Op::In),
         (Form::And, args) => logic(args, Op::And),
@@ -175,7 +175,7 @@ fn struct_type(names: &[Name], values: &[Expr]) -> Result<Type> {
         bail!(name.at, "the struct has two fields named `{}`; rename one", name.text);
     }
     Ok(Type::Struct(
-        names.iter().zip(values).map(|(name, value)| Column::new(&name.text, value.ty.clone())).collect(),
+        names.iter().zip(values).map(|(name, value)| RowColumn::new(&name.text, value.ty.clone())).collect(),
     ))
 }
 
@@ -188,7 +188,7 @@ fn case(args: &mut Vec<Expr>, at: usize) -> Result<Type> {
     let [operand, branches @ .., default] = &mut args[..] else { unreachable!("a CASE has a branch") };
     let mut results = Vec::new();
     for [when, then] in branches.as_chunks_mut().0 {
-        make_comparable(Comparison::Eq, operand, when)?;
+        make_comparable(ComparisonOperator::Eq, operand, when)?;
         results.push(then);
     }
     results.push(default);

@@ -1,6 +1,6 @@
 //! Chooses the encodings of keys and values.
 
-use trial_streams::{Codec, Column, Format, Type};
+use trial_streams::{Codec, Format, RowColumn, Type};
 
 use super::properties::With;
 use crate::error::{Mistake, Result, bail, ensure};
@@ -8,7 +8,7 @@ use crate::syntax::Name;
 
 impl With<'_> {
     /// Chooses the key's codec. A query passes the format of its source as `inherited`.
-    pub fn key_codec(&self, columns: &[Column], inherited: Option<Format>) -> Result<Codec> {
+    pub fn key_codec(&self, columns: &[RowColumn], inherited: Option<Format>) -> Result<Codec> {
         let format = self
             .format("KEY", inherited.filter(|format| *format != Format::None || columns.is_empty()))?
             .unwrap_or(Format::Kafka);
@@ -24,7 +24,7 @@ impl With<'_> {
         self.check("KEY", format, columns).map(|()| key_codec(format, columns))
     }
 
-    pub fn value_codec(&self, columns: &[Column], inherited: Option<Format>) -> Result<Codec> {
+    pub fn value_codec(&self, columns: &[RowColumn], inherited: Option<Format>) -> Result<Codec> {
         let Some(format) = self.format("VALUE", inherited)? else {
             bail!(
                 self.at,
@@ -89,7 +89,7 @@ impl With<'_> {
         })))
     }
 
-    fn check(&self, part: &str, format: Format, columns: &[Column]) -> Result<()> {
+    fn check(&self, part: &str, format: Format, columns: &[RowColumn]) -> Result<()> {
         let Some(obstacle) = obstacle(format, columns) else { return Ok(()) };
         let fix = if format == Format::Json {
             "give maps STRING keys".into()
@@ -118,7 +118,7 @@ pub(super) fn parse_format(name: &Name) -> Result<Format> {
 }
 
 /// Names what keeps a format from holding these columns.
-fn obstacle(format: Format, columns: &[Column]) -> Option<String> {
+fn obstacle(format: Format, columns: &[RowColumn]) -> Option<String> {
     if format == Format::Kafka && columns.len() > 1 {
         return Some(format!("{} columns", columns.len()));
     }
@@ -132,7 +132,7 @@ fn obstacle(format: Format, columns: &[Column]) -> Option<String> {
     columns.iter().find(|column| !holds(&column.ty)).map(|column| format!("the column `{column}`"))
 }
 
-fn key_codec(format: Format, columns: &[Column]) -> Codec {
+fn key_codec(format: Format, columns: &[RowColumn]) -> Codec {
     match columns {
         [only] => Codec::new(format, only.ty.clone()),
         [] => Codec::new(format, Type::Null),
@@ -141,7 +141,7 @@ fn key_codec(format: Format, columns: &[Column]) -> Codec {
 }
 
 /// Chooses the codec of a repartition topic's keys. `DELIMITED` would turn an empty string into `NULL`.
-pub fn internal_key_codec(preferred: Format, columns: &[Column]) -> Codec {
+pub fn internal_key_codec(preferred: Format, columns: &[RowColumn]) -> Codec {
     let fits = preferred == Format::Kafka && obstacle(preferred, columns).is_none();
     key_codec(if fits { preferred } else { Format::Json }, columns)
 }

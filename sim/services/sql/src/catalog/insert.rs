@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use trial_streams::{Column, Context, Record, Type, Value};
+use trial_streams::{Context, Record, RowColumn, Type, Value};
 
 use super::Catalog;
 use super::sources::check_writable;
 use crate::bind::Binder;
 use crate::bind::coerce::{convert, is_assignable};
 use crate::error::{Mistake, Result, bail, ensure};
-use crate::expr::{Comparison, Expr, Op};
+use crate::expr::{ComparisonOperator, Expr, Op};
 use crate::syntax::{ExprNode, Name};
 use crate::{Insert, Source, SourceKind, Statement};
 
@@ -39,8 +39,9 @@ impl Catalog {
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
 
-        let mut row =
-            |columns: &[Column]| Value::row(columns.iter().map(|column| given.remove(&column.name).into()));
+        let mut row = |columns: &[RowColumn]| {
+            Value::row(columns.iter().map(|column| given.remove(&column.name).into()))
+        };
         let key = row(&sink.schema.key);
         let value = row(&sink.schema.value);
         if sink.kind == SourceKind::Table
@@ -73,7 +74,7 @@ impl Catalog {
             values.len()
         );
 
-        let row_time = Column::new(ROWTIME, Type::BigInt);
+        let row_time = RowColumn::new(ROWTIME, Type::BigInt);
         let columns = || sink.schema.columns().chain([&row_time]);
         let mut given = BTreeMap::new();
         for (name, node) in names.iter().zip(values) {
@@ -98,7 +99,7 @@ impl Catalog {
         Ok(given)
     }
 
-    fn evaluate(&self, node: &ExprNode, column: &Column) -> Result<Value> {
+    fn evaluate(&self, node: &ExprNode, column: &RowColumn) -> Result<Value> {
         let expr = Binder::default().scalar(node, "VALUES")?;
         ensure!(
             is_assignable(&expr.ty, &column.ty),
@@ -124,7 +125,7 @@ impl Catalog {
         convert(&mut converted, &column.ty)?;
         let converted = converted.eval(&record);
         let is_rounded =
-            matches!(converted, Value::Decimal(_)) && Comparison::NotEq.holds(&value, &converted);
+            matches!(converted, Value::Decimal(_)) && ComparisonOperator::NotEq.holds(&value, &converted);
         ensure!(!is_rounded, node.at, "{value} has too many decimal places for {}; round it", column.ty);
         Ok(converted)
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{Column, WindowKind};
+use trial_streams::{RowColumn, WindowKind};
 
 use super::Catalog;
 use crate::error::{Result, bail};
@@ -125,7 +125,7 @@ fn source_columns(source: &Source) -> Listing {
     columns(&source.schema.key, &note, &source.schema.value)
 }
 
-fn columns(keys: &[Column], key_note: &str, values: &[Column]) -> Listing {
+fn columns(keys: &[RowColumn], key_note: &str, values: &[RowColumn]) -> Listing {
     let noted = keys.iter().map(|column| (column, key_note)).chain(values.iter().map(|column| (column, "")));
     listing(
         ["Field", "Type"],

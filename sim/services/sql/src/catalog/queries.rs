@@ -1,6 +1,6 @@
 //! Statements that hold a `SELECT`.
 
-use trial_streams::{Codec, Column, Type};
+use trial_streams::{Codec, RowColumn, Type};
 
 use super::Catalog;
 use super::properties::{COMMON, With};
@@ -111,7 +111,7 @@ impl Catalog {
         );
 
         let (schema, mut values) = analysis.sink_columns()?;
-        let fits = |from: &[Column], to: &[Column], accepts: fn(&Type, &Type) -> bool| {
+        let fits = |from: &[RowColumn], to: &[RowColumn], accepts: fn(&Type, &Type) -> bool| {
             from.len() == to.len()
                 && from.iter().zip(to).all(|(from, to)| from.name == to.name && accepts(&from.ty, &to.ty))
         };

@@ -8,7 +8,7 @@ use crate::bind::system_slot;
 use crate::error::{Result, bail, ensure};
 use crate::planner::{COLUMNS_MAX, check_key_type};
 use crate::syntax::{ColumnDefinition, Create, Name};
-use crate::{NewTopic, Source, SourceKind, Statement};
+use crate::{Source, SourceKind, Statement, StatementTopic};
 
 const PARTITIONS_MAX: i64 = 10_000;
 
@@ -93,7 +93,7 @@ impl Catalog {
         source: &Source,
         with: &With,
         retention_ms: Option<i64>,
-    ) -> Result<Option<NewTopic>> {
+    ) -> Result<Option<StatementTopic>> {
         let policy = with.get("CLEANUP_POLICY").map_or(
             match (source.kind, source.window) {
                 (SourceKind::Stream, _) => "delete",
@@ -109,7 +109,7 @@ impl Catalog {
                 .map(|ms| ("retention.ms".into(), ms.to_string())),
         );
         let replicas = with.number("REPLICAS", 1..=i16::MAX.into())?.map(|count| count as u16);
-        Ok((!self.topics.contains_key(&source.topic)).then(|| NewTopic {
+        Ok((!self.topics.contains_key(&source.topic)).then(|| StatementTopic {
             name: source.topic.clone(),
             partitions: source.partitions,
             replicas,

@@ -8,7 +8,7 @@ use std::cell::Cell;
 
 use trial_streams::{Record, Type, Value};
 
-use super::{Arithmetic, Comparison, Expr, Iteration, Op, Slot, cast, quoted};
+use super::{Arithmetic, ComparisonOperator, Expr, Iteration, Op, Slot, cast, quoted};
 use crate::functions::{BYTES_MAX, LENGTH_MAX, ScalarCall};
 
 /// Calls with up to this many arguments do not allocate.
@@ -119,7 +119,7 @@ impl Expr {
     fn truth(&self, scope: &Scope) -> Option<bool> {
         let arg = |index: usize| self.args[index].value(scope);
         let truth = |index: usize| self.args[index].truth(scope);
-        let compare = |comparison: Comparison, a: &Value, b: &Value| {
+        let compare = |comparison: ComparisonOperator, a: &Value, b: &Value| {
             comparison.test(a, b).unwrap_or_else(|| {
                 if a.as_str().is_some() {
                     scope.fail(|| format!("a comparison with {}: {} is no valid time", quoted(b), quoted(a)));
@@ -136,11 +136,12 @@ impl Expr {
             Op::IsNull => arg(0)?.is_null(),
             Op::In => {
                 let value = arg(0)?;
-                (1..self.args.len()).filter_map(arg).any(|item| Comparison::Eq.holds(&value, &item))
+                (1..self.args.len()).filter_map(arg).any(|item| ComparisonOperator::Eq.holds(&value, &item))
             }
             Op::Between => {
                 let value = arg(0)?;
-                compare(Comparison::GtEq, &value, &arg(1)?) && compare(Comparison::LtEq, &value, &arg(2)?)
+                compare(ComparisonOperator::GtEq, &value, &arg(1)?)
+                    && compare(ComparisonOperator::LtEq, &value, &arg(2)?)
             }
             _ => self.value(scope).filter(|value| !value.is_null())?.is_true(),
         })
@@ -149,7 +150,7 @@ impl Expr {
     fn case(&self, scope: &Scope) -> Option<Value> {
         let operand = self.args[0].value(scope)?;
         for [when, then] in self.args[1..].as_chunks().0 {
-            if Comparison::Eq.holds(&operand, &when.value(scope)?) {
+            if ComparisonOperator::Eq.holds(&operand, &when.value(scope)?) {
                 return then.value(scope);
             }
         }

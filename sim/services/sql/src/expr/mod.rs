@@ -9,7 +9,7 @@ use trial_streams::{Decimal, Type, Value};
 use crate::functions::{Aggregate, ScalarCall};
 pub use cast::{can_cast, cast, parse_boolean};
 pub use eval::charge;
-pub use operators::{Arithmetic, Comparison};
+pub use operators::{Arithmetic, ComparisonOperator};
 
 /// An expression whose names are resolved and whose types are checked.
 #[derive(Clone, Debug)]
@@ -54,7 +54,7 @@ pub enum Op {
     /// The operand; then values and results in turn; then the default.
     Case,
     Arithmetic(Arithmetic),
-    Compare(Comparison),
+    Compare(ComparisonOperator),
     And,
     Or,
     Not,

@@ -78,7 +78,7 @@ impl Arithmetic {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Comparison {
+pub enum ComparisonOperator {
     Eq,
     NotEq,
     Lt,
@@ -88,7 +88,7 @@ pub enum Comparison {
     Distinct,
 }
 
-impl Comparison {
+impl ComparisonOperator {
     pub fn holds(self, a: &Value, b: &Value) -> bool {
         self.test(a, b).unwrap_or(false)
     }
@@ -96,20 +96,20 @@ impl Comparison {
     /// Returns `None` for a NaN, and for a string that should be a time and is not.
     pub fn test(self, a: &Value, b: &Value) -> Option<bool> {
         if a.is_null() || b.is_null() {
-            return Some(self == Comparison::Distinct && a.is_null() != b.is_null());
+            return Some(self == ComparisonOperator::Distinct && a.is_null() != b.is_null());
         }
         order(a, b).map(|order| match self {
-            Comparison::Eq => order.is_eq(),
-            Comparison::NotEq | Comparison::Distinct => order.is_ne(),
-            Comparison::Lt => order.is_lt(),
-            Comparison::LtEq => order.is_le(),
-            Comparison::Gt => order.is_gt(),
-            Comparison::GtEq => order.is_ge(),
+            ComparisonOperator::Eq => order.is_eq(),
+            ComparisonOperator::NotEq | ComparisonOperator::Distinct => order.is_ne(),
+            ComparisonOperator::Lt => order.is_lt(),
+            ComparisonOperator::LtEq => order.is_le(),
+            ComparisonOperator::Gt => order.is_gt(),
+            ComparisonOperator::GtEq => order.is_ge(),
         })
     }
 
     pub fn needs_order(self) -> bool {
-        !matches!(self, Comparison::Eq | Comparison::NotEq | Comparison::Distinct)
+        !matches!(self, ComparisonOperator::Eq | ComparisonOperator::NotEq | ComparisonOperator::Distinct)
     }
 }
 

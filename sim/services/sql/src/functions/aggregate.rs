@@ -1,6 +1,6 @@
 //! Aggregate functions. Each takes one value per record, and keeps its state in a value.
 
-use trial_streams::{Column, Context, Decimal, Type, Value};
+use trial_streams::{Context, Decimal, RowColumn, Type, Value};
 
 use super::signature::wrong_arguments;
 use crate::error::{Result, bail, ensure};
@@ -282,8 +282,9 @@ impl Aggregate {
 /// Packs several arguments into a struct, with the field names of `TOPK`'s result.
 fn bundle(args: Vec<Expr>, at: usize) -> Expr {
     let names = ["sort_col".to_owned()].into_iter().chain((0..).map(|index| format!("col{index}")));
-    let ty =
-        Type::Struct(args.iter().zip(names).map(|(arg, name)| Column::new(name, arg.ty.clone())).collect());
+    let ty = Type::Struct(
+        args.iter().zip(names).map(|(arg, name)| RowColumn::new(name, arg.ty.clone())).collect(),
+    );
     Expr { op: Op::Struct, args, ty, at }
 }
 

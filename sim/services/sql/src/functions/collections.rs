@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{Column, Type, Value};
+use trial_streams::{RowColumn, Type, Value};
 
 use super::Kind::*;
 use super::{Args, Function, TOO_LARGE, array_of, can_repeat, function, of};
@@ -96,7 +96,7 @@ fn as_map(args: &Args) -> Option<Value> {
 }
 
 fn entries_type(value: Type) -> Type {
-    Type::Struct([Column::new("K", Type::String), Column::new("V", value)].into()).array()
+    Type::Struct([RowColumn::new("K", Type::String), RowColumn::new("V", value)].into()).array()
 }
 
 fn each_entry(args: &Args, item: fn((Value, Value)) -> Value) -> Option<Value> {

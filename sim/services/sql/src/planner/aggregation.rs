@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use trial_streams::{Aggregation, Column, KTable, Record, Suppressed, Value};
+use trial_streams::{Aggregation, KTable, Record, RowColumn, Suppressed, Value};
 
 use super::layout::{key, row, serde};
 use super::{Filter, Flow, Grouping, Planner, WindowedState};
@@ -104,7 +104,7 @@ impl<'a> Planner<'a> {
         let columns: Vec<_> = keys
             .iter()
             .enumerate()
-            .map(|(index, key)| Column::new(format!("K{index}"), key.ty.clone()))
+            .map(|(index, key)| RowColumn::new(format!("K{index}"), key.ty.clone()))
             .collect();
         self.key_codec = internal_key_codec(self.key_codec.format(), &columns);
         let is_compound = keys.len() > 1;

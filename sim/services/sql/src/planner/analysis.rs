@@ -1,16 +1,16 @@
 //! Binds the clauses of a `SELECT` and checks that they go together.
 
 use trial_streams::value::DAY_MS;
-use trial_streams::{Column, Type, WindowKind, Windows};
+use trial_streams::{RowColumn, Type, WindowKind, Windows};
 
 use super::join_rules::{self, JoinStep};
 use super::ranking::{self, Ranking, SortKey};
 use super::select_list::{self, Item};
 use crate::bind::{Binder, FromSource, require_boolean};
 use crate::error::{Result, bail, ensure};
-use crate::expr::{Comparison, Expr, Op, Slot};
+use crate::expr::{ComparisonOperator, Expr, Op, Slot};
 use crate::functions::Aggregate;
-use crate::syntax::{Condition, Emit, ExprNode, Select, WindowClause};
+use crate::syntax::{Emit, ExprNode, JoinCondition, Select, WindowClause};
 use crate::{Catalog, SourceKind};
 
 /// A query whose names and types are checked.
@@ -149,7 +149,7 @@ impl QueryAnalysis {
 
         let condition = |op, args| Expr { op, args, ty: Type::Boolean, at: *at };
         let expr = condition(
-            Op::Compare(Comparison::Gt),
+            Op::Compare(ComparisonOperator::Gt),
             vec![Aggregate::count_rows(*at), Expr::literal(0.into(), *at)],
         );
         *having = Some(match having.take() {
@@ -159,7 +159,7 @@ impl QueryAnalysis {
     }
 
     /// Lists the columns that a user sees.
-    pub fn columns(&self) -> Vec<Column> {
+    pub fn columns(&self) -> Vec<RowColumn> {
         self.items[..self.selected].iter().map(Item::column).collect()
     }
 
@@ -201,10 +201,10 @@ fn inputs(select: &Select, catalog: &Catalog) -> Result<Vec<FromSource>> {
 }
 
 fn filter(
-    condition: &Option<Condition>,
+    condition: &Option<JoinCondition>,
     bind: &mut dyn FnMut(&ExprNode) -> Result<Expr>,
 ) -> Result<Option<Filter>> {
-    let Some(Condition { node, text }) = condition else { return Ok(None) };
+    let Some(JoinCondition { node, text }) = condition else { return Ok(None) };
     let expr = bind(node)?;
     require_boolean(&expr).map(|()| Some(Filter { expr, text: text.clone() }))
 }

@@ -1,13 +1,13 @@
 //! Decides which kind of join each `JOIN` is, and what the result's key is.
 
-use trial_streams::{Column, JoinWindows};
+use trial_streams::{JoinWindows, RowColumn};
 
 use super::check_key_type;
 use super::select_list::Aliases;
 use crate::SourceKind::{Stream, Table};
 use crate::bind::{Binder, FromSource};
 use crate::error::{Result, bail, ensure};
-use crate::expr::{Comparison, Expr, Slot};
+use crate::expr::{ComparisonOperator, Expr, Slot};
 use crate::syntax::{Form, JoinClause, JoinType, Select};
 
 /// Joins the next input to the result so far.
@@ -67,7 +67,7 @@ pub fn analyze(select: &Select, binder: &mut Binder) -> Result<(Vec<JoinStep>, V
         equal.retain(|key| key.column().is_some());
         if equal.is_empty() {
             binder.synthetic_key =
-                Some(Column::new(Aliases::new(inputs).fresh("ROWKEY"), last.left.on.ty.clone()));
+                Some(RowColumn::new(Aliases::new(inputs).fresh("ROWKEY"), last.left.on.ty.clone()));
             equal.push(last.left.on.read_from(Slot::Key));
         }
     }
@@ -79,7 +79,7 @@ fn sides(join: &JoinClause, index: usize, binder: &mut Binder) -> Result<[(usize
     let on = &join.on;
     let alias = &join.relation.alias.text;
     ensure!(
-        matches!(on.form, Form::Compare(Comparison::Eq)),
+        matches!(on.form, Form::Compare(ComparisonOperator::Eq)),
         on.at,
         "ON takes one equality, such as a.id = b.id; move other conditions to WHERE"
     );

@@ -1,6 +1,6 @@
 //! Plans joins. A joined row is the left row followed by the right one.
 
-use trial_streams::{Codec, Column, JoinKind, JoinWindows, Record, Repartitioned, Value};
+use trial_streams::{Codec, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
 use super::{Flow, Planner, RowLayout, serde};
@@ -113,7 +113,7 @@ fn shared_codec(step: &JoinStep, left: &Codec, right: &Codec) -> Codec {
     } else if step.right.is_key {
         right.clone()
     } else {
-        internal_key_codec(left.format(), &[Column::new("ROWKEY", step.left.on.ty.clone())])
+        internal_key_codec(left.format(), &[RowColumn::new("ROWKEY", step.left.on.ty.clone())])
     }
 }
 

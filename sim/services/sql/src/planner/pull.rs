@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{Codec, Column, Context, Record, Type, Value, WindowKind};
+use trial_streams::{Codec, Context, Record, RowColumn, Type, Value, WindowKind};
 
 use super::{FinalResults, QueryAnalysis, Ranking, RowLayout, TableView};
 use crate::error::{Result, bail};
-use crate::expr::{Comparison, Expr, Op, Slot, can_cast, cast};
+use crate::expr::{ComparisonOperator, Expr, Op, Slot, can_cast, cast};
 use crate::{Caveat, Query};
 
 /// Past this many keys, a query scans the table.
@@ -26,7 +26,7 @@ pub struct PullQuery {
     /// The keys to look up. `None` means every entry of every partition.
     pub keys: Option<Vec<Value>>,
     /// The columns of the result.
-    pub columns: Vec<Column>,
+    pub columns: Vec<RowColumn>,
     /// The reason to doubt the table's rows, from the query that maintains it.
     pub table_caveat: Option<Caveat>,
     /// The way to tell incomplete rows, if that reason is [`Caveat::OpenWindows`] and each row has one window.
@@ -105,7 +105,7 @@ impl PullQuery {
 }
 
 /// Lists keys that include all for which the filter can hold.
-fn keys(filter: &Expr, columns: &[Column]) -> Option<Vec<Value>> {
+fn keys(filter: &Expr, columns: &[RowColumn]) -> Option<Vec<Value>> {
     let mut keys = vec![Vec::new()];
     for (index, column) in columns.iter().enumerate() {
         let choices = candidates(filter, Slot::of_key(index, columns.len()), &column.ty)
@@ -135,8 +135,8 @@ fn candidates(condition: &Expr, column: Slot, ty: &Type) -> Option<BTreeSet<Valu
     match (&condition.op, &condition.args[..]) {
         (Op::And, [a, b]) => candidates(a, column, ty).or_else(|| candidates(b, column, ty)),
         (Op::Or, [a, b]) => Some(&candidates(a, column, ty)? | &candidates(b, column, ty)?),
-        (Op::In | Op::Compare(Comparison::Eq), [key, values @ ..])
-        | (Op::Compare(Comparison::Eq), [values @ .., key])
+        (Op::In | Op::Compare(ComparisonOperator::Eq), [key, values @ ..])
+        | (Op::Compare(ComparisonOperator::Eq), [values @ .., key])
             if key.slot() == Some(column) =>
         {
             values.iter().map(constant).collect()

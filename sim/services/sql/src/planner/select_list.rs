@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{Column, Schema, Type};
+use trial_streams::{RowColumn, Schema, Type};
 
 use super::QueryAnalysis;
 use crate::bind::{Binder, FromSource, system_slot};
@@ -26,8 +26,8 @@ impl Item {
         Item { name: String::new(), expr, from_star: false }
     }
 
-    pub fn column(&self) -> Column {
-        Column::new(&self.name, self.expr.ty.clone())
+    pub fn column(&self) -> RowColumn {
+        RowColumn::new(&self.name, self.expr.ty.clone())
     }
 }
 
@@ -78,7 +78,7 @@ pub fn bind(select: &Select, partition_by: &[Expr], binder: &mut Binder) -> Resu
                 let Type::Struct(fields) = &value.ty else {
                     bail!(*at, "`->*` needs a STRUCT, not {}", value.ty)
                 };
-                let item = |(index, field): (_, &Column)| Item {
+                let item = |(index, field): (_, &RowColumn)| Item {
                     name: field.name.clone(),
                     expr: value.clone().wrap(Op::Field(index), field.ty.clone()),
                     from_star: false,

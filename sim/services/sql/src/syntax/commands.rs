@@ -1,7 +1,7 @@
 //! The statements.
 
 use sqlparser::tokenizer::Token;
-use trial_streams::Column;
+use trial_streams::RowColumn;
 
 use super::{ColumnDefinition, Create, Cursor, Name, ParsedStatement, ShowSubject, WithProperty};
 use crate::error::{Result, bail, ensure};
@@ -78,7 +78,7 @@ impl Cursor<'_, '_> {
         let (marker, wrong) =
             if kind == SourceKind::Stream { ("KEY", "PRIMARY KEY") } else { ("PRIMARY KEY", "KEY") };
         ensure!(!self.sees(wrong), self.at(), "a {kind} has no {wrong} columns; write {marker}");
-        Ok(ColumnDefinition { column: Column::new(name.text, ty), is_key: self.eat(marker), at: name.at })
+        Ok(ColumnDefinition { column: RowColumn::new(name.text, ty), is_key: self.eat(marker), at: name.at })
     }
 
     fn properties(&mut self) -> Result<Vec<WithProperty>> {

@@ -14,7 +14,7 @@ use trial_streams::{Type, Value};
 
 use super::{Cursor, ExprNode, Form, NESTING_MAX};
 use crate::error::{Mistake, Result, bail, ensure};
-use crate::expr::{Arithmetic, Comparison};
+use crate::expr::{Arithmetic, ComparisonOperator};
 
 /// The height of an expression's tree, which every later step walks by recursion.
 const HEIGHT_MAX: usize = 200;
@@ -115,8 +115,8 @@ fn take_apart(expr: &Expr) -> Option<(Form, Vec<&Expr>, bool)> {
         Expr::BinaryOp { left, op, right } => (binary_form(op)?, vec![left, right], false),
         Expr::IsNull(value) => (Form::IsNull, vec![value], false),
         Expr::IsNotNull(value) => (Form::IsNull, vec![value], true),
-        Expr::IsDistinctFrom(a, b) => (Form::Compare(Comparison::Distinct), vec![a, b], false),
-        Expr::IsNotDistinctFrom(a, b) => (Form::Compare(Comparison::Distinct), vec![a, b], true),
+        Expr::IsDistinctFrom(a, b) => (Form::Compare(ComparisonOperator::Distinct), vec![a, b], false),
+        Expr::IsNotDistinctFrom(a, b) => (Form::Compare(ComparisonOperator::Distinct), vec![a, b], true),
         Expr::Between { expr, negated, low, high } => (Form::Between, vec![expr, low, high], *negated),
         Expr::Like { negated, any: false, expr, pattern, escape_char } => {
             let operands = [&**expr, &**pattern].into_iter().chain(escape_char.as_deref());
@@ -141,12 +141,12 @@ fn binary_form(operator: &BinaryOperator) -> Option<Form> {
         BinaryOperator::Multiply => Form::Arithmetic(Arithmetic::Multiply),
         BinaryOperator::Divide => Form::Arithmetic(Arithmetic::Divide),
         BinaryOperator::Modulo => Form::Arithmetic(Arithmetic::Modulo),
-        BinaryOperator::Eq => Form::Compare(Comparison::Eq),
-        BinaryOperator::NotEq => Form::Compare(Comparison::NotEq),
-        BinaryOperator::Lt => Form::Compare(Comparison::Lt),
-        BinaryOperator::LtEq => Form::Compare(Comparison::LtEq),
-        BinaryOperator::Gt => Form::Compare(Comparison::Gt),
-        BinaryOperator::GtEq => Form::Compare(Comparison::GtEq),
+        BinaryOperator::Eq => Form::Compare(ComparisonOperator::Eq),
+        BinaryOperator::NotEq => Form::Compare(ComparisonOperator::NotEq),
+        BinaryOperator::Lt => Form::Compare(ComparisonOperator::Lt),
+        BinaryOperator::LtEq => Form::Compare(ComparisonOperator::LtEq),
+        BinaryOperator::Gt => Form::Compare(ComparisonOperator::Gt),
+        BinaryOperator::GtEq => Form::Compare(ComparisonOperator::GtEq),
         BinaryOperator::And => Form::And,
         BinaryOperator::Or => Form::Or,
         BinaryOperator::StringConcat => Form::Call("CONCAT".into()),

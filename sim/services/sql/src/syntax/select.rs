@@ -5,8 +5,8 @@ use trial_streams::value::DAY_MS;
 use trial_streams::{JoinWindows, Windows};
 
 use super::{
-    Condition, Cursor, Emit, ExprNode, JoinClause, JoinType, Name, OrderKey, Relation, Select, SelectItem,
-    WindowClause,
+    Cursor, Emit, ExprNode, JoinClause, JoinCondition, JoinType, Name, OrderKey, Relation, Select,
+    SelectItem, WindowClause,
 };
 use crate::error::{Mistake, Result, bail, ensure};
 
@@ -190,11 +190,11 @@ impl Cursor<'_, '_> {
         Ok(ms as i64)
     }
 
-    fn condition(&mut self, keyword: &'static str) -> Result<Option<Condition>> {
+    fn condition(&mut self, keyword: &'static str) -> Result<Option<JoinCondition>> {
         let start = self.at();
         let node = self.after(keyword, Self::expression)?;
         let words: Vec<_> = self.dialect.text[start..self.at()].split_whitespace().collect();
-        Ok(node.map(|node| Condition { node, text: words.join(" ") }))
+        Ok(node.map(|node| JoinCondition { node, text: words.join(" ") }))
     }
 
     /// Reads `BY a, b` or `BY (a, b)`.

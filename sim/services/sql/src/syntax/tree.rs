@@ -1,8 +1,8 @@
 //! Statements and expressions as they were written. Every `at` is a byte offset into the statement.
 
-use trial_streams::{Column, JoinWindows, Type, Value, Windows};
+use trial_streams::{JoinWindows, RowColumn, Type, Value, Windows};
 
-use crate::expr::{Arithmetic, Comparison};
+use crate::expr::{Arithmetic, ComparisonOperator};
 use crate::{Print, SourceKind};
 
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub enum Form {
     /// The operand, if any; then conditions and results in turn; then the default.
     Case,
     Arithmetic(Arithmetic),
-    Compare(Comparison),
+    Compare(ComparisonOperator),
     Negate,
     And,
     Or,
@@ -124,7 +124,7 @@ pub struct Create {
 }
 
 pub struct ColumnDefinition {
-    pub column: Column,
+    pub column: RowColumn,
     pub is_key: bool,
     pub at: usize,
 }
@@ -141,10 +141,10 @@ pub struct Select {
     pub from: Relation,
     pub joins: Vec<JoinClause>,
     pub window: Option<WindowClause>,
-    pub filter: Option<Condition>,
+    pub filter: Option<JoinCondition>,
     pub group_by: Vec<ExprNode>,
     pub partition_by: Vec<ExprNode>,
-    pub having: Option<Condition>,
+    pub having: Option<JoinCondition>,
     pub emit: Option<Emit>,
     pub order_by: Vec<OrderKey>,
     pub limit: Option<u64>,
@@ -161,7 +161,7 @@ pub enum SelectItem {
     One { node: ExprNode, alias: Option<Name> },
 }
 
-pub struct Condition {
+pub struct JoinCondition {
     pub node: ExprNode,
     /// The clause on one line, for `EXPLAIN`.
     pub text: String,

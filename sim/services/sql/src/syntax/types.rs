@@ -2,7 +2,7 @@
 
 use sqlparser::ast::{DataType, ExactNumberInfo};
 use sqlparser::tokenizer::Token;
-use trial_streams::{Column, Decimal, Type};
+use trial_streams::{Decimal, RowColumn, Type};
 
 use super::{Cursor, NESTING_MAX};
 use crate::error::{Mistake, Result, bail, ensure};
@@ -49,7 +49,7 @@ impl Cursor<'_, '_> {
     }
 
     fn struct_type(&mut self, depth: usize) -> Result<Type> {
-        let mut fields = Vec::<Column>::new();
+        let mut fields = Vec::<RowColumn>::new();
         // `STRUCT<>` ends in one token.
         if !self.eat_token(Token::Neq) {
             self.expect_token(Token::Lt)?;
@@ -57,7 +57,7 @@ impl Cursor<'_, '_> {
                 let name = this.any_name()?;
                 let is_new = fields.iter().take(FIELDS_MAX).all(|field| field.name != name.text);
                 ensure!(is_new, name.at, "the struct has two fields named `{}`; rename one", name.text);
-                this.nested_type(depth + 1).map(|ty| fields.push(Column::new(name.text, ty)))
+                this.nested_type(depth + 1).map(|ty| fields.push(RowColumn::new(name.text, ty)))
             })?;
         }
         Ok(Type::Struct(fields.into()))

@@ -1,7 +1,7 @@
 //! Whole queries. Each paragraph of `queries.txt` is a script and the rows that it prints.
 
 use trial_sql::{Statement, is_complete, split};
-use trial_streams::{Driver, Value};
+use trial_streams::{TopologyDriver, Value};
 
 use crate::session::Session;
 
@@ -59,7 +59,7 @@ fn the_query_that_outgrows_a_decimal_reports_it() {
         let Statement::Persistent { query, .. } = last(&format!("{source}; CREATE {select}")) else {
             panic!("not a persistent query")
         };
-        let mut driver = Driver::new(&query.plan);
+        let mut driver = TopologyDriver::new(&query.plan);
         driver.pipe("s", Some(b"a"), Some(br#"{"d":60}"#), 0).unwrap();
         let error = driver.pipe("s", Some(b"a"), Some(br#"{"d":99.6}"#), 0).unwrap_err().to_string();
         assert_eq!(driver.read("T").len(), 1);

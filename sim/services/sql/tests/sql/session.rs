@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_sql::{Catalog, Listing, PushQuery, SourceKind, SqlError, Statement};
-use trial_streams::{Codec, Column, Context, Driver, Plan, TopicKind, Value};
+use trial_streams::{Codec, Context, Plan, RowColumn, TopicKind, TopologyDriver, Value};
 
 pub const SHOP: &str = "
 CREATE STREAM orders (id INT KEY, customer STRING, amount INT, tags ARRAY<STRING>)
@@ -99,8 +99,8 @@ impl Session {
         Vec::new()
     }
 
-    fn replay(&self, plan: &Plan) -> Driver {
-        let mut driver = Driver::new(plan);
+    fn replay(&self, plan: &Plan) -> TopologyDriver {
+        let mut driver = TopologyDriver::new(plan);
         for (topic, [key, value], timestamp) in &self.log {
             // The plan skips the topics that it does not read.
             driver.pipe(topic, key.as_deref(), value.as_deref(), *timestamp).ok();
@@ -109,7 +109,7 @@ impl Session {
     }
 }
 
-fn line(row: &[Value], columns: &[Column]) -> String {
+fn line(row: &[Value], columns: &[RowColumn]) -> String {
     let cells: Vec<_> = row.iter().zip(columns).map(|(value, column)| value.to_text(&column.ty)).collect();
     if cells.is_empty() { "deleted".into() } else { cells.join(" ") }
 }

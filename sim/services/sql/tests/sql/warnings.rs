@@ -1,15 +1,15 @@
 //! Failures of functions, and queries that get a caveat.
 
 use trial_sql::{Caveat, PushQuery, Statement};
-use trial_streams::{Context, Driver, Record, Value, Window};
+use trial_streams::{Context, Record, TopologyDriver, Value, Window};
 
 use crate::session::Session;
 
-fn driver_of(sql: &str) -> Driver {
+fn driver_of(sql: &str) -> TopologyDriver {
     let Some(Statement::Push(query)) = Session::shop().catalog.execute_script(sql).unwrap().pop() else {
         panic!("{sql} reads no topic")
     };
-    Driver::new(&query.plan)
+    TopologyDriver::new(&query.plan)
 }
 
 /// Returns the failure that a `SELECT` list logs for one order.

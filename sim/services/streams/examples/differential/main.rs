@@ -9,7 +9,7 @@ use std::error::Error;
 use std::io::{BufWriter, Write, stdout};
 
 use random_plan::Case;
-use trial_streams::{Driver, Emitted, Plan, TopicKind};
+use trial_streams::{Emitted, Plan, TopicKind, TopologyDriver};
 
 fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -30,7 +30,7 @@ fn print_case(seed: u64, case: &Case, out: &mut impl Write) -> Result<(), Box<dy
     for step in &case.steps {
         writeln!(out, "step {step}")?;
     }
-    let mut driver = Driver::with_cache(&case.plan, case.cache_bytes);
+    let mut driver = TopologyDriver::with_cache(&case.plan, case.cache_bytes);
     for input in &case.inputs {
         let value = input.value.map_or("-".into(), |value| value.to_string());
         writeln!(out, "in {} {} {value} {}", input.topic, input.key.unwrap_or("-"), input.timestamp)?;

@@ -2,8 +2,8 @@
 
 use trial_streams::serdes::{long, string};
 use trial_streams::{
-    Consumed, Driver, Emitted, JoinKind, JoinWindows, KStream, KTable, Plan, Produced, Record, Repartitioned,
-    StreamsBuilder, Suppressed, Value, WindowKind, Windows,
+    Consumed, Emitted, JoinKind, JoinWindows, KStream, KTable, Plan, Produced, Record, Repartitioned,
+    StreamsBuilder, Suppressed, TopologyDriver, Value, WindowKind, Windows,
 };
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -29,7 +29,7 @@ pub struct Input {
 }
 
 impl Input {
-    pub fn pipe(&self, driver: &mut Driver) -> Vec<Emitted> {
+    pub fn pipe(&self, driver: &mut TopologyDriver) -> Vec<Emitted> {
         let value = self.value.map(i64::to_be_bytes);
         let (key, value) = (self.key.map(str::as_bytes), value.as_ref().map(|bytes| &bytes[..]));
         driver.pipe(&self.topic, key, value, self.timestamp).expect("the input is valid");
@@ -81,7 +81,7 @@ impl Dice {
     fn inputs(&mut self, plan: &Plan, topics: &[String]) -> Vec<Input> {
         let (mut now, pace) = (self.pick(&[0, 1_700_000_000_000]), self.pick(&[2, 4, 9]));
         let keys = &KEYS[..self.pick(&[1, 3, 4])];
-        let (mut driver, mut inputs, mut outputs) = (Driver::new(plan), Vec::new(), 0);
+        let (mut driver, mut inputs, mut outputs) = (TopologyDriver::new(plan), Vec::new(), 0);
         while inputs.len() < INPUTS_MAX && outputs < OUTPUTS_MAX {
             now += self.below(pace);
             let delay_max = self.pick(&[1, 1, 6, 30]);

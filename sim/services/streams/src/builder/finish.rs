@@ -8,7 +8,7 @@ use super::names::Name;
 use crate::plan::Topology;
 use crate::plan::operator::{NodeId, Operator, SinkMode};
 use crate::value::DAY_MS;
-use crate::{Plan, PlanError, StoreId, StoreSpec, SubTopology, Topic, TopicKind};
+use crate::{Plan, PlanError, PlanTopic, StoreId, StoreSpec, SubTopology, TopicKind};
 
 /// Bounds the stack, because a record passes through operators by recursion.
 const NODES_MAX: usize = 500;
@@ -23,7 +23,7 @@ impl Graph {
         self.keep_null_keys_for_joins();
         let parts = self.connected_parts();
         let stores = self.finish_stores(&parts);
-        let topics: Vec<Topic> =
+        let topics: Vec<PlanTopic> =
             self.topics.iter().map(|topic| self.finish_topic(topic, &application_id, &stores)).collect();
         check_names(&topics)?;
         Ok(Plan(Arc::new(Topology {
@@ -101,13 +101,13 @@ impl Graph {
         stores
     }
 
-    fn finish_topic(&self, draft: &DraftTopic, application_id: &str, stores: &[StoreSpec]) -> Topic {
+    fn finish_topic(&self, draft: &DraftTopic, application_id: &str, stores: &[StoreSpec]) -> PlanTopic {
         let DraftTopic { kind, partitions, .. } = *draft;
         let name = self.names.resolve(&draft.name);
         let policy = |policy: &str| ("cleanup.policy", policy.to_owned());
         let retention = |ms: i64| ("retention.ms", ms.to_string());
         let mut configs = match kind {
-            TopicKind::External => return Topic { name, kind, configs: Vec::new(), partitions },
+            TopicKind::External => return PlanTopic { name, kind, configs: Vec::new(), partitions },
             TopicKind::Repartition => {
                 vec![policy("delete"), retention(-1), ("segment.bytes", "52428800".into())]
             }
@@ -122,7 +122,7 @@ impl Graph {
             },
         };
         configs.push(("message.timestamp.type", "CreateTime".into()));
-        Topic { name: format!("{application_id}-{name}"), kind, configs, partitions }
+        PlanTopic { name: format!("{application_id}-{name}"), kind, configs, partitions }
     }
 
     fn sub_topology(&self, nodes: BTreeSet<NodeId>) -> SubTopology {
@@ -147,10 +147,10 @@ impl Graph {
 }
 
 /// Checks the names of internal topics. The cluster judges those of the others.
-fn check_names(topics: &[Topic]) -> Result<(), PlanError> {
+fn check_names(topics: &[PlanTopic]) -> Result<(), PlanError> {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let mut seen = BTreeSet::new();
-    for Topic { name, kind, .. } in topics {
+    for PlanTopic { name, kind, .. } in topics {
         if *kind != TopicKind::External && (name.len() > 249 || !name.bytes().all(is_legal)) {
             return Err(PlanError::InvalidTopicName { name: name.clone() });
         }

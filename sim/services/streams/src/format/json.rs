@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 
 use super::{DEPTH_MAX, DecodeError, excerpt, scalar};
-use crate::value::{Column, Decimal, Type, Value};
+use crate::value::{Decimal, RowColumn, Type, Value};
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
@@ -127,7 +127,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a struct. A member fills the field of exactly its name, or else that of its name in upper case.
-    fn row(&mut self, fields: &[Column]) -> Result<Value> {
+    fn row(&mut self, fields: &[RowColumn]) -> Result<Value> {
         let mut row = Value::row(fields.iter().map(|_| Value::Null));
         let values = row.items_mut();
         self.object(&mut |reader, name| {

@@ -25,7 +25,7 @@ pub(crate) struct Topology {
     /// Parents come before their children.
     pub nodes: Vec<Node>,
     pub node_names: Vec<String>,
-    pub topics: Vec<Topic>,
+    pub topics: Vec<PlanTopic>,
     pub stores: Vec<StoreSpec>,
     pub sub_topologies: Vec<SubTopology>,
     pub copartition_groups: Vec<Vec<TopicId>>,
@@ -41,7 +41,7 @@ pub struct StoreId(pub usize);
 
 /// A topic that a plan reads or writes.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Topic {
+pub struct PlanTopic {
     /// The full name. Those of internal topics start with the application id.
     pub name: String,
     /// Its purpose.
@@ -52,7 +52,7 @@ pub struct Topic {
     pub partitions: Option<u32>,
 }
 
-/// The purpose of a [`Topic`].
+/// The purpose of a [`PlanTopic`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TopicKind {
     /// A source or sink, which the user creates.
@@ -121,12 +121,12 @@ impl Plan {
     }
 
     /// Lists all topics, internal ones included.
-    pub fn topics(&self) -> &[Topic] {
+    pub fn topics(&self) -> &[PlanTopic] {
         &self.0.topics
     }
 
     /// Returns one topic.
-    pub fn topic(&self, id: TopicId) -> &Topic {
+    pub fn topic(&self, id: TopicId) -> &PlanTopic {
         &self.0.topics[id.0]
     }
 

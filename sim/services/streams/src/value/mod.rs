@@ -11,7 +11,7 @@ use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 pub use decimal::{Decimal, Rounding};
-pub use types::{Column, Schema, Type};
+pub use types::{RowColumn, Schema, Type};
 
 /// Milliseconds in a day.
 pub const DAY_MS: i64 = 86_400_000;

@@ -38,7 +38,7 @@ pub enum Type {
     /// `MAP<key, value>`.
     Map(Arc<Type>, Arc<Type>),
     /// `STRUCT<name type, ...>`.
-    Struct(Arc<[Column]>),
+    Struct(Arc<[RowColumn]>),
 }
 
 impl Type {
@@ -68,7 +68,7 @@ impl Type {
     }
 
     /// Returns the fields of a struct. Other types have none.
-    pub fn fields(&self) -> &[Column] {
+    pub fn fields(&self) -> &[RowColumn] {
         if let Type::Struct(fields) = self { fields } else { &[] }
     }
 
@@ -100,7 +100,7 @@ impl fmt::Display for Type {
             Type::Array(item) => write!(f, "ARRAY<{item}>"),
             Type::Map(key, value) => write!(f, "MAP<{key}, {value}>"),
             Type::Struct(fields) => {
-                let fields: Vec<_> = fields.iter().map(Column::to_string).collect();
+                let fields: Vec<_> = fields.iter().map(RowColumn::to_string).collect();
                 write!(f, "STRUCT<{}>", fields.join(", "))
             }
         }
@@ -109,21 +109,21 @@ impl fmt::Display for Type {
 
 /// A column of a row, or a field of a struct.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Column {
+pub struct RowColumn {
     /// The name, in upper case unless the SQL quoted it.
     pub name: String,
     /// The type.
     pub ty: Type,
 }
 
-impl Column {
+impl RowColumn {
     /// Creates a column.
-    pub fn new(name: impl Into<String>, ty: Type) -> Column {
-        Column { name: name.into(), ty }
+    pub fn new(name: impl Into<String>, ty: Type) -> RowColumn {
+        RowColumn { name: name.into(), ty }
     }
 }
 
-impl fmt::Display for Column {
+impl fmt::Display for RowColumn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.name, self.ty)
     }
@@ -133,14 +133,14 @@ impl fmt::Display for Column {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Schema {
     /// Columns in a record's key. One column is a bare value; several are a struct.
-    pub key: Vec<Column>,
+    pub key: Vec<RowColumn>,
     /// Columns in a record's value, which is always a struct.
-    pub value: Vec<Column>,
+    pub value: Vec<RowColumn>,
 }
 
 impl Schema {
     /// Iterates over the key columns, then the value columns.
-    pub fn columns(&self) -> impl Iterator<Item = &Column> {
+    pub fn columns(&self) -> impl Iterator<Item = &RowColumn> {
         self.key.iter().chain(&self.value)
     }
 }
@@ -148,6 +148,6 @@ impl Schema {
 impl fmt::Display for Schema {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let keys = self.key.iter().map(|column| format!("{column} KEY"));
-        f.write_str(&keys.chain(self.value.iter().map(Column::to_string)).collect::<Vec<_>>().join(", "))
+        f.write_str(&keys.chain(self.value.iter().map(RowColumn::to_string)).collect::<Vec<_>>().join(", "))
     }
 }

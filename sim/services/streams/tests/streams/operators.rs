@@ -2,14 +2,14 @@
 
 use trial_streams::serdes::string;
 use trial_streams::{
-    Driver, JoinKind, JoinWindows, KStream, KTable, StreamsBuilder, Suppressed, Value, Windows,
+    JoinKind, JoinWindows, KStream, KTable, StreamsBuilder, Suppressed, TopologyDriver, Value, Windows,
 };
 
 use crate::{pair, plan, text, value};
 
 /// Pipes records written as `topic key value timestamp`, and lists the results as `key[window]=value@timestamp`.
 fn run(input: &str, result: impl FnOnce(&StreamsBuilder) -> KStream<'_>) -> String {
-    let mut driver = Driver::new(&plan(|builder| {
+    let mut driver = TopologyDriver::new(&plan(|builder| {
         result(builder).map_values(|record| {
             let window = record.window.map(|window| format!("[{},{}]", window.start, window.end));
             format!("{}{}={}@{}", record.key, window.unwrap_or_default(), record.value, record.timestamp)

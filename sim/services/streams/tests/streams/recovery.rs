@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use expect_test::expect;
-use trial_streams::{Driver, Emitted, Plan, StoreId, TopicKind};
+use trial_streams::{Emitted, Plan, StoreId, TopicKind, TopologyDriver};
 use xxhash_rust::xxh3::Xxh3;
 
 use crate::random_plan::{Case, Input};
@@ -48,7 +48,7 @@ fn from_snapshots() {
 fn results_are_those_that_kafka_confirmed() {
     let mut hash = Xxh3::new();
     for case in (1..=SEEDS).map(|seed| Case::draw(seed, 0)) {
-        for record in pipe(&case.inputs, &mut Driver::with_cache(&case.plan, case.cache_bytes)) {
+        for record in pipe(&case.inputs, &mut TopologyDriver::with_cache(&case.plan, case.cache_bytes)) {
             let topic = case.plan.topic(record.topic);
             hash.update(topic.name.as_bytes());
             if topic.kind == TopicKind::External {
@@ -61,11 +61,11 @@ fn results_are_those_that_kafka_confirmed() {
 }
 
 /// Stops each plan midway and lets `restore` fill a second driver from the live one or from what it has written.
-fn check_recovery(restore: impl Fn(&Plan, &Driver, &[Emitted], &mut Driver)) {
+fn check_recovery(restore: impl Fn(&Plan, &TopologyDriver, &[Emitted], &mut TopologyDriver)) {
     for seed in 1..=SEEDS {
         let Case { plan, steps, cache_bytes, inputs } = Case::draw(seed, 0);
         let (before, after) = inputs.split_at(1 + seed as usize % inputs.len());
-        let mut live = Driver::with_cache(&plan, cache_bytes);
+        let mut live = TopologyDriver::with_cache(&plan, cache_bytes);
         let mut rebuilt = live.clone();
         let written = pipe(before, &mut live);
 
@@ -91,11 +91,11 @@ fn check_recovery(restore: impl Fn(&Plan, &Driver, &[Emitted], &mut Driver)) {
     }
 }
 
-fn pipe<'a>(inputs: impl IntoIterator<Item = &'a Input>, driver: &mut Driver) -> Vec<Emitted> {
+fn pipe<'a>(inputs: impl IntoIterator<Item = &'a Input>, driver: &mut TopologyDriver) -> Vec<Emitted> {
     inputs.into_iter().flat_map(|input| input.pipe(driver)).collect()
 }
 
-fn replay(plan: &Plan, written: &[Emitted], driver: &mut Driver) {
+fn replay(plan: &Plan, written: &[Emitted], driver: &mut TopologyDriver) {
     for write in written {
         if let TopicKind::Changelog(store) = plan.topic(write.topic).kind {
             let task = &mut driver.tasks_mut()[plan.store(store).sub_topology];

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use expect_test::expect;
 use trial_streams::serdes::{long, string};
 use trial_streams::{
-    Codec, Consumed, Counts, Driver, Emitted, Format, JoinKind, Plan, Position, Produced, Progress,
-    RecordError, Route, SourceRecord, StoreId, Task, TopicId, Type, Value, Windows,
+    Codec, Consumed, Counts, Emitted, Format, JoinKind, Plan, Position, Produced, Progress, RecordError,
+    Route, SourceRecord, StoreId, Task, TopicId, TopologyDriver, Type, Value, Windows,
 };
 
 use crate::{pair, plan, text, value};
@@ -101,7 +101,7 @@ fn a_foreign_key_response_returns_to_the_subscribers_partition() {
 
 #[test]
 fn bad_records_are_skipped_with_one_message_each() {
-    let mut driver = Driver::new(&plan(|b| b.stream("l", Consumed::with(long(), string()))));
+    let mut driver = TopologyDriver::new(&plan(|b| b.stream("l", Consumed::with(long(), string()))));
     let results = [
         driver.pipe("l", Some(b"abc"), None, 0),
         driver.pipe("l", None, None, -1),
@@ -125,7 +125,7 @@ fn bad_records_are_skipped_with_one_message_each() {
 #[test]
 fn codecs_serve_as_serdes() {
     let codec = |format| Arc::new(Codec::new(format, Type::String));
-    let mut driver = Driver::new(&plan(|b| {
+    let mut driver = TopologyDriver::new(&plan(|b| {
         b.stream("l", text()).to("json", Produced::with(codec(Format::None), codec(Format::Json)));
         b.stream("json", Consumed::with(string(), codec(Format::Json)))
     }));
@@ -137,6 +137,6 @@ fn codecs_serve_as_serdes() {
 
 #[test]
 fn the_driver_stops_a_plan_that_feeds_itself() {
-    let mut driver = Driver::new(&plan(|b| b.stream("out", text())));
+    let mut driver = TopologyDriver::new(&plan(|b| b.stream("out", text())));
     assert!(matches!(driver.pipe("out", None, None, 0), Err(RecordError::Endless { .. })));
 }

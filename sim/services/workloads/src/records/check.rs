@@ -1,7 +1,7 @@
 //! Validates the description of structured records.
 
 use super::field::{Field, Range, scale};
-use super::{Format, Records};
+use super::{Format, StructuredRecords};
 use crate::InvalidField;
 
 const FIELDS_MAX: usize = 200;
@@ -22,9 +22,9 @@ fn names_one_of(needle: &'static str, name: Option<&str>, fields: &[Field]) -> R
     require(names.contains(&name), needle, &format!("{needle} = {name:?}: must name {which}: {names:?}"))
 }
 
-impl Records {
+impl StructuredRecords {
     pub(crate) fn check(&self) -> Result<(), InvalidField> {
-        let Records { fields, rows, .. } = self;
+        let StructuredRecords { fields, rows, .. } = self;
         require(fields.is_empty() != rows.is_empty(), "records", "records: give either `fields` or `rows`")?;
         require(
             fields.len() <= FIELDS_MAX,

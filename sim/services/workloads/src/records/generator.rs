@@ -7,12 +7,12 @@ use trial_node::{Now, Rng, Time};
 
 use super::cell::{Cell, json};
 use super::field::{Draw, Field};
-use super::{Format, Records};
+use super::{Format, StructuredRecords};
 
 /// Generates structured records, one at a time, into buffers that it reuses.
 #[derive(Clone, Debug)]
 pub struct RecordGenerator {
-    records: Arc<Records>,
+    records: Arc<StructuredRecords>,
     seed: u64,
     /// The wall time at the start of the run. It is read once, so later clock faults do not move event time.
     epoch_ms: Option<i64>,
@@ -39,7 +39,7 @@ impl Nullable {
 }
 
 impl RecordGenerator {
-    pub(crate) fn new(mut records: Records, topic: &str) -> RecordGenerator {
+    pub(crate) fn new(mut records: StructuredRecords, topic: &str) -> RecordGenerator {
         // Mixed, or neighboring seeds would give the same records, one position apart.
         let seed = Rng::named(records.seed_from(topic), "records").next_u64();
         let (key, value) = Default::default();
@@ -117,7 +117,7 @@ fn separated<T>(
 
 /// One record with generated fields.
 struct Generated<'a> {
-    records: &'a Records,
+    records: &'a StructuredRecords,
     seed: u64,
     number: u64,
     event_time: i64,
@@ -126,7 +126,7 @@ struct Generated<'a> {
 impl Generated<'_> {
     /// Writes the value. Formats without names leave out the key, since their readers count columns.
     fn write_value(&self, format: Format, out: &mut Vec<u8>) -> Option<()> {
-        let Records { fields, key, .. } = self.records;
+        let StructuredRecords { fields, key, .. } = self.records;
         let mut columns = fields.iter().filter(|field| Some(&field.name) != key.as_ref());
         match format {
             Format::Kafka | Format::Int => self.write_field(columns.next()?, format, out)?,

@@ -20,7 +20,7 @@ pub use generator::RecordGenerator;
 /// The `[workload.records]` table of a produce workload.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Records {
+pub struct StructuredRecords {
     #[serde(default)]
     fields: Vec<Field>,
     #[serde(default)]
@@ -41,7 +41,7 @@ pub struct Records {
     seed: Option<u64>,
 }
 
-impl Records {
+impl StructuredRecords {
     /// Returns the number of records after which the workload stops.
     pub(super) fn count(&self) -> Option<u64> {
         self.count.or((!self.rows.is_empty()).then_some(self.rows.len() as u64))

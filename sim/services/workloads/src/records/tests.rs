@@ -3,13 +3,13 @@ use std::collections::BTreeSet;
 use serde_json::Value as Json;
 use trial_node::{Span, Time};
 
-use super::{RecordGenerator, Records};
+use super::{RecordGenerator, StructuredRecords};
 
 type Sent = (Option<String>, Option<String>, i64);
 
 /// Generates the records with these numbers, as if one were due each second.
 fn generate(text: &str, numbers: std::ops::Range<u64>) -> Vec<Sent> {
-    let records: Records = toml::from_str(text).unwrap();
+    let records: StructuredRecords = toml::from_str(text).unwrap();
     records.check().unwrap();
     let mut generator = RecordGenerator::new(records, "orders");
     let text = |bytes: Option<&[u8]>| bytes.map(|bytes| String::from_utf8_lossy(bytes).into_owned());
@@ -78,7 +78,8 @@ fn mistakes_name_the_field_and_the_fix() {
         ("range = [0, 1e18]", "15 digits"),
         ("value = 1, outliers = { percent = 1 }", "either `range` or `choice`"),
     ] {
-        let records: Records = toml::from_str(&format!("fields = [{{ name = 'x', {field} }}]")).unwrap();
+        let records: StructuredRecords =
+            toml::from_str(&format!("fields = [{{ name = 'x', {field} }}]")).unwrap();
         let error = records.check().unwrap_err().what;
         assert!(error.starts_with("field \"x\": ") && error.contains(what), "{error}");
     }

@@ -13,7 +13,7 @@ use trial_runner::spec::Build;
 use super::alerts::RunAlerts;
 use super::plans::SeedPlan;
 use super::results::RunResults;
-use crate::error::{Error, at};
+use crate::error::{CampaignError, at};
 use crate::{JobResult, RunFailure};
 
 pub(super) const JOURNAL: &str = "runs.ndjson";
@@ -99,22 +99,22 @@ pub(super) struct Journal {
 }
 
 impl Journal {
-    pub(super) fn lock(folder: &Path) -> Result<Journal, Error> {
+    pub(super) fn lock(folder: &Path) -> Result<Journal, CampaignError> {
         let path = folder.join(JOURNAL);
         std::fs::create_dir_all(folder).map_err(at(folder))?;
         let file = File::options().create(true).append(true).open(&path).map_err(at(&path))?;
         match file.try_lock() {
-            Err(TryLockError::WouldBlock) => Err(Error::Busy(folder.to_owned())),
+            Err(TryLockError::WouldBlock) => Err(CampaignError::Busy(folder.to_owned())),
             // Some network file systems have no locks.
             Ok(()) | Err(TryLockError::Error(_)) => Ok(Journal { path, file }),
         }
     }
 
-    pub(super) fn truncate(&mut self, length: u64) -> Result<(), Error> {
+    pub(super) fn truncate(&mut self, length: u64) -> Result<(), CampaignError> {
         self.file.set_len(length).map_err(at(&self.path))
     }
 
-    pub(super) fn append(&mut self, entry: &Entry) -> Result<(), Error> {
+    pub(super) fn append(&mut self, entry: &Entry) -> Result<(), CampaignError> {
         let line = serde_json::to_string(entry).expect("an entry is plain data") + "\n";
         self.file.write_all(line.as_bytes()).map_err(at(&self.path))
     }
@@ -129,13 +129,13 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn open(folder: &Path) -> Result<Reader, Error> {
+    pub(super) fn open(folder: &Path) -> Result<Reader, CampaignError> {
         let path = folder.join(JOURNAL);
         let input = BufReader::new(File::open(&path).map_err(at(&path))?);
         Ok(Reader { path, input, offset: 0 })
     }
 
-    pub(super) fn read(&mut self) -> Result<Option<Entry>, Error> {
+    pub(super) fn read(&mut self) -> Result<Option<Entry>, CampaignError> {
         let mut line = Vec::new();
         self.input.read_until(b'\n', &mut line).map_err(at(&self.path))?;
         let whole = str::from_utf8(&line).ok().filter(|line| line.ends_with('\n'));

@@ -9,7 +9,7 @@ use trial_runner::spec::Build;
 use super::journal::Reader;
 use super::plans::SeedPlan;
 use super::{Campaign, CampaignSetup, SETUP, SUMMARY, Shard, refuse_newer};
-use crate::Error;
+use crate::CampaignError;
 use crate::files::get_json;
 
 /// A folder to merge.
@@ -39,15 +39,15 @@ impl Campaign {
     /// unless different builds made it. `build` is this one.
     ///
     /// # Errors
-    /// [`Error`] if the sources are not parts of one campaign, or come from a later build.
+    /// [`CampaignError`] if the sources are not parts of one campaign, or come from a later build.
     pub fn merge(
         sources: &[PathBuf],
         build: &Build,
         folder: &Path,
         junit: Option<&Path>,
-    ) -> Result<Campaign, Error> {
+    ) -> Result<Campaign, CampaignError> {
         if get_json::<CampaignSetup>(&folder.join(SETUP)).is_some_and(|setup| setup.shard.is_some()) {
-            return Err(Error::MergeOverCampaign(folder.to_owned()));
+            return Err(CampaignError::MergeOverCampaign(folder.to_owned()));
         }
 
         // A wildcard may match the result of an earlier merge.
@@ -55,11 +55,11 @@ impl Campaign {
         let sources =
             sources.iter().filter(|source| target.is_none() || source.canonicalize().ok() != target);
         let parts: Vec<Part<'_>> = sources.map(|source| Part::open(source)).collect::<Result<_, _>>()?;
-        let first = parts.first().ok_or_else(|| Error::MergeOverCampaign(folder.to_owned()))?;
+        let first = parts.first().ok_or_else(|| CampaignError::MergeOverCampaign(folder.to_owned()))?;
         if let Some((part, what)) =
             parts.iter().find_map(|part| Some((part, first.setup.unlike(&part.setup)?)))
         {
-            return Err(Error::Unrelated(first.folder.to_owned(), part.folder.to_owned(), what));
+            return Err(CampaignError::Unrelated(first.folder.to_owned(), part.folder.to_owned(), what));
         }
         for part in &parts {
             refuse_newer(part.folder, &part.setup.build, build)?;
@@ -78,7 +78,7 @@ impl Campaign {
     }
 
     /// Copies the journals' entries in order of seed. Returns the number of entries in each.
-    fn interleave(&mut self, parts: &[Part<'_>]) -> Result<Vec<u64>, Error> {
+    fn interleave(&mut self, parts: &[Part<'_>]) -> Result<Vec<u64>, CampaignError> {
         let mut heads = BTreeMap::new();
         for (index, part) in parts.iter().enumerate() {
             let mut reader = Reader::open(part.folder)?;
@@ -107,8 +107,9 @@ impl Campaign {
 }
 
 impl Part<'_> {
-    fn open(folder: &Path) -> Result<Part<'_>, Error> {
-        let setup = get_json(&folder.join(SETUP)).ok_or_else(|| Error::NoCampaign(folder.to_owned()))?;
+    fn open(folder: &Path) -> Result<Part<'_>, CampaignError> {
+        let setup =
+            get_json(&folder.join(SETUP)).ok_or_else(|| CampaignError::NoCampaign(folder.to_owned()))?;
         let progress = get_json::<Progress>(&folder.join(SUMMARY)).filter(|progress| progress.finished);
         Ok(Part { folder, setup, runs: progress.map(|progress| progress.runs) })
     }

@@ -34,7 +34,7 @@ use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
 
 use crate::command::run_command;
-use crate::error::{Error, at};
+use crate::error::{CampaignError, at};
 use crate::files::{get_json, put, put_json, remove};
 use crate::shrink::{Case, SCENARIO, Saved, Shrinker, Shrunk};
 use crate::{Breakdown, Job, JunitFile, Pool};
@@ -64,13 +64,13 @@ impl Campaign {
     /// of the folder's JUnit file. The build in `setup` must be this one.
     ///
     /// # Errors
-    /// [`Error`] if the folder is unusable, in use, or holds something else.
+    /// [`CampaignError`] if the folder is unusable, in use, or holds something else.
     pub fn open(
         folder: &Path,
         mut setup: CampaignSetup,
         junit: Option<&Path>,
         fresh: bool,
-    ) -> Result<Campaign, Error> {
+    ) -> Result<Campaign, CampaignError> {
         let scenario = Scenario::from_toml(SCENARIO, &setup.scenario)?;
         let (journal, began_by) = claim(folder, &setup, fresh)?;
         let build = std::mem::replace(&mut setup.build, began_by);
@@ -124,14 +124,14 @@ impl Campaign {
     /// after each result.
     ///
     /// # Errors
-    /// [`Error`] if the scenario cannot run or the folder cannot be written.
+    /// [`CampaignError`] if the scenario cannot run or the folder cannot be written.
     pub fn run(
         &mut self,
         pool: &mut Pool,
         last_seed: u64,
         time: Duration,
         progress: &mut dyn FnMut(&CampaignSummary),
-    ) -> Result<(), Error> {
+    ) -> Result<(), CampaignError> {
         let began = Instant::now();
         let mut submitted = VecDeque::new();
         loop {
@@ -145,7 +145,7 @@ impl Campaign {
 
             let Some((seed, plan)) = submitted.pop_front() else { break };
             let entry = match pool.answer()? {
-                Err(Breakdown::Refused(why)) => return Err(Error::Refused(why)),
+                Err(Breakdown::Refused(why)) => return Err(CampaignError::Refused(why)),
                 Err(Breakdown::OutOfMemory(why)) => {
                     self.add_gap(format!(
                         "seed {seed} has no verdict: {why}; the campaign then continues there"
@@ -170,8 +170,8 @@ impl Campaign {
     /// Shrinks each group into its folder, unless that was done before from the same runs.
     ///
     /// # Errors
-    /// [`Error`] if a folder cannot be written.
-    pub fn shrink(&mut self, shrinker: &mut Shrinker<'_>) -> Result<(), Error> {
+    /// [`CampaignError`] if a folder cannot be written.
+    pub fn shrink(&mut self, shrinker: &mut Shrinker<'_>) -> Result<(), CampaignError> {
         for index in 0..self.summary.groups.len() {
             self.summary.groups[index].shrunk = self.shrink_group(&self.summary.groups[index], shrinker)?;
             self.write_summary()?;
@@ -183,7 +183,7 @@ impl Campaign {
         &self,
         group: &FailureGroup,
         shrinker: &mut Shrinker<'_>,
-    ) -> Result<Option<Saved>, Error> {
+    ) -> Result<Option<Saved>, CampaignError> {
         let folder = self.folder_of(group);
         let plans: Vec<SeedPlan> = group.examples.iter().map(|(_, plan)| plan.clone()).collect();
         let inputs = (plans, shrinker.runs_max, crate::command::path_word(&folder));
@@ -199,7 +199,11 @@ impl Campaign {
         Ok(Some(saved))
     }
 
-    fn smallest(&self, group: &FailureGroup, shrinker: &mut Shrinker<'_>) -> Result<Option<Shrunk>, Error> {
+    fn smallest(
+        &self,
+        group: &FailureGroup,
+        shrinker: &mut Shrinker<'_>,
+    ) -> Result<Option<Shrunk>, CampaignError> {
         let folder = self.folder_of(group);
         let mut results = Vec::new();
         for (_, plan) in &group.examples {
@@ -213,7 +217,7 @@ impl Campaign {
             ) {
                 // A run that ran out of time or memory may pass when it has the machine to itself. So may
                 // one that an earlier build made.
-                Err(Error::NothingToShrink(_)) => continue,
+                Err(CampaignError::NothingToShrink(_)) => continue,
                 result => result?,
             };
             let is_small = shrunk.after.is_small();
@@ -232,7 +236,7 @@ impl Campaign {
     }
 
     /// Writes a run to the journal, and counts it.
-    fn append(&mut self, mut entry: Entry, made_by: Build) -> Result<(), Error> {
+    fn append(&mut self, mut entry: Entry, made_by: Build) -> Result<(), CampaignError> {
         entry.build = (made_by != self.setup.build).then_some(made_by);
         self.journal.append(&entry)?;
         self.count(&entry)
@@ -243,7 +247,7 @@ impl Campaign {
     }
 
     /// Adds a run to the totals, and saves its plan if it failed, reached something new or is cited in the summary.
-    fn count(&mut self, entry: &Entry) -> Result<(), Error> {
+    fn count(&mut self, entry: &Entry) -> Result<(), CampaignError> {
         let Entry { seed, plan, .. } = entry;
         let is_kept = self.planner.learn(plan, &entry.facts.reached);
         let file = self.plan_file(*seed, plan);
@@ -265,7 +269,7 @@ impl Campaign {
         self.folder.join(PLANS).join(format!("seed-{seed}{origin}.toml"))
     }
 
-    fn save_plan(&self, seed: u64, plan: &SeedPlan) -> Result<(), Error> {
+    fn save_plan(&self, seed: u64, plan: &SeedPlan) -> Result<(), CampaignError> {
         put(
             &self.plan_file(seed, plan),
             &format!("# Run with --seed {}\n{}", plan.seed, self.planner.text(plan)),
@@ -273,36 +277,36 @@ impl Campaign {
     }
 
     /// Notes that runs are missing, so that the campaign cannot pass.
-    fn add_gap(&mut self, gap: String) -> Result<(), Error> {
+    fn add_gap(&mut self, gap: String) -> Result<(), CampaignError> {
         let case = trial_reports::JunitCase::aborted(gap.clone(), &self.summary.scenario, "", &gap);
         self.summary.gaps.push(gap);
         self.each_junit(&|file| file.add(&case, None))
     }
 
-    fn publish(&mut self) -> Result<(), Error> {
+    fn publish(&mut self) -> Result<(), CampaignError> {
         self.each_junit(&JunitFile::update)?;
         self.write_summary()
     }
 
-    fn finish(&mut self) -> Result<(), Error> {
+    fn finish(&mut self) -> Result<(), CampaignError> {
         self.summary.finished = self.summary.gaps.is_empty();
         self.each_junit(&JunitFile::finish)?;
         self.write_summary()
     }
 
-    fn write_summary(&mut self) -> Result<(), Error> {
+    fn write_summary(&mut self) -> Result<(), CampaignError> {
         self.summary.set_coverage(&self.planner.counts);
         put_json(&self.folder.join(SUMMARY), &self.summary)
     }
 
-    fn each_junit(&mut self, act: &dyn Fn(&mut JunitFile) -> io::Result<()>) -> Result<(), Error> {
+    fn each_junit(&mut self, act: &dyn Fn(&mut JunitFile) -> io::Result<()>) -> Result<(), CampaignError> {
         self.junit.iter_mut().try_for_each(|file| act(file).map_err(at(file.path())))
     }
 }
 
 /// Locks a folder for `setup`, and returns the build that began the campaign there. Only files of an earlier
 /// campaign are ever removed.
-fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, Build), Error> {
+fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, Build), CampaignError> {
     let earlier: Option<CampaignSetup> = get_json(&folder.join(SETUP));
     let owned = [SUMMARY, PLANS, FAILURES, SETUP].map(|name| folder.join(name));
     // A campaign that was killed at its very start leaves an empty journal.
@@ -311,7 +315,7 @@ fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, 
     if earlier.is_none()
         && let Some(path) = owned.iter().chain(&filled_journal).find(|path| path.exists())
     {
-        return Err(Error::Occupied(path.clone()));
+        return Err(CampaignError::Occupied(path.clone()));
     }
 
     let mut journal = Journal::lock(folder)?;
@@ -321,7 +325,7 @@ fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, 
         refuse_newer(folder, &earlier.build, &setup.build)?;
         if has_runs {
             return match earlier.cannot_continue(setup) {
-                Some(difference) => Err(Error::OtherCampaign(folder.to_owned(), difference)),
+                Some(difference) => Err(CampaignError::OtherCampaign(folder.to_owned(), difference)),
                 None => Ok((journal, earlier.build)),
             };
         }
@@ -335,9 +339,9 @@ fn claim(folder: &Path, setup: &CampaignSetup, fresh: bool) -> Result<(Journal, 
     Ok((journal, setup.build.clone()))
 }
 
-fn refuse_newer(folder: &Path, written_by: &Build, current: &Build) -> Result<(), Error> {
+fn refuse_newer(folder: &Path, written_by: &Build, current: &Build) -> Result<(), CampaignError> {
     if written_by.is_newer_than(current) {
-        return Err(Error::NewerBuild(folder.to_owned(), written_by.clone()));
+        return Err(CampaignError::NewerBuild(folder.to_owned(), written_by.clone()));
     }
     Ok(())
 }

@@ -29,7 +29,7 @@ fn setup_of(version: &str) -> CampaignSetup {
 }
 
 /// Continues with workers that give up on every run.
-fn run(folder: &Path, setup: CampaignSetup, last_seed: u64) -> Result<Campaign, Error> {
+fn run(folder: &Path, setup: CampaignSetup, last_seed: u64) -> Result<Campaign, CampaignError> {
     let mut worker = Command::new("sh");
     worker.args(["-c", r#"read -r job; echo '{"Broke":{"Aborted":"no"}}'"#]);
     let mut pool = Pool::new(worker, NonZeroUsize::MIN, Duration::from_secs(600));
@@ -94,9 +94,9 @@ fn the_runs_of_a_later_version_are_left_alone() {
         let journal = fs::read(folder.join(JOURNAL)).unwrap();
 
         let opened = Campaign::open(folder, setup_of("0.3.0"), None, false);
-        assert!(matches!(opened, Err(Error::NewerBuild(..))));
+        assert!(matches!(opened, Err(CampaignError::NewerBuild(..))));
         let merged = Campaign::merge(&[folder.to_owned()], &build("0.3.0"), merged.path(), None);
-        assert!(matches!(merged, Err(Error::NewerBuild(..))));
+        assert!(matches!(merged, Err(CampaignError::NewerBuild(..))));
         assert_eq!(fs::read(folder.join(JOURNAL)).unwrap(), journal);
     }
 }

@@ -10,7 +10,7 @@ use trial_scenarios::secret::Mask;
 use super::{Case, CaseSize, SCENARIO, SESSION, Shrunk};
 use crate::command::{absolute, repeat_command, run_command};
 use crate::files::{put, remove};
-use crate::{Error, Job, Pool, RunFailure};
+use crate::{CampaignError, Job, Pool, RunFailure};
 
 /// The smallest scenario so far, while shrinking is under way.
 const UNFINISHED: &str = "unfinished.toml";
@@ -44,8 +44,8 @@ impl Shrunk {
     /// Fills `folder`. The report comes from the very command that the user is given.
     ///
     /// # Errors
-    /// [`Error`] if a file cannot be written.
-    pub fn save(mut self, pool: &mut Pool, folder: &Path) -> Result<Saved, Error> {
+    /// [`CampaignError`] if a file cannot be written.
+    pub fn save(mut self, pool: &mut Pool, folder: &Path) -> Result<Saved, CampaignError> {
         for case in self.stand_in.iter_mut().chain([&mut self.case]) {
             case.file.insert("about".to_owned(), format!("A shrunk failure ({}).", self.failure).into());
         }
@@ -104,25 +104,27 @@ pub(super) fn save_unfinished(case: &Case, folder: &Path) {
     }
 }
 
-fn record_session(case: &Case, pool: &mut Pool, file: &Path) -> Result<(), Error> {
+fn record_session(case: &Case, pool: &mut Pool, file: &Path) -> Result<(), CampaignError> {
     let mut job = Job { explain: false, ..case.job() };
     job.excerpt.record_to = Some(file.to_owned());
     match pool.run(job)? {
-        Err(crate::Breakdown::Refused(why) | crate::Breakdown::OutOfMemory(why)) => Err(Error::Refused(why)),
+        Err(crate::Breakdown::Refused(why) | crate::Breakdown::OutOfMemory(why)) => {
+            Err(CampaignError::Refused(why))
+        }
         _ => Ok(()),
     }
 }
 
 /// Writes the report and the terminal summary.
-fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<(), Error> {
+fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<(), CampaignError> {
     let mut command = pool.program();
     command.args(spec.arguments(&Mask::default(), &Path::to_owned));
-    let output = command.arg("--report").arg(folder).output().map_err(Error::Spawn)?;
+    let output = command.arg("--report").arg(folder).output().map_err(CampaignError::Spawn)?;
     put(&folder.join("summary.txt"), &String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))
 }
 
 /// Returns the sentences of the failure's chain of causes, if it has one.
-fn explanation(case: &Case, failure: &RunFailure, pool: &mut Pool) -> Result<Vec<String>, Error> {
+fn explanation(case: &Case, failure: &RunFailure, pool: &mut Pool) -> Result<Vec<String>, CampaignError> {
     if !failure.has_verdict() {
         return Ok(Vec::new());
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_node::Property;
 
 use super::Case;
-use crate::{Error, JobResult, RunFailure};
+use crate::{CampaignError, JobResult, RunFailure};
 
 /// The failures that shrinking preserves.
 pub(super) struct Goal {
@@ -23,9 +23,13 @@ pub(super) struct Goal {
 impl Goal {
     /// Keeps the named violation, or else the first failure. If its cause also cost acknowledged records, the
     /// small case must lose some too.
-    pub(super) fn new(answer: &JobResult, violation: Option<&str>, case: &Case) -> Result<Goal, Error> {
+    pub(super) fn new(
+        answer: &JobResult,
+        violation: Option<&str>,
+        case: &Case,
+    ) -> Result<Goal, CampaignError> {
         let failures = failures(answer);
-        let first = failures.first().ok_or(Error::NothingToShrink(case.seed))?;
+        let first = failures.first().ok_or(CampaignError::NothingToShrink(case.seed))?;
         let head = first.group();
         let (chosen, loss) = match violation {
             Some(name) => (named(&failures, trial_text::dashed(name))?, None),
@@ -60,11 +64,11 @@ impl Goal {
     }
 }
 
-fn named(failures: &[RunFailure], wanted: String) -> Result<&RunFailure, Error> {
+fn named(failures: &[RunFailure], wanted: String) -> Result<&RunFailure, CampaignError> {
     failures.iter().find(|failure| failure.property() == wanted || failure.group() == wanted).ok_or_else(
         || {
             let found: BTreeSet<String> = failures.iter().map(|f| f.property().to_owned()).collect();
-            Error::NoSuchViolation { wanted, found: found.into_iter().collect() }
+            CampaignError::NoSuchViolation { wanted, found: found.into_iter().collect() }
         },
     )
 }

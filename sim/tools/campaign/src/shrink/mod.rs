@@ -17,7 +17,7 @@ pub use folder::Saved;
 use goal::Goal;
 use search::Search;
 
-use crate::{Breakdown, Error, JobResult, Pool, RunFailure};
+use crate::{Breakdown, CampaignError, JobResult, Pool, RunFailure};
 use trial_scenarios::write::section;
 
 /// The name of the scenario in a folder.
@@ -53,13 +53,13 @@ impl Shrinker<'_> {
     /// In case the process is killed, `folder` gets the smallest scenario so far.
     ///
     /// # Errors
-    /// [`Error`], also if the case does not fail.
+    /// [`CampaignError`], also if the case does not fail.
     pub fn shrink(
         &mut self,
         mut case: Case,
         violation: Option<&str>,
         folder: Option<&Path>,
-    ) -> Result<Shrunk, Error> {
+    ) -> Result<Shrunk, CampaignError> {
         let answer = self.first_run(&mut case, violation)?;
         let goal = Goal::new(&answer, violation, &case)?;
         let failure = goal.failure().clone();
@@ -103,10 +103,12 @@ impl Shrinker<'_> {
     }
 
     /// Runs the case. If it expects or allows the violation to keep, it stops doing so.
-    fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, Error> {
+    fn first_run(&mut self, case: &mut Case, violation: Option<&str>) -> Result<JobResult, CampaignError> {
         let answer = self.pool.run(case.job())?;
         match &answer {
-            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => Err(Error::Refused(why.clone())),
+            Err(Breakdown::Refused(why) | Breakdown::OutOfMemory(why)) => {
+                Err(CampaignError::Refused(why.clone()))
+            }
             Ok(run) if !run.record.violations.is_empty() && Goal::new(&answer, violation, case).is_err() => {
                 section(&mut case.file, "expect").retain(|key, _| key == "checkers");
                 self.pool.run(case.job())

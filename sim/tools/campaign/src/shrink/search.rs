@@ -7,7 +7,7 @@ use super::case::Case;
 use super::goal::Goal;
 use super::redraw::redraw;
 use super::{cluster, schedule};
-use crate::{Error, Job, JobResult, Pool};
+use crate::{CampaignError, Job, JobResult, Pool};
 use trial_scenarios::write::tables;
 
 /// A change that makes a case simpler. The result may be invalid.
@@ -105,7 +105,7 @@ impl<'a> Search<'a> {
     }
 
     /// Shrinks until no edit helps or the runs are used up. `progress` sees each improvement.
-    pub(super) fn run(&mut self, progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
+    pub(super) fn run(&mut self, progress: &mut dyn FnMut(&Case)) -> Result<(), CampaignError> {
         self.needs_faults =
             self.goal.failure().may_be_trivial() && !self.fails_without_faults(self.best.clone())?;
         let stages = [
@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
         &mut self,
         stages: &[ShrinkStage],
         progress: &mut dyn FnMut(&Case),
-    ) -> Result<(), Error> {
+    ) -> Result<(), CampaignError> {
         let nemesis = tables(&self.original.file, "nemesis").next().zip(self.original.scenario()?.nemesis);
         let Some((table, entry)) = nemesis else { return Ok(()) };
         let attempts = redraw(&self.best, table, &entry.kinds);
@@ -146,7 +146,11 @@ impl<'a> Search<'a> {
     }
 
     /// Applies the stages in order, and starts over after each that helped.
-    fn descend(&mut self, stages: &[ShrinkStage], progress: &mut dyn FnMut(&Case)) -> Result<(), Error> {
+    fn descend(
+        &mut self,
+        stages: &[ShrinkStage],
+        progress: &mut dyn FnMut(&Case),
+    ) -> Result<(), CampaignError> {
         let mut stage = 0;
         while let Some(ShrinkStage { passes, casts }) = stages.get(stage) {
             let mut improved = false;
@@ -159,7 +163,7 @@ impl<'a> Search<'a> {
     }
 
     /// Continues from `case` if it fails in the same way in some cast. Returns true if so.
-    pub(super) fn switch_to(&mut self, case: Case) -> Result<bool, Error> {
+    pub(super) fn switch_to(&mut self, case: Case) -> Result<bool, CampaignError> {
         let casts = if case.session.is_some() { 1 } else { CASTS };
         Ok(self.adopt_first(&[edit(move |best| *best = case.clone())], casts)?.is_some())
     }
@@ -169,7 +173,12 @@ impl<'a> Search<'a> {
         if self.best.inputs().is_empty() { CASTS } else { 1 }
     }
 
-    fn pass(&mut self, pass: Pass, casts: usize, progress: &mut dyn FnMut(&Case)) -> Result<bool, Error> {
+    fn pass(
+        &mut self,
+        pass: Pass,
+        casts: usize,
+        progress: &mut dyn FnMut(&Case),
+    ) -> Result<bool, CampaignError> {
         let mut from = 0;
         let mut improved = false;
         while let Some(index) = self.adopt_first(self.edits(pass).get(from..).unwrap_or_default(), casts)? {
@@ -194,7 +203,7 @@ impl<'a> Search<'a> {
     }
 
     /// Adopts the first edit that keeps the failure, and returns its index.
-    fn adopt_first(&mut self, edits: &[Edit], casts: usize) -> Result<Option<usize>, Error> {
+    fn adopt_first(&mut self, edits: &[Edit], casts: usize) -> Result<Option<usize>, CampaignError> {
         let mut from = 0;
         while let Some(Hit { index, case, .. }) = self.first_failing(&edits[from..], casts)? {
             if !(self.needs_faults && self.fails_without_faults(case.clone())?) {
@@ -206,7 +215,7 @@ impl<'a> Search<'a> {
         Ok(None)
     }
 
-    fn first_failing(&mut self, edits: &[Edit], casts: usize) -> Result<Option<Hit>, Error> {
+    fn first_failing(&mut self, edits: &[Edit], casts: usize) -> Result<Option<Hit>, CampaignError> {
         let base = self.best.clone();
         let mut candidates = edits.iter().enumerate().flat_map(|(index, edit)| {
             let mut case = base.clone();
@@ -242,7 +251,7 @@ impl<'a> Search<'a> {
         Ok(found)
     }
 
-    fn fails_without_faults(&mut self, mut case: Case) -> Result<bool, Error> {
+    fn fails_without_faults(&mut self, mut case: Case) -> Result<bool, CampaignError> {
         case.faults.clear();
         Ok(self.goal.is_shown(&self.pool.run(Job { explain: false, ..case.job() })?))
     }

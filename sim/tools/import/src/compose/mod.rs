@@ -15,7 +15,7 @@ use trial_text::yaml::Yaml;
 use crate::description::{BROKERS_MAX, Description, Node, listed};
 use crate::files::{self, Document};
 use crate::properties::{self, QUORUM_LISTS};
-use crate::{ImportError, Options, tools};
+use crate::{ImportError, ImportOptions, tools};
 use broker::Container;
 use project::Project;
 use service::Context;
@@ -61,7 +61,7 @@ fn services(file: &Yaml) -> Yaml {
 }
 
 /// The files that `docker compose` reads when it runs in `folder`.
-pub(crate) fn default_files(folder: &Path, options: &Options) -> Result<Vec<PathBuf>, ImportError> {
+pub(crate) fn default_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathBuf>, ImportError> {
     let first = |names: [&str; 4]| names.iter().map(|name| folder.join(name)).find(|path| path.is_file());
     let variables = project::variables(&options.variables, &[folder.join(".env")], &mut BTreeSet::new())?;
     if let Some(list) = variables.get("COMPOSE_FILE") {
@@ -73,7 +73,7 @@ pub(crate) fn default_files(folder: &Path, options: &Options) -> Result<Vec<Path
 
 pub(crate) fn read(
     files: &[Document],
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
     let Some(first) = files.first() else { return Ok(()) };
@@ -133,7 +133,7 @@ fn note_unnamed_override(files: &[Document], cluster: &mut Description) {
 /// Drops the services whose profiles are off. If that would leave no broker, the first broker's profile is on.
 fn keep_active(
     containers: &mut Vec<Container>,
-    options: &Options,
+    options: &ImportOptions,
     variables: &Configs,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
@@ -176,7 +176,7 @@ fn keep_active(
 /// Adds the nodes of one cluster. Returns its servers, and those of the other clusters.
 fn add_nodes(
     servers: Vec<Container>,
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<(Vec<Container>, Vec<Container>), ImportError> {
     let mut candidates: Vec<Description> = Vec::new();

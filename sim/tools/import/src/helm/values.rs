@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use trial_text::yaml::{Content, Yaml};
+use trial_text::yaml::{Yaml, YamlValue};
 
 use super::layouts::OLD_SETTINGS;
 use crate::description::release;
@@ -168,7 +168,7 @@ pub(super) struct Values<'a>(pub &'a [Source]);
 impl Values<'_> {
     /// The values at `path` that count, each with its file, the last file first. Only mappings are several.
     fn layers(&self, path: &[&str]) -> Vec<(&Document, Yaml)> {
-        let is_mapping = |value: &Yaml| matches!(value.content, Content::Mapping(_));
+        let is_mapping = |value: &Yaml| matches!(value.content, YamlValue::Mapping(_));
         let mut layers = Vec::new();
         for Source { document, .. } in self.0.iter().rev() {
             let mut value = Some(&document.yaml).filter(|yaml| yaml.is_set());
@@ -200,8 +200,10 @@ impl Values<'_> {
     pub fn has(&self, path: &[&str]) -> bool {
         let value = self.at(path);
         match &value.content {
-            Content::Scalar { text, .. } => !text.trim().is_empty() && fields::switch(&value) != Some(false),
-            Content::Mapping(_) => !self.fields(path).is_empty(),
+            YamlValue::Scalar { text, .. } => {
+                !text.trim().is_empty() && fields::switch(&value) != Some(false)
+            }
+            YamlValue::Mapping(_) => !self.fields(path).is_empty(),
             _ => !value.items().is_empty(),
         }
     }

@@ -9,7 +9,7 @@ use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description};
 use crate::files::Document;
-use crate::{ImportError, Options};
+use crate::{ImportError, ImportOptions};
 
 /// The labels that hold a machine's zone, now and formerly.
 pub(crate) const ZONE_LABELS: [&str; 2] =
@@ -35,7 +35,7 @@ pub(crate) fn is_of_operator(resource: &Document) -> bool {
 
 pub(crate) fn read(
     resources: &[Document],
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
     let kafka = choose(resources, options, cluster)?;
@@ -122,7 +122,7 @@ fn agree(a: Option<String>, b: Option<String>) -> bool {
 /// Picks the `Kafka` resource. Namesakes go by `namespace/name`.
 fn choose<'a>(
     resources: &'a [Document],
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<Option<&'a Document>, ImportError> {
     let all: Vec<&Document> = resources.iter().filter(|resource| kind(resource) == "Kafka").collect();

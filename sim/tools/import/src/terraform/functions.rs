@@ -1,6 +1,6 @@
 //! The functions of Terraform that clusters and their configs are usually computed with.
 
-use trial_text::yaml::{Content, Yaml};
+use trial_text::yaml::{Yaml, YamlValue};
 
 use super::expressions::equals;
 use super::value::{Fields, SIZE_MAX, Value};
@@ -179,16 +179,16 @@ pub(super) fn decoded(text: &str) -> Option<Value> {
 fn of_yaml(yaml: &Yaml, room: &mut usize) -> Option<Value> {
     *room = room.checked_sub(1)?;
     Some(match &yaml.content {
-        Content::Nothing => Value::Null,
-        Content::List(items) => {
+        YamlValue::Nothing => Value::Null,
+        YamlValue::List(items) => {
             Value::list(items.iter().map(|item| of_yaml(item, room)).collect::<Option<Vec<_>>>()?)
         }
-        Content::Mapping(_) => {
+        YamlValue::Mapping(_) => {
             let fields = yaml.fields().map(|(name, value)| Some((name.to_owned(), of_yaml(value, room)?)));
             Value::map(fields.collect::<Option<Fields>>()?)
         }
-        Content::Scalar { text, .. } if !yaml.is_plain() => Value::text_of(text),
-        Content::Scalar { .. } => {
+        YamlValue::Scalar { text, .. } if !yaml.is_plain() => Value::text_of(text),
+        YamlValue::Scalar { .. } => {
             let text = Value::text_of(fields::config_value(yaml));
             text.truth().map(Value::Bool).or(text.number().map(Value::Number)).unwrap_or(text)
         }

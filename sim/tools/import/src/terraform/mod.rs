@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use crate::description::Description;
-use crate::{ImportError, Options, files};
+use crate::{ImportError, ImportOptions, files};
 use folder::{Folder, files_in};
 use module::{Evaluation, Module};
 use plan::FoundResources;
@@ -45,7 +45,7 @@ fn is_variables(path: &Path) -> bool {
 /// Adds one cluster and its topics. Clusters that cannot be read go to `foreign`.
 pub(crate) fn read(
     sources: &[Source],
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
     foreign: &mut Vec<ImportError>,
 ) -> Result<(), ImportError> {
@@ -96,7 +96,7 @@ pub(crate) fn read(
 /// Picks a cluster by its name or its address. With several root modules, the folder comes first.
 fn choose<'a>(
     plans: &'a [(&PathBuf, FoundResources)],
-    options: &Options,
+    options: &ImportOptions,
     cluster: &mut Description,
 ) -> Result<Option<(&'a FoundResources, &'a msk::MskCluster)>, ImportError> {
     let mut all = Vec::new();
@@ -127,7 +127,7 @@ fn plan(
     path: &Path,
     named: &[&Source],
     variables: &[&Source],
-    options: &Options,
+    options: &ImportOptions,
 ) -> Result<FoundResources, ImportError> {
     let session = Evaluation::default();
     let folder = Rc::new(Folder::read(path, named)?);
@@ -158,7 +158,7 @@ fn plan(
 fn inputs<'a>(
     root: &'a Module<'a>,
     named: &[&Source],
-    options: &Options,
+    options: &ImportOptions,
     plan: &mut FoundResources,
 ) -> Result<Fields, ImportError> {
     let mut inputs = Fields::new();

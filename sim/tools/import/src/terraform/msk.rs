@@ -2,13 +2,13 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_scenarios::machines::Catalog;
+use trial_scenarios::machines::MachineCatalog;
 use trial_scenarios::server_properties::Configs;
 
 use super::functions::{call, decoded};
 use super::value::Value;
 use crate::description::{BROKERS_MAX, Description, Machine, Node, Topic, counted, release};
-use crate::{ImportError, Options, files, properties};
+use crate::{ImportError, ImportOptions, files, properties};
 
 /// MSK runs three controllers or ZooKeeper servers, and does not say where.
 const CONTROLLERS: u32 = 3;
@@ -102,7 +102,7 @@ impl MskCluster {
         }
     }
 
-    pub fn describe(&self, options: &Options, cluster: &mut Description) -> Result<(), ImportError> {
+    pub fn describe(&self, options: &ImportOptions, cluster: &mut Description) -> Result<(), ImportError> {
         let place = format!("{}: {}", files::shown(&self.file), self.address);
         let brokers = self.brokers.count().filter(|count| (1..=BROKERS_MAX).contains(count));
         let Some(count) = options.brokers.or(brokers) else {
@@ -158,7 +158,7 @@ impl MskCluster {
     }
 
     /// MSK needs one subnet in each zone, and equally many brokers in each.
-    fn zones(&self, brokers: u32, options: &Options, cluster: &mut Description) -> u32 {
+    fn zones(&self, brokers: u32, options: &ImportOptions, cluster: &mut Description) -> u32 {
         let subnets =
             self.subnets.items().map(|subnets| subnets.len() as u32).filter(|count| (2..=3).contains(count));
         subnets.or(options.zones).unwrap_or_else(|| {
@@ -225,7 +225,7 @@ impl MskCluster {
                 why(&self.instance_type)
             ));
         };
-        let catalog = Catalog::built_in();
+        let catalog = MachineCatalog::built_in();
         let Ok(machine) = catalog.machine(&given) else {
             let volume = self.volume_gib.count().map_or(String::new(), |gib| format!(" with {gib} GiB"));
             let reason = "not among Trial's machine types; add [machine] to model one";

@@ -1,7 +1,7 @@
 //! Compose files. The values are those that `docker compose config` gives.
 
 use expect_test::expect;
-use trial_import::Options;
+use trial_import::ImportOptions;
 
 use crate::{assert_has, import, outline};
 
@@ -74,7 +74,10 @@ fn profiles_are_off_unless_named() {
     assert_has(&outline(&[("compose.yaml", &text), (".env", "COMPOSE_PROFILES=a,big")], &[]), &["nodes = 2"]);
 
     let with = |name: &str| {
-        import(&[("compose.yaml", &text)], &Options { profiles: vec![name.to_owned()], ..Options::default() })
+        import(
+            &[("compose.yaml", &text)],
+            &ImportOptions { profiles: vec![name.to_owned()], ..ImportOptions::default() },
+        )
     };
     assert_has(&with("big"), &["nodes = 2"]);
     assert_has(&with("bug"), &["found only big"]);

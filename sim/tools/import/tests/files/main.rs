@@ -6,16 +6,16 @@ mod operators;
 mod terraform;
 
 use expect_test::{expect, expect_file};
-use trial_import::{FailingPart, Options, from_files};
+use trial_import::{FailingPart, ImportOptions, from_files};
 use trial_scenarios::Scenario;
 
 /// Imports a folder with these files. Returns the scenario or the error, without the folder's path.
-fn import(files: &[(&str, impl AsRef<[u8]>)], options: &Options) -> String {
+fn import(files: &[(&str, impl AsRef<[u8]>)], options: &ImportOptions) -> String {
     import_named(files, &[], options)
 }
 
 /// The same, but names some of the files in place of the folder.
-fn import_named(files: &[(&str, impl AsRef<[u8]>)], named: &[&str], options: &Options) -> String {
+fn import_named(files: &[(&str, impl AsRef<[u8]>)], named: &[&str], options: &ImportOptions) -> String {
     let folder = tempfile::tempdir().expect("there is a temporary folder");
     for (name, contents) in files {
         let path = folder.path().join(name);
@@ -32,7 +32,7 @@ fn import_named(files: &[(&str, impl AsRef<[u8]>)], named: &[&str], options: &Op
 
 /// The notes, the cluster and the topics of an import without a load, with a line for each table.
 fn outline(files: &[(&str, &str)], named: &[&str]) -> String {
-    let text = import_named(files, named, &Options { no_load: true, ..Options::default() });
+    let text = import_named(files, named, &ImportOptions { no_load: true, ..ImportOptions::default() });
     let is_head = |line: &&str| {
         ["name = \"imported\"", "about", "duration", "topic = []"].iter().any(|key| line.starts_with(key))
     };
@@ -51,8 +51,8 @@ fn assert_has(text: &str, wanted: &[&str]) {
     }
 }
 
-fn zone_failure() -> Options {
-    Options { failure: Some(FailingPart::Zone(None)), ..Options::default() }
+fn zone_failure() -> ImportOptions {
+    ImportOptions { failure: Some(FailingPart::Zone(None)), ..ImportOptions::default() }
 }
 
 fn broker(id: u32, more: &str) -> String {
@@ -109,11 +109,11 @@ items:
 
 #[test]
 fn strimzi_pools_and_topics_belong_to_their_cluster() {
-    let imported = import(&[("all.yaml", STRIMZI)], &Options::default());
+    let imported = import(&[("all.yaml", STRIMZI)], &ImportOptions::default());
     expect_file!["../golden/strimzi.toml"].assert_eq(&imported);
     let windows = format!("\u{feff}{}", STRIMZI.replace('\n', "\r\n"));
     let wide: Vec<u8> = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
-    assert_eq!(import(&[("all.yaml", wide)], &Options::default()), imported);
+    assert_eq!(import(&[("all.yaml", wide)], &ImportOptions::default()), imported);
 }
 
 const COMPOSE: &str = "
@@ -148,8 +148,9 @@ fn compose_services_are_assembled_as_by_docker() {
         (".env", "ISR=2\nSECRET=hunter2"),
         ("more.env", "KAFKA_LOG_ROLL_HOURS=3"),
     ];
-    expect_file!["../golden/compose.toml"].assert_eq(&import(&files, &Options::default()));
-    let mirror = import(&files, &Options { cluster: Some("mirror".to_owned()), ..Options::default() });
+    expect_file!["../golden/compose.toml"].assert_eq(&import(&files, &ImportOptions::default()));
+    let mirror =
+        import(&files, &ImportOptions { cluster: Some("mirror".to_owned()), ..ImportOptions::default() });
     assert!(
         mirror.contains("nodes = 4") && mirror.contains("\"offsets.topic.replication.factor\" = 1"),
         "{mirror}"
@@ -165,13 +166,13 @@ fn many_topics_are_cut_but_the_odd_one_gets_a_load() {
     };
     let files = [("topics.yml", (0..300).map(topic).collect::<String>())];
     let scenario = |options| Scenario::from_toml("", &import(&files, &options)).unwrap();
-    let all = scenario(Options::default());
+    let all = scenario(ImportOptions::default());
     assert_eq!((all.topics.len(), all.workloads.len()), (66, 16));
     assert!(all.workloads.iter().any(|workload| workload.get_ref().topics() == ["t299"]));
-    let some = scenario(Options {
+    let some = scenario(ImportOptions {
         topics: vec!["*2*99".into(), "t7".into()],
         partitions_max: Some(10),
-        ..Options::default()
+        ..ImportOptions::default()
     });
     assert_eq!(some.topics.iter().map(|topic| topic.get_ref().partitions).collect::<Vec<_>>(), [5, 5]);
 }
@@ -203,7 +204,7 @@ fn unusable_input_gets_one_message() {
         .: holds several compose files; name one of ./a.yml, ./b.yml
         ./b.properties: node id 1 is also that of ./a.properties; import each node of one cluster once
         ./a.properties: config delete.topic.enable: invalid value "maybe": must be true or false; config num.partitions: invalid value "six": must be a 32-bit number of at least 1
-        the cluster cannot run as described: cluster.config: config replica.fetch.wait.max.ms: 500 must not exceed replica.lag.time.max.ms (1); change one of them"#]].assert_eq(&cases.map(|files| import(&files, &Options::default())).join("\n"));
+        the cluster cannot run as described: cluster.config: config replica.fetch.wait.max.ms: 500 must not exceed replica.lag.time.max.ms (1); change one of them"#]].assert_eq(&cases.map(|files| import(&files, &ImportOptions::default())).join("\n"));
 }
 
 #[test]

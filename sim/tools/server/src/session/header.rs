@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_runner::RunSpec;
 use trial_runner::spec::{Build, ScenarioSource};
-use trial_scenarios::{GroupProtocol, RemovedFaults, Variant};
+use trial_scenarios::{ProtocolChoice, RemovedFaults, Variant};
 
 /// Tells the sessions with today's behavior from those with [`trial_node::Behavior::legacy`], which have no
 /// revision. A correction does not raise it: a replay reports where it changes a run.
@@ -81,7 +81,7 @@ impl SessionHeader {
             return Err(HeaderError::Newer(self.version.clone()));
         }
         let protocol = self.group_protocol.as_ref().map(|name| {
-            let known = GroupProtocol::ALL.into_iter().find(|protocol| protocol.name() == name);
+            let known = ProtocolChoice::ALL.into_iter().find(|protocol| protocol.name() == name);
             known.ok_or_else(|| HeaderError::GroupProtocol(name.clone()))
         });
         let variant =

@@ -10,7 +10,7 @@ use rcgen::{
 };
 use trial_node::Endpoint;
 use trial_remote::{
-    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, NewTopic, Security, bootstrap, inspect,
+    ClientProperties, ClusterAdmin, ClusterError, ConnectFailure, Security, TopicSpec, bootstrap, inspect,
 };
 use trial_server::{BrokerListeners, TimeScale, Tls};
 use trial_wire::ErrorCode;
@@ -37,8 +37,8 @@ fn cause(to: SocketAddr, properties: &str) -> ConnectFailure {
     }
 }
 
-fn topic(name: &str, replication_factor: i16) -> NewTopic {
-    NewTopic { name: name.to_owned(), partitions: 4, replication_factor, configs: Default::default() }
+fn topic(name: &str, replication_factor: i16) -> TopicSpec {
+    TopicSpec { name: name.to_owned(), partitions: 4, replication_factor, configs: Default::default() }
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Reads an exporter's config: the JMX exporter's file, a ConfigMap that holds one, or Strimzi's `Kafka` resource.
 
 use regex::Regex;
-use trial_text::yaml::{Content, Yaml};
+use trial_text::yaml::{Yaml, YamlValue};
 
 use super::Source;
 use super::jmx::{JmxConfig, JmxRule, ObjectName};
@@ -67,7 +67,7 @@ fn documents(text: &str) -> Result<Vec<Yaml>, Problem> {
 }
 
 fn is_config(document: &Yaml) -> bool {
-    let is_empty = matches!(&document.content, Content::Mapping(fields) if fields.is_empty());
+    let is_empty = matches!(&document.content, YamlValue::Mapping(fields) if fields.is_empty());
     is_empty || document.fields().any(|(key, _)| KEYS.contains(&key))
 }
 
@@ -144,7 +144,7 @@ fn jmx(config: &Yaml) -> Result<(Source, bool), Problem> {
 fn rule(rule: &Yaml) -> Result<JmxRule, Problem> {
     let text = |key| rule.at(&[key]).text();
     let labels = rule.at(&["labels"]);
-    if !matches!(rule.content, Content::Mapping(_)) || rule.at(&["expr"]).is_set() {
+    if !matches!(rule.content, YamlValue::Mapping(_)) || rule.at(&["expr"]).is_set() {
         return Err(wrong(rule, "expected a rule of the JMX exporter, with `pattern:`"));
     }
     if (labels.is_set() && text("name").is_none()) || (text("name").is_some() && text("pattern").is_none()) {

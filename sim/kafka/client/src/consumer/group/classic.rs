@@ -25,7 +25,7 @@ use super::assignor::{self, Assignor};
 use super::coordinator::is_coordinator_gone;
 use super::embedded::{self, Subscription};
 use super::revocation::AfterRevocation;
-use super::{Group, GroupConfig, GroupRequest, MemberIdAndEpoch, Membership};
+use super::{Group, GroupRequest, MemberIdAndEpoch, Membership, MembershipConfig};
 
 /// The protocol type that marks a classic group as a consumer group.
 const PROTOCOL_TYPE: &str = "consumer";
@@ -178,7 +178,7 @@ impl Classic {
     }
 }
 
-impl GroupConfig {
+impl MembershipConfig {
     /// Returns true if every configured assignor supports cooperative rebalancing (KIP-429).
     fn is_cooperative(&self) -> bool {
         self.assignors

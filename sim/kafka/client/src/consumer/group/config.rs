@@ -18,7 +18,7 @@ pub enum GroupProtocol {
 
 /// Consumer group settings, with Kafka 4 defaults.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct GroupConfig {
+pub struct MembershipConfig {
     /// `group.id`. Not empty.
     pub group_id: StrBytes,
     /// `group.instance.id`: makes the member static (KIP-345).
@@ -46,10 +46,10 @@ pub struct GroupConfig {
     pub rebalance_listener: bool,
 }
 
-impl GroupConfig {
+impl MembershipConfig {
     /// Returns the default settings for `group_id`.
-    pub fn new(group_id: StrBytes) -> GroupConfig {
-        GroupConfig {
+    pub fn new(group_id: StrBytes) -> MembershipConfig {
+        MembershipConfig {
             group_id,
             instance_id: None,
             protocol: GroupProtocol::Classic,
@@ -70,9 +70,9 @@ impl GroupConfig {
     /// [`OpenError::Config`] for an invalid value, or if auto-commit is enabled without a group.
     pub(in crate::consumer) fn read(
         properties: &mut Properties<'_>,
-    ) -> Result<Option<GroupConfig>, OpenError> {
+    ) -> Result<Option<MembershipConfig>, OpenError> {
         let group_id = properties.text("group.id").map(|id| identifier("group.id", id)).transpose()?;
-        let mut config = GroupConfig::new(group_id.clone().unwrap_or_default());
+        let mut config = MembershipConfig::new(group_id.clone().unwrap_or_default());
         if let Some(id) = properties.text("group.instance.id") {
             config.instance_id = Some(identifier("group.instance.id", id)?);
         }

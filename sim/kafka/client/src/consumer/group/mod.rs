@@ -40,7 +40,7 @@ use revocation::{AfterRevocation, Revocation};
 
 pub use assignor::Assignor;
 pub use commit::CommitId;
-pub use config::{GroupConfig, GroupProtocol};
+pub use config::{GroupProtocol, MembershipConfig};
 
 /// The time limit for [`Consumer::close`], matching the default of `KafkaConsumer.close`.
 const CLOSE_TIMEOUT: Span = Span::from_secs(30);
@@ -63,7 +63,7 @@ pub struct GroupMetadata {
 /// The consumer's group membership and pending group operations.
 #[derive(Clone, Debug)]
 pub(super) struct Group {
-    config: GroupConfig,
+    config: MembershipConfig,
     /// The subscribed topics, sorted; empty before [`Consumer::subscribe`].
     topics: Vec<TopicName>,
     coordinator: Coordinator,
@@ -137,7 +137,7 @@ pub(super) struct Ownership {
 }
 
 impl Group {
-    pub fn new(config: GroupConfig) -> Group {
+    pub fn new(config: MembershipConfig) -> Group {
         let membership = match config.protocol {
             GroupProtocol::Classic => Membership::Classic(Classic::new()),
             GroupProtocol::Consumer => Membership::Consumer(Reconciler::new()),

@@ -6,7 +6,7 @@ use trial_node::Now;
 
 use crate::network::TopicSlot;
 use crate::producer::batch::{AppendError, Limits, bound};
-use crate::producer::series::Series;
+use crate::producer::series::RecordSource;
 
 use super::{Accumulator, Slot, TopicQueues};
 
@@ -17,7 +17,7 @@ impl Accumulator {
         &mut self,
         now: Now,
         slot: Slot,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         first: u64,
         end: u64,
     ) -> (u64, Option<AppendError>) {
@@ -40,7 +40,7 @@ impl Accumulator {
         &mut self,
         now: Now,
         slot: Slot,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         next: Range<u64>,
     ) -> (u64, Option<AppendError>) {
         let TopicQueues { queues, ratio, sticky } = &mut self.topics[slot.topic.0];
@@ -61,7 +61,7 @@ impl Accumulator {
         &self,
         now: Now,
         topic: TopicSlot,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         first: u64,
         end: u64,
     ) -> u64 {

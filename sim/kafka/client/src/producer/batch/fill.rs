@@ -6,7 +6,7 @@ use trial_node::Now;
 use trial_wire::batch::{HEADER_LEN, RECORD_OVERHEAD_MAX};
 
 use crate::producer::partitioner::StickyPartitioner;
-use crate::producer::series::{Series, TemplateId, Templates, wall_ms, when};
+use crate::producer::series::{RecordSource, TemplateId, Templates, wall_ms, when};
 
 use super::{CompressionRatio, ProducerBatch};
 
@@ -81,7 +81,7 @@ impl ProducerBatch {
     }
 
     /// Returns the size bound of record `n` if it were appended next.
-    pub fn next_bound(&self, series: &dyn Series, n: u64, templates: &Templates) -> usize {
+    pub fn next_bound(&self, series: &dyn RecordSource, n: u64, templates: &Templates) -> usize {
         let value = match self.template {
             Some(template) => series.value(templates.place(template), self.tokens.len()),
             None => series.value(series.place(n), 0),
@@ -94,7 +94,7 @@ impl ProducerBatch {
     pub fn fill(
         &mut self,
         now: Now,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         next: Range<u64>,
         limits: &mut Limits<'_>,
         templates: &mut Templates,
@@ -119,7 +119,7 @@ impl ProducerBatch {
 
     /// Returns the first record, starting at `first`, whose timestamp delta no longer fits the template's
     /// encoding.
-    fn end_of_same_size(&self, now: Now, series: &dyn Series, first: u64) -> u64 {
+    fn end_of_same_size(&self, now: Now, series: &dyn RecordSource, first: u64) -> u64 {
         let timestamp = wall_ms(now, series.at(first));
         let base = if self.tokens.is_empty() { timestamp } else { self.builder.base_timestamp() };
         if timestamp < base { first } else { series.first_from(when(now, base + TIMESTAMP_GROWS_MS)) }
@@ -131,7 +131,7 @@ impl ProducerBatch {
         &mut self,
         template: TemplateId,
         now: Now,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         next: Range<u64>,
         limits: &mut Limits<'_>,
         templates: &mut Templates,
@@ -178,7 +178,7 @@ impl ProducerBatch {
     fn fill_one_by_one(
         &mut self,
         now: Now,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         next: Range<u64>,
         limits: &mut Limits<'_>,
     ) -> (u64, Option<AppendError>, u64) {
@@ -215,7 +215,7 @@ impl ProducerBatch {
     pub fn first_needing_poll(
         &self,
         now: Now,
-        series: &dyn Series,
+        series: &dyn RecordSource,
         next: Range<u64>,
         limits: &mut Limits<'_>,
         templates: &Templates,

@@ -37,13 +37,13 @@ fn ready(transaction_version: i16) -> Bench<Producer> {
     assert_eq!(init.transactional_id.as_ref().unwrap().0.as_str(), "t");
     assert_eq!((init.transaction_timeout_ms, init.producer_id.0, init.producer_epoch), (60_000, -1, -1));
     bench.producer_id(&request, 3);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
     bench.machine.begin_transaction();
     bench
 }
 
 impl Bench<Producer> {
-    fn state(&self) -> TransactionState {
+    fn state(&self) -> ProducerTransactionState {
         self.machine.transaction_state().unwrap()
     }
 
@@ -157,13 +157,13 @@ fn version_1_adds_partitions_before_it_writes_and_ends_after_all_is_acknowledged
         assert!(header(&partitions(write)[0].records).is_transactional());
     }
     bench.commit();
-    assert_eq!((bench.waiting(), bench.state()), (0, TransactionState::Committing));
+    assert_eq!((bench.waiting(), bench.state()), (0, ProducerTransactionState::Committing));
     for write in &writes {
         answer_by_name(&mut bench, write);
     }
     let end = bench.end_txn(4, true, 3);
     bench.ended(&end, None, -1);
-    assert_eq!((bench.state(), bench.machine.commit_in_doubt()), (TransactionState::Ready, false));
+    assert_eq!((bench.state(), bench.machine.commit_in_doubt()), (ProducerTransactionState::Ready, false));
     // The epoch is unchanged, so the sequence continues.
     bench.machine.begin_transaction();
     bench.send(0, 3);
@@ -192,7 +192,7 @@ fn version_2_writes_at_once_and_takes_a_new_epoch_at_the_end() {
     bench.commit();
     let end = bench.end_txn(5, true, 3);
     bench.ended(&end, None, 4);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
     bench.machine.begin_transaction();
     bench.send(0, 2);
     assert_eq!(batches(&bench.request()), [(0, 4, 0, 1)]);
@@ -215,7 +215,7 @@ fn offsets_go_to_the_groups_coordinator_before_the_end() {
     bench.offsets_taken(4, None);
     let end = bench.end_txn(4, true, 3);
     bench.ended(&end, None, -1);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
 
     let mut bench = ready(2);
     bench.send_offsets();
@@ -232,11 +232,11 @@ fn commit_of_an_old_generation_must_be_aborted() {
     bench.commit();
     bench.coordinator_is(0, "g", 0);
     bench.offsets_taken(5, Some(ErrorCode::IllegalGeneration));
-    assert_eq!(bench.state(), TransactionState::AbortableError(ErrorCode::IllegalGeneration));
+    assert_eq!(bench.state(), ProducerTransactionState::AbortableError(ErrorCode::IllegalGeneration));
     bench.abort();
     let end = bench.end_txn(5, false, 3);
     bench.ended(&end, None, 4);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
 }
 
 #[test]
@@ -244,7 +244,7 @@ fn empty_transaction_ends_immediately() {
     for version in [1, 2] {
         let mut bench = ready(version);
         bench.commit();
-        assert_eq!((bench.state(), bench.waiting()), (TransactionState::Ready, 0));
+        assert_eq!((bench.state(), bench.waiting()), (ProducerTransactionState::Ready, 0));
     }
 }
 
@@ -269,7 +269,7 @@ fn fenced_producer_gives_up_and_knows_that_it_has_not_committed() {
     bench.commit();
     let end = bench.end_txn(5, true, 3);
     bench.ended(&end, Some(ErrorCode::InvalidProducerEpoch), -1);
-    assert_eq!(bench.state(), TransactionState::FatalError(ErrorCode::ProducerFenced));
+    assert_eq!(bench.state(), ProducerTransactionState::FatalError(ErrorCode::ProducerFenced));
     assert!(!bench.machine.commit_in_doubt());
     let refused = bench.try_send(0, 2, b"value");
     assert_eq!(refused, Err(SendError::Failed(ErrorCode::ProducerFenced)));
@@ -291,7 +291,7 @@ fn unanswered_commit_is_retried_and_in_doubt() {
     assert!(bench.machine.commit_in_doubt());
     // The first attempt may have committed before the producer was fenced.
     bench.ended(&again, Some(ErrorCode::ProducerFenced), -1);
-    assert_eq!(bench.state(), TransactionState::FatalError(ErrorCode::ProducerFenced));
+    assert_eq!(bench.state(), ProducerTransactionState::FatalError(ErrorCode::ProducerFenced));
     assert!(bench.machine.commit_in_doubt());
 }
 
@@ -309,18 +309,18 @@ fn failed_batch_aborts_the_transaction_and_raises_the_epoch() {
         .with_partition_responses(vec![partition]);
     bench.respond(&write, ResponseKind::Produce(ProduceResponse::default().with_responses(vec![topic])));
     let error = ErrorCode::InvalidRecord;
-    assert_eq!(bench.state(), TransactionState::AbortableError(error));
+    assert_eq!(bench.state(), ProducerTransactionState::AbortableError(error));
     assert_eq!(bench.deliveries(), [(0, vec![1], failed(error, false)), (0, vec![2], failed(error, false))]);
     assert_eq!(bench.try_send(0, 3, b"value"), Err(SendError::Failed(error)));
     bench.abort();
     let end = bench.end_txn(4, false, 3);
     bench.ended(&end, None, -1);
-    assert_eq!(bench.state(), TransactionState::Initializing);
+    assert_eq!(bench.state(), ProducerTransactionState::Initializing);
     let request = bench.request();
     let RequestKind::InitProducerId(init) = &*request.request.body else { panic!("{request:?}") };
     assert_eq!((init.producer_id.0, init.producer_epoch), (ID, 3));
     bench.producer_id(&request, 4);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
     bench.machine.begin_transaction();
     bench.send(0, 4);
     bench.partitions_added(&[0], None);
@@ -342,7 +342,7 @@ fn abort_drops_what_was_not_sent_and_keeps_the_epoch() {
     bench.partitions_added(&[0], None);
     let end = bench.end_txn(4, false, 3);
     bench.ended(&end, None, -1);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
 }
 
 #[test]
@@ -355,7 +355,7 @@ fn invalid_producer_id_mapping_is_fatal() {
     writing.send(0, 1);
     let write = writing.request();
     writing.answer(&write, Err(error));
-    assert_eq!([adding.state(), writing.state()], [TransactionState::FatalError(error); 2]);
+    assert_eq!([adding.state(), writing.state()], [ProducerTransactionState::FatalError(error); 2]);
 }
 
 #[test]
@@ -367,11 +367,11 @@ fn unauthorized_producer_can_be_initialized_again() {
     let request = bench.request();
     let code = ErrorCode::TransactionalIdAuthorizationFailed.code();
     bench.respond(&request, InitProducerIdResponse::default().with_error_code(code).into());
-    assert_eq!(bench.state(), TransactionState::Uninitialized);
+    assert_eq!(bench.state(), ProducerTransactionState::Uninitialized);
     bench.machine.init_transactions();
     bench.settle();
     bench.run_for(Span::from_millis(100));
     let request = bench.request();
     bench.producer_id(&request, 0);
-    assert_eq!(bench.state(), TransactionState::Ready);
+    assert_eq!(bench.state(), ProducerTransactionState::Ready);
 }

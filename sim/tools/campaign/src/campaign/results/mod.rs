@@ -19,7 +19,7 @@ use super::Campaign;
 use super::journal::Entry;
 use super::plans::SeedPlan;
 use crate::command::run_command;
-use crate::{Error, Job, Pool};
+use crate::{CampaignError, Job, Pool};
 use parting::Parting;
 
 /// The inputs that are followed per program. Beyond that, a new one takes the place of the rarest.
@@ -191,8 +191,8 @@ impl Campaign {
     /// Runs two seeds again for each program with several results, to find the rows in which they differ.
     ///
     /// # Errors
-    /// [`Error`] if the folder cannot be written or a worker cannot be started.
-    pub fn compare_results(&mut self, pool: &mut Pool) -> Result<(), Error> {
+    /// [`CampaignError`] if the folder cannot be written or a worker cannot be started.
+    pub fn compare_results(&mut self, pool: &mut Pool) -> Result<(), CampaignError> {
         for service in Services::built_in().manifests() {
             let Some(mut all) = self.summary.results.remove(service.plural) else { continue };
             for (index, totals) in all.iter_mut().enumerate() {
@@ -215,7 +215,7 @@ impl Campaign {
         service: &Manifest,
         index: usize,
         pool: &mut Pool,
-    ) -> Result<Option<(parting::Side, ResultSet)>, Error> {
+    ) -> Result<Option<(parting::Side, ResultSet)>, CampaignError> {
         let SameResult { runs, seed, ref plan } = *example;
         pool.submit(Job { all_rows: true, ..Job::new(self.planner.spec(plan)) });
         let result =
