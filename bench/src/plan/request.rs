@@ -155,7 +155,7 @@ impl BenchRequest {
             (Some(rate), None, _) => Pace::Steady(rate),
             (None, _, Some((from, to))) => {
                 let length = self.duration.unwrap_or(Span::from_secs(30));
-                Pace::Stages(vec![PaceStep { from: from, to: to, length }])
+                Pace::Stages(vec![PaceStep { from, to, length }])
             }
             (None, _, None) => Pace::Unlimited,
         }
