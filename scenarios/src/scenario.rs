@@ -15,6 +15,7 @@ use crate::tables::cluster::number;
 use crate::{AdminEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants};
 
 /// A cluster with its topics, workloads, faults and expected results.
+// `read/` knows this type and those of the tables by their names; search there before renaming one.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {

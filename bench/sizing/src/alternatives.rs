@@ -15,8 +15,8 @@ use super::slice::require_whole_load;
 const CANDIDATES_MAX: usize = 16;
 /// The same for a question with one machine type.
 const SIZES_MAX: usize = 4;
-pub(super) const FEWEST_BROKERS: &str = "fewest brokers with headroom, tuned";
-pub(super) const CHEAPEST_HARDWARE: &str = "cheapest hardware, tuned";
+const FEWEST_BROKERS: &str = "fewest brokers with headroom, tuned";
+const CHEAPEST_HARDWARE: &str = "cheapest hardware, tuned";
 
 /// Appends the alternatives to `found`.
 pub(super) fn find(
@@ -39,6 +39,7 @@ pub(super) fn find(
         .max_by_key(|(at, _)| price::rank(question, at));
     found.extend(cheaper.map(|(candidate, ExperimentResult { run, .. })| Alternative {
         change: format!("cheaper: fails at {:.0} % of the peak", run.rate * 100.0 / question.demand.rate),
+        is_tuned: false,
         cluster: candidate.describe(question),
         run: run.clone(),
     }));
@@ -55,7 +56,8 @@ pub(super) fn find(
 
 fn at_peak(lab: &Lab<'_>, change: &str, candidate: &Candidate) -> Result<Alternative> {
     let run = lab.run(&candidate.at(lab.question.goal.survive, lab.question.demand.rate))?.run;
-    Ok(Alternative { change: change.to_owned(), cluster: candidate.describe(&lab.question), run })
+    let is_tuned = [FEWEST_BROKERS, CHEAPEST_HARDWARE].contains(&change);
+    Ok(Alternative { change: change.to_owned(), is_tuned, cluster: candidate.describe(&lab.question), run })
 }
 
 /// The same brokers with the swept settings, and with those that usually save money.

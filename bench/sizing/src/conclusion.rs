@@ -4,7 +4,6 @@ use trial_reports::size::{ClusterHealth, GoalVerdict, SizeRecord, SizingRun, dol
 use trial_text::format::{bytes, counted, span};
 use trial_wire::Compression;
 
-use super::alternatives::{CHEAPEST_HARDWARE, FEWEST_BROKERS};
 use super::candidate::Candidate;
 use super::question::SizeQuestion;
 
@@ -142,10 +141,7 @@ fn next_step(record: &SizeRecord) -> Option<String> {
         format!("What to do next: use {}.", needed.join(", then "))
     };
 
-    let resized = record
-        .alternatives
-        .iter()
-        .filter(|other| !record.met && [FEWEST_BROKERS, CHEAPEST_HARDWARE].contains(&other.change.as_str()));
+    let resized = record.alternatives.iter().filter(|other| !record.met && other.is_tuned);
     let resized: Vec<_> = resized.map(|other| other.cluster.name.as_str()).collect();
     if !resized.is_empty() {
         text += &format!(" With tuned settings, the goal is met with headroom by {}.", resized.join(" or "));

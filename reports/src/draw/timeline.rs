@@ -38,7 +38,7 @@ pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: Ti
     let top = 4.0 + FAULT_ROW * rows as f64;
     let struck: BTreeSet<&str> = timeline.faults.iter().flat_map(|f| &f.hosts).map(String::as_str).collect();
     let (controllers, others): (Vec<&Lane>, Vec<&Lane>) =
-        timeline.lanes.iter().partition(|l| l.is_dedicated_controller());
+        timeline.lanes.iter().partition(|l| l.is_dedicated_controller);
     let (brokers, clients): (Vec<&Lane>, Vec<&Lane>) = others.into_iter().partition(|l| l.broker);
     let mut layout =
         Layout { time, body: String::new(), y: top + 6.0, places: BTreeMap::new(), marks_y: BTreeMap::new() };

@@ -46,7 +46,7 @@ pub(crate) fn header(record: &RunRecord) -> String {
 
 /// Summarizes the run in three sentences.
 fn story(record: &RunRecord) -> String {
-    let lanes = || record.timeline.lanes.iter().filter(|l| !l.is_dedicated_controller());
+    let lanes = || record.timeline.lanes.iter().filter(|l| !l.is_dedicated_controller);
     let brokers = lanes().filter(|l| l.broker).count() as u64;
     let clients = lanes().count() as u64 - brokers;
     let faults = record.timeline.faults.len() as u64;

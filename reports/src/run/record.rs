@@ -507,6 +507,9 @@ pub struct Lane {
     pub host: String,
     /// True if the host is a broker.
     pub broker: bool,
+    /// True if it is a controller and not a broker. The JSON form leaves it out.
+    #[serde(skip)]
+    pub is_dedicated_controller: bool,
     /// The process state over time.
     pub states: Vec<StateSpan>,
     /// Number of partitions led: (from ns, count), valid until the next entry.
@@ -516,13 +519,6 @@ pub struct Lane {
     pub in_isr: Vec<(u64, u32)>,
     /// Periods as the active controller: (from ns, to ns).
     pub controller: Vec<(u64, u64)>,
-}
-
-impl Lane {
-    /// Returns true if the host is a controller and not a broker.
-    pub fn is_dedicated_controller(&self) -> bool {
-        self.host.starts_with("controller-")
-    }
 }
 
 /// A period that a process spent in one state.

@@ -174,7 +174,7 @@ fn certainty(record: &SizeRecord) -> Vec<Block> {
 }
 
 fn alternatives(record: &SizeRecord) -> Option<Block> {
-    let row = |Alternative { change, cluster, run }: &Alternative| {
+    let row = |Alternative { change, cluster, run, .. }: &Alternative| {
         let same = cluster.name == record.cluster.name;
         let more = cluster.usd_per_month.zip(record.cluster.usd_per_month).map(|(its, ours)| its - ours);
         let signed = |usd: f64| format!("{}{}", if usd <= -0.5 { "-" } else { "+" }, dollars(usd.abs()));
@@ -204,7 +204,7 @@ fn assumptions(record: &SizeRecord) -> Option<Block> {
             other.codec, other.stored_percent
         )
     });
-    let tuned = others().any(|other| other.change.ends_with("tuned")).then(|| TUNED.to_owned());
+    let tuned = others().any(|other| other.is_tuned).then(|| TUNED.to_owned());
     codec.into_iter().chain(tuned).reduce(|a, b| format!("{a} {b}")).map(paragraph)
 }
 

@@ -209,6 +209,9 @@ pub struct Rule {
 pub struct Alternative {
     /// The difference from the answer.
     pub change: String,
+    /// True if its settings were searched too. The JSON form leaves it out.
+    #[serde(skip)]
+    pub is_tuned: bool,
     /// The cluster.
     pub cluster: SizedCluster,
     /// Its run at the peak load, in the worst state it is meant for, or the run that ruled it out.

@@ -26,6 +26,8 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Judges one cluster. That uses up its judges, so it can be done only once.
     pub(crate) fn record_of(&mut self, cluster: ClusterId) -> Result<RunRecord, RunError> {
+        // A violation is only listed once it has its trace.
+        self.watch.keep_traces();
         let mut record = self.figures_of(cluster);
         record.compression =
             self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;

@@ -142,7 +142,8 @@ const PROGRESS_STEP: Span = Span::from_secs(1);
 
 /// A scenario run in progress.
 pub struct Run<E = World<Member>> {
-    /// The scenario, which describes the first cluster and the network.
+    /// The scenario, which describes the first cluster and the network. The judges have their own copy, so edit
+    /// a scenario before a run is made of it.
     pub scenario: Scenario,
     pub(crate) seed: u64,
     /// The engine.
@@ -288,6 +289,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     fn finished(mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
+        // The recorder must hear of the last violations before it is taken out.
         self.watch.keep_traces();
         let events = self.world.recorded().iter();
         let recorded =

@@ -102,7 +102,7 @@ fn open(args: &CampaignArgs) -> Result<Campaign> {
         alerts_digest: alerts_digest(prepared.options.monitoring.as_ref()),
     };
     ensure!(setup.runs_up_to(seeds.last) > 0, "there are more shards than seeds; raise --seeds");
-    Ok(Campaign::open(&folder, setup, args.results.junit.as_deref(), args.fresh)?)
+    Ok(Campaign::open(&folder, setup, seeds.last, args.results.junit.as_deref(), args.fresh)?)
 }
 
 /// Keeps CI from publishing stale results.

@@ -36,8 +36,9 @@ impl TimelineBuilder {
     pub fn new(hosts: &HostTable, cluster: ClusterId) -> TimelineBuilder {
         let lanes = hosts.all().map(|(_, row)| {
             let broker = row.cluster == cluster && row.server().is_some();
+            let is_dedicated_controller = broker && row.server().is_some_and(|server| !server.is_broker);
             LaneBuilder {
-                lane: Lane { host: row.name.clone(), broker, ..Lane::default() },
+                lane: Lane { host: row.name.clone(), broker, is_dedicated_controller, ..Lane::default() },
                 since: Time::ZERO,
                 state: LaneState::Down,
                 controller_since: None,

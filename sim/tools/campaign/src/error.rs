@@ -39,6 +39,11 @@ pub enum CampaignError {
     /// The folder has runs of a later version, which this one may not understand.
     #[error("{0} was written by a newer trial, {1}; upgrade, or use that version")]
     NewerBuild(PathBuf, trial_runner::spec::Build),
+    /// Other builds, the first of which is named, have already run all the seeds.
+    #[error(
+        "{0} holds a campaign in which trial {1} ran all these seeds; start over with --fresh, add seeds, or read it with `trial campaign merge`"
+    )]
+    AnsweredByOtherBuild(PathBuf, trial_runner::spec::Build),
     /// The merge would overwrite a campaign.
     #[error("{0} holds a campaign of its own; merge into another folder with --report")]
     MergeOverCampaign(PathBuf),

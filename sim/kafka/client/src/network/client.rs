@@ -17,6 +17,10 @@ use super::holdup::Holdup;
 use super::metadata::Metadata;
 use super::sasl::{SaslExchange, SaslStep};
 
+/// The version that clients name in ApiVersions. These bytes are part of every trace hash and of every recorded
+/// session, so it does not follow the releases.
+const SOFTWARE_VERSION: &str = "0.1.0";
+
 /// The last version of Fetch and Produce that names topics. Later ones use their ids (KIP-516).
 const LAST_VERSION_WITH_NAMES: i16 = 12;
 
@@ -297,7 +301,7 @@ impl<C> NetworkClient<C> {
         if version >= 3 {
             body = body
                 .with_client_software_name(StrBytes::from_static_str("trial"))
-                .with_client_software_version(StrBytes::from_static_str(env!("CARGO_PKG_VERSION")));
+                .with_client_software_version(StrBytes::from_static_str(SOFTWARE_VERSION));
         }
         let message = (ApiKey::ApiVersions, version, Box::new(RequestKind::ApiVersions(body)));
         self.dispatch(now, io, node, message, Purpose::ApiVersions, self.config.request_timeout);

@@ -61,13 +61,14 @@ pub struct Campaign {
 
 impl Campaign {
     /// Starts a campaign in `folder`, or continues the one there unless it should be `fresh`. `junit` gets a copy
-    /// of the folder's JUnit file. The build in `setup` must be this one.
+    /// of the folder's JUnit file. The build in `setup` must be this one. `last_seed` is as for [`Campaign::run`].
     ///
     /// # Errors
     /// [`CampaignError`] if the folder is unusable, in use, or holds something else.
     pub fn open(
         folder: &Path,
         mut setup: CampaignSetup,
+        last_seed: u64,
         junit: Option<&Path>,
         fresh: bool,
     ) -> Result<Campaign, CampaignError> {
@@ -89,13 +90,22 @@ impl Campaign {
 
         let mut reader = Reader::open(folder)?;
         let mut intact = 0;
+        let mut has_own_run = false;
         while let Some(entry) = reader.read()?
             && Some(entry.seed) == campaign.setup.seed_at(campaign.summary.runs)
         {
             refuse_newer(folder, campaign.build_of(&entry), &campaign.build)?;
+            has_own_run |= *campaign.build_of(&entry) == campaign.build;
             campaign.count(&entry)?;
             intact = reader.offset;
         }
+
+        // Its verdict would look like this build's, although this build has run nothing.
+        let runs = campaign.summary.runs;
+        if !has_own_run && runs > 0 && runs >= campaign.setup.runs_up_to(last_seed) {
+            return Err(CampaignError::AnsweredByOtherBuild(folder.to_owned(), campaign.setup.build));
+        }
+
         campaign.journal.truncate(intact)?;
         campaign.publish().map(|()| campaign)
     }

@@ -31,10 +31,10 @@ fn setup_of(version: &str) -> CampaignSetup {
 /// Continues with workers that give up on every run.
 fn run(folder: &Path, setup: CampaignSetup, last_seed: u64) -> Result<Campaign, CampaignError> {
     let mut worker = Command::new("sh");
-    worker.args(["-c", r#"read -r job; echo '{"Broke":{"Aborted":"no"}}'"#]);
+    worker.args(["-c", r#"read -r job; echo '{"Broke":{"Aborted":{"kind":"Livelock","message":"no"}}}'"#]);
     let mut pool = Pool::new(worker, NonZeroUsize::MIN, Duration::from_secs(600));
 
-    let mut campaign = Campaign::open(folder, setup, None, false)?;
+    let mut campaign = Campaign::open(folder, setup, last_seed, None, false)?;
     campaign.run(&mut pool, last_seed, Duration::MAX, &mut |_| ())?;
     Ok(campaign)
 }
@@ -58,9 +58,21 @@ fn an_earlier_campaign_is_continued_and_each_run_keeps_its_version() {
 }
 
 #[test]
+fn a_campaign_that_only_other_builds_have_run_gives_no_verdict() {
+    let folder = old_folder();
+    let opened = Campaign::open(folder.path(), setup_of("0.3.0"), 3, None, false);
+    assert!(matches!(opened, Err(CampaignError::AnsweredByOtherBuild(..))));
+
+    let campaign = run(folder.path(), setup_of("0.3.0"), 5).unwrap();
+    assert_eq!(campaign.summary().groups[1].evidence, "no");
+    drop(campaign);
+    assert!(Campaign::open(folder.path(), setup_of("0.3.0"), 5, None, false).is_ok());
+}
+
+#[test]
 fn the_coverage_of_an_earlier_campaign_keeps_its_meaning() {
     let folder = old_folder();
-    let campaign = Campaign::open(folder.path(), setup_of("0.3.0"), None, false).unwrap();
+    let campaign = Campaign::open(folder.path(), setup_of("0.3.0"), 9, None, false).unwrap();
 
     // A journal numbers the points of coverage, so new ones must come last.
     let reached = campaign.summary().coverage.iter().flat_map(|area| area.reached.keys());
@@ -93,7 +105,7 @@ fn the_runs_of_a_later_version_are_left_alone() {
         drop(run(folder, setup_of("0.4.0"), 5).unwrap());
         let journal = fs::read(folder.join(JOURNAL)).unwrap();
 
-        let opened = Campaign::open(folder, setup_of("0.3.0"), None, false);
+        let opened = Campaign::open(folder, setup_of("0.3.0"), 9, None, false);
         assert!(matches!(opened, Err(CampaignError::NewerBuild(..))));
         let merged = Campaign::merge(&[folder.to_owned()], &build("0.3.0"), merged.path(), None);
         assert!(matches!(merged, Err(CampaignError::NewerBuild(..))));
