@@ -18,24 +18,13 @@ use crate::harness::{Cluster, folder, text, trial_in};
 struct Release {
     commit: &'static str,
     scenarios: usize,
-    /// Flags with which its scenarios meet their expectations today.
-    scenario_flags: &'static [&'static str],
     session_hash: &'static str,
 }
 
-const V0_1: Release = Release {
-    commit: "03d19e2",
-    scenarios: 52,
-    // This fault of Kafka came into Trial later. With it, `log-dir-failure` misses its bound on latency.
-    scenario_flags: &["--mend", "failed-disk-stall"],
-    session_hash: "681d50bef35c51dbaf100bdecbc635e5",
-};
-const V0_2: Release = Release {
-    commit: "86d774b",
-    scenarios: 96,
-    scenario_flags: &[],
-    session_hash: "8aac2aeb4eb653380bb847dbf26e75d8",
-};
+const V0_1: Release =
+    Release { commit: "03d19e2", scenarios: 52, session_hash: "681d50bef35c51dbaf100bdecbc635e5" };
+const V0_2: Release =
+    Release { commit: "86d774b", scenarios: 96, session_hash: "8aac2aeb4eb653380bb847dbf26e75d8" };
 const RELEASES: [Release; 2] = [V0_1, V0_2];
 
 impl Release {
@@ -90,7 +79,12 @@ fn scenario_files_load_and_run_as_they_expect() {
                 path.ends_with(&format!("/{name}.toml")) && fields(today) == fields(&source)
             };
             if !catalog::FILES.iter().any(is_same) {
-                printed(&folder, &[&["run", &path, "--seeds", "1-1"], release.scenario_flags].concat());
+                let mut arguments = vec!["run", path.as_str(), "--seeds", "1-1"];
+                // Since 0.2.0, this file's faults stall writes for longer than it expects.
+                if release.commit == V0_1.commit && path.ends_with("/log-dir-failure.toml") {
+                    arguments.push("--legacy");
+                }
+                printed(&folder, &arguments);
             }
         }
     }
