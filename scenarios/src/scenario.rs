@@ -14,8 +14,8 @@ use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
 use crate::{AdminEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants};
 
-/// A cluster with its topics, workloads, faults and expected results.
 // `read/` knows this type and those of the tables by their names; search there before renaming one.
+/// A cluster with its topics, workloads, faults and expected results.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Scenario {

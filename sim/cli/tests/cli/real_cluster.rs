@@ -152,7 +152,7 @@ fn a_process_that_gives_up_for_memory_heals_and_cleans_up() {
     let fault = r#"fault = [{ at = "1s", for = "30s", exec = "touch struck", heal = "touch healed" }]"#;
     std::fs::write(folder.join("orders.toml"), format!("{fault}{ORDERS}")).unwrap();
 
-    // No client takes a step while this response arrives, so the run cannot stop in time.
+    // Memory grows while this response arrives, which is outside any step at which the run could stop.
     let struck = folder.join("struck");
     let address = relay(&cluster, move |_, response| {
         if let ResponseKind::Fetch(fetch) = response
@@ -166,7 +166,8 @@ fn a_process_that_gives_up_for_memory_heals_and_cleans_up() {
     let run = |budget| finish(start(&folder, &["run", "orders.toml", "--max-memory", budget], &address));
     let output = ["70MB", "125MB"].into_iter().map(run).find(|_| folder.join("struck").exists()).unwrap();
 
-    assert_says(&output, 2, &["error: Trial reached the memory budget"]);
+    // If a producer takes a step meanwhile, the run stops in time after all. It owes the same either way.
+    assert_says(&output, 2, &["Trial reached the memory budget"]);
     cluster.assert_empty("");
     // The heal command outlives the process.
     let wait = Command::new("sh")

@@ -66,7 +66,7 @@ impl Campaign {
         }
 
         let setup = CampaignSetup { build: build.clone(), shard: None, ..first.setup.clone() };
-        let mut campaign = Campaign::open(folder, setup, junit, true)?;
+        let mut campaign = Campaign::open(folder, setup, u64::MAX, junit, true)?;
         let read = campaign.interleave(&parts)?;
 
         let unfinished = parts.iter().zip(read).filter(|(part, read)| part.runs != Some(*read));
