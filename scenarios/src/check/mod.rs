@@ -125,7 +125,10 @@ impl Scenario {
             self.check_faults(&mut problems);
         }
         for service in &self.services {
-            problems.errors.extend(service.deployment.check(self).into_iter().map(CheckError::from));
+            // A service's own checks know better where a wrong name stands.
+            let own = service.deployment.check(self);
+            let found = if own.is_empty() { Vec::from_iter(self.taken_host(service)) } else { own };
+            problems.errors.extend(found.into_iter().map(CheckError::from));
         }
         self.check_expect(&mut problems);
         self.check_nemesis(&mut problems);

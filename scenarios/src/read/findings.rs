@@ -88,7 +88,7 @@ impl Findings {
 }
 
 /// Returns true if a part of the `basis` of a complaint about the entry at offset `from` was rejected.
-pub(super) fn is_unread(basis: Basis, nodes: &[&Node], from: usize) -> bool {
+pub(super) fn is_unread(basis: Basis, services: &[Manifest], nodes: &[&Node], from: usize) -> bool {
     let keys: &[&str] = match basis {
         Basis::LoadLength => &["duration", "stop"],
         Basis::NodeCount => &["nodes"],
@@ -102,5 +102,11 @@ pub(super) fn is_unread(basis: Basis, nodes: &[&Node], from: usize) -> bool {
             return own.any(|part| part.rejected);
         }
     };
-    nodes.iter().any(|node| node.rejected && keys.contains(&node.key.as_str()))
+
+    // A service brings hosts, groups and topics too.
+    let is_of_service = |key: &str| {
+        matches!(basis, Basis::Clients | Basis::Groups | Basis::Topics)
+            && services.iter().any(|it| it.table == key)
+    };
+    nodes.iter().any(|node| node.rejected && (keys.contains(&node.key.as_str()) || is_of_service(&node.key)))
 }

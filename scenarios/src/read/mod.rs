@@ -192,7 +192,7 @@ fn read_tree(
         check(&mut scenario, services, purpose)
     {
         if findings.problems.len() < PROBLEMS_MAX
-            && !basis.is_some_and(|basis| is_unread(basis, &nodes, from))
+            && !basis.is_some_and(|basis| is_unread(basis, &findings.services, &nodes, from))
         {
             findings.problems.push((place(text, &nodes, from, &needle), what));
         }

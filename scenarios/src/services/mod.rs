@@ -110,6 +110,18 @@ impl Scenario {
         Ok(())
     }
 
+    /// Finds a host of `service` whose name another host has too.
+    pub(crate) fn taken_host(&self, service: &DeployedService) -> Option<Problem> {
+        let all = ScenarioView::host_names(self)?;
+        let is_taken = |host: &&ServiceHost| all.iter().filter(|name| **name == host.name).count() > 1;
+        let name = &service.inventory.hosts.iter().find(is_taken)?.name;
+
+        let table = service.manifest.table;
+        let what = format!("there is another host {name}; give each [[{table}]] a name of its own");
+        let from = self.source.find(&format!("[[{table}]]")).unwrap_or(0);
+        Some(Problem::new(from, format!("\"{name}\""), what))
+    }
+
     /// Lists the hosts of its services.
     pub(crate) fn service_hosts(&self) -> impl Iterator<Item = &ServiceHost> {
         self.inventories().flat_map(|inventory| &inventory.hosts)

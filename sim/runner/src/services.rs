@@ -58,7 +58,7 @@ impl<E: Engine<Member>> Run<E> {
         let found = self.ask_services(cluster, |watcher, run| watcher.violations(run, is_drained));
         let checkers = &mut self.watch.of_mut(cluster).checkers;
         for violation in found.into_iter().flatten() {
-            checkers.service_violated(self.world.now(), violation.property, violation.evidence);
+            checkers.service_violated(violation.at, violation.property, violation.evidence);
         }
     }
 }

@@ -18,7 +18,6 @@ use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
 
 const PORT: u16 = 8080;
 const FILE: &str = "next";
-const ASK_EVERY: Span = Span::from_millis(100);
 
 const UNIQUE: Property = Property::Service(&ServiceProperty {
     name: "unique-number",
@@ -38,6 +37,9 @@ pub struct CounterEntry {
     /// True if it keeps its count on disk.
     #[serde(default)]
     durable: bool,
+    /// The time between its client's requests. Defaults to 100 ms.
+    #[serde(default, with = "trial_text::quantity::span::option")]
+    ask_every: Option<Span>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -88,12 +90,13 @@ impl Deployment for CounterDeployment {
     }
 
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
-        let processes =
-            self.entries.iter().map(Spanned::get_ref).flat_map(|CounterEntry { name, durable }| {
+        let processes = self.entries.iter().map(Spanned::get_ref).flat_map(
+            |CounterEntry { name, durable, ask_every }| {
                 let client = Client {
                     server: Endpoint::new(name.clone(), PORT),
                     next_at: Time::ZERO + scenario.warmup(),
                     stop_at: Time::ZERO + scenario.duration(),
+                    every: ask_every.unwrap_or(Span::from_millis(100)),
                     conn: None,
                     answer: None,
                 };
@@ -101,7 +104,8 @@ impl Deployment for CounterDeployment {
                     Process::new::<Server>(name.clone(), vec![PORT], *durable),
                     Process::new::<Client>(format!("{name}-client"), Vec::new(), client),
                 ]
-            });
+            },
+        );
         processes.collect()
     }
 
@@ -153,6 +157,7 @@ struct Client {
     server: Endpoint,
     next_at: Time,
     stop_at: Time,
+    every: Span,
     conn: Option<ConnId>,
     /// The number that came in the last step.
     answer: Option<u64>,
@@ -172,7 +177,7 @@ impl Node for Client {
                 if let Some(old) = self.conn.replace(io.connect(self.server.clone())) {
                     io.close(old);
                 }
-                self.next_at = now.mono + ASK_EVERY;
+                self.next_at = now.mono + self.every;
             }
             Input::Connected { conn } => io.http_request(conn, HttpRequest::new(Method::POST, "/next", "")),
             Input::HttpResponse { response, .. } => {
@@ -192,7 +197,7 @@ impl Node for Client {
 struct CounterWatcher {
     deployment: Arc<CounterDeployment>,
     seen: BTreeSet<(String, u64)>,
-    repeated: Vec<String>,
+    repeated: Vec<ServiceViolation>,
 }
 
 impl Watcher for CounterWatcher {
@@ -200,7 +205,8 @@ impl Watcher for CounterWatcher {
         if let Some(Client { server, answer: Some(number), .. }) = node.downcast()
             && !self.seen.insert((server.host.to_string(), *number))
         {
-            self.repeated.push(format!("{} gave {number} again at {at}", server.host));
+            let evidence = vec![format!("{} gave {number} again", server.host)];
+            self.repeated.push(ServiceViolation { property: UNIQUE, at, evidence });
         }
     }
 
@@ -210,8 +216,8 @@ impl Watcher for CounterWatcher {
     }
 
     fn violations(&mut self, _: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
-        let first = self.repeated.first();
-        Vec::from_iter(first.map(|line| ServiceViolation { property: UNIQUE, evidence: vec![line.clone()] }))
+        // The later ones only repeat the first.
+        Vec::from_iter(self.repeated.first().cloned())
     }
 
     fn findings(&mut self, _: &dyn RunView) -> Findings {

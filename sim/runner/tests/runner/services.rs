@@ -71,7 +71,8 @@ fn a_kill_violates_the_services_own_property_unless_it_keeps_its_state() {
     let record = run(KILL);
     assert_eq!(record.verdict, Verdict::Fail);
     assert_eq!(Vec::from_iter(record.violations.iter().map(|it| it.property.as_str())), ["unique-number"]);
-    assert!(record.violations[0].evidence[0].starts_with("tickets gave 0 again at 4.6"));
+    assert_eq!(record.violations[0].evidence, ["tickets gave 0 again"]);
+    assert_eq!(record.violations[0].at_ns / 100_000_000, 46);
 
     assert_eq!(run(&format!("durable = true\n{KILL}")).verdict, Verdict::Pass);
     assert_eq!(run(&format!("{KILL}\n[expect]\nviolations = ['unique-number']")).verdict, Verdict::Pass);
@@ -90,16 +91,26 @@ fn a_service_that_never_recovers_violates_liveness() {
 
 #[test]
 fn its_table_is_read_and_checked_like_any_other() {
-    assert!(read("Durable = 'yes'").is_ok());
+    assert!(read("Durable = 'yes'\nask-every = '1 s'").is_ok());
 
     let error =
         read("durabel = true\n[[counter]]\nname = ''\n[[fault]]\nat = '4s'\nkill = 'ticket'").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "tickets.toml:9: unknown field `durabel`, expected `name` or `durable`; did you mean \"durable\"?
+        "tickets.toml:9: unknown field `durabel`, expected one of `name`, `durable`, `ask_every`; did you mean \"durable\"?
        tickets.toml:11: name: must not be empty
        tickets.toml:14: fault: there is no host \"ticket\"; did you mean \"tickets\"?"
     );
+
+    let twins = read("[[counter]]\nname = 'broker-1'").unwrap_err();
+    assert_eq!(
+        twins.to_string(),
+        "tickets.toml:10: there is another host broker-1; give each [[counter]] a name of its own"
+    );
+
+    // The host is only missing because its entry could not be read.
+    let unread = read("[[counter]]\nnmae = 'seats'\n[[fault]]\nat = '4s'\nkill = 'seats'").unwrap_err();
+    assert_eq!(unread.more, []);
 
     let without = Scenario::from_toml("tickets.toml", FILE).unwrap_err();
     assert!(without.what.starts_with("unknown field `counter`"), "{without}");

@@ -100,6 +100,8 @@ pub struct LogEnds {
 pub struct ServiceViolation {
     /// The property.
     pub property: Property,
+    /// The time at which it happened, if the watcher knows, or else the current time. `trial why` looks back from it.
+    pub at: Time,
     /// The facts, one line each.
     pub evidence: Vec<String>,
 }

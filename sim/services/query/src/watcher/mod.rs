@@ -84,6 +84,7 @@ impl Watcher for QueryWatcher {
         for outcome in self.audit.outcomes() {
             violations.extend(outcome.violations.iter().map(|(property, what)| ServiceViolation {
                 property: (*property).into(),
+                at: run.now(),
                 evidence: vec![format!("query {}: {what}", outcome.application)],
             }));
         }
