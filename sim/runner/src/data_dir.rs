@@ -111,11 +111,13 @@ impl DataDir {
         if !scenario.workloads.is_empty() || !scenario.services.is_empty() {
             return Err(DataDirError::Loaded(scenario.name.clone()));
         }
+
         let at = |path: &Path| {
             let path = path.to_owned();
             move |error| DataDirError::Io { path, error }
         };
         fs::create_dir_all(root).map_err(at(root))?;
+
         // Lock first, so we never inspect a folder that another process is still initializing.
         let lock_path = root.join(LOCK);
         let mut options = File::options();
@@ -130,6 +132,7 @@ impl DataDir {
             Err(TryLockError::WouldBlock) => return Err(DataDirError::Locked(root.to_owned())),
             Err(TryLockError::Error(error)) => return Err(DataDirError::Io { path: lock_path, error }),
         }
+
         let mut names = fs::read_dir(root).map_err(at(root))?;
         let about_path = root.join(ABOUT);
         let is_new = !about_path.exists();
@@ -142,6 +145,7 @@ impl DataDir {
             }
             return Err(DataDirError::Foreign(root.to_owned()));
         }
+
         let cluster = &scenario.cluster;
         let voters = cluster.voters().map(|server| cluster.host_name(server)).collect();
         let about = Manifest {
@@ -182,6 +186,7 @@ impl DataDir {
                 return Err(other(format!("expected {about:?}, found {found:?}")));
             }
         }
+
         Ok(DataDir { root: root.to_owned(), _lock: lock })
     }
 }

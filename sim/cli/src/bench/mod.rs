@@ -114,6 +114,7 @@ fn load_real(
 ) -> Result<BenchRecord> {
     let timing = timing(bench, plan, REAL);
     let mut cluster = BenchCluster::connect(remote)?;
+
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
@@ -126,10 +127,12 @@ fn load_real(
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
         topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
     }
+
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut progress = TerminalProgress::new(bench.json, true)?;
     progress.say("creating topics");
     cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
+
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
     let engine = cluster.engine()?;
     let mut session = BenchSession::new(engine, cluster.bootstrap(), plan.loads.clone(), timing, share);
@@ -140,6 +143,7 @@ fn load_real(
         (answer, _) => answer?,
     };
     progress.done();
+
     let target = BenchTarget {
         kind,
         name: match kind {
@@ -151,6 +155,7 @@ fn load_real(
         brokers: cluster.brokers(),
         profile: None,
     };
+
     let mut notes = client_notes(&answer);
     notes.append(&mut cluster.notes);
     if bench.share.is_some() {
@@ -161,6 +166,7 @@ fn load_real(
             groups.join(", ")
         ));
     }
+
     let mut record = record(bench, plan, target, answer, notes);
     record.started = Some(started);
     drop(session);
