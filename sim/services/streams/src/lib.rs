@@ -4,7 +4,7 @@
 //! records and changelog writes come out. A [`TopologyDriver`] runs all parts in memory.
 //!
 //! ```
-//! use trial_streams::{Consumed, Driver, StreamsBuilder, Value, Windows, serdes};
+//! use trial_streams::{Consumed, TopologyDriver, StreamsBuilder, Value, Windows, serdes};
 //!
 //! let builder = StreamsBuilder::new("trends");
 //! builder
@@ -14,7 +14,7 @@
 //!     .count()
 //!     .materialized("tags");
 //!
-//! let mut driver = Driver::new(&builder.build()?);
+//! let mut driver = TopologyDriver::new(&builder.build()?);
 //! driver.pipe("posts", Some(b"ada"), Some(b"#kafka"), 1_000)?;
 //! driver.pipe("posts", Some(b"bob"), Some(b"#kafka"), 2_000)?;
 //! assert_eq!(driver.scan("tags")[0].value, Value::BigInt(2));
