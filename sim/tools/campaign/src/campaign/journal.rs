@@ -120,6 +120,13 @@ impl Journal {
     }
 }
 
+impl Drop for Journal {
+    /// Closing the file is not enough: a process that another thread is just starting holds a copy until its `exec`.
+    fn drop(&mut self) {
+        self.file.unlock().ok();
+    }
+}
+
 /// Reads a journal up to its end or the first torn line.
 pub(super) struct Reader {
     path: PathBuf,
