@@ -1,0 +1,50 @@
+//! Compiles the library that shifts an application's clocks. It is empty where the clock is unsupported.
+
+use std::env;
+use std::error::Error;
+use std::fs;
+use std::path::PathBuf;
+use std::process::Command;
+
+fn main() -> Result<(), Box<dyn Error>> {
+    println!("cargo::rerun-if-changed=preload");
+    let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?);
+    let library = out.join("clock.so");
+
+    let is = |key: &str, value: &str| env::var_os(key).is_some_and(|found| found == value);
+    let is_known_cpu = is("CARGO_CFG_TARGET_ARCH", "x86_64") || is("CARGO_CFG_TARGET_ARCH", "aarch64");
+    if !is("CARGO_CFG_TARGET_OS", "linux") || !is_known_cpu {
+        return Ok(fs::write(library, [])?);
+    }
+
+    // The library links against no libc, so that it loads under glibc even if Trial is built for musl. But
+    // glibc before 2.34 keeps `dlsym` and the semaphores in libraries that a program may not load. Empty
+    // stand-ins record the need for them; musl takes both names to mean itself.
+    let empty = out.join("empty.c");
+    fs::write(&empty, "typedef int nothing;\n")?;
+    let needed = ["libdl.so.2", "libpthread.so.0"];
+    for name in needed {
+        run(compiler()?.arg(&empty).arg(format!("-Wl,-soname,{name}")).arg("-o").arg(out.join(name)))?;
+    }
+
+    run(compiler()?
+        .args(["preload/clock.c", "preload/calls.c", "-Wl,--no-as-needed"])
+        .args(needed.map(|name| out.join(name)))
+        .arg("-o")
+        .arg(library))
+}
+
+/// Takes only the compiler's path: flags for Trial itself, such as `-static`, do not suit a shared library.
+fn compiler() -> Result<Command, Box<dyn Error>> {
+    let mut command = Command::new(cc::Build::new().try_get_compiler()?.path());
+    command.args(["-std=gnu11", "-O2", "-Wall", "-Wextra", "-shared", "-fPIC", "-s", "-fvisibility=hidden"]);
+    command.args(["-nostdlib", "-ffreestanding", "-fno-stack-protector"]);
+    if env::var_os("CARGO_CFG_TARGET_ARCH").is_some_and(|cpu| cpu == "aarch64") {
+        command.arg("-mno-outline-atomics");
+    }
+    Ok(command)
+}
+
+fn run(command: &mut Command) -> Result<(), Box<dyn Error>> {
+    if command.status()?.success() { Ok(()) } else { Err(format!("{command:?} failed").into()) }
+}

@@ -1,0 +1,166 @@
+//! A running command, with all the processes that it starts.
+
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use rustix::process::Signal;
+
+use crate::activity::Activity;
+use crate::clock::{self, Waits};
+use crate::kept::Kept;
+use crate::output::{Backlog, Pipes};
+use crate::protocol::Input;
+use crate::tree::Tree;
+use crate::{Exit, Keeper, Launch, Line, SharedClock, StartError};
+
+/// A running command, with all the processes that it starts. Dropping it kills them.
+pub struct Process {
+    kept: Kept,
+    tree: Tree,
+    activity: Activity,
+    waits: Option<Waits>,
+    output: Arc<Output>,
+    /// `None` once the command has ended.
+    reader: Option<JoinHandle<()>>,
+    is_paused: bool,
+    cpu_time: Duration,
+}
+
+impl Process {
+    /// Starts a command away from the terminal, with a stdin that is open but silent.
+    pub fn start(
+        keeper: &Keeper,
+        launch: &Launch,
+        clock: Option<&SharedClock>,
+    ) -> Result<Process, StartError> {
+        let mut launch = launch.clone();
+        let waits = clock.map(|clock| clock.attach(&mut launch)).transpose().map_err(StartError::Clock)?;
+        let (kept, pipes) = Kept::start(keeper, &launch, Input::Silent)?;
+
+        let output = Arc::new(Output::default());
+        let shared = Arc::clone(&output);
+        let reader = thread::Builder::new().name("output".into()).spawn(move || shared.collect(pipes));
+
+        Ok(Process {
+            tree: kept.tree(),
+            kept,
+            activity: Activity::default(),
+            waits,
+            output,
+            reader: Some(reader.map_err(StartError::Keeper)?),
+            is_paused: false,
+            cpu_time: Duration::ZERO,
+        })
+    }
+
+    /// Sends SIGKILL to the whole tree and waits until it is gone, so its ports and file locks are free.
+    pub fn kill(&mut self) {
+        self.kept.kill();
+        self.finish();
+    }
+
+    /// Sends SIGTERM to every process of the tree, as systemd does. A paused tree sees it when it resumes.
+    ///
+    /// [`Process::exit`] then waits for all of them. If the signal simply ends a wrapper, the exit is that of the
+    /// program under it.
+    pub fn terminate(&mut self) {
+        self.kept.terminate();
+    }
+
+    /// Stops the whole tree with SIGSTOP, and waits until it stands still.
+    pub fn pause(&mut self) {
+        if self.exit().is_none() {
+            self.tree.stop();
+            self.is_paused = true;
+        }
+    }
+
+    /// Continues the whole tree with SIGCONT.
+    pub fn resume(&mut self) {
+        if self.exit().is_none() {
+            self.tree.signal_each(Signal::CONT);
+            self.is_paused = false;
+        }
+    }
+
+    /// Returns the exit once the command has ended and its leftover children are killed. Never waits for that.
+    pub fn exit(&mut self) -> Option<Exit> {
+        let exit = self.kept.exit()?;
+        self.finish();
+        Some(exit)
+    }
+
+    /// Takes the new lines of stdout and stderr. After the exit, these are all that remain.
+    ///
+    /// If more than 16 MiB pile up between two calls, one line that says so replaces the oldest.
+    pub fn take_lines(&mut self) -> Vec<Line> {
+        self.output.backlog().take()
+    }
+
+    /// The size of all output so far, including what was cut or dropped.
+    pub fn output_bytes(&self) -> u64 {
+        self.output.bytes.load(Ordering::Relaxed)
+    }
+
+    /// Tells whether the processes that do the work obey the [`SharedClock`]. Scans `/proc`.
+    ///
+    /// These are the processes with a TCP socket or, if there are none, those without children.
+    pub fn follows_clock(&mut self) -> bool {
+        self.exit().is_none()
+            && self.waits.as_ref().is_some_and(|waits| clock::is_followed(&mut self.tree, waits))
+    }
+
+    /// Tells whether a thread runs, waits for a CPU or a disk, or has yet to notice that its timeout has passed.
+    ///
+    /// A call looks at the threads that ran lately and at 16 others in turn. So in a large process, it may take a
+    /// few calls to notice a thread that wakes after a long rest. A paused or ended tree is never busy.
+    pub fn is_busy(&mut self) -> bool {
+        self.reader.is_some() && !self.is_paused && self.activity.is_busy(&mut self.tree, self.waits.as_mut())
+    }
+
+    /// The CPU time of the tree so far, in steps of 10 ms. After the exit, it stays at the last reading.
+    pub fn cpu_time(&mut self) -> Duration {
+        if self.reader.is_some() {
+            self.cpu_time = self.cpu_time.max(self.tree.cpu_time());
+        }
+        self.cpu_time
+    }
+
+    fn finish(&mut self) {
+        if let Some(reader) = self.reader.take() {
+            reader.join().ok();
+            self.activity = Activity::default();
+        }
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
+
+/// Filled by a thread of its own, so that a full pipe never blocks the command.
+#[derive(Default)]
+struct Output {
+    backlog: Mutex<Backlog>,
+    bytes: AtomicU64,
+}
+
+impl Output {
+    fn collect(&self, pipes: Pipes) {
+        pipes.pump(None, |is_error, bytes| {
+            self.bytes.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+            self.backlog().add(is_error, bytes);
+            ControlFlow::Continue(())
+        });
+        self.backlog().finish();
+    }
+
+    fn backlog(&self) -> MutexGuard<'_, Backlog> {
+        self.backlog.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
