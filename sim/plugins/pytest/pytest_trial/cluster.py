@@ -1,0 +1,220 @@
+"""Runs `trial serve` and talks to its control API."""
+
+from __future__ import annotations
+
+import contextlib
+import http.client
+import json
+import os
+import re
+import shlex
+import subprocess
+import time
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from . import binary
+from .binary import TrialError
+
+if TYPE_CHECKING:
+    from typing import Self
+
+# Only a hung process takes this long; a busy machine must not fail a test.
+PATIENCE_SECONDS = 120
+ADDRESSES = re.compile(r"^bootstrap\.servers=(\S+)\n(?:.*\n)*?control=http://(\S+)\n", re.MULTILINE)
+
+
+class Cluster:
+    """A served cluster on free ports. It is ready when the constructor returns, and ends with this process at the latest.
+
+    `folder` gets the recording, the report and the server's output. `topics` maps names to numbers of partitions; a list
+    gives each one partition. `config` has broker configs. A `scenario` takes the place of these two and of `brokers`.
+    Other keywords are flags of `trial serve`.
+    """
+
+    def __init__(
+        self,
+        folder: str | os.PathLike[str],
+        *,
+        topics: Mapping[str, int] | Sequence[str] = (),
+        brokers: int | None = None,
+        config: Mapping[str, str | int | float | bool] | None = None,
+        scenario: str | os.PathLike[str] | None = None,
+        **options: object,
+    ) -> None:
+        if scenario is not None and (topics or brokers is not None or config):
+            raise TrialError("a scenario has its own topics, brokers and config; move them into it")
+
+        self.folder = Path(folder).absolute()
+        self.recording = self.folder / "session.trial"
+        self._log = self.folder / "serve.log"
+        self.folder.mkdir(parents=True, exist_ok=True)
+        if scenario is None:
+            scenario = self.folder / "cluster.toml"
+            scenario.write_text(_scenario(topics, 3 if brokers is None else brokers, config or {}), encoding="utf-8")
+
+        own = {"control": "127.0.0.1:0", "record": self.recording, "report": self.folder, "exit_with_stdin": True}
+        arguments = [binary.find(), "serve", str(scenario), *binary.flags({"listen": "127.0.0.1:0"} | options | own)]
+        with self._log.open("wb") as log:
+            # In a session of its own, Ctrl-C does not take the cluster away from clients that are still closing.
+            self._process = subprocess.Popen(arguments, stdin=subprocess.PIPE, stdout=log, stderr=log, start_new_session=True)
+
+        try:
+            self.bootstrap_servers, self._control = self._await_addresses()
+        except BaseException:
+            self._kill()
+            raise
+
+    @property
+    def live_page(self) -> str:
+        """The address of the live page, which is also that of the control API."""
+        return f"http://{self._control}"
+
+    @property
+    def replay(self) -> str:
+        """The command that replays the recording."""
+        return shlex.join(["trial", "replay", str(self.recording)])
+
+    @property
+    def output(self) -> str:
+        """All that the server has printed. After `stop`, it ends with the verdict about the brokers."""
+        return self._log.read_text(encoding="utf-8", errors="replace")
+
+    def state(self) -> dict[str, Any]:
+        """Returns the hosts, partitions, faults and violations, as `GET /state` does."""
+        return self._ask("GET", "/state")
+
+    def topics(self) -> dict[str, int]:
+        """Returns each topic's number of partitions."""
+        names = [partition["topic"] for partition in self.state()["partitions"]]
+        return {name: names.count(name) for name in dict.fromkeys(names)}
+
+    def fault(self, *, for_: str | None = None, **entry: object) -> Fault:
+        """Injects a fault now, or aims it with `when`. The keywords are those of a `[[fault]]`, with `for_` for `for`."""
+        if for_ is not None:
+            entry["for"] = for_
+        return Fault(self, self._ask("POST", "/fault", entry), is_aimed="when" in entry)
+
+    def heal(self) -> None:
+        """Heals all active faults."""
+        self._ask("POST", "/heal")
+
+    def stop(self) -> bool:
+        """Ends the session and completes the recording. Returns False if Trial's checkers found a violation."""
+        try:
+            # If the server is gone already, its exit code says why.
+            with contextlib.suppress(TrialError):
+                self._ask("POST", "/stop")
+            code = self._process.wait(PATIENCE_SECONDS)
+        except subprocess.TimeoutExpired:
+            raise TrialError(f"trial serve did not stop within {PATIENCE_SECONDS} s:\n{self.output}") from None
+        finally:
+            self._kill()
+
+        if code not in (0, 1):
+            raise TrialError(f"trial serve ended with exit code {code}:\n{self.output}")
+        return code == 0
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.stop()
+
+    def _await_addresses(self) -> tuple[str, str]:
+        deadline = time.monotonic() + PATIENCE_SECONDS
+        while not (announced := ADDRESSES.search(self.output)):
+            if self._process.poll() is not None or time.monotonic() > deadline:
+                raise TrialError(f"trial serve did not start:\n{self.output}")
+            time.sleep(0.005)
+        return announced[1], announced[2]
+
+    def _ask(self, method: str, path: str, body: object = None) -> dict[str, Any]:
+        # Another cluster may have the port by now.
+        if self._process.poll() is not None:
+            raise TrialError(f"the cluster has ended:\n{self.output}")
+
+        # Unlike urllib, this never goes through the environment's proxy.
+        connection = http.client.HTTPConnection(self._control, timeout=PATIENCE_SECONDS)
+        try:
+            connection.request(method, path, None if body is None else json.dumps(body))
+            response = connection.getresponse()
+            answer: dict[str, Any] = json.load(response)
+        except (OSError, http.client.HTTPException) as error:
+            raise TrialError(f"the cluster does not answer {method} {path}: {error}\n{self.output}") from None
+        finally:
+            connection.close()
+
+        if response.status != http.client.OK:
+            raise TrialError(answer["error"])
+        return answer
+
+    def _kill(self) -> None:
+        self._process.kill()
+        self._process.wait()
+        if self._process.stdin is not None:
+            self._process.stdin.close()
+
+
+class Fault:
+    """A fault that was injected or aimed. As a context manager, it is healed at the end of the block."""
+
+    def __init__(self, cluster: Cluster, answer: Mapping[str, Any], *, is_aimed: bool) -> None:
+        self.id: int = answer["id"]
+        self.what: str = answer["what"]
+        self._cluster = cluster
+        self._is_aimed = is_aimed
+
+    @property
+    def fired(self) -> int:
+        """The number of times that an aimed fault has met its request. Any other fault struck at once, so this is 1."""
+        if not self._is_aimed:
+            return 1
+        return sum(aimed["fired"] for aimed in self._cluster.state()["aimed"] if aimed["id"] == self.id)
+
+    def heal(self) -> None:
+        """Heals the fault, unless it is over already."""
+        try:
+            self._cluster._ask("DELETE", f"/fault/{self.id}")
+        except TrialError:
+            state = self._cluster.state()
+            if any(fault["id"] == self.id for fault in state["faults"] + state["planned"]):
+                raise
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.heal()
+
+    def __repr__(self) -> str:
+        return f"<Fault {self.id}: {self.what}>"
+
+
+def _scenario(topics: Mapping[str, int] | Sequence[str], brokers: int, config: Mapping[str, object]) -> str:
+    """Writes the cluster of a plain `trial serve`, with these changes."""
+    if isinstance(topics, str):
+        topics = [topics]
+    partitions = topics if isinstance(topics, Mapping) else dict.fromkeys(topics, 1)
+    replicas = min(brokers, 3)
+    defaults = {
+        "default.replication.factor": replicas,
+        "min.insync.replicas": max(replicas - 1, 1),
+        "offsets.topic.replication.factor": replicas,
+        "transaction.state.log.replication.factor": replicas,
+        "transaction.state.log.min.isr": max(replicas - 1, 1),
+        "group.initial.rebalance.delay.ms": 0,
+    }
+
+    lines = ['about = "The cluster of a test."', 'duration = "6s"', "topic = ["]
+    for name, count in partitions.items():
+        lines.append(f"  {{ name = {_toml(name)}, partitions = {_toml(count)}, replication_factor = {replicas} }},")
+    lines += ["]", "[network]", 'latency = "10us"', "[cluster]", f"nodes = {brokers}", "[cluster.config]"]
+    lines += [f"{_toml(key)} = {_toml(value)}" for key, value in {**defaults, **config}.items()]
+    return "\n".join(lines) + "\n"
+
+
+def _toml(value: object) -> str:
+    """Strings, numbers and booleans are spelled as in JSON."""
+    return json.dumps(value, ensure_ascii=False)
