@@ -44,12 +44,14 @@ pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
     properties
 }
 
-/// Returns the hosts that faults can target: brokers, dedicated controllers, workloads, then services.
+/// Returns the hosts that faults can target: brokers, dedicated controllers, workloads, services, then the
+/// user's application.
 pub fn host_names(scenario: &Scenario) -> Vec<String> {
     let cluster = &scenario.cluster;
     let mut names: Vec<String> = (0..cluster.servers()).map(|server| cluster.host_name(server)).collect();
     names.extend(workload_host_names(scenario));
     names.extend(scenario.service_hosts().map(|host| host.name.clone()));
+    names.extend(scenario.app_hosts());
     names
 }
 

@@ -12,7 +12,9 @@ use crate::read::ReadOptions;
 use crate::services::DeployedService;
 use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
-use crate::{AdminEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants};
+use crate::{
+    AdminEntry, AppEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants,
+};
 
 // `read/` knows this type and those of the tables by their names; search there before renaming one.
 /// A cluster with its topics, workloads, faults and expected results.
@@ -53,6 +55,9 @@ pub struct Scenario {
     /// The client workloads.
     #[serde(rename = "workload", default)]
     pub workloads: Vec<Spanned<Workload>>,
+    /// The user's own application.
+    #[serde(rename = "app", default)]
+    pub apps: Vec<Spanned<AppEntry>>,
     /// The services that the file uses. Each reads a table of its own.
     #[serde(skip)]
     pub services: Vec<DeployedService>,

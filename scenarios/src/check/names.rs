@@ -38,8 +38,9 @@ impl Scenario {
                 .partition_counts()
                 .map(|(name, count)| (name.clone(), most_partitions(self, &name, count)))
                 .collect(),
-            groups: Some(self.groups().map(str::to_owned).collect()),
-            transactional_ids: Some(self.transactional_ids().collect()),
+            // Only its code knows the names that a user's application has.
+            groups: self.apps.is_empty().then(|| self.groups().map(str::to_owned).collect()),
+            transactional_ids: self.apps.is_empty().then(|| self.transactional_ids().collect()),
             log_dirs: log_dirs(&self.cluster.config),
         }
     }

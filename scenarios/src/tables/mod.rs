@@ -2,6 +2,7 @@
 
 pub(crate) mod acl;
 pub mod admin;
+pub(crate) mod app;
 pub(crate) mod cluster;
 pub(crate) mod expect;
 pub(crate) mod fault;

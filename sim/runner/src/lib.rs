@@ -7,6 +7,7 @@
 //! The runner knows no particular service, and judges nothing itself: it feeds each step to the judges of the
 //! cluster whose host took it.
 
+mod app;
 mod bounds;
 mod by_hand;
 mod causes;
@@ -30,6 +31,7 @@ mod services;
 pub mod spec;
 mod view;
 
+pub use app::{AppOrder, OutsideHost, ProcessAction};
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun};
 pub use member::{Member, MemberConfig};

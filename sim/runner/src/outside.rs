@@ -1,4 +1,4 @@
-//! Connects external clients to a run. They share one simulated host, and the caller drives their requests.
+//! Connects external clients to a run. They have simulated hosts, and the caller drives their requests.
 
 use trial_broker::BrokerConfig;
 use trial_impact::RequestStats;
@@ -8,9 +8,9 @@ use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Time};
 use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::message::MessageError;
-use trial_world::{Engine, HostId, World};
+use trial_world::Engine;
 
-use crate::member::Member;
+use crate::OutsideHost;
 use crate::observe::tell_checkers;
 use crate::run::{Run, RunError};
 
@@ -38,9 +38,9 @@ impl Run {
         trial_metadata::config::BrokerConfig::resolve(&given, &MetadataImage::default(), NodeId(0))
     }
 
-    /// Returns true if the broker's machine has power and a network path to the external clients.
-    pub fn is_reachable(&self, broker: &Endpoint) -> bool {
-        let hosts = self.outside.zip(self.world.find(&broker.host));
+    /// Returns true if the broker's machine has power and a network path to the clients on `from`.
+    pub fn is_reachable(&self, from: OutsideHost, broker: &Endpoint) -> bool {
+        let hosts = self.outside_host(from).zip(self.world.find(&broker.host));
         hosts.is_some_and(|(from, to)| self.world.is_reachable(from, to))
     }
 
@@ -97,11 +97,10 @@ impl Run {
         self.advance(until, &mut |_| ())
     }
 
-    /// Opens an external client connection. Returns `None` while a fault keeps the external clients' host
-    /// down.
-    pub fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
-        let (world, host) = self.outside();
-        let conn = world.outside_connect(host, to)?;
+    /// Opens an external client connection. Returns `None` while a fault keeps its host down.
+    pub fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
+        let host = self.outside_host(from)?;
+        let conn = self.world.outside_connect(host, to)?;
         self.traffic.connected();
         if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.connect(host, conn, to);
@@ -114,10 +113,10 @@ impl Run {
     /// # Errors
     /// [`MessageError`] if the request cannot be encoded in its API version.
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
+        let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
         let requested = RequestStats::new(self.world.now(), &request);
         tell_checkers(&request.body, &mut self.watch.first_mut().checkers);
         let now = self.now();
-        let (_, host) = self.outside();
         if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.request(now, host, conn, &request);
         }
@@ -129,8 +128,8 @@ impl Run {
 
     /// Closes an external client connection.
     pub fn close(&mut self, conn: ConnId) {
-        let (world, host) = self.outside();
-        world.outside_close(host, conn);
+        let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return };
+        self.world.outside_close(host, conn);
         self.traffic.closed(conn);
         if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.close(self.world.now(), host, conn);
@@ -139,7 +138,7 @@ impl Run {
 
     /// The number of bytes sent on `conn` that the broker has not read yet.
     pub fn unread(&self, conn: ConnId) -> u64 {
-        self.outside.map_or(0, |host| self.world.outside_unread(host, conn))
+        self.outside_host(OutsideHost::of(conn)).map_or(0, |host| self.world.outside_unread(host, conn))
     }
 
     /// Drains the inputs delivered to external clients, in arrival order.
@@ -152,10 +151,6 @@ impl Run {
     /// Returns the event count, time and trace hash at a checkpoint, if the run has reached it.
     pub fn checkpoint(&self, index: usize) -> Option<(u64, Time, u128)> {
         self.world.checkpoints().get(index).map(|c| (c.event, c.at, c.hash))
-    }
-
-    fn outside(&mut self) -> (&mut World<Member>, HostId) {
-        (&mut self.world, self.outside.expect("external clients are enabled"))
     }
 }
 
@@ -174,7 +169,8 @@ mod tests {
         let options = RunOptions { outside: Some(0), ..RunOptions::default() };
         let mut run = Run::new(scenario, options).expect("there is no corpus to fail");
         run.run_until(run.warm()).expect("the cluster forms");
-        let conn = run.connect(&run.bootstrap()[0]).expect("nothing keeps the host down");
+        let conn =
+            run.connect(OutsideHost::Shared, &run.bootstrap()[0]).expect("nothing keeps the host down");
         // This flag requires version 4 or later.
         let body = MetadataRequest::default().with_topics(None).with_allow_auto_topic_creation(false);
         let request = |api_version| Request {

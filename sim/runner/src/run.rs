@@ -17,9 +17,9 @@ use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, Span, Time};
 use trial_reports::{FaultSpan, GuestRecord, RunRecord};
+use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
-use trial_scenarios::{OUTSIDE, Scenario};
-use trial_world::{ClusterId, Engine, HostId, HostRow, Role, RunEnd, Wire, World, WorldError};
+use trial_world::{ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
 use crate::member::Member;
@@ -114,6 +114,15 @@ pub enum RunError {
         /// The scenario's name.
         scenario: String,
     },
+    /// The scenario would start a process, which needs the user's consent.
+    #[error(
+        "scenario {scenario} has an [[app]], which starts a program on this machine; read its commands, then use \
+         `trial test` or add --allow-apps"
+    )]
+    NeedsApp {
+        /// The scenario's name.
+        scenario: String,
+    },
     /// A served scenario has a nemesis.
     #[error(
         "[nemesis] only works with `trial run`; serve the scenario.toml from such a run's report instead"
@@ -160,8 +169,8 @@ pub struct Run<E = World<Member>> {
     pub injected: FaultPlan<Hosts>,
     /// The time that each of them lasted.
     pub spans: Vec<FaultSpan>,
-    /// The host shared by external clients, if enabled.
-    pub(crate) outside: Option<HostId>,
+    /// The hosts of external clients, if enabled: the shared one, then those of the application.
+    pub(crate) outside: Vec<HostId>,
     /// Upcoming injections and heals, in order.
     pub moments: VecDeque<Moment>,
     begun: bool,
@@ -210,12 +219,7 @@ impl Run {
         let has_outside = options.outside.is_some();
         let mut run = Run::with_others_on(first, others, options, World::new)?;
         if has_outside {
-            run.watch.add_host(HostRow {
-                name: OUTSIDE.to_owned(),
-                cluster: ClusterId::FIRST,
-                role: Role::Outside,
-            });
-            run.outside = Some(run.world.add_outside(OUTSIDE));
+            run.add_outside_hosts();
         }
         Ok(run)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_broker::Broker;
 use trial_node::view::{BrokerView, CoordinatorEntry};
-use trial_node::{Offset, TopicPartition};
+use trial_node::{NodeId, Offset, TopicPartition};
 use trial_service::LogEnds;
 use trial_world::{ClusterId, Engine, HostId, HostRow, ServerRole};
 
@@ -29,6 +29,26 @@ impl<E> Run<E> {
     }
 }
 
+impl Run {
+    /// The ends of every partition with a running leader.
+    pub fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
+        self.first_cluster().log_ends()
+    }
+
+    /// The offsets that groups have committed, according to the running coordinators.
+    pub fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
+        self.first_cluster().committed_offsets()
+    }
+
+    /// Returns true if every partition has a leader, and all its replicas are in sync.
+    pub fn is_fully_replicated(&self) -> bool {
+        let Some(newest) = self.first_cluster().newest() else { return false };
+        let mut is_whole = true;
+        newest.partitions(&mut |p| is_whole &= p.leader != NodeId::NONE && p.isr.len() == p.replicas.len());
+        is_whole
+    }
+}
+
 impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     /// Lists its hosts, with those of its clients and services.
     pub fn hosts(&self) -> impl Iterator<Item = (HostId, &'a HostRow)> + use<'a, E> {
@@ -37,7 +57,7 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
 
     /// Returns true if external clients use it, and so can change its topics.
     pub fn has_outside_clients(&self) -> bool {
-        self.run.outside.is_some_and(|host| self.run.watch.hosts[host].cluster == self.watch.id)
+        self.run.outside.first().is_some_and(|host| self.run.watch.hosts[*host].cluster == self.watch.id)
     }
 
     /// Lists its brokers and controllers, whether they run or not.

@@ -20,7 +20,7 @@ use trial_scenarios::{RemovedFaults, Scenario};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{BrokerListeners, CertificateLogin, ServedCluster, ServedRun, Server, ServerStats, Tls};
+use trial_server::{BrokerListeners, ServedCluster, ServedRun, Server, ServerStats, Tls};
 
 pub use self::args::ServeArgs;
 use crate::out::{complain, repeat, report, say};
@@ -141,7 +141,7 @@ struct Ports {
 
 impl Ports {
     fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
-        let mut server = Server::bind(args.listen, broker_listeners(run)).context("--listen")?;
+        let mut server = Server::bind(args.listen, BrokerListeners::of(run)).context("--listen")?;
         if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
             server.enable_tls(Tls::open(cert, key, args.tls_client_ca.as_deref()).context("TLS")?);
         }
@@ -176,19 +176,6 @@ impl Ports {
         }
         say!("Ctrl-C stops the cluster and writes the report.");
     }
-}
-
-fn broker_listeners(run: &Run) -> BrokerListeners {
-    let mut broker_listeners = BrokerListeners::open(run.bootstrap());
-    let config = run.broker_config();
-    broker_listeners.before_login =
-        (!config.sasl_enabled_mechanisms.is_empty()).then_some(config.sasl_server_max_receive_size);
-    if run.is_secured() {
-        broker_listeners.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
-        broker_listeners.certified =
-            Some(CertificateLogin { port: trial_broker::TLS_PORT, login: trial_broker::tls_login });
-    }
-    broker_listeners
 }
 
 /// Serves clients until the server is stopped.

@@ -34,6 +34,8 @@ pub enum Role {
     Auditor,
     /// The stand-in for all real clients.
     Outside,
+    /// The instance of the user's application with this number. Its process is outside too.
+    App(u32),
 }
 
 /// A host's place in its cluster.

@@ -5,13 +5,15 @@
 //! [`World::outside_close`]) and inputs ([`World::arrivals`]) are part of the trace hash. The same calls at
 //! the same times produce the same run.
 
-use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Message, Node, Request, Time};
+use trial_node::{CloseReason, ConnId, Effect, Endpoint, HaltReason, Input, Message, Node, Request, Time};
 use trial_wire::message::MessageError;
 
 use crate::config::MachineProfile;
 use crate::error::Unsendable;
+use crate::lifecycle::HostControl;
 use crate::machine::Machine;
 use crate::net::EndState;
+use crate::observer::Observer;
 use crate::step::{hash_message, hash_notice};
 use crate::trace::HashedKind;
 use crate::world::{HostId, HostState, World};
@@ -41,6 +43,20 @@ impl<N: Node> World<N> {
         machine.outside = true;
         machine.core.state = HostState::Running;
         self.add_machine(machine, None)
+    }
+
+    /// Notes that the process behind an outside host has ended by itself. Its connections close.
+    pub fn outside_exited(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+        if self.outside_mut(host).core.has_process() {
+            self.halted(host, HaltReason::Shutdown, observer);
+        }
+    }
+
+    /// Starts an outside host again, as a supervisor would, unless a fault keeps it down.
+    pub fn outside_restart(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+        if self.outside_mut(host).core.holds.down == 0 {
+            self.start(host, observer);
+        }
     }
 
     /// Opens a connection from an outside host. Returns `None` if the host is down.

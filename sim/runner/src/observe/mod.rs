@@ -7,14 +7,17 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use trial_net::pushback::Pushback;
-use trial_node::{DiskError, HaltReason, Time};
+use trial_node::{DiskError, HaltReason, Input, Signal, Time};
 use trial_wire::ApiKey;
-use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Step, StepInput};
+use trial_world::{
+    ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
+};
 
 pub(crate) use announce::tell_checkers;
 pub use cluster::ClusterWatch;
 
 use crate::member::Member;
+use crate::{AppOrder, ProcessAction};
 
 /// The observer of a run.
 pub struct RunObserver {
@@ -26,6 +29,8 @@ pub struct RunObserver {
     pub(crate) halted: BTreeMap<HostId, (Time, String)>,
     /// The failures of processes that nobody has been told of, if anybody wants to know.
     pub(crate) untold: Option<Vec<(HostId, String)>>,
+    /// The changes to the application's hosts that its processes have yet to follow.
+    pub(crate) app_orders: Vec<AppOrder>,
     /// Set if a judge failed to read a log.
     pub(crate) disk_error: Option<DiskError>,
     /// The APIs whose next message stops the run, for the nemesis.
@@ -45,6 +50,7 @@ impl RunObserver {
             clusters,
             halted: BTreeMap::new(),
             untold: None,
+            app_orders: Vec::new(),
             disk_error: None,
             cues: Vec::new(),
             cued: None,
@@ -116,6 +122,9 @@ impl Observer<Member> for RunObserver {
     fn deliver(&mut self, delivery: Delivery<'_, Member>) {
         let row = &self.hosts[delivery.host];
         self.clusters[row.cluster.0 as usize].deliver(row, &delivery);
+        if let (Role::App(instance), Input::Signal(Signal::Terminate)) = (row.role, delivery.input) {
+            self.app_orders.push(AppOrder { at: delivery.at, instance, action: ProcessAction::Terminate });
+        }
         if let Some(pushback) = &mut self.pushback {
             pushback.note(delivery.input);
         }
@@ -125,6 +134,10 @@ impl Observer<Member> for RunObserver {
         // Each cluster's report has a lane for every host.
         for cluster in &mut self.clusters {
             cluster.lifecycle(&self.hosts[host], at, host, event);
+        }
+
+        if let (Role::App(instance), Some(action)) = (self.hosts[host].role, ProcessAction::of(event)) {
+            self.app_orders.push(AppOrder { at, instance, action });
         }
 
         let why = match event {

@@ -108,7 +108,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
                 (Some(Member::Client(client)), _) => {
                     unfinished.extend(self.note_client(&client.view(), &ends, &mut state))
                 }
-                (Some(Member::Service(_)), _) | (None, Role::Outside) => {}
+                (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
                 (None, Role::Server(server)) if run.is_struck(host) => state.struck.push(server.node),
                 (None, Role::Server(server)) => state.down.push((server.node, run.why_down(host))),
                 (None, _) if run.is_struck(host) => {}

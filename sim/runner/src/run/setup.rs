@@ -114,7 +114,7 @@ impl<E: Engine<Member>> Run<E> {
             watch,
             moments: plan.schedule().into(),
             begun: false,
-            outside: None,
+            outside: Vec::new(),
             entry_clusters: Vec::new(),
             planned: plan.entries.len(),
             plan,
@@ -144,6 +144,9 @@ fn admit<E: Engine<Member>>(
 
     if let Some(what) = refusal(engine, scenario, plan) {
         return Err(RunError::Refused { engine: E::NAME, what });
+    }
+    if options.outside.is_none() && scenario.app().is_some() {
+        return Err(RunError::NeedsApp { scenario: scenario.name.clone() });
     }
     if options.outside.is_none() && plan.entries.iter().any(|entry| names(&entry.fault, OUTSIDE)) {
         return Err(RunError::NeedsOutside { scenario: scenario.name.clone() });

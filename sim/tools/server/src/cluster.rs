@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
+use trial_runner::OutsideHost;
 use trial_wire::message::MessageError;
 
 use crate::command::ControlCommand;
@@ -27,11 +28,11 @@ pub trait ServedCluster {
     /// The simulation cannot continue.
     fn run_until(&mut self, until: Time) -> Result<(), Self::Error>;
 
-    /// The state of a broker's port, as external clients would find it now.
-    fn listener(&self, broker: &Endpoint) -> ListenerState;
+    /// The state of a broker's port, as the clients on `from` would find it now.
+    fn listener(&self, from: OutsideHost, broker: &Endpoint) -> ListenerState;
 
     /// Opens a connection for an external client. Returns `None` if the clients' host is down.
-    fn connect(&mut self, to: &Endpoint) -> Option<ConnId>;
+    fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId>;
 
     /// Sends a client's request. The connection may still be connecting; if it is closed, the request is
     /// dropped. `frame` holds the original bytes, for recording.

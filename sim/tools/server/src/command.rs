@@ -16,4 +16,8 @@ pub enum ControlCommand {
     /// Heal all manually injected faults and cancel their repeats. Sent when the session ends, since no
     /// operator is left to heal them.
     CancelManualFaults,
+    /// Note that the process of the application's instance with this number has ended by itself.
+    AppExited(u32),
+    /// Start that instance again, unless a fault keeps it down.
+    RestartApp(u32),
 }

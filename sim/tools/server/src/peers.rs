@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::{Bytes, BytesMut};
 use tokio::sync::watch;
 use trial_node::{ConnId, Endpoint, Input, Request};
+use trial_runner::OutsideHost;
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::ServedCluster;
@@ -68,8 +69,8 @@ pub(crate) struct Peers {
     silent: Vec<PeerId>,
     /// Queue permits of the requests submitted since the cluster last ran.
     queued: Vec<Queued>,
-    /// The state of each broker's port, for the task that owns it.
-    pub(crate) ports: Vec<watch::Sender<ListenerState>>,
+    /// The state of each broker's port for each host, for the task that owns it.
+    pub(crate) ports: Vec<(OutsideHost, watch::Sender<ListenerState>)>,
     pub(crate) tally: ServerStats,
 }
 
@@ -82,14 +83,14 @@ impl Peers {
         cluster: &mut impl ServedCluster,
     ) -> bool {
         match event {
-            Event::Opened { peer, broker, subject, link } => {
+            Event::Opened { peer, from, broker, subject, link } => {
                 self.tally.connections += 1;
                 let mut to = broker_listeners.brokers[broker].clone();
                 let certified = subject.zip(broker_listeners.certified);
                 if let Some((_, certificate_login)) = &certified {
                     to.port = certificate_login.port;
                 }
-                let Some(conn) = cluster.connect(&to) else {
+                let Some(conn) = cluster.connect(from, &to) else {
                     self.tally.ended += 1;
                     return true;
                 };
@@ -141,8 +142,8 @@ impl Peers {
 
     /// Tells the listeners whose broker has changed.
     pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl ServedCluster) {
-        for (port, broker) in self.ports.iter().zip(&broker_listeners.brokers) {
-            let state = cluster.listener(broker);
+        for ((from, port), broker) in self.ports.iter().zip(broker_listeners.brokers.iter().cycle()) {
+            let state = cluster.listener(*from, broker);
             if *port.borrow() != state {
                 port.send_replace(state);
             }

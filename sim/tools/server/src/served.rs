@@ -4,11 +4,13 @@ use bytes::Bytes;
 use trial_monitoring::prometheus::Unanswered;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
-use trial_runner::{PreparedRun, Run, RunError};
+use trial_runner::{OutsideHost, PreparedRun, Run, RunError};
 use trial_wire::message::MessageError;
 
 use crate::session::RecordedCheckpoint;
-use crate::{ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster};
+use crate::{
+    BrokerListeners, CertificateLogin, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster,
+};
 
 /// A run as a [`ServedCluster`].
 pub struct ServedRun {
@@ -33,6 +35,23 @@ impl ServedRun {
     }
 }
 
+impl BrokerListeners {
+    /// Describes the listeners of a run's brokers.
+    pub fn of(run: &Run) -> BrokerListeners {
+        let mut listeners = BrokerListeners::open(run.bootstrap());
+        let config = run.broker_config();
+        listeners.before_login =
+            (!config.sasl_enabled_mechanisms.is_empty()).then_some(config.sasl_server_max_receive_size);
+
+        if run.is_secured() {
+            listeners.other_ports = vec![trial_broker::BROKER_PORT, trial_broker::TLS_PORT];
+            listeners.certified =
+                Some(CertificateLogin { port: trial_broker::TLS_PORT, login: trial_broker::tls_login });
+        }
+        listeners
+    }
+}
+
 impl ServedCluster for ServedRun {
     type Error = RunError;
 
@@ -52,8 +71,8 @@ impl ServedCluster for ServedRun {
         ran
     }
 
-    fn listener(&self, broker: &Endpoint) -> ListenerState {
-        if !self.run.is_reachable(broker) {
+    fn listener(&self, from: OutsideHost, broker: &Endpoint) -> ListenerState {
+        if !self.run.is_reachable(from, broker) {
             return ListenerState::Silent;
         }
         self.run.effective_config(broker).map_or(ListenerState::Refusing, |config| {
@@ -65,8 +84,8 @@ impl ServedCluster for ServedRun {
         })
     }
 
-    fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
-        self.run.connect(to)
+    fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
+        self.run.connect(from, to)
     }
 
     fn request(&mut self, conn: ConnId, request: Request, _frame: Bytes) -> Result<(), MessageError> {
@@ -91,6 +110,8 @@ impl ServedCluster for ServedRun {
             ControlCommand::Heal(FaultId(id)) => self.run.heal_by_hand(*id),
             ControlCommand::HealAll => self.run.heal_all_by_hand(),
             ControlCommand::CancelManualFaults => self.run.call_off_by_hand(),
+            ControlCommand::AppExited(instance) => self.run.app_exited(*instance).map(Into::into),
+            ControlCommand::RestartApp(instance) => self.run.restart_app(*instance).map(Into::into),
         };
         done.map(|done| done.to_string())
     }

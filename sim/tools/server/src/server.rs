@@ -11,13 +11,14 @@ use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use trial_runner::OutsideHost;
 
 use crate::advertised::Advertised;
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::ServedCluster;
 use crate::control;
 use crate::limits::ConnectionLimiter;
-use crate::listener::{Listener, ListenerState};
+use crate::listener::Listener;
 use crate::metrics::{self, TargetLabels};
 use crate::peers::{BrokerListeners, Peers};
 use crate::socket::{Event, ListenerOptions, queue};
@@ -70,10 +71,19 @@ pub struct Server {
     runtime: Runtime,
     broker_listeners: BrokerListeners,
     tls: Option<Tls>,
-    addresses: Vec<SocketAddr>,
-    listeners: Vec<TcpListener>,
+    /// The first is for [`OutsideHost::Shared`].
+    entrances: Vec<Entrance>,
+    peers: Peers,
     events: Receiver<Event>,
     to_owner: Sender<Event>,
+}
+
+/// One port per broker, for the clients of one host. A client's host is known by the port that it uses.
+#[derive(Debug)]
+struct Entrance {
+    from: OutsideHost,
+    addresses: Vec<SocketAddr>,
+    listeners: Vec<TcpListener>,
 }
 
 /// A handle for stopping a server from another thread.
@@ -101,13 +111,33 @@ impl Server {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.map_err(ListenError::Start)?;
         let (listeners, addresses) = listen_from(&runtime, first, brokers.len())?;
+        let entrances = vec![Entrance { from: OutsideHost::Shared, addresses, listeners }];
         let (to_owner, events) = mpsc::channel();
-        Ok(Server { runtime, broker_listeners, tls: None, addresses, listeners, events, to_owner })
+        Ok(Server {
+            runtime,
+            broker_listeners,
+            tls: None,
+            entrances,
+            peers: Peers::default(),
+            events,
+            to_owner,
+        })
+    }
+
+    /// Binds a free port per broker for the clients of another host, and returns their addresses.
+    ///
+    /// # Errors
+    /// [`ListenError`].
+    pub fn bind_for(&mut self, from: OutsideHost) -> Result<Vec<SocketAddr>, ListenError> {
+        let any_port = SocketAddr::new(self.addresses()[0].ip(), 0);
+        let (listeners, addresses) = listen_from(&self.runtime, any_port, self.addresses().len())?;
+        self.entrances.push(Entrance { from, addresses: addresses.clone(), listeners });
+        Ok(addresses)
     }
 
     /// The listener addresses, one per broker.
     pub fn addresses(&self) -> &[SocketAddr] {
-        &self.addresses
+        &self.entrances[0].addresses
     }
 
     /// Returns a handle that stops the server.
@@ -185,40 +215,58 @@ impl Server {
         cluster: &mut C,
         scale: TimeScale,
     ) -> Result<ServerStats, C::Error> {
-        let mut peers = Peers::default();
-        peers.ports = self.accept(cluster);
-        let end = self.serve(cluster, scale, &mut peers);
-        peers.ports.clear();
-        // Drop the receiver so that remaining senders fail immediately.
-        self.events = mpsc::channel().1;
-        end?;
-        peers.close_all(cluster);
-        Ok(peers.tally)
+        self.accept(cluster);
+        self.serve(cluster, scale).inspect_err(|_| self.stop_listening())?;
+        Ok(self.close(cluster))
     }
 
-    fn serve<C: ServedCluster>(
-        &mut self,
-        cluster: &mut C,
-        scale: TimeScale,
-        peers: &mut Peers,
-    ) -> Result<(), C::Error> {
+    fn serve<C: ServedCluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<(), C::Error> {
         let mut clock = Clock::new(cluster.now(), scale);
         while !trial_memory::is_spent() {
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
-            peers.update_ports(&self.broker_listeners, cluster);
-            peers.deliver(cluster);
+            self.deliver(cluster);
             let wait = cluster.next_event().map_or(SLEEP_MAX, |at| clock.wait(at));
             let Some(event) = self.next(wait) else { continue };
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
             // Deliver arrivals before handling the event, to match the order in a replay.
-            peers.deliver(cluster);
-            for event in std::iter::once(event).chain(self.events.try_iter().take(EVENTS_AT_ONCE)) {
-                if !peers.take(event, &self.broker_listeners, cluster) {
-                    return Ok(());
-                }
+            self.peers.deliver(cluster);
+            if !self.take(event, cluster) {
+                break;
             }
         }
         Ok(())
+    }
+
+    /// Passes the cluster's responses to the sockets, and lets the ports follow their brokers. A caller with a
+    /// clock of its own calls [`Server::accept`], then this and [`Server::receive`] after each time that it has run
+    /// the cluster, and at last [`Server::close`].
+    pub fn deliver(&mut self, cluster: &mut impl ServedCluster) {
+        self.peers.update_ports(&self.broker_listeners, cluster);
+        self.peers.deliver(cluster);
+    }
+
+    /// Waits up to `wait` for clients to do something, and passes that to the cluster. Returns true if they did.
+    pub fn receive(&mut self, cluster: &mut impl ServedCluster, wait: Duration) -> bool {
+        self.next(wait).is_some_and(|event| self.take(event, cluster))
+    }
+
+    /// Closes all ports and connections.
+    pub fn close(&mut self, cluster: &mut impl ServedCluster) -> ServerStats {
+        self.stop_listening();
+        self.peers.close_all(cluster);
+        std::mem::take(&mut self.peers.tally)
+    }
+
+    fn stop_listening(&mut self) {
+        self.peers.ports.clear();
+        // Drop the receiver so that remaining senders fail immediately.
+        self.events = mpsc::channel().1;
+    }
+
+    /// Handles `first` and the events that wait behind it. Returns false if the server should stop.
+    fn take(&mut self, first: Event, cluster: &mut impl ServedCluster) -> bool {
+        let mut events = std::iter::once(first).chain(self.events.try_iter().take(EVENTS_AT_ONCE));
+        events.all(|event| self.peers.take(event, &self.broker_listeners, cluster))
     }
 
     /// Waits up to `wait` for the next socket event.
@@ -233,28 +281,36 @@ impl Server {
         }
     }
 
-    /// Spawns a task for each listener. It ends when the sender of its state is dropped.
-    fn accept(&mut self, cluster: &impl ServedCluster) -> Vec<watch::Sender<ListenerState>> {
-        let advertised = Arc::new(Advertised::new(&self.broker_listeners, &self.addresses));
-        let before_login = self.broker_listeners.before_login;
-        let options = ListenerOptions { advertised, tls: self.tls.clone(), queue: queue(), before_login };
+    /// Starts to accept clients. Each listener has a task, which ends when the sender of its state is dropped.
+    pub fn accept(&mut self, cluster: &impl ServedCluster) {
+        let queue = queue();
         let last_peer = Arc::new(AtomicU64::new(0));
-        let listeners = self.listeners.drain(..).enumerate();
-        let accepting = listeners.map(|(broker, socket)| {
-            let listener = Listener {
-                broker,
-                address: self.addresses[broker],
-                socket: Some(socket),
-                limiter: ConnectionLimiter::default(),
-                options: options.clone(),
-                last_peer: last_peer.clone(),
-                events: self.to_owner.clone(),
+
+        for Entrance { from, addresses, listeners } in &mut self.entrances {
+            let options = ListenerOptions {
+                from: *from,
+                advertised: Arc::new(Advertised::new(&self.broker_listeners, addresses)),
+                tls: self.tls.clone(),
+                queue: queue.clone(),
+                before_login: self.broker_listeners.before_login,
             };
-            let (port, states) = watch::channel(cluster.listener(&self.broker_listeners.brokers[broker]));
-            self.runtime.spawn(listener.run(states));
-            port
-        });
-        accepting.collect()
+
+            for (broker, socket) in listeners.drain(..).enumerate() {
+                let listener = Listener {
+                    broker,
+                    address: addresses[broker],
+                    socket: Some(socket),
+                    limiter: ConnectionLimiter::default(),
+                    options: options.clone(),
+                    last_peer: last_peer.clone(),
+                    events: self.to_owner.clone(),
+                };
+                let (port, states) =
+                    watch::channel(cluster.listener(*from, &self.broker_listeners.brokers[broker]));
+                self.runtime.spawn(listener.run(states));
+                self.peers.ports.push((*from, port));
+            }
+        }
     }
 }
 

@@ -13,6 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc as tasks, oneshot};
 use tokio::time::timeout;
 use trial_node::{Request, Response};
 use trial_reports::live::Live;
+use trial_runner::OutsideHost;
 use trial_wire::frame::split;
 use trial_wire::message::MessageError;
 use trial_wire::{ApiKey, RequestKind, ResponseKind};
@@ -62,7 +63,7 @@ pub(crate) type Queued = OwnedSemaphorePermit;
 #[derive(Debug)]
 pub(crate) enum Event {
     /// A client connected. `subject` comes from its TLS certificate, if any.
-    Opened { peer: PeerId, broker: usize, subject: Option<String>, link: SocketHandle },
+    Opened { peer: PeerId, from: OutsideHost, broker: usize, subject: Option<String>, link: SocketHandle },
     /// A connection failed the TLS handshake or exceeded a limit.
     Refused { why: String },
     /// A request arrived.
@@ -149,9 +150,11 @@ impl SocketHandle {
     }
 }
 
-/// Settings and state shared by all listeners.
+/// Settings and state shared by the listeners for one host.
 #[derive(Clone, Debug)]
 pub(crate) struct ListenerOptions {
+    /// The simulated host of the clients that connect here.
+    pub(crate) from: OutsideHost,
     /// The brokers' real addresses.
     pub(crate) advertised: Arc<Advertised>,
     pub(crate) tls: Option<Tls>,
@@ -202,7 +205,7 @@ fn open(
     options: ListenerOptions,
     events: mpsc::Sender<Event>,
 ) {
-    let ListenerOptions { advertised, queue, before_login, .. } = options;
+    let ListenerOptions { from, advertised, queue, before_login, .. } = options;
     let (responses, taken) = tasks::unbounded_channel();
     let budget = Arc::new(Semaphore::new(IN_PROGRESS_MAX as usize));
     let before_login = before_login.filter(|_| subject.is_none());
@@ -218,7 +221,7 @@ fn open(
     };
     let link = SocketHandle { responses, budget: budget.clone(), login };
     // The server may already have stopped.
-    if events.send(Event::Opened { peer, broker, subject, link }).is_err() {
+    if events.send(Event::Opened { peer, from, broker, subject, link }).is_err() {
         return;
     }
 
@@ -425,7 +428,13 @@ mod tests {
     /// Opens a connection and returns the client's end.
     fn opened(before_login: Option<usize>, events: mpsc::Sender<Event>) -> tokio::io::DuplexStream {
         let (client, socket) = tokio::io::duplex(1 << 10);
-        let options = ListenerOptions { advertised: Arc::default(), tls: None, queue: queue(), before_login };
+        let options = ListenerOptions {
+            from: OutsideHost::Shared,
+            advertised: Arc::default(),
+            tls: None,
+            queue: queue(),
+            before_login,
+        };
         let permit =
             ConnectionLimiter::default().take(&Limits::NONE, [127, 0, 0, 1].into()).expect("there is room");
         open(tokio::io::split(socket), (PeerId(1), 0, None), permit, options, events);

@@ -84,7 +84,7 @@ impl Simulated {
 
     fn carry_out(&mut self, effect: Effect) {
         match effect {
-            Effect::Connect { conn, to } => match self.run.connect(&to) {
+            Effect::Connect { conn, to } => match self.run.connect(trial_runner::OutsideHost::Shared, &to) {
                 Some(in_run) => self.connections.push(Connection { in_node: conn, in_run }),
                 None => self.inputs.push_back(Input::Closed { conn, reason: CloseReason::Refused }),
             },

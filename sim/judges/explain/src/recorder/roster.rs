@@ -40,7 +40,7 @@ impl Recorder {
                     host.group = workload.consumer().and_then(|role| role.group).map(str::to_owned);
                     host.settings = settings(workload);
                 }
-                Role::Operator | Role::Service(_) | Role::Auditor | Role::Outside => {}
+                Role::Operator | Role::Service(_) | Role::Auditor | Role::Outside | Role::App(_) => {}
             }
             roster.hosts.push(host);
         }

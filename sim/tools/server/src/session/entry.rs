@@ -90,6 +90,8 @@ const FAULT: u8 = 1;
 const HEAL: u8 = 2;
 const HEAL_ALL: u8 = 3;
 const CANCEL_MANUAL_FAULTS: u8 = 4;
+const APP_EXITED: u8 = 5;
+const RESTART_APP: u8 = 6;
 
 impl SessionEntry {
     /// The time at which the entry applies to the cluster; `None` for bookkeeping entries.
@@ -144,6 +146,14 @@ impl SessionEntry {
                     }
                     ControlCommand::HealAll => out.put_u8(HEAL_ALL),
                     ControlCommand::CancelManualFaults => out.put_u8(CANCEL_MANUAL_FAULTS),
+                    ControlCommand::AppExited(instance) => {
+                        out.put_u8(APP_EXITED);
+                        out.put_u32(instance);
+                    }
+                    ControlCommand::RestartApp(instance) => {
+                        out.put_u8(RESTART_APP);
+                        out.put_u32(instance);
+                    }
                 }
             }
             SessionEntry::Checkpoint(RecordedCheckpoint { event, at, hash }) => {
@@ -198,6 +208,8 @@ impl SessionEntry {
                     HEAL => Some(ControlCommand::Heal(FaultId(payload.try_get_u64()?))),
                     HEAL_ALL => Some(ControlCommand::HealAll),
                     CANCEL_MANUAL_FAULTS => Some(ControlCommand::CancelManualFaults),
+                    APP_EXITED => Some(ControlCommand::AppExited(payload.try_get_u32()?)),
+                    RESTART_APP => Some(ControlCommand::RestartApp(payload.try_get_u32()?)),
                     _ => None,
                 };
                 match order {

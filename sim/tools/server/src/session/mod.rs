@@ -8,7 +8,8 @@
 //!
 //! The file starts with the 8 bytes `TRIALSES` and a 4-byte [`VERSION`], followed by entries. Each entry has
 //! a 4-byte payload length, the payload's 4-byte CRC-32C, and the payload: a type byte and its fields.
-//! Numbers are big-endian. Times are 8-byte virtual nanoseconds. Connections use the cluster's 8-byte ids.
+//! Numbers are big-endian. Times are 8-byte virtual nanoseconds. Connections use the cluster's 8-byte ids,
+//! which also name the client's host.
 //!
 //! | type | entry | fields (size in bytes) |
 //! |---|---|---|
@@ -16,7 +17,7 @@
 //! | 2 | client connected | time, connection, zero-based broker index (4), port (2) |
 //! | 3 | request | time, connection, frame without its length prefix (rest) |
 //! | 4 | client disconnected | time, connection |
-//! | 5 | operator command | time, then 1 + fault JSON, 2 + id to heal (8), 3 (heal all) or 4 (cancel manual faults) |
+//! | 5 | operator command | time, then 1 + fault JSON, 2 + id to heal (8), 3 (heal all), 4 (cancel manual faults), 5 + instance that exited (4) or 6 + instance to start again (4) |
 //! | 6 | trace hash checkpoint | event number (8), time, hash (16) |
 //! | 7 | end of input; the run continues without clients | time |
 //! | 8 | outcome | event count (8), trace hash (16), 1 if passed or 0 if failed |

@@ -6,6 +6,7 @@ use std::fmt;
 use bytes::{Bytes, BytesMut};
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
+use trial_runner::OutsideHost;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::message::MessageError;
 
@@ -69,6 +70,16 @@ impl<C: ServedCluster> Recorded<C> {
         }
     }
 
+    /// The cluster.
+    pub fn cluster(&self) -> &C {
+        &self.cluster
+    }
+
+    /// The cluster, for calls that are no input to it. Nothing that is done through this is recorded.
+    pub fn cluster_mut(&mut self) -> &mut C {
+        &mut self.cluster
+    }
+
     /// Stops recording inputs. The caller must still write the outcome to the journal.
     pub fn end(mut self) -> (C, Journal) {
         self.note_checkpoints();
@@ -105,12 +116,12 @@ impl<C: ServedCluster> ServedCluster for Recorded<C> {
         self.cluster.run_until(until).map_err(RecordingError::Cluster)
     }
 
-    fn listener(&self, broker: &Endpoint) -> ListenerState {
-        self.cluster.listener(broker)
+    fn listener(&self, from: OutsideHost, broker: &Endpoint) -> ListenerState {
+        self.cluster.listener(from, broker)
     }
 
-    fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
-        let conn = self.cluster.connect(to)?;
+    fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
+        let conn = self.cluster.connect(from, to)?;
         let broker = self.brokers.iter().position(|broker| broker.host == to.host);
         let broker = broker.and_then(|index| u32::try_from(index).ok());
         let broker = broker.expect("outside clients connect to brokers");

@@ -5,6 +5,7 @@ use std::io::Read;
 
 use trial_net::edge;
 use trial_node::{ConnId, Endpoint, Time};
+use trial_runner::OutsideHost;
 
 use super::entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
 use super::reader::{SessionReadError, SessionReader};
@@ -234,7 +235,7 @@ impl RecordedClients<'_> {
         cluster: &mut impl ServedCluster,
     ) -> Applied {
         let to = self.brokers.get(broker as usize).map(|to| Endpoint { port, ..to.clone() });
-        let made = to.as_ref().and_then(|to| cluster.connect(to));
+        let made = to.as_ref().and_then(|to| cluster.connect(OutsideHost::of(recorded), to));
         self.opened.insert(recorded, made);
 
         match made {

@@ -13,6 +13,8 @@ fn order() -> impl Strategy<Value = ControlCommand> {
     prop_oneof![
         any::<String>().prop_map(ControlCommand::Fault),
         any::<u64>().prop_map(|id| ControlCommand::Heal(FaultId(id))),
+        any::<u32>().prop_map(ControlCommand::AppExited),
+        any::<u32>().prop_map(ControlCommand::RestartApp),
         Just(ControlCommand::HealAll),
         Just(ControlCommand::CancelManualFaults),
     ]

@@ -18,6 +18,7 @@ use bytes::{Bytes, BytesMut};
 use trial_broker::{Broker, BrokerConfig};
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Span, Time};
 use trial_reports::live::Live;
+use trial_runner::OutsideHost;
 use trial_server::session::{Journal, Recorded, RecordedCheckpoint, SessionEntry, SessionOutcome};
 use trial_server::{
     BrokerListeners, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster, Server,
@@ -98,11 +99,11 @@ impl ServedCluster for TestCluster {
         self.world.run_until(until, &mut Ignore).map(drop)
     }
 
-    fn listener(&self, _: &Endpoint) -> ListenerState {
+    fn listener(&self, _from: OutsideHost, _: &Endpoint) -> ListenerState {
         ListenerState::Accepting(Limits::NONE)
     }
 
-    fn connect(&mut self, to: &Endpoint) -> Option<ConnId> {
+    fn connect(&mut self, _from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
         self.world.outside_connect(self.outside, to)
     }
 
@@ -130,6 +131,7 @@ impl ServedCluster for TestCluster {
                 Ok(format!("{{\"killed\":{}}}", host.0))
             }
             ControlCommand::Heal(FaultId(id)) => Err(format!("there is no fault {id}")),
+            ControlCommand::AppExited(_) | ControlCommand::RestartApp(_) => Err("no application".to_owned()),
             ControlCommand::HealAll | ControlCommand::CancelManualFaults => {
                 (0..3).for_each(|host| self.world.start(HostId(host), &mut Ignore));
                 Ok("{}".to_owned())

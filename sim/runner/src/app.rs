@@ -1,0 +1,123 @@
+//! The hosts of a user's application. The caller runs its processes, and keeps them in step with their hosts.
+
+use trial_node::{ConnId, Time};
+use trial_scenarios::{OUTSIDE, app_host};
+use trial_world::{ClusterId, HostId, HostRow, Lifecycle, Platform, Role};
+
+use crate::run::Run;
+
+/// The bits of a connection id below those that name its host.
+const CONN_BITS: u32 = 40;
+
+/// A host whose clients are outside the simulation.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum OutsideHost {
+    /// The host `outside`, which all clients of `trial serve` share.
+    #[default]
+    Shared,
+    /// The application's instance with this number.
+    App(u32),
+}
+
+impl OutsideHost {
+    /// Returns the host that opened a connection. Each numbers its connections in a range of its own, so a
+    /// session needs no field for the host.
+    pub fn of(conn: ConnId) -> OutsideHost {
+        ((conn.0 >> CONN_BITS) as u32).checked_sub(1).map_or(OutsideHost::Shared, OutsideHost::App)
+    }
+
+    fn index(self) -> usize {
+        match self {
+            OutsideHost::Shared => 0,
+            OutsideHost::App(instance) => instance as usize + 1,
+        }
+    }
+}
+
+/// Something that happened to an instance's host, and must happen to its process too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AppOrder {
+    /// The simulated time.
+    pub at: Time,
+    /// The instance's number.
+    pub instance: u32,
+    /// The change.
+    pub action: ProcessAction,
+}
+
+/// A change to a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ProcessAction {
+    /// Start it.
+    Start,
+    /// SIGKILL.
+    Kill,
+    /// SIGTERM.
+    Terminate,
+    /// SIGSTOP.
+    Pause,
+    /// SIGCONT.
+    Resume,
+}
+
+impl ProcessAction {
+    pub(crate) fn of(event: &Lifecycle) -> Option<ProcessAction> {
+        match event {
+            Lifecycle::Started => Some(ProcessAction::Start),
+            Lifecycle::Killed | Lifecycle::PoweredOff => Some(ProcessAction::Kill),
+            Lifecycle::Paused => Some(ProcessAction::Pause),
+            Lifecycle::Resumed => Some(ProcessAction::Resume),
+            Lifecycle::Halted(_) | Lifecycle::OpenFailed(_) => None,
+        }
+    }
+}
+
+impl Run {
+    /// Adds the shared host, and one for each instance of the scenario's application.
+    pub(crate) fn add_outside_hosts(&mut self) {
+        let instances = 0..self.scenario.app().map_or(0, |app| app.instances);
+        let apps = instances.map(|instance| (app_host(instance), Role::App(instance)));
+
+        for (name, role) in [(OUTSIDE.to_owned(), Role::Outside)].into_iter().chain(apps) {
+            let host = self.world.add_outside(&name);
+            self.world.core(host).last_conn = (self.outside.len() as u64) << CONN_BITS;
+            self.watch.add_host(HostRow { name, cluster: ClusterId::FIRST, role });
+            self.outside.push(host);
+        }
+    }
+
+    /// Returns `None` if the run has no such host.
+    pub(crate) fn outside_host(&self, host: OutsideHost) -> Option<HostId> {
+        self.outside.get(host.index()).copied()
+    }
+
+    /// Drains the changes that faults have made to the application's hosts, oldest first.
+    pub fn take_app_orders(&mut self) -> Vec<AppOrder> {
+        std::mem::take(&mut self.watch.app_orders)
+    }
+
+    /// Notes that an instance's process has ended by itself.
+    ///
+    /// # Errors
+    /// If there is no such instance.
+    pub fn app_exited(&mut self, instance: u32) -> Result<(), String> {
+        let host = self.host_of_instance(instance)?;
+        self.world.outside_exited(host, &mut self.watch);
+        Ok(())
+    }
+
+    /// Starts an instance that has exited, unless a fault keeps it down.
+    ///
+    /// # Errors
+    /// If there is no such instance.
+    pub fn restart_app(&mut self, instance: u32) -> Result<(), String> {
+        let host = self.host_of_instance(instance)?;
+        self.world.outside_restart(host, &mut self.watch);
+        Ok(())
+    }
+
+    fn host_of_instance(&self, instance: u32) -> Result<HostId, String> {
+        let host = self.outside_host(OutsideHost::App(instance));
+        host.ok_or_else(|| format!("there is no host {}", app_host(instance)))
+    }
+}
