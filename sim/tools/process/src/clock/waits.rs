@@ -76,3 +76,24 @@ fn phase(late_nanos: i64, is_due: bool) -> Phase {
         false => Phase::Late,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_skip_past_the_deadline_makes_a_wait_due() {
+        let folder = tempfile::tempdir().unwrap();
+        let skipped_nanos = Arc::<AtomicI64>::default();
+        let mut waits = Waits::create(folder.path(), Arc::clone(&skipped_nanos)).unwrap();
+
+        let far = 1 << 60;
+        let slots: [[i64; 3]; 3] = [[0, 1, 7], [far, far, 8], [1, far, 9]];
+        let bytes: Vec<u8> = slots.as_flattened().iter().flat_map(|word| word.to_ne_bytes()).collect();
+        waits.table.file().write_all_at(&bytes, 0).unwrap();
+        assert_eq!(waits.read().collect::<Vec<_>>(), [(8, Phase::InSlice), (9, Phase::Late)]);
+
+        skipped_nanos.store(far, Ordering::Relaxed);
+        assert_eq!(waits.read().collect::<Vec<_>>(), [(8, Phase::Due), (9, Phase::Late)]);
+    }
+}
