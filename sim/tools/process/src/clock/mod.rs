@@ -35,6 +35,7 @@ const SKIPPED_NANOS_MAX: i64 = 20 * 365 * 86_400 * 1_000_000_000;
 /// # Limits
 ///
 /// - Go programs, static binaries and commands that clear their environment keep the real clock.
+///   So does every command if the folder is mounted `noexec`.
 /// - The kernel's timers keep their real length: `timerfd`, `alarm`, `setitimer`, `timer_create`, `io_uring` and
 ///   socket timeouts. Absolute deadlines for `timer_settime`, `mq_timedreceive` and `pthread_timedjoin_np` are late by
 ///   all that was skipped. File times are real.
