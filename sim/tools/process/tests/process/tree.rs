@@ -62,7 +62,7 @@ fn a_paused_tree_ends_with_trial() {
 #[test]
 fn the_command_ends_with_its_keeper() {
     for signal in [Signal::KILL, Signal::TERM] {
-        let mut process = start("echo $PPID $$; read line");
+        let mut process = start("echo $PPID $$; exec sleep 999");
         let line = first_line(&mut process);
         let (keeper, pid) = line.split_once(' ').unwrap();
 
