@@ -44,11 +44,13 @@ fn wait_for<T>(mut attempt: impl FnMut() -> Option<T>) -> T {
 }
 
 #[track_caller]
+#[cfg(target_os = "linux")]
 fn wait_until(mut is_done: impl FnMut() -> bool) {
     wait_for(|| is_done().then_some(()));
 }
 
 #[track_caller]
+#[cfg(target_os = "linux")]
 fn first_line(process: &mut Process) -> String {
     wait_for(|| process.take_lines().into_iter().next()).text
 }
