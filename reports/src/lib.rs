@@ -5,6 +5,7 @@
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
 
+pub mod app;
 mod bench;
 pub mod draw;
 mod file;

@@ -1,0 +1,147 @@
+//! The results of `trial test`. `docs/reference/formats.md` describes their JSON form.
+
+use std::path::PathBuf;
+
+use serde::Serialize;
+
+/// The name and version of the JSON form.
+pub const SCHEMA: &str = "trial.test/1";
+
+/// All tries of one application.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct TestRecord {
+    /// [`SCHEMA`].
+    pub schema: &'static str,
+    /// The build of Trial.
+    pub commit: String,
+    /// A short name for the application, such as `pipeline.py`.
+    pub app: String,
+    /// The promise that it was held to, such as `exactly-once`.
+    pub promise: String,
+    /// The verdict.
+    pub verdict: TestVerdict,
+    /// The harm and its moment in the most telling failed try, or the reason why there is no verdict.
+    pub why: Option<String>,
+    /// That try's mistake and its usual fix, if the requests show it.
+    pub fix: Option<String>,
+    /// The command that repeats that try.
+    pub repeat: Option<String>,
+    /// The position of that try in `tries`.
+    #[serde(skip)]
+    pub leading: Option<usize>,
+    /// The comparisons that were made, as sentences.
+    pub checked: Vec<String>,
+    /// The limits of the verdict, as sentences.
+    pub not_checked: Vec<String>,
+    /// The tries, in the order of their list.
+    pub tries: Vec<TryRecord>,
+    /// The HTML report, if one was written.
+    pub report: Option<PathBuf>,
+    /// The real time of the whole sweep.
+    pub wall_ns: u64,
+}
+
+/// The verdict on an application.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum TestVerdict {
+    /// Faults hit it, and it kept its promise in every try.
+    Pass,
+    /// It broke its promise or stopped working in some try.
+    Fail,
+    /// Nothing was shown either way, as when no fault hit it.
+    #[default]
+    Unjudged,
+}
+
+/// One run of the application on a new cluster.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub struct TryRecord {
+    /// The name for `--only`, such as `kill-after:EndTxn`. Tries that differ only in timing or seed share it.
+    pub name: String,
+    /// The fault, in words.
+    pub about: String,
+    /// The cluster's seed.
+    pub seed: u64,
+    /// The outcome.
+    pub outcome: TryOutcome,
+    /// The harm and its moment, or the reason why the try shows nothing.
+    pub why: Option<String>,
+    /// The mistake and its usual fix, if the requests show it.
+    pub fix: Option<String>,
+    /// The command that repeats the try.
+    pub repeat: Option<String>,
+    /// The number of inputs that were committed, or of ids that an application without input acknowledged.
+    pub inputs: u64,
+    /// The number of committed outputs.
+    pub outputs: u64,
+    /// The harm, by kind.
+    pub harms: Vec<HarmRecord>,
+    /// The simulated time at which the fault first struck.
+    pub fault_ns: Option<u64>,
+    /// The course of the try.
+    pub events: Vec<TryEvent>,
+    /// The last lines of the application's output.
+    pub output: Vec<OutputLine>,
+    /// The recording, for `trial why` and `trial inspect`.
+    pub session: Option<PathBuf>,
+    /// The simulated time that the try took.
+    pub simulated_ns: u64,
+    /// The real time that it took.
+    pub wall_ns: u64,
+}
+
+/// The way a try ended.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum TryOutcome {
+    /// The promise held.
+    Held,
+    /// Records were harmed.
+    Harmed,
+    /// The application stopped making progress.
+    Stuck,
+    /// The try shows nothing, usually because its fault never struck.
+    #[default]
+    Missed,
+}
+
+/// All harm of one kind in a try.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct HarmRecord {
+    /// `lost`, `twice`, `invented`, `changed` or `out-of-order`.
+    pub kind: &'static str,
+    /// The number of inputs, outputs or keys concerned.
+    pub count: u64,
+    /// The first few, in words.
+    pub examples: Vec<String>,
+    /// The first one's record, such as `out-0@8`, for `trial why --record`.
+    pub record: Option<String>,
+}
+
+/// A step in the course of a try.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct TryEvent {
+    /// The simulated time.
+    pub at_ns: u64,
+    /// The step, in words.
+    pub what: String,
+}
+
+/// A line that the application printed.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub struct OutputLine {
+    /// The simulated time at which Trial read it.
+    pub at_ns: u64,
+    /// The instance's host.
+    pub host: String,
+    /// The line.
+    pub text: String,
+}
+
+impl TryOutcome {
+    /// Returns true if the try makes the verdict red.
+    pub fn is_failure(self) -> bool {
+        matches!(self, TryOutcome::Harmed | TryOutcome::Stuck)
+    }
+}

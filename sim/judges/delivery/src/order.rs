@@ -1,0 +1,40 @@
+//! Checks that the outputs of one input key keep the order of their inputs.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::entry::excerpt;
+use crate::{Delivered, Harm, HarmKind};
+
+/// Finds the outputs that come after those of a later input with the same key. Only the first output of an id
+/// counts, since a repeat may go back. Kafka orders nothing across partitions, so each is checked alone.
+pub fn judge_order(run: &Delivered) -> Vec<Harm> {
+    let mut inputs = BTreeMap::new();
+    for (position, input) in run.inputs.iter().enumerate() {
+        if let (Some(id), Some(key)) = (&input.id, &input.key) {
+            inputs.entry(id).or_insert((key, position));
+        }
+    }
+
+    let mut seen = BTreeSet::new();
+    let mut latest = BTreeMap::new();
+    let mut harms = Vec::new();
+    for output in &run.outputs {
+        let Some((id, (key, position))) = output.id.as_ref().and_then(|id| inputs.get_key_value(id)) else {
+            continue;
+        };
+        let partition = output.place.as_ref().map(|place| (&place.topic, place.partition));
+        if !seen.insert((id, partition)) {
+            continue;
+        }
+
+        let (last, last_id) = latest.entry((key, partition)).or_insert((position, id));
+        if position < *last {
+            let what =
+                format!("id {id} comes after id {last_id}, a later input of key {}", excerpt(Some(key)));
+            harms.push(Harm { kind: HarmKind::OutOfOrder, what, place: output.place.clone() });
+        } else {
+            (*last, *last_id) = (position, id);
+        }
+    }
+    harms
+}

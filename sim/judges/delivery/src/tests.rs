@@ -1,0 +1,109 @@
+use super::HarmKind::{Changed, Invented, Lost, OutOfOrder, Twice};
+use super::*;
+
+/// Makes the records of one partition from words such as `key:id` or `key:id:total`.
+fn records(topic: &str, words: &str) -> Vec<Entry> {
+    let record = |(offset, word): (i64, &str)| {
+        let parts = Vec::from_iter(word.split(':'));
+        let value = format!(r#"{{"id": {}, "total": {}}}"#, parts[1], parts.get(2).unwrap_or(&"0"));
+        Entry {
+            id: IdSource::Field("id".into()).find(None, Some(value.as_bytes()), &[]),
+            key: Some(parts[0].to_owned().into()),
+            value: Some(value.into()),
+            place: Some(Place { topic: topic.to_owned(), partition: 0, offset }),
+        }
+    };
+    (0..).zip(words.split_whitespace()).map(record).collect()
+}
+
+fn run(outputs: &str) -> Delivered {
+    Delivered { inputs: records("in", "a:1 b:2 a:3"), outputs: records("out", outputs) }
+}
+
+fn kinds(harms: Vec<Harm>) -> Vec<HarmKind> {
+    harms.iter().map(|harm| harm.kind).collect()
+}
+
+fn judged(comparison: Comparison, without_faults: &str, outputs: &str) -> Vec<HarmKind> {
+    let expected = Expected::learn(comparison, &run(without_faults), &run(without_faults)).unwrap();
+    kinds(expected.judge(&run(outputs)))
+}
+
+#[test]
+fn each_harm_is_found_with_its_record() {
+    let expected = Expected::learn(Comparison::Values, &run("a:1 b:2 a:3"), &run("b:2 a:1 a:3")).unwrap();
+    assert_eq!(expected.judge(&run("a:3 a:1 b:2")), []);
+
+    let harms = expected.judge(&run("a:1 a:1 a:3:5 c:9"));
+    let found =
+        Vec::from_iter(harms.iter().map(|harm| (harm.kind, harm.place.as_ref().unwrap().to_string())));
+    let wanted = [(Twice, "out-0@1"), (Lost, "in-0@1"), (Changed, "out-0@2"), (Invented, "out-0@3")];
+    assert_eq!(found, wanted.map(|(kind, place)| (kind, place.to_owned())));
+}
+
+#[test]
+fn filters_and_several_outputs_per_input_are_learned() {
+    assert_eq!(judged(Comparison::Ids, "a:1 a:1 a:3", "a:3 a:1 a:1"), []);
+    assert_eq!(judged(Comparison::Ids, "a:1 a:1 a:3", "a:1 a:3 a:3"), [Lost, Twice]);
+    assert_eq!(judged(Comparison::Ids, "a:1 a:3", "a:1 b:2 a:3"), []);
+    assert_eq!(judged(Comparison::Ids, "a:1 a:3", "a:1 b:2 b:2 a:3"), [Twice]);
+}
+
+#[test]
+fn a_field_that_differs_without_faults_is_not_compared() {
+    let expected = Expected::learn(Comparison::Values, &run("a:1:5 b:2 a:3"), &run("a:1:6 b:2 a:3")).unwrap();
+    assert_eq!(expected.shape().unwrap().fields, ["`id`"]);
+    assert_eq!(expected.judge(&run("a:1:7 b:2:7 a:3")), []);
+    assert_eq!(judged(Comparison::Ids, "a:1 b:2 a:3", "a:1:7 b:2 a:3"), []);
+}
+
+#[test]
+fn outputs_and_tables_need_no_ids() {
+    assert_eq!(judged(Comparison::Outputs, "a:null:1 a:null:2", "a:null:2 a:null:1"), []);
+    assert_eq!(
+        judged(Comparison::Outputs, "a:null:1 a:null:2", "a:null:1 a:null:1 a:null:3"),
+        [Twice, Lost, Invented]
+    );
+    assert_eq!(judged(Comparison::Table, "a:null:1 a:null:2", "a:null:2"), []);
+    assert_eq!(judged(Comparison::Table, "a:null:2 b:null:1", "a:null:2 a:null:3"), [Changed, Changed]);
+}
+
+#[test]
+fn runs_that_give_nothing_to_compare_with_are_refused() {
+    let learn = |first, second| Expected::learn(Comparison::Values, &run(first), &run(second)).unwrap_err();
+    assert_eq!(learn("", ""), Unlearnable::NoOutputs);
+    assert!(matches!(learn("a:null", "a:null"), Unlearnable::NoIds(_)));
+    assert!(matches!(learn("a:1 a:8", "a:1 a:8"), Unlearnable::ForeignId(_)));
+    assert!(matches!(learn("a:1", "a:1 b:2"), Unlearnable::Differ(_)));
+    assert!(matches!(learn("a:1 b:2", "a:1"), Unlearnable::Differ(_)));
+}
+
+#[test]
+fn order_counts_within_a_key_and_for_first_outputs() {
+    assert_eq!(kinds(judge_order(&run("b:2 a:1 a:3 a:1"))), []);
+    assert_eq!(kinds(judge_order(&run("a:3 b:2 a:1"))), [OutOfOrder]);
+}
+
+#[test]
+fn a_producer_is_held_to_its_acknowledgements() {
+    let acknowledged = ["1", "2"].map(str::to_owned).into();
+    let outputs = records("out", "a:1 a:1 a:3");
+    assert_eq!(kinds(judge_acknowledged(&acknowledged, &outputs, 1)), [Lost, Twice]);
+    assert_eq!(kinds(judge_acknowledged(&acknowledged, &outputs, 2)), [Lost]);
+}
+
+#[test]
+fn ids_are_found_as_people_write_them() {
+    let field =
+        |path: &str, value: &str| IdSource::Field(path.into()).find(None, Some(value.as_bytes()), &[]);
+    for (path, value) in [("id", r#"{"id": "7"}"#), ("id", r#"{"id": 7.0}"#), ("a.b", r#"{"a": {"b": 7}}"#)] {
+        assert_eq!(field(path, value).as_deref(), Some("7"), "{value}");
+    }
+    assert_eq!(field("id", "7"), None);
+    assert_eq!(IdSource::Key.find(Some(&[0, 7]), None, &[]).as_deref(), Some("0x0007"));
+
+    for line in ["7", " 7 | 5\r", "\u{feff}7,5", "\"7\";5", "(7, 5)", "7\t5"] {
+        assert_eq!(Entry::of_row(line).unwrap().id.as_deref(), Some("7"), "{line}");
+    }
+    assert_eq!(Entry::of_row(" "), None);
+}
