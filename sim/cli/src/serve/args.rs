@@ -2,9 +2,10 @@
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use clap::Args;
-use trial_server::TimeScale;
+use trial_server::{AdvertisedAddress, TimeScale};
 
 use crate::flags::{self, LabelArgs, VariantArgs};
 
@@ -17,6 +18,8 @@ Examples:
   trial serve leader-crash                       with the scenario's topics, load and faults, in real time
   trial serve --time-scale 0.1                   run ten times slower than real time
   trial serve --record session.trial             record all input, then: trial replay session.trial
+  trial serve --exit-when-idle 5s                end 5 s after the last client has left
+  trial serve --listen 0.0.0.0:9092 --advertise kafka    in a container that clients know as `kafka`
   trial serve --control 127.0.0.1:8088           enable the control API:
   curl 127.0.0.1:8088/state                      show the cluster's state
   curl 127.0.0.1:8088/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
@@ -30,6 +33,19 @@ pub struct ServeArgs {
     /// Address of the first broker; the others use the following ports. Port 0 picks a free port for each.
     #[arg(long, default_value = "127.0.0.1:9092", value_name = "ADDRESS:PORT", value_parser = address)]
     pub listen: SocketAddr,
+    /// The name or address that brokers tell clients to connect to, behind a proxy or in a container. PORT is
+    /// the first broker's, and the others follow; without it, each gives the port that it listens on.
+    #[arg(long, value_name = "HOST[:PORT]")]
+    pub advertise: Option<AdvertisedAddress>,
+    /// End like Ctrl-C after this much real time, as in 10m.
+    #[arg(long, value_name = "DURATION", value_parser = flags::real_time)]
+    pub exit_after: Option<Duration>,
+    /// End like Ctrl-C when no client has been connected for this much real time. Waits for the first client.
+    #[arg(long, value_name = "DURATION", value_parser = flags::real_time)]
+    pub exit_when_idle: Option<Duration>,
+    /// End like Ctrl-C when standard input closes, as a pipe does when the parent process dies.
+    #[arg(long)]
+    pub exit_with_stdin: bool,
     /// Serve the live page and the HTTP/JSON control API at this loopback address: GET /state, POST /fault,
     /// DELETE /fault/ID, POST /heal, POST /stop. Port 0 picks a free port.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]

@@ -4,6 +4,7 @@ mod args;
 mod data_dir;
 
 use std::collections::BTreeMap;
+use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -20,7 +21,9 @@ use trial_scenarios::{RemovedFaults, Scenario};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{BrokerListeners, ServedCluster, ServedRun, Server, ServerStats, Tls};
+use trial_server::{
+    BrokerListeners, Lifetime, ListenError, ServedCluster, ServedRun, Server, ServerStats, Stop, Tls,
+};
 
 pub use self::args::ServeArgs;
 use crate::out::{complain, repeat, report, say};
@@ -32,7 +35,7 @@ const SAMPLING: Span = Span::from_secs(5);
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 
-/// Serves the cluster until interrupted. Returns true if the run passed.
+/// Serves the cluster until it is interrupted or ends by itself. Returns true if the run passed.
 pub fn serve(args: &ServeArgs) -> Result<bool> {
     let began = Instant::now();
     without_huge_pages();
@@ -96,6 +99,11 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
         None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
     };
     let written = Scenario::to_serve(&path, &text)?;
+    ensure!(
+        written.app().is_none(),
+        "{path}: `trial serve` does not start the application in [[app]]; run the scenario with `trial test`, \
+         or remove [[app]] and start the application yourself"
+    );
 
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let text = written.masked_text(&mask);
@@ -141,11 +149,18 @@ struct Ports {
 
 impl Ports {
     fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
-        let mut server = Server::bind(args.listen, BrokerListeners::of(run)).context("--listen")?;
+        let bound = Server::bind_as(args.listen, args.advertise.clone(), BrokerListeners::of(run));
+        let is_advertised = matches!(bound, Err(ListenError::AdvertisedPorts { .. }));
+        let mut server = bound.context(if is_advertised { "--advertise" } else { "--listen" })?;
         if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
             server.enable_tls(Tls::open(cert, key, args.tls_client_ca.as_deref()).context("TLS")?);
         }
+
         server.stop_on_signals().context("cannot install the signal handler")?;
+        server.limit_lifetime(Lifetime { total: args.exit_after, idle: args.exit_when_idle });
+        if args.exit_with_stdin {
+            stop_with_stdin(server.stop()).context("--exit-with-stdin")?;
+        }
 
         let control = args.control.map(|address| server.control(address).context("--control")).transpose()?;
         let targets = run.scrape_targets().iter().map(|target| target.labels.clone()).collect();
@@ -156,8 +171,8 @@ impl Ports {
 
     /// Prints the addresses, and the notes on the scenario as it was `written`.
     fn announce(&self, run: &Run, scenario: &Scenario, written: &Scenario) {
-        let addresses = self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>();
-        say!("bootstrap.servers={}", addresses.join(","));
+        let advertised = self.server.bootstrap_servers();
+        say!("bootstrap.servers={advertised}");
         if let Some(control) = self.control {
             say!("control=http://{control}");
         }
@@ -170,12 +185,27 @@ impl Ports {
             say!("metrics.{}=http://{address}/metrics", target.name);
         }
 
+        let addresses =
+            self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        if addresses != advertised {
+            say!("listeners={addresses}");
+        }
+
         say!("{}: {}", scenario.name, scenario.about);
         if let Some(control) = self.control {
             say!("Open http://{control} in a browser to watch the cluster and break it.");
         }
         say!("Ctrl-C stops the cluster and writes the report.");
     }
+}
+
+/// Stops the server once standard input is closed or cannot be read.
+fn stop_with_stdin(server: Stop) -> io::Result<()> {
+    let wait = move || {
+        io::copy(&mut io::stdin().lock(), &mut io::sink()).ok();
+        server.stop();
+    };
+    std::thread::Builder::new().name("stdin".to_owned()).spawn(wait).map(drop)
 }
 
 /// Serves clients until the server is stopped.

@@ -26,6 +26,7 @@ mod real_cluster;
 mod relay;
 mod released;
 mod secrets;
+mod serve;
 mod size;
 mod sql_prompt;
 mod verdicts;

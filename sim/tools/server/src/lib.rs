@@ -17,6 +17,7 @@ mod cluster;
 mod command;
 mod control;
 mod http;
+mod lifetime;
 mod limits;
 mod listener;
 mod metrics;
@@ -32,9 +33,11 @@ mod tls;
 
 pub mod session;
 
+pub use advertised::AdvertisedAddress;
 pub use clock::TimeScale;
 pub use cluster::ServedCluster;
 pub use command::{ControlCommand, FaultId};
+pub use lifetime::Lifetime;
 pub use limits::Limits;
 pub use listener::ListenerState;
 pub use metrics::{Scrape, TargetLabels};

@@ -2,7 +2,7 @@
 
 use std::future::{pending, poll_fn};
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -119,7 +119,15 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
 async fn stay_silent(socket: TcpSocket) -> io::Result<()> {
     // Other systems take 0 for their default.
     let listener = socket.listen(if cfg!(target_os = "linux") { 0 } else { 1 })?;
-    let address = listener.local_addr()?;
+    let mut address = listener.local_addr()?;
+    if address.ip().is_unspecified() {
+        address.set_ip(if address.is_ipv4() {
+            Ipv4Addr::LOCALHOST.into()
+        } else {
+            Ipv6Addr::LOCALHOST.into()
+        });
+    }
+
     let _first = TcpStream::connect(address).await;
     #[cfg(not(target_os = "linux"))]
     let _second = TcpStream::connect(address).await;

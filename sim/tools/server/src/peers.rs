@@ -140,6 +140,10 @@ impl Peers {
         true
     }
 
+    pub(crate) fn any_connected(&self) -> bool {
+        !self.peers.is_empty()
+    }
+
     /// Tells the listeners whose broker has changed.
     pub(crate) fn update_ports(&self, broker_listeners: &BrokerListeners, cluster: &impl ServedCluster) {
         for ((from, port), broker) in self.ports.iter().zip(broker_listeners.brokers.iter().cycle()) {

@@ -5,18 +5,20 @@ use std::net::{SocketAddr, TcpListener as StdListener};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError, Sender};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
+use trial_node::Endpoint;
 use trial_runner::OutsideHost;
 
-use crate::advertised::Advertised;
+use crate::advertised::{Advertised, AdvertisedAddress};
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::ServedCluster;
 use crate::control;
+use crate::lifetime::{Countdown, Lifetime};
 use crate::limits::ConnectionLimiter;
 use crate::listener::Listener;
 use crate::metrics::{self, TargetLabels};
@@ -39,8 +41,19 @@ const INTERRUPTED: i32 = 128 + 2;
 #[derive(Debug, thiserror::Error)]
 pub enum ListenError {
     /// A wildcard address cannot be advertised to clients.
-    #[error("{0}: brokers cannot advertise a wildcard address; use a specific one such as 127.0.0.1")]
+    #[error(
+        "{0}: brokers cannot advertise a wildcard address; use a specific one such as 127.0.0.1, or add \
+         --advertise HOST"
+    )]
     Unspecified(SocketAddr),
+    /// The advertised ports would exceed 65535.
+    #[error("{first}: {count} brokers would advertise ports above 65535; choose a lower port")]
+    AdvertisedPorts {
+        /// The first broker's address.
+        first: AdvertisedAddress,
+        /// Number of brokers.
+        count: usize,
+    },
     /// A range of ports would exceed 65535.
     #[error("{first}: {count} listeners would need ports above 65535; choose a lower port")]
     Ports {
@@ -71,6 +84,9 @@ pub struct Server {
     runtime: Runtime,
     broker_listeners: BrokerListeners,
     tls: Option<Tls>,
+    lifetime: Lifetime,
+    /// The host that brokers advertise.
+    host: String,
     /// The first is for [`OutsideHost::Shared`].
     entrances: Vec<Entrance>,
     peers: Peers,
@@ -83,6 +99,7 @@ pub struct Server {
 struct Entrance {
     from: OutsideHost,
     addresses: Vec<SocketAddr>,
+    advertised: Vec<Endpoint>,
     listeners: Vec<TcpListener>,
 }
 
@@ -104,19 +121,33 @@ impl Server {
     /// # Errors
     /// [`ListenError`].
     pub fn bind(first: SocketAddr, broker_listeners: BrokerListeners) -> Result<Server, ListenError> {
-        let brokers = &broker_listeners.brokers;
-        if first.ip().is_unspecified() {
-            return Err(ListenError::Unspecified(first));
-        }
+        Server::bind_as(first, None, broker_listeners)
+    }
+
+    /// Like [`Server::bind`], but brokers tell clients to connect to `advertised`. With that, `first` may be a
+    /// wildcard address.
+    ///
+    /// # Errors
+    /// [`ListenError`].
+    pub fn bind_as(
+        first: SocketAddr,
+        advertised: Option<AdvertisedAddress>,
+        broker_listeners: BrokerListeners,
+    ) -> Result<Server, ListenError> {
+        let public = public_address(first, advertised)?;
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
         let runtime = runtime.map_err(ListenError::Start)?;
-        let (listeners, addresses) = listen_from(&runtime, first, brokers.len())?;
-        let entrances = vec![Entrance { from: OutsideHost::Shared, addresses, listeners }];
+        let (listeners, addresses) = listen_from(&runtime, first, broker_listeners.brokers.len())?;
+        let advertised = public.endpoints(&addresses)?;
+
+        let entrances = vec![Entrance { from: OutsideHost::Shared, addresses, advertised, listeners }];
         let (to_owner, events) = mpsc::channel();
         Ok(Server {
             runtime,
             broker_listeners,
             tls: None,
+            lifetime: Lifetime::default(),
+            host: public.host,
             entrances,
             peers: Peers::default(),
             events,
@@ -131,13 +162,26 @@ impl Server {
     pub fn bind_for(&mut self, from: OutsideHost) -> Result<Vec<SocketAddr>, ListenError> {
         let any_port = SocketAddr::new(self.addresses()[0].ip(), 0);
         let (listeners, addresses) = listen_from(&self.runtime, any_port, self.addresses().len())?;
-        self.entrances.push(Entrance { from, addresses: addresses.clone(), listeners });
+        let advertised = AdvertisedAddress { host: self.host.clone(), port: None }.endpoints(&addresses)?;
+        self.entrances.push(Entrance { from, addresses: addresses.clone(), advertised, listeners });
         Ok(addresses)
     }
 
     /// The listener addresses, one per broker.
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.entrances[0].addresses
+    }
+
+    /// Returns the addresses that brokers advertise, as a client's `bootstrap.servers`.
+    pub fn bootstrap_servers(&self) -> String {
+        let address =
+            |to: &Endpoint| AdvertisedAddress { host: self.host.clone(), port: Some(to.port) }.to_string();
+        self.entrances[0].advertised.iter().map(address).collect::<Vec<_>>().join(",")
+    }
+
+    /// Makes [`Server::run`] end by itself.
+    pub fn limit_lifetime(&mut self, lifetime: Lifetime) {
+        self.lifetime = lifetime;
     }
 
     /// Returns a handle that stops the server.
@@ -205,8 +249,8 @@ impl Server {
         Ok(())
     }
 
-    /// Serves the cluster, paced by the real clock, until stopped or out of memory. Then closes all
-    /// connections.
+    /// Serves the cluster, paced by the real clock, until it is stopped, out of memory or past its
+    /// [`Lifetime`]. Then closes all connections.
     ///
     /// # Errors
     /// The simulation cannot continue.
@@ -222,11 +266,21 @@ impl Server {
 
     fn serve<C: ServedCluster>(&mut self, cluster: &mut C, scale: TimeScale) -> Result<(), C::Error> {
         let mut clock = Clock::new(cluster.now(), scale);
+        let mut countdown = Countdown::new(self.lifetime);
+        let began = Instant::now();
+
         while !trial_memory::is_spent() {
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
             self.deliver(cluster);
+
+            let left =
+                countdown.left(began.elapsed(), self.peers.tally.connections, self.peers.any_connected());
+            if left.is_zero() {
+                break;
+            }
+
             let wait = cluster.next_event().map_or(SLEEP_MAX, |at| clock.wait(at));
-            let Some(event) = self.next(wait) else { continue };
+            let Some(event) = self.next(wait.min(left)) else { continue };
             cluster.run_until(clock.target(cluster.now(), cluster.next_event()))?;
             // Deliver arrivals before handling the event, to match the order in a replay.
             self.peers.deliver(cluster);
@@ -286,10 +340,10 @@ impl Server {
         let queue = queue();
         let last_peer = Arc::new(AtomicU64::new(0));
 
-        for Entrance { from, addresses, listeners } in &mut self.entrances {
+        for Entrance { from, addresses, advertised, listeners } in &mut self.entrances {
             let options = ListenerOptions {
                 from: *from,
-                advertised: Arc::new(Advertised::new(&self.broker_listeners, addresses)),
+                advertised: Arc::new(Advertised::new(&self.broker_listeners, advertised)),
                 tls: self.tls.clone(),
                 queue: queue.clone(),
                 before_login: self.broker_listeners.before_login,
@@ -311,6 +365,18 @@ impl Server {
                 self.peers.ports.push((*from, port));
             }
         }
+    }
+}
+
+/// Returns the address that the first broker advertises.
+fn public_address(
+    first: SocketAddr,
+    advertised: Option<AdvertisedAddress>,
+) -> Result<AdvertisedAddress, ListenError> {
+    match advertised {
+        Some(advertised) => Ok(advertised),
+        None if first.ip().is_unspecified() => Err(ListenError::Unspecified(first)),
+        None => Ok(AdvertisedAddress { host: first.ip().to_string(), port: None }),
     }
 }
 
@@ -340,4 +406,18 @@ fn listen(runtime: &Runtime, address: SocketAddr) -> Result<TcpListener, ListenE
         TcpListener::from_std(listener)
     });
     bound.map_err(|error| ListenError::Bind { address, error })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_wildcard_address_needs_another_to_advertise() {
+        let wildcard = SocketAddr::from(([0, 0, 0, 0], 9092));
+        let kafka = AdvertisedAddress { host: "kafka".to_owned(), port: None };
+
+        assert_eq!(public_address(wildcard, Some(kafka.clone())).unwrap(), kafka);
+        assert!(public_address(wildcard, None).unwrap_err().to_string().contains("--advertise HOST"));
+    }
 }

@@ -1,0 +1,127 @@
+//! Tests how `trial serve` is reached and how it ends.
+
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, ChildStdout, Stdio};
+
+use bytes::{Bytes, BytesMut};
+use trial_wire::frame::{decode_response_frame, encode_request_frame};
+use trial_wire::message::request_api;
+use trial_wire::messages::MetadataRequest;
+use trial_wire::{RequestKind, ResponseKind};
+
+use crate::harness::{folder, text, trial_in};
+
+/// A `trial serve` process, killed on drop.
+struct Served {
+    process: Child,
+    printed: BufReader<ChildStdout>,
+}
+
+impl Served {
+    fn start(folder: &Path, arguments: &[&str]) -> Served {
+        let mut command = trial_in(folder);
+        command.args(["serve", "--listen", "127.0.0.1:0", "--report", "report"]).args(arguments);
+        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let printed = BufReader::new(process.stdout.take().unwrap());
+        Served { process, printed }
+    }
+
+    /// Reads up to the line `name=...`, and returns its addresses.
+    fn addresses(&mut self, name: &str) -> Vec<String> {
+        let mut lines = self.printed.by_ref().lines().map(Result::unwrap);
+        let found = lines.find_map(|line| Some(line.strip_prefix(name)?.strip_prefix('=')?.to_owned()));
+        found.unwrap().split(',').map(str::to_owned).collect()
+    }
+
+    /// Waits for the session to pass, and returns the rest of the output.
+    #[track_caller]
+    fn passed(mut self) -> String {
+        let mut rest = String::new();
+        self.printed.read_to_string(&mut rest).unwrap();
+        assert_eq!(self.process.wait().unwrap().code(), Some(0), "{rest}");
+        assert!(rest.contains(": pass (seed 1)"), "{rest}");
+        rest
+    }
+}
+
+impl Drop for Served {
+    fn drop(&mut self) {
+        self.process.kill().ok();
+        self.process.wait().ok();
+    }
+}
+
+fn ask(socket: &mut TcpStream, version: i16, request: &RequestKind) -> ResponseKind {
+    let mut frame = BytesMut::new();
+    encode_request_frame(1, version, "test", request, &mut frame).unwrap();
+    socket.write_all(&frame).unwrap();
+
+    let mut length = [0; 4];
+    socket.read_exact(&mut length).unwrap();
+    let mut body = vec![0; u32::from_be_bytes(length) as usize];
+    socket.read_exact(&mut body).unwrap();
+    decode_response_frame(request_api(request), version, Bytes::from(body)).unwrap().1
+}
+
+fn brokers(socket: &mut TcpStream) -> Vec<String> {
+    let response = ask(socket, 12, &RequestKind::Metadata(MetadataRequest::default()));
+    let ResponseKind::Metadata(metadata) = response else { panic!("{response:?}") };
+    let mut brokers: Vec<_> =
+        metadata.brokers.iter().map(|broker| format!("{}:{}", broker.host, broker.port)).collect();
+    brokers.sort();
+    brokers
+}
+
+#[test]
+fn brokers_advertise_the_given_address_and_the_session_ends_with_stdin() {
+    let folder = folder("serve-advertise");
+    let mut served = Served::start(&folder, &["--advertise", "kafka.test:19092", "--exit-with-stdin"]);
+    let expected = ["kafka.test:19092", "kafka.test:19093", "kafka.test:19094"];
+    assert_eq!(served.addresses("bootstrap.servers"), expected);
+
+    let mut socket = TcpStream::connect(&served.addresses("listeners")[0]).unwrap();
+    assert_eq!(brokers(&mut socket), expected);
+
+    drop(served.process.stdin.take());
+    served.passed();
+    assert!(folder.join("report/report.html").exists());
+}
+
+#[test]
+fn a_session_ends_after_its_time() {
+    Served::start(&folder("serve-after"), &["--exit-after", "100ms"]).passed();
+}
+
+#[test]
+fn a_session_ends_once_its_clients_have_left() {
+    let mut served = Served::start(&folder("serve-idle"), &["--exit-when-idle", "1ms"]);
+    let mut socket = TcpStream::connect(&served.addresses("bootstrap.servers")[0]).unwrap();
+    for _ in 0..20 {
+        assert_eq!(brokers(&mut socket).len(), 3);
+    }
+
+    drop(socket);
+    served.passed();
+}
+
+#[test]
+fn an_application_and_impossible_addresses_are_refused() {
+    let folder = folder("serve-refused");
+    let scenario = format!("{}\n[[app]]\ncommand = [\"true\"]\n", trial_scenarios::BARE);
+    std::fs::write(folder.join("app.toml"), scenario).unwrap();
+
+    for (arguments, why) in [
+        (&["app.toml"][..], "run the scenario with `trial test`"),
+        (&["--advertise", "kafka:65534"], "--advertise: kafka:65534: 3 brokers would advertise ports above"),
+        (&["--advertise", "http://kafka"], "expected a port"),
+        (&["--exit-when-idle", "0s"], "longer than zero"),
+    ] {
+        let mut command = trial_in(&folder);
+        command.args(["serve", "--listen", "127.0.0.1:0", "--exit-with-stdin"]).args(arguments);
+        let output = command.output().unwrap();
+        assert_eq!(output.status.code(), Some(2), "{arguments:?}");
+        assert!(text(&output.stderr).contains(why), "{}", text(&output.stderr));
+    }
+}
