@@ -97,7 +97,7 @@ class Cluster:
         return Fault(self, self._ask("POST", "/fault", entry), is_aimed="when" in entry)
 
     def heal(self) -> None:
-        """Heals all active faults."""
+        """Heals all active faults, and disarms the aimed ones."""
         self._ask("POST", "/heal")
 
     def stop(self) -> bool:

@@ -46,9 +46,12 @@ def test_markers_add_up(trial_cluster):
     assert len(trial_cluster.bootstrap_servers.split(",")) == 2
 
 
-def test_a_scenario_and_flags_are_passed_on(trial):
-    state = trial.cluster(scenario="leader-crash", seed=7).state()
-    assert (state["scenario"], state["seed"]) == ("leader-crash", 7)
+def test_a_scenario_and_flags_are_passed_on(trial, tmp_path):
+    scenario = tmp_path / "mine.toml"
+    scenario.write_text('duration = "6s"\ntopic = []\ncluster = { nodes = 3 }\n')
+
+    state = trial.cluster(scenario=scenario, seed=7).state()
+    assert (state["scenario"], state["seed"]) == ("mine", 7)
 
 
 def test_faults_strike_and_heal(trial_cluster):

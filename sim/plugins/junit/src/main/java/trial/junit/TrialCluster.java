@@ -95,7 +95,7 @@ public final class TrialCluster implements BeforeAllCallback, BeforeEachCallback
         return new Fault(running(), json);
     }
 
-    /** Heals all active faults. */
+    /** Heals all active faults, and disarms the aimed ones. */
     public void heal() {
         running().ask("POST", "/heal", null);
     }
