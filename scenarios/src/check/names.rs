@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_faults::{DiskPart, Fault, Leadership, Target};
+use trial_faults::{DiskPart, Fault, FaultEntry, Leadership, Target};
 use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
@@ -86,9 +86,34 @@ pub struct KnownNames {
 }
 
 impl KnownNames {
-    /// Finds the first name in a fault that is unknown, or that a disk fault cannot have.
-    pub fn wrong_name(&self, fault: &Fault) -> Option<Mistake> {
-        self.unknown_name(fault).or_else(|| self.without_disk(fault))
+    /// Finds the first name in a fault that is unknown, or that this fault cannot have.
+    pub fn wrong_name(&self, entry: &FaultEntry) -> Option<Mistake> {
+        let fault = &entry.fault;
+        self.unknown_name(fault).or_else(|| self.without_disk(fault)).or_else(|| self.wrong_aim(entry))
+    }
+
+    fn wrong_aim(&self, entry: &FaultEntry) -> Option<Mistake> {
+        let Some(when) = &entry.when else {
+            let mut names_sender = false;
+            entry.fault.for_each_target(&mut |target| names_sender |= *target == Target::Sender);
+            let what = "\"sender\" needs a request, as in when = { before = \"Produce\" }";
+            return names_sender.then(|| ("sender", what.to_owned()).into());
+        };
+
+        let servers = &self.hosts[..(self.brokers + self.controllers) as usize];
+        if let Some(server) = when.client.as_ref().filter(|client| servers.contains(client)) {
+            let what = format!("when: {server} is not a client; only the requests of clients count");
+            return Some((server.clone(), what).into());
+        }
+
+        // Unless the scenario has all clients, they may create topics and groups that it does not know.
+        self.groups.as_ref()?;
+        let group = when.group.clone().and_then(|group| self.unknown(&Target::GroupCoordinatorOf(group)));
+        group.or_else(|| {
+            let topic = when.topic.as_ref()?;
+            let what = unknown_topic(topic, || self.topics.keys().map(String::as_str))?;
+            Some(Mistake::based_on(Basis::Topics, topic, what))
+        })
     }
 
     fn unknown_name(&self, fault: &Fault) -> Option<Mistake> {
@@ -121,6 +146,7 @@ impl KnownNames {
             let name = match target {
                 Target::Host(name) if !brokers.contains(name) && !self.instances.contains(name) => name,
                 Target::AllClients => "all_clients",
+                Target::Sender => "sender",
                 _ => return,
             };
             let what = format!("{name:?}: only brokers have disks");

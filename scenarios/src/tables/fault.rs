@@ -25,7 +25,7 @@ impl Scenario {
                 is_free.then(|| ("slow_disk".to_owned(), NO_SLOW_DISK.to_owned())),
             ];
             problems.extend_about("fault: ", errors.into_iter().flatten());
-            problems.extend_about("fault: ", names.wrong_name(&entry.fault));
+            problems.extend_about("fault: ", names.wrong_name(entry));
         });
     }
 }

@@ -16,7 +16,7 @@ const VIOLATIONS_SHOWN: usize = 20;
 
 impl Run {
     /// Injects a fault now and returns a JSON description of it. `text` is a `[[fault]]` entry in JSON,
-    /// without `at`. `every` and `times` repeat the fault, as in a scenario.
+    /// without `at`. `every` and `times` repeat the fault, as in a scenario. A fault with `when` is armed.
     ///
     /// # Errors
     /// The same validation errors as for a scenario file. An invalid fault leaves the run unchanged.
@@ -29,10 +29,11 @@ impl Run {
             return Err(format!("fault: {what}"));
         }
         entry.at = Span(self.now().0);
-        self.check_by_hand(&entry.fault)?;
+        self.check_by_hand(&entry)?;
 
         let id = self.plan.entries.len();
         self.plan.entries.push(entry.clone());
+        self.manual.insert(id);
         let schedule = FaultPlan { entries: vec![entry] }.schedule();
         let mut schedule = schedule.into_iter().map(|moment| trial_faults::Moment { entry: id, ..moment });
         let first = schedule.next().expect("a fault is injected at least once");
@@ -42,15 +43,20 @@ impl Run {
             self.moments.insert(place, moment);
         }
 
+        let span = self.spans.len();
         self.inject(first).map_err(|error| error.to_string())?;
-        let span = self.spans.last().expect("every injection has a span");
+        if self.aimed.contains_key(&id) {
+            return Ok(self.aimed_state(id));
+        }
+
+        let span = &self.spans[span];
         let heals = (span.to_ns != Time::MAX.0).then_some(span.to_ns);
         Ok(
             json!({ "id": id, "what": span.what, "hosts": span.hosts, "since_ns": span.from_ns, "heals_ns": heals }),
         )
     }
 
-    /// Heals an active fault and cancels its repetitions. Returns the healed fault as JSON.
+    /// Heals an active fault and cancels its repetitions, or disarms an aimed one. Returns the healed fault as JSON.
     ///
     /// # Errors
     /// If no active fault has this id.
@@ -61,6 +67,10 @@ impl Run {
             return Ok(Value::Null);
         }
         let Some(index) = self.active.iter().position(|active| Some(active.moment.entry) == entry) else {
+            // An aimed fault may end by itself at any time, so the caller cannot know that it is too late.
+            if let Some(id) = entry.filter(|id| self.aimed.contains_key(id)) {
+                return Ok(json!({ "healed": self.disarm_idle(|_, other| other == id) }));
+            }
             let known: Vec<String> = self.active.iter().map(|a| a.moment.entry.to_string()).collect();
             return Err(match known.as_slice() {
                 [] => format!("there is no fault {id}; no faults are active"),
@@ -79,12 +89,12 @@ impl Run {
         Ok(json!({ "healed": [healed] }))
     }
 
-    /// Heals all active faults and returns them as JSON. Faults scheduled for later still occur.
+    /// Heals all active faults, disarms the aimed ones, and returns them as JSON. Faults scheduled for later still occur.
     ///
     /// # Errors
     /// If the world fails to heal a fault, which would be a bug in Trial.
     pub fn heal_all_by_hand(&mut self) -> Result<Value, String> {
-        let mut healed = Vec::new();
+        let mut healed = self.disarm_idle(|_, _| true);
         while let Some(active) = self.active.first() {
             let (entry, repetition) = (active.moment.entry, active.moment.repetition);
             self.moments
@@ -100,13 +110,14 @@ impl Run {
     /// # Errors
     /// If the world fails to heal a fault, which would be a bug in Trial.
     pub fn call_off_by_hand(&mut self) -> Result<Value, String> {
-        let mut healed = Vec::new();
-        while let Some(index) = self.active.iter().position(|active| active.moment.entry >= self.planned) {
+        let mut healed = self.disarm_idle(|run, id| run.manual.contains(&id));
+        while let Some(index) = self.active.iter().position(|it| self.manual.contains(&it.moment.entry)) {
             healed.push(self.heal_entry(index)?);
         }
         // Update the plan so the run does not wait for cancelled repetitions.
         let now = self.now();
-        for (id, entry) in self.plan.entries.iter_mut().enumerate().skip(self.planned) {
+        for id in self.manual.iter().copied() {
+            let entry = &mut self.plan.entries[id];
             let mut last = Time::ZERO + entry.at;
             if let Some(repeats) = &mut entry.repeats {
                 let next = self.moments.iter().find(|m| (m.entry, m.what) == (id, FaultAction::Inject));
@@ -115,13 +126,39 @@ impl Run {
             }
             entry.lasts = entry.lasts.map(|lasts| lasts.min(now.since(last)));
         }
-        self.moments.retain(|moment| moment.entry < self.planned);
+        self.moments.retain(|moment| !self.manual.contains(&moment.entry));
         Ok(json!({ "healed": healed }))
     }
 
     /// The faults that are left out of this run, and the number of the others so far.
     pub fn removed_faults(&self) -> (&trial_scenarios::RemovedFaults, usize) {
         (&self.scenario.removed_faults, self.plan.entries.len())
+    }
+
+    /// Disarms the selected triggers that have no active fault. Returns those that were still waiting, as JSON.
+    fn disarm_idle(&mut self, is_selected: impl Fn(&Run, usize) -> bool) -> Vec<Value> {
+        let mut disarmed = Vec::new();
+        for id in Vec::from_iter(self.aimed.keys().copied()) {
+            if !is_selected(self, id) || self.active.iter().any(|active| active.moment.entry == id) {
+                continue;
+            }
+            if self.aimed[&id].is_waiting {
+                disarmed.push(json!({ "id": id, "what": self.plan.entries[id].to_string(), "lasted_ns": 0 }));
+            }
+            self.disarm(id);
+        }
+        disarmed
+    }
+
+    fn aimed_state(&self, id: usize) -> Value {
+        let aimed = &self.aimed[&id];
+        json!({
+            "id": id,
+            "what": self.plan.entries[id].to_string(),
+            "armed": aimed.is_waiting,
+            "fired": self.world.hits(id),
+            "first_ns": aimed.fired.map(|at| at.0),
+        })
     }
 
     /// Heals the active fault at `index` and records its actual duration in the plan.
@@ -138,9 +175,10 @@ impl Run {
     }
 
     /// Validates a fault against the current state of the cluster.
-    fn check_by_hand(&self, fault: &Fault) -> Result<(), String> {
+    fn check_by_hand(&self, entry: &FaultEntry) -> Result<(), String> {
+        let fault = &entry.fault;
         let names = self.names();
-        if let Some(Mistake { what, .. }) = names.wrong_name(fault) {
+        if let Some(Mistake { what, .. }) = names.wrong_name(entry) {
             return Err(format!("fault: {what}"));
         }
         if matches!(fault, Fault::SlowDisk { .. }) && !self.scenario.machine.has_disk() {
@@ -152,6 +190,10 @@ impl Run {
         }
         if let Some(why) = self.world.refuses(fault) {
             return Err(format!("fault: {fault}: {why}"));
+        }
+        if entry.when.is_some() {
+            // Its roles are resolved when it fires.
+            return Ok(());
         }
         let roles = self.first_cluster();
         fault.resolve(&roles).map(drop).map_err(|error| format!("fault: {error}"))
@@ -198,12 +240,13 @@ impl Run {
                     (m.entry, m.repetition, m.what)
                         == (active.moment.entry, active.moment.repetition, FaultAction::Heal)
                 };
+                let aimed_heal = self.aimed.get(&active.moment.entry).and_then(|aimed| aimed.heals);
                 json!({
                     "id": active.moment.entry,
                     "what": active.fault.to_string(),
                     "hosts": active.fault.hosts().names(),
                     "since_ns": active.moment.at.0,
-                    "heals_ns": self.moments.iter().find(of_fault).map(|m| m.at.0),
+                    "heals_ns": self.moments.iter().find(of_fault).map(|m| m.at).or(aimed_heal).map(|at| at.0),
                 })
             })
             .collect();
@@ -212,7 +255,7 @@ impl Run {
             .iter()
             .filter(|moment| moment.what == FaultAction::Inject)
             .map(|moment| {
-                let what = self.plan.entries[moment.entry].fault.to_string();
+                let what = self.plan.entries[moment.entry].to_string();
                 json!({ "id": moment.entry, "what": what, "at_ns": moment.at.0 })
             })
             .collect();
@@ -229,6 +272,7 @@ impl Run {
             "partitions": self.partitions(),
             "faults": faults,
             "planned": planned,
+            "aimed": Vec::from_iter(self.aimed.keys().map(|id| self.aimed_state(*id))),
             "violations": self.violations_so_far(),
             "outside": self.traffic.record(),
         })

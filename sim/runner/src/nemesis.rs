@@ -12,23 +12,72 @@ use crate::run::{Run, RunError};
 /// Half of `initial.broker.registration.timeout.ms`, after which a broker that cannot register exits.
 const STARTUP_MAX: Span = Span::from_secs(30);
 
-impl<E: Engine<Member>> Run<E> {
-    /// Runs until the scenario's nemesis, if any, has drawn its last fault.
-    pub(crate) fn run_nemesis(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
-        let Some(config) = self.scenario.nemesis_config() else { return Ok(()) };
-        let mut nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
-        let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
-        let mut branches: VecDeque<_> =
-            branches.map(|branch| (Time::ZERO + branch.at, branch.seed)).collect();
+/// The downtime of a straggler, which ends with the load.
+const STRAGGLER_DOWN: Span = Span::from_millis(1);
 
-        while let Some(due) = nemesis.poll_timeout() {
-            let due = branches.front().map_or(due, |(at, _)| due.min(*at));
+/// A nemesis at work.
+pub(crate) struct Drawing {
+    nemesis: Nemesis,
+    /// The times from which it draws anew, with their seeds.
+    branches: VecDeque<(Time, u32)>,
+}
+
+impl Drawing {
+    /// The time of its next decision, or `None` once it has drawn its last fault.
+    fn due(&self) -> Option<Time> {
+        let due = self.nemesis.poll_timeout()?;
+        Some(self.branches.front().map_or(due, |(at, _)| due.min(*at)))
+    }
+}
+
+impl<E: Engine<Member>> Run<E> {
+    pub(crate) fn start_nemesis(&mut self) {
+        let Some(config) = self.scenario.nemesis_config() else { return };
+        let nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
+        let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
+        let branches = branches.map(|branch| (Time::ZERO + branch.at, branch.seed)).collect();
+        self.drawing = Some(Box::new(Drawing { nemesis, branches }));
+    }
+
+    /// The time at which the nemesis next acts, unless a cue comes first.
+    pub(crate) fn next_draw(&self) -> Option<Time> {
+        Some(self.drawing.as_ref()?.due().unwrap_or(self.stragglers_due()))
+    }
+
+    /// Runs until the nemesis, if any, has done its work, but not beyond `until`. The faults that it draws do not
+    /// depend on how a run is cut into such calls.
+    pub(crate) fn run_nemesis(
+        &mut self,
+        until: Time,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<(), RunError> {
+        let Some(mut drawing) = self.drawing.take() else { return Ok(()) };
+        self.draw(&mut drawing, until, progress)?;
+
+        if drawing.due().is_none() && self.stragglers_due() <= until {
+            return self.restart_stragglers(progress);
+        }
+        self.drawing = Some(drawing);
+        Ok(())
+    }
+
+    fn draw(
+        &mut self,
+        drawing: &mut Drawing,
+        until: Time,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<(), RunError> {
+        while let Some(due) = drawing.due() {
+            let Drawing { nemesis, branches } = drawing;
+            let next = self.moments.front().map_or(due, |moment| moment.at.min(due));
             self.watch.cues = nemesis.cues().to_vec();
-            self.advance(self.moments.front().map_or(due, |moment| moment.at.min(due)), progress)?;
+            self.advance(next.min(until), progress)?;
             self.watch.cues.clear();
 
             if let Some(host) = self.watch.cued.take() {
                 self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
+            } else if next > until {
+                break;
             } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
                 self.pass(moment, progress)?;
             } else if let Some((at, seed)) = branches.pop_front_if(|(at, _)| *at <= due) {
@@ -37,21 +86,25 @@ impl<E: Engine<Member>> Run<E> {
                 self.add_attack(nemesis.handle_timeout(due));
             }
         }
-        self.restart_stragglers(progress)
+        Ok(())
+    }
+
+    fn stragglers_due(&self) -> Time {
+        Time(self.scenario.duration.0.saturating_sub(STRAGGLER_DOWN.0))
     }
 
     /// Restarts the brokers that faults have long kept from joining, as a supervisor would once they give up.
     fn restart_stragglers(&mut self, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
-        let lasts = Span::from_millis(1);
-        let at = Time(self.scenario.duration.0.saturating_sub(lasts.0));
+        let at = self.stragglers_due();
         while let Some(moment) = self.moments.pop_front_if(|moment| moment.at < at) {
             self.pass(moment, progress)?;
         }
         self.advance(at, progress)?;
+
         let stragglers =
             self.watch.first().starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
         let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
-        self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(lasts))).collect());
+        self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(STRAGGLER_DOWN))).collect());
         Ok(())
     }
 

@@ -81,7 +81,13 @@ impl Run {
     /// The time of the next event or fault, assuming no external input.
     pub fn next_event(&self) -> Option<Time> {
         let fault = self.moments.front().map(|moment| moment.at);
-        self.world.next_event().into_iter().chain(fault).min()
+        self.world
+            .next_event()
+            .into_iter()
+            .chain(fault)
+            .chain(self.next_aimed_heal())
+            .chain(self.next_draw())
+            .min()
     }
 
     /// Runs events and faults up to and including `until`. The first call starts the hosts.
@@ -90,6 +96,12 @@ impl Run {
     /// [`RunError`] if the run cannot continue.
     pub fn run_until(&mut self, until: Time) -> Result<(), RunError> {
         self.begin();
+        self.run_nemesis(until, &mut |_| ())?;
+        if self.world.is_interrupted() && self.now() == until {
+            // Outside input must not get between the events of one instant.
+            self.advance_once(until, &mut |_| ())?;
+        }
+
         while let Some(moment) = self.moments.front().copied().filter(|moment| moment.at <= until) {
             self.moments.pop_front();
             self.pass(moment, &mut |_| ())?;
@@ -123,6 +135,7 @@ impl Run {
         self.world.outside_request(host, conn, request)?;
         // Count the request only after the world has accepted it.
         self.traffic.request(conn, requested);
+        self.serve_firings();
         Ok(())
     }
 

@@ -64,7 +64,7 @@ impl<E: Engine<Member>> Run<E> {
     fn figures_of(&mut self, cluster: ClusterId) -> RunRecord {
         let now = self.world.now();
         let counters = self.world.counters();
-        let plan: FaultPlan = self.injected.clone().into();
+        let plan: FaultPlan = self.plan_so_far().into();
         let spans = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
         let checkpoints = self.world.checkpoints().iter();
 

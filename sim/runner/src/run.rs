@@ -1,11 +1,12 @@
 //! Runs a scenario: setup, load, faults, drain, audit and verdict.
 
+mod aimed;
 mod audit;
 mod faults;
 mod recovery;
 mod setup;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use bytes::Bytes;
 use trial_explain::{Detail, Recorder};
@@ -23,6 +24,7 @@ use trial_world::{ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
 use crate::member::Member;
+use crate::nemesis::Drawing;
 use crate::observe::RunObserver;
 
 pub use recovery::unfinished_at;
@@ -123,7 +125,7 @@ pub enum RunError {
         /// The scenario's name.
         scenario: String,
     },
-    /// A served scenario has a nemesis.
+    /// A served scenario has a nemesis, but no application.
     #[error(
         "[nemesis] only works with `trial run`; serve the scenario.toml from such a run's report instead"
     )]
@@ -163,8 +165,14 @@ pub struct Run<E = World<Member>> {
     pub plan: FaultPlan,
     /// The cluster in which each of the scenarios' entries looks for its roles. Later ones use the first.
     pub(crate) entry_clusters: Vec<ClusterId>,
-    /// The number of plan entries from the scenario. Later entries were injected by hand.
+    /// The number of plan entries from the scenario. Later entries were drawn, or injected by hand.
     pub(crate) planned: usize,
+    /// The plan entries that were injected by hand.
+    pub(crate) manual: BTreeSet<usize>,
+    /// The plan entries whose triggers have been armed.
+    pub(crate) aimed: BTreeMap<usize, aimed::Aimed>,
+    /// The nemesis, until it has done its work.
+    pub(crate) drawing: Option<Box<Drawing>>,
     /// The faults injected so far.
     pub injected: FaultPlan<Hosts>,
     /// The time that each of them lasted.
@@ -220,6 +228,7 @@ impl Run {
         let mut run = Run::with_others_on(first, others, options, World::new)?;
         if has_outside {
             run.add_outside_hosts();
+            run.tap_clients();
         }
         Ok(run)
     }
@@ -248,7 +257,7 @@ impl<E: Engine<Member>> Run<E> {
     /// The earliest simulated time at which the run can end.
     pub fn planned(&self) -> Time {
         let load_ends = self.watch.clusters.iter().map(|cluster| Time::ZERO + cluster.scenario.duration);
-        load_ends.fold(self.plan.last_heal(), Time::max)
+        load_ends.fold(self.last_heal(), Time::max)
     }
 
     /// Runs to completion, periodically calling `progress` with the simulated time. The caller fills in the
@@ -269,7 +278,7 @@ impl<E: Engine<Member>> Run<E> {
     fn run_and_check(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Option<Box<Monitor>>, RunError> {
         self.check_memory()?;
         self.begin();
-        self.run_nemesis(progress)?;
+        self.run_nemesis(Time::MAX, progress)?;
         while let Some(moment) = self.moments.pop_front() {
             self.pass(moment, progress)?;
         }
@@ -334,30 +343,47 @@ impl<E: Engine<Member>> Run<E> {
             for host in 0..self.world.host_count() as u32 {
                 self.world.start(HostId(host), &mut self.watch);
             }
+            self.start_nemesis();
         }
     }
 
     /// Runs the engine up to `until`.
     pub fn advance(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
-        while self.world.now() < until {
+        while self.world.now() < until && self.watch.cued.is_none() {
             let next = (self.world.now() + PROGRESS_STEP).min(until).min(self.next_scrape());
-            let end = self.world.run_until(next, &mut self.watch);
-            match end.map_err(|error| RunError::World { seed: self.seed, error })? {
-                RunEnd::Reached => {
-                    self.sample();
-                    progress(next);
-                }
-                RunEnd::Stopped if self.watch.cued.is_some() => break,
-                RunEnd::Stopped => {
-                    if let Some(error) = self.watch.disk_error.take() {
-                        return Err(RunError::Disk { seed: self.seed, error });
-                    }
-                    return self.check_memory().map(|()| unreachable!("nothing else stops the observer"));
-                }
-            }
-            self.scrape_if_due();
+            self.advance_once(next, progress)?;
         }
         Ok(())
+    }
+
+    /// Runs the engine through the instant `until`, or an earlier one at which an aimed fault heals. A cue ends
+    /// it at once.
+    pub(crate) fn advance_once(
+        &mut self,
+        until: Time,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<(), RunError> {
+        loop {
+            let next = self.next_aimed_heal().map_or(until, |heal| heal.min(until));
+            let end = self.world.run_until(next, &mut self.watch);
+            if end.map_err(|error| RunError::World { seed: self.seed, error })? == RunEnd::Reached {
+                self.sample();
+                progress(next);
+                self.scrape_if_due();
+                return self.heal_aimed();
+            }
+
+            if let Some(error) = self.watch.disk_error.take() {
+                return Err(RunError::Disk { seed: self.seed, error });
+            }
+            self.serve_firings();
+            if self.watch.cued.is_some() {
+                return Ok(());
+            }
+            if self.watch.stops_at_budget {
+                self.check_memory()?;
+            }
+        }
     }
 
     /// Marks the run as stopped if the memory budget is spent.

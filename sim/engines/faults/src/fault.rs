@@ -9,6 +9,7 @@ use trial_disk::{DiskFault, DiskPart};
 use trial_node::{Span, TopicPartition};
 use trial_text::quantity::{format_bandwidth, format_signed_span};
 
+use crate::aim::RequestFault;
 use crate::disk;
 use crate::target::{Hosts, ResolveError, Roles, Target};
 
@@ -71,6 +72,13 @@ pub enum Fault<T = Target> {
         part: DiskPart,
         /// The kind of damage.
         what: DiskFault,
+    },
+    /// A request or its response goes wrong. It needs a [`Trigger`](crate::Trigger).
+    Request {
+        /// The client's host. In a plan it is always the sender.
+        on: T,
+        /// The mishap.
+        what: RequestFault,
     },
     /// A user's shell commands for a real cluster. The runner executes them, not an engine.
     Exec(Commands),
@@ -201,6 +209,7 @@ impl<T> Fault<T> {
             Fault::Disk { on, part, what } => {
                 Fault::Disk { on: f(on)?, part: part.clone(), what: what.clone() }
             }
+            Fault::Request { on, what } => Fault::Request { on: f(on)?, what: *what },
             Fault::Exec(commands) => Fault::Exec(commands.clone()),
         })
     }
@@ -295,6 +304,7 @@ impl<T: fmt::Display> fmt::Display for Fault<T> {
                 write!(f, "move the leadership of {tp} to its preferred replica")
             }
             Fault::Disk { on, part, what } => f.write_str(&disk::describe(what, part, on)),
+            Fault::Request { on, what } => f.write_str(&what.describe(on)),
             Fault::Exec(commands) => commands.fmt(f),
         }
     }

@@ -4,10 +4,12 @@
 //!   leader of orders-0". On injection the target is resolved to [`Hosts`].
 //! - [`FaultPlan`] is a schedule of faults, written as a scenario's `[[fault]]` tables. Injected faults are
 //!   saved in the same format, so a replay hits the same hosts even if roles have moved.
+//! - A [`Trigger`] aims a fault at a client's request instead of a time.
 //! - [`Nemesis`] draws random faults from a seed.
 //!
 //! This crate injects nothing itself; an engine applies each [`ResolvedFault`].
 
+mod aim;
 mod disk;
 mod fault;
 mod nemesis;
@@ -15,6 +17,7 @@ mod plan;
 mod syntax;
 mod target;
 
+pub use aim::{AIMED_APIS, Point, RequestFault, Trigger, error_name, possible_errors};
 pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
 pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig};
 pub use plan::{FaultAction, FaultEntry, FaultPlan, FaultPlanError, Moment, Repeats};

@@ -1,8 +1,11 @@
 //! A fault plan: faults with their times, in the form of a scenario's `[[fault]]` tables.
 
+use std::fmt;
+
 use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
 
+use crate::aim::Trigger;
 use crate::fault::Fault;
 use crate::syntax::{EntryForm, FaultKind};
 use crate::target::{Hosts, Target};
@@ -19,11 +22,13 @@ use crate::target::{Hosts, Target};
 #[serde(
     try_from = "EntryForm<T>",
     into = "EntryForm<T>",
-    bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize")
+    bound(deserialize = "T: Default + Deserialize<'de>", serialize = "T: Clone + Serialize")
 )]
 pub struct FaultEntry<T = Target> {
-    /// The time of the first injection, from the start of the run.
+    /// The time of the first injection, from the start of the run. With a trigger, the time at which that is armed.
     pub at: Span,
+    /// The request at which the fault strikes. `lasts` then counts from the firing.
+    pub when: Option<Trigger>,
     /// The fault to inject.
     pub fault: Fault<T>,
     /// The time until it heals. `None` means never, except that a restart continues as soon as the process
@@ -44,7 +49,10 @@ pub struct Repeats {
 
 /// A list of faults: a scenario's `[[fault]]` tables, or a file that holds nothing else.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
+#[serde(
+    deny_unknown_fields,
+    bound(deserialize = "T: Default + Deserialize<'de>", serialize = "T: Clone + Serialize")
+)]
 pub struct FaultPlan<T = Target> {
     /// The faults, in the order in which they are written.
     #[serde(rename = "fault", default = "Vec::new", skip_serializing_if = "Vec::is_empty")]
@@ -69,7 +77,7 @@ pub struct Moment {
 pub enum FaultAction {
     /// Heal what was injected.
     Heal,
-    /// Resolve the targets and inject it.
+    /// Resolve the targets and inject it, or arm its trigger.
     Inject,
 }
 
@@ -87,6 +95,9 @@ pub enum FaultPlanError {
         /// The second fault's key.
         second: &'static str,
     },
+    /// The table has neither a time nor a trigger.
+    #[error("missing field `at`; give a time, or aim at a request with when = {{ before = \"Produce\" }}")]
+    NoMoment,
     /// `every` without `times`, or the other way round.
     #[error("every and times belong together: give both or neither")]
     HalfRepeats,
@@ -109,17 +120,27 @@ impl<T> Default for FaultPlan<T> {
 impl<T> FaultEntry<T> {
     /// A fault that happens once.
     pub fn once(at: Span, fault: Fault<T>, lasts: Option<Span>) -> FaultEntry<T> {
-        FaultEntry { at, fault, lasts, repeats: None }
+        FaultEntry { at, when: None, fault, lasts, repeats: None }
+    }
+}
+
+/// The fault, and its trigger if it has one.
+impl<T: fmt::Display> fmt::Display for FaultEntry<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.fault.fmt(f)?;
+        self.when.iter().try_for_each(|when| write!(f, ", {when}"))
     }
 }
 
 impl<T> FaultPlan<T> {
-    /// Lists all injections and healings by time. Ties go to healings, then follow plan order.
+    /// Lists all injections and healings by time. Ties go to healings, then follow plan order. An aimed fault
+    /// is only armed: nobody knows yet when it heals.
     pub fn schedule(&self) -> Vec<Moment> {
         let mut moments = Vec::new();
         for (entry, fault) in self.entries.iter().enumerate() {
             let repeats = fault.repeats.unwrap_or(Repeats { every: Span::ZERO, times: 1 });
             let lasts = match fault.fault {
+                _ if fault.when.is_some() => None,
                 Fault::Restart(_) => Some(fault.lasts.unwrap_or(Span::ZERO)),
                 _ if fault.fault.is_instant() => None,
                 _ => fault.lasts,
@@ -157,7 +178,7 @@ impl<T: Clone + Serialize> FaultPlan<T> {
         for entry in &self.entries {
             let table = toml::Table::try_from(entry).expect("a fault is made of tables, text and numbers");
             let kind = entry.fault.kind().name();
-            let lines = ["at", kind, "heal", "for", "every", "times"].into_iter();
+            let lines = ["at", "when", kind, "heal", "for", "every", "times"].into_iter();
             let lines = lines.filter_map(|key| Some(format!("{key} = {}\n", table.get(key)?)));
             let blank = if text.is_empty() { "" } else { "\n" };
             text.push_str(&format!("{blank}[[fault]]\n{}", lines.collect::<String>()));
@@ -174,7 +195,7 @@ impl From<FaultPlan<Hosts>> for FaultPlan<Target> {
         };
         let entries = plan.entries.into_iter().map(|entry| {
             let Ok(fault) = entry.fault.map(target);
-            FaultEntry { at: entry.at, fault, lasts: entry.lasts, repeats: entry.repeats }
+            FaultEntry { at: entry.at, when: entry.when, fault, lasts: entry.lasts, repeats: entry.repeats }
         });
         FaultPlan { entries: entries.collect() }
     }
@@ -184,7 +205,7 @@ pub(crate) fn value(key: &'static str, what: impl Into<String>) -> FaultPlanErro
     FaultPlanError::Value { key, what: what.into() }
 }
 
-impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
+impl<T: Default> TryFrom<EntryForm<T>> for FaultEntry<T> {
     type Error = FaultPlanError;
 
     fn try_from(mut form: EntryForm<T>) -> Result<Self, FaultPlanError> {
@@ -195,6 +216,24 @@ impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
                 first: fault.kind().name(),
                 second: other.kind().name(),
             });
+        }
+
+        match &form.when {
+            Some(_) if form.every.is_some() || form.times.is_some() => {
+                return Err(value(
+                    "when",
+                    "fires once; remove every and times, and write a fault for each nth",
+                ));
+            }
+            Some(when) => when.admit(&fault)?,
+            None if fault.kind().needs_trigger() => {
+                return Err(value(
+                    fault.kind().name(),
+                    "needs a request to hit, as in when = { after = \"Produce\" }",
+                ));
+            }
+            None if form.at.is_none() => return Err(FaultPlanError::NoMoment),
+            None => {}
         }
 
         let repeats = match (form.every, form.times) {
@@ -225,7 +264,13 @@ impl<T> TryFrom<EntryForm<T>> for FaultEntry<T> {
         if fault.is_instant() && form.lasts.is_some() {
             return Err(value("for", "this fault has no duration; remove `for`"));
         }
-        Ok(FaultEntry { at: form.at, fault, lasts: form.lasts, repeats })
+        Ok(FaultEntry {
+            at: form.at.unwrap_or(Span::ZERO),
+            when: form.when,
+            fault,
+            lasts: form.lasts,
+            repeats,
+        })
     }
 }
 
@@ -233,6 +278,15 @@ impl<T> From<FaultEntry<T>> for EntryForm<T> {
     fn from(entry: FaultEntry<T>) -> Self {
         let heal = if let Fault::Exec(commands) = &entry.fault { commands.heal.clone() } else { None };
         let (every, times) = entry.repeats.map(|repeats| (repeats.every, repeats.times)).unzip();
-        EntryForm { heal, lasts: entry.lasts, every, times, ..EntryForm::new(entry.at, entry.fault) }
+        let at = (entry.when.is_none() || entry.at > Span::ZERO).then_some(entry.at);
+        EntryForm {
+            at,
+            when: entry.when,
+            heal,
+            lasts: entry.lasts,
+            every,
+            times,
+            ..EntryForm::new(entry.fault)
+        }
     }
 }

@@ -5,6 +5,7 @@ use trial_disk::DiskFault;
 use trial_node::Span;
 use trial_text::quantity;
 
+use crate::aim::{RequestFault, Trigger, error_name, parse_error};
 use crate::disk::DiskForm;
 use crate::fault::{Commands, Fault, Leadership, Links};
 use crate::plan::{FaultPlanError, value};
@@ -62,8 +63,8 @@ macro_rules! faults {
         #[serde(deny_unknown_fields)]
         #[serde(bound(deserialize = "T: Deserialize<'de>", serialize = "T: Clone + Serialize"))]
         pub(crate) struct EntryForm<T> {
-            #[serde(with = "quantity::span")]
-            pub at: Span,
+            #[serde(default, with = "quantity::span::option", skip_serializing_if = "Option::is_none")]
+            pub at: Option<Span>,
             $( #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$form>, )*
             #[serde(skip_serializing_if = "Option::is_none")]
             pub heal: Option<String>,
@@ -74,17 +75,19 @@ macro_rules! faults {
             pub every: Option<Span>,
             #[serde(skip_serializing_if = "Option::is_none")]
             pub times: Option<u32>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub when: Option<Trigger>,
         }
 
         impl<T> EntryForm<T> {
-            pub(crate) fn new(at: Span, fault: Fault<T>) -> Self {
-                let mut form = Self { at, $($key: None,)* heal: None, lasts: None, every: None, times: None };
+            pub(crate) fn new(fault: Fault<T>) -> Self {
+                let mut form = Self { at: None, when: None, $($key: None,)* heal: None, lasts: None, every: None, times: None };
                 match fault { $($fault => form.$key = Some($write),)* }
                 form
             }
 
             /// Validates and removes every fault that the table names.
-            pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, FaultPlanError> {
+            pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, FaultPlanError> where T: Default {
                 let mut faults = Vec::new();
                 $( if let Some($parsed) = self.$key.take() { faults.push($read); } )*
                 Ok(faults)
@@ -236,6 +239,42 @@ faults! {
         read: form => form.checked(FaultKind::FileLost)?,
         write: Fault::Disk { on, part, what: what @ DiskFault::FileLost { .. } } => DiskForm::of(on, part, what),
     }
+    /// The request never reaches a broker, and its connection goes silent. Needs `when.before`.
+    DropRequest {
+        drop_request: bool,
+        example: "true",
+        read: is_on => switched("drop_request", is_on, RequestFault::DropRequest)?,
+        write: Fault::Request { what: RequestFault::DropRequest, .. } => true,
+    }
+    /// The response never reaches the client, and its connection goes silent. Needs `when.after`.
+    DropResponse {
+        drop_response: bool,
+        example: "true",
+        read: is_on => switched("drop_response", is_on, RequestFault::DropResponse)?,
+        write: Fault::Request { what: RequestFault::DropResponse, .. } => true,
+    }
+    /// The response is late, and holds up those behind it. Needs `when.after`.
+    DelayResponse {
+        delay_response: DelayForm,
+        example: r#""2s""#,
+        read: DelayForm(delay) => of_sender(RequestFault::DelayResponse(delay)),
+        write: Fault::Request { what: RequestFault::DelayResponse(delay), .. } => DelayForm(delay),
+    }
+    /// The connection is reset, and the message is lost with it. Needs `when`.
+    CloseConnection {
+        close_connection: bool,
+        example: "true",
+        read: is_on => switched("close_connection", is_on, RequestFault::CloseConnection)?,
+        write: Fault::Request { what: RequestFault::CloseConnection, .. } => true,
+    }
+    /// The client gets an error that a broker could give there. Needs `when`.
+    AnswerError {
+        answer_error: String,
+        example: r#""NOT_ENOUGH_REPLICAS""#,
+        read: name =>
+            of_sender(RequestFault::AnswerError(parse_error(&name).map_err(|why| value("answer_error", why))?)),
+        write: Fault::Request { what: RequestFault::AnswerError(error), .. } => error_name(error),
+    }
     /// A shell command runs; `heal` names the command that undoes it. Only on a real cluster.
     Exec {
         exec: String,
@@ -249,6 +288,12 @@ faults! {
 }
 
 impl FaultKind {
+    /// Returns true if the fault hits a single message, and so needs a trigger.
+    pub fn needs_trigger(self) -> bool {
+        use FaultKind::{AnswerError, CloseConnection, DelayResponse, DropRequest, DropResponse};
+        matches!(self, DropRequest | DropResponse | DelayResponse | CloseConnection | AnswerError)
+    }
+
     /// Returns true if the fault can destroy synced data or take a log directory offline.
     pub fn harms_disks(self) -> bool {
         use FaultKind::{BitRot, DiskError, DiskFull, FileLost, LostFsync, MisdirectedWrite, TornWrite};
@@ -291,6 +336,10 @@ pub(crate) struct ClockSkewForm<T> {
     ppm: i32,
 }
 
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(crate) struct DelayForm(#[serde(with = "quantity::span")] Span);
+
 /// Either `{ quorum = <target> }` or `{ partition = "orders-0" }`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum LeadershipForm<T> {
@@ -320,6 +369,18 @@ impl<T> From<Leadership<T>> for LeadershipForm<T> {
     }
 }
 
+fn of_sender<T: Default>(what: RequestFault) -> Fault<T> {
+    Fault::Request { on: T::default(), what }
+}
+
+fn switched<T: Default>(
+    key: &'static str,
+    is_on: bool,
+    what: RequestFault,
+) -> Result<Fault<T>, FaultPlanError> {
+    if is_on { Ok(of_sender(what)) } else { Err(value(key, "write true, or remove this fault")) }
+}
+
 fn checked_links<T>(key: &'static str, on: Links<T>) -> Result<Links<T>, FaultPlanError> {
     match &on {
         Links::Between(groups) if groups.len() < 2 => {
@@ -341,8 +402,14 @@ mod tests {
     #[test]
     fn every_example_parses_and_round_trips() {
         for kind in FaultKind::ALL {
-            let example = kind.example().replace('T', "\"broker-1\"");
-            let text = format!("[[fault]]\nat = \"1s\"\n{} = {example}", kind.name());
+            let (example, timing) = match kind {
+                FaultKind::DropResponse | FaultKind::DelayResponse => {
+                    (kind.example().to_owned(), "when.after = \"Produce\"")
+                }
+                _ if kind.needs_trigger() => (kind.example().to_owned(), "when.before = \"Produce\""),
+                _ => (kind.example().replace('T', "\"broker-1\""), "at = \"1s\""),
+            };
+            let text = format!("[[fault]]\n{timing}\n{} = {example}", kind.name());
             let plan: FaultPlan = toml::from_str(&text).unwrap();
             assert_eq!(plan.entries[0].fault.kind(), kind);
             assert_eq!(toml::from_str(&plan.to_toml()), Ok(plan));

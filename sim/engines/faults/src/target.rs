@@ -13,10 +13,11 @@ use trial_wire::StrBytes;
 /// In TOML this is one of:
 /// - a host name, such as `"broker-1"` or `"produce-0"`;
 /// - `"controller"`, `"all_controllers"`, `"all_brokers"` or `"all_clients"`;
+/// - `"sender"`, in a fault that has a trigger;
 /// - a table with one key: `leader_of`, `followers_of`, `broker`, `rack`, `group_coordinator_of`,
 ///   `transaction_coordinator_of` or `instance_of`;
 /// - a list of the above.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
     /// A broker or client, by host name.
     Host(String),
@@ -42,6 +43,9 @@ pub enum Target {
     AllControllers,
     /// The brokers and controllers in a rack or zone.
     Rack(String),
+    /// The client whose request fired the trigger. Faults that name no target have this one.
+    #[default]
+    Sender,
     /// The union of several targets.
     Many(Vec<Target>),
 }
@@ -161,12 +165,23 @@ impl Target {
             Target::AllClients => names.extend(roles.clients()),
             Target::AllControllers => names.extend(roles.controllers()),
             Target::Rack(rack) => names.extend(roles.rack(rack)),
+            Target::Sender => {}
             Target::Many(targets) => targets.iter().try_for_each(|target| target.collect(roles, names))?,
         }
         if names.len() == before {
             return Err(ResolveError::Vacant { role: self.to_string() });
         }
         Ok(())
+    }
+
+    /// Replaces the role of the sender with a host.
+    #[must_use]
+    pub fn with_sender(&self, host: &str) -> Target {
+        match self {
+            Target::Sender => Target::Host(host.to_owned()),
+            Target::Many(targets) => Target::Many(targets.iter().map(|it| it.with_sender(host)).collect()),
+            other => other.clone(),
+        }
     }
 
     /// Calls `each` with the target or, for a list, with every target in it.
@@ -196,6 +211,7 @@ impl fmt::Display for Target {
             Target::AllBrokers => f.write_str("all brokers"),
             Target::AllClients => f.write_str("all clients"),
             Target::AllControllers => f.write_str("all controllers"),
+            Target::Sender => f.write_str("the sender"),
             Target::Rack(rack) => write!(f, "rack {rack}"),
             Target::Many(targets) => {
                 for (i, target) in targets.iter().enumerate() {
@@ -248,6 +264,7 @@ impl<'de> Deserialize<'de> for Target {
             fn visit_str<E: de::Error>(self, text: &str) -> Result<Target, E> {
                 Ok(match dashed(text).as_str() {
                     "controller" => Target::Controller,
+                    "sender" => Target::Sender,
                     "all-brokers" => Target::AllBrokers,
                     "all-clients" => Target::AllClients,
                     "all-controllers" => Target::AllControllers,
@@ -301,6 +318,7 @@ impl Serialize for Target {
         let (key, value) = match self {
             Target::Host(name) => return serializer.serialize_str(name),
             Target::Controller => return serializer.serialize_str("controller"),
+            Target::Sender => return serializer.serialize_str("sender"),
             Target::AllBrokers => return serializer.serialize_str("all_brokers"),
             Target::AllClients => return serializer.serialize_str("all_clients"),
             Target::AllControllers => return serializer.serialize_str("all_controllers"),

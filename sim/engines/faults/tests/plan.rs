@@ -156,7 +156,13 @@ fn roles_become_names_and_the_resolved_plan_replays() {
     let plan = plan(include_str!("golden/every_fault.toml"));
     let entries = plan.entries.iter().map(|entry| {
         let fault = entry.fault.resolve(&Cluster).unwrap();
-        FaultEntry { at: entry.at, fault, lasts: entry.lasts, repeats: entry.repeats }
+        FaultEntry {
+            at: entry.at,
+            when: entry.when.clone(),
+            fault,
+            lasts: entry.lasts,
+            repeats: entry.repeats,
+        }
     });
     let resolved: FaultPlan<Hosts> = FaultPlan { entries: entries.collect() };
     let written = resolved.to_toml();

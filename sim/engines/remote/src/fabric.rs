@@ -167,6 +167,7 @@ impl Fabric for Remote {
             | Fault::ClockSkew { .. }
             | Fault::TransferLeadership(_)
             | Fault::Disk { .. }
+            | Fault::Request { .. }
             | Fault::Exec(_) => None,
         }
     }

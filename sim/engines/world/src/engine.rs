@@ -4,6 +4,7 @@ use trial_disk::SimDisk;
 use trial_faults::{Fault, ResolvedFault};
 use trial_node::{Node, Now, Time};
 
+use crate::aim::{Aim, Firing};
 use crate::config::{HostSpec, MachineProfile};
 use crate::error::WorldError;
 use crate::faults::{self, FaultError};
@@ -24,6 +25,8 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// True if the engine models bandwidth, disk, CPU and sub-millisecond latency. Otherwise machine profiles
     /// are ignored and request latencies are not meaningful.
     const MODELS_COSTS: bool;
+    /// True if the engine can aim faults at requests. Otherwise the methods for triggers do nothing.
+    const AIMS: bool = false;
 
     /// Returns the reason if this engine cannot inject the fault, regardless of its targets.
     fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str>;
@@ -56,6 +59,29 @@ pub trait Engine<N: Node>: HostControl<N> {
     fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
         faults::set(self, fault, false, observer)
     }
+
+    /// Lets triggers see a host's requests. Call it before the host sends any.
+    fn tap(&mut self, _host: HostId) {}
+
+    /// Arms a trigger under an id of the caller's choice. When it fires, [`Engine::run_until`] stops.
+    fn arm(&mut self, _id: usize, _aim: Aim) {}
+
+    /// Disarms a trigger, and closes the connections that it has silenced.
+    fn disarm(&mut self, _id: usize) {}
+
+    /// The number of requests that a trigger has hit.
+    fn hits(&self, _id: usize) -> u64 {
+        0
+    }
+
+    /// Takes the oldest firing. Any call that lets a client send or receive can cause one. The caller injects the
+    /// fault, and then calls [`Engine::release`].
+    fn take_firing(&mut self) -> Option<Firing> {
+        None
+    }
+
+    /// Lets the host of a firing go on with its message, as soon as its process can.
+    fn release(&mut self, _host: HostId, _observer: &mut impl Observer<N>) {}
 
     /// A host's monotonic and wall clock readings.
     fn clocks(&self, host: HostId) -> Now;

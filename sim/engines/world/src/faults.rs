@@ -142,6 +142,9 @@ pub(crate) fn set<N: Node>(
         }),
         (Fault::TransferLeadership(Leadership::Quorum(_)), false) => {}
 
+        // The tap that fired it has dealt with the message.
+        (Fault::Request { .. }, _) => {}
+
         (Fault::TransferLeadership(Leadership::Partition(_)) | Fault::Exec(_), _) => {
             unreachable!("`check` refuses these")
         }

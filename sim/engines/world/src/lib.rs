@@ -11,6 +11,7 @@
 //! The same binary, configuration, seed and calls always give the same [`Engine::hash`]. Observers cannot
 //! affect it.
 
+mod aim;
 mod clock;
 mod config;
 mod cpu;
@@ -33,6 +34,7 @@ mod step;
 mod trace;
 mod world;
 
+pub use aim::{Aim, Firing};
 pub use clock::WallClock;
 pub use config::{
     CpuProfile, DiskProfile, HostSpec, Latency, LinkProfile, MachineProfile, Wire, WorldConfig,

@@ -3,8 +3,9 @@
 use std::collections::VecDeque;
 
 use trial_disk::DiskUsage;
-use trial_node::{CloseReason, Effect, Rng, Signal, Span, Time};
+use trial_node::{CloseReason, ConnId, Effect, Rng, Signal, Span, Time};
 
+use crate::aim::Tap;
 use crate::config::{CpuProfile, DiskProfile, MachineProfile};
 use crate::host::HostCore;
 use crate::model::Threads;
@@ -45,6 +46,7 @@ pub(crate) enum Pending {
     Accepted { conn: u32, epoch: u32 },
     Closed { conn: u32, epoch: u32, end: u8, reason: CloseReason },
     Signal(Signal),
+    Tapped(ConnId),
 }
 
 /// The state of a node's thread.
@@ -58,6 +60,8 @@ pub(crate) enum Busy {
     Stalled(Span),
     /// The step finished during a pause. Its effects are applied on resume.
     Paid,
+    /// A trigger has fired. The remaining effects wait until its fault has been injected.
+    Held,
 }
 
 /// All state of a host except its node.
@@ -80,6 +84,8 @@ pub(crate) struct Machine {
     pub(crate) work: Work,
     pub(crate) nic: Nic,
     pub(crate) conns: ConnTable,
+    /// Set if faults can be aimed at this host's requests.
+    pub(crate) tap: Option<Box<Tap>>,
 
     pub(crate) inbox: VecDeque<Pending>,
     /// Time of the scheduled timer event.
@@ -121,6 +127,7 @@ impl Machine {
             work: Work::default(),
             nic,
             conns: ConnTable::default(),
+            tap: None,
             inbox: VecDeque::new(),
             timer_at: None,
             timer_epoch: 0,
@@ -198,6 +205,9 @@ impl Machine {
         self.timer_at = None;
         self.timer_epoch += 1;
         self.timer_fired = false;
+        if let Some(tap) = &mut self.tap {
+            tap.forget_process();
+        }
     }
 
     /// Discards the device's backlog after a power loss.

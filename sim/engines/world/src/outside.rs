@@ -8,10 +8,11 @@
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, HaltReason, Input, Message, Node, Request, Time};
 use trial_wire::message::MessageError;
 
+use crate::aim::Sending;
 use crate::config::MachineProfile;
 use crate::error::Unsendable;
 use crate::lifecycle::HostControl;
-use crate::machine::Machine;
+use crate::machine::{Busy, Machine};
 use crate::net::EndState;
 use crate::observer::Observer;
 use crate::step::{hash_message, hash_notice};
@@ -97,8 +98,18 @@ impl<N: Node> World<N> {
 
         let mut send = Effect::Send { conn, message };
         self.record(host, &send);
-        let place = self.sim.net.messages.insert(&mut send);
-        self.sim.send(pipe, place, size);
+        if self.outside_mut(host).busy != Busy::No {
+            self.defer(host, send, size);
+        } else if self.outside_mut(host).tap.is_none() {
+            let place = self.sim.net.messages.insert(&mut send);
+            self.sim.send(pipe, place, size);
+        } else {
+            match self.sim.send_tapped(host.0, pipe, &mut send, size) {
+                Sending::Done => {}
+                Sending::HeldBefore => self.sim.hold(host.0, vec![send], &[size]),
+                Sending::HeldAfter => self.sim.hold(host.0, Vec::new(), &[]),
+            }
+        }
         Ok(())
     }
 
@@ -106,7 +117,10 @@ impl<N: Node> World<N> {
     pub fn outside_close(&mut self, host: HostId, conn: ConnId) {
         if self.outside_mut(host).conns.get(conn).is_some() {
             self.note(host, &Effect::Close { conn });
-            self.sim.close(host.0, conn);
+            match self.outside_mut(host).busy {
+                Busy::No => self.sim.close(host.0, conn),
+                _ => self.defer(host, Effect::Close { conn }, 0),
+            }
         }
     }
 
@@ -152,6 +166,14 @@ impl<N: Node> World<N> {
                 self.arrive(host, Input::Closed { conn: id, reason });
             }
         }
+    }
+
+    /// Queues an effect behind the message at which an aimed pause froze the host. The real process may have
+    /// run on for a moment.
+    fn defer(&mut self, host: HostId, effect: Effect, size: u32) {
+        let machine = self.outside_mut(host);
+        machine.deferred.push(effect);
+        machine.deferred_sizes.push(size);
     }
 
     fn outside_mut(&mut self, host: HostId) -> &mut Machine {

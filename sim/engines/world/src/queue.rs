@@ -3,7 +3,7 @@
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-use trial_node::Time;
+use trial_node::{ConnId, Time};
 
 /// A scheduled event. Messages are stored elsewhere to keep this small and `Copy`. Events are never removed
 /// early; one with an outdated `epoch` is ignored when it fires.
@@ -15,6 +15,8 @@ pub(crate) enum Event {
     StepDone { host: u32, epoch: u32 },
     /// A job on a broker's threads has had its CPU or disk time.
     Job { host: u32, job: u32, epoch: u32 },
+    /// A tap may have an input for its host.
+    Tapped { host: u32, conn: ConnId },
     /// A host starts.
     Start { host: u32 },
     /// A host's kernel writes back dirty pages.

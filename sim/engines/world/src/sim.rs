@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::{Span, Time};
 
+use crate::aim::Triggers;
 use crate::config::WorldConfig;
 use crate::machine::{Machine, Pending};
 use crate::net::Network;
@@ -27,6 +28,7 @@ pub(crate) struct Sim {
     pub(crate) window_bytes: u32,
     /// Number of messages sent, used to assign serial numbers.
     pub(crate) sent: u64,
+    pub(crate) triggers: Triggers,
 }
 
 impl Sim {
@@ -42,6 +44,7 @@ impl Sim {
             loopback: config.loopback,
             window_bytes: config.window_bytes,
             sent: 0,
+            triggers: Triggers::default(),
         }
     }
 

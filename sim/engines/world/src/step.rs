@@ -13,6 +13,7 @@ use trial_wire::message::{
     request_overhead, response_api, response_overhead,
 };
 
+use crate::aim::Sending;
 use crate::config::Wire;
 use crate::error::{Unsendable, WorldError};
 use crate::lifecycle::HostControl;
@@ -53,11 +54,21 @@ impl<N: Node> World<N> {
             match pending {
                 Pending::Message { place, serial, bytes, pipe, epoch, arrived } => {
                     match self.sim.address(place, serial, bytes, pipe, epoch) {
-                        Some(summary) => {
-                            let input = self.sim.net.messages.remove(place);
-                            self.handle(host, input, summary, bytes, arrived, observer);
-                        }
+                        Some(summary) => match self.sim.net.messages.remove(place) {
+                            Input::Response { conn, response } if self.sim.machines[h].tap.is_some() => {
+                                let passed = self.sim.receive_tapped(host, conn, response, bytes);
+                                if let Some((input, summary, bytes)) = passed {
+                                    self.handle(host, input, summary, bytes, arrived, observer);
+                                }
+                            }
+                            input => self.handle(host, input, summary, bytes, arrived, observer),
+                        },
                         None => drop(self.sim.net.messages.remove(place)),
+                    }
+                }
+                Pending::Tapped(conn) => {
+                    if let Some((input, summary, bytes)) = self.sim.poll_tapped(host, conn) {
+                        self.handle(host, input, summary, bytes, self.sim.now, observer);
                     }
                 }
                 notice => {
@@ -73,7 +84,7 @@ impl<N: Node> World<N> {
     fn take_notice(&mut self, host: u32, pending: Pending) -> Option<(Input, StepInput)> {
         let sim = &mut self.sim;
         let (input, summary, kind, a, b) = match pending {
-            Pending::Message { .. } => unreachable!("messages are not notices"),
+            Pending::Message { .. } | Pending::Tapped(_) => unreachable!("messages are not notices"),
             Pending::Connected { conn, epoch } => {
                 let conn = sim.net.conns.get(conn as usize).filter(|conn| conn.epoch == epoch)?;
                 let id = conn.ends[0].id;
@@ -300,7 +311,8 @@ impl<N: Node> World<N> {
     fn carry_out(&mut self, host: u32, observer: &mut impl Observer<N>) {
         let mut effects = std::mem::take(&mut self.effects);
         let mut halted = None;
-        for (effect, size) in effects.iter_mut().zip(&self.sizes) {
+        let mut held_from = None;
+        for (index, (effect, size)) in effects.iter_mut().zip(&self.sizes).enumerate() {
             match effect {
                 Effect::Send { conn, message } => {
                     // A node may not know yet that a connection is gone.
@@ -314,6 +326,14 @@ impl<N: Node> World<N> {
                         continue;
                     }
 
+                    if self.sim.machines[host as usize].tap.is_some() {
+                        held_from = match self.sim.send_tapped(host, pipe, effect, *size) {
+                            Sending::Done => continue,
+                            Sending::HeldBefore => Some(index),
+                            Sending::HeldAfter => Some(index + 1),
+                        };
+                        break;
+                    }
                     let place = self.sim.net.messages.insert(effect);
                     self.sim.post(host, pipe, place, *size);
                 }
@@ -327,6 +347,9 @@ impl<N: Node> World<N> {
             }
         }
 
+        if let Some(first) = held_from {
+            self.sim.hold(host, effects.split_off(first), &self.sizes[first..]);
+        }
         effects.clear();
         self.effects = effects;
         match halted {

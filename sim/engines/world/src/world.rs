@@ -4,15 +4,17 @@ use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault};
 use trial_node::{Effect, Node, Now, Time};
 
+use crate::aim::{Aim, Firing};
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
 use crate::engine::Engine;
 use crate::error::WorldError;
 use crate::lifecycle::HostControl;
-use crate::machine::{Machine, Work};
+use crate::machine::{Busy, Machine, Pending, Work};
 use crate::model::Usage;
 use crate::net::Link;
 use crate::observer::Observer;
 use crate::outside::Arrival;
+use crate::platform::Platform;
 use crate::queue::Event;
 use crate::sim::Sim;
 use crate::trace::{Checkpoint, EventRecord};
@@ -54,7 +56,7 @@ pub struct Counters {
 pub enum RunEnd {
     /// The requested time was reached.
     Reached,
-    /// The observer asked to stop.
+    /// The observer asked to stop, or a trigger has fired.
     Stopped,
 }
 
@@ -155,6 +157,12 @@ impl<N: Node> World<N> {
                 sim.on_write_back(host, epoch);
                 None
             }
+            Event::Tapped { host, conn } => {
+                let machine = &mut sim.machines[host as usize];
+                machine.conns.get(conn)?;
+                machine.inbox.push_back(Pending::Tapped(conn));
+                Some(host)
+            }
             Event::Start { host } => {
                 self.start(HostId(host), observer);
                 None
@@ -165,6 +173,11 @@ impl<N: Node> World<N> {
     /// The current virtual time.
     pub fn now(&self) -> Time {
         self.sim.now
+    }
+
+    /// Returns true if the observer has stopped the run, and events of this instant may be left.
+    pub fn is_interrupted(&self) -> bool {
+        self.stopped_at.is_some()
     }
 
     /// A host's power and process state.
@@ -190,6 +203,7 @@ impl<N: Node> World<N> {
 impl<N: Node> Engine<N> for World<N> {
     const NAME: &'static str = "world";
     const MODELS_COSTS: bool = true;
+    const AIMS: bool = true;
 
     fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
         matches!(fault, Fault::Exec(_)).then_some(Commands::REFUSED)
@@ -221,7 +235,7 @@ impl<N: Node> Engine<N> for World<N> {
             if let Some(error) = &self.failed {
                 return Err(error.clone());
             }
-            if self.stopped_at.is_some() {
+            if self.stopped_at.is_some() || !self.sim.triggers.firings.is_empty() {
                 return Ok(RunEnd::Stopped);
             }
             let Some((at, event)) = self.sim.queue.pop_until(until) else {
@@ -232,6 +246,37 @@ impl<N: Node> Engine<N> for World<N> {
             if let Some(host) = self.dispatch(event, observer) {
                 self.wake(host, observer);
             }
+        }
+    }
+
+    fn tap(&mut self, host: HostId) {
+        self.sim.machines[host.0 as usize].tap.get_or_insert_default();
+    }
+
+    fn arm(&mut self, id: usize, aim: Aim) {
+        self.sim.triggers.arm(id, aim);
+    }
+
+    fn disarm(&mut self, id: usize) {
+        self.sim.disarm(id);
+    }
+
+    fn hits(&self, id: usize) -> u64 {
+        self.sim.triggers.hits(id)
+    }
+
+    fn take_firing(&mut self) -> Option<Firing> {
+        let firing = self.sim.triggers.firings.pop_front()?;
+        // The observer may have stopped at the same step. That must not keep the fault from waking any host.
+        self.stopped_at.take_if(|host| *host == firing.host.0);
+        Some(firing)
+    }
+
+    fn release(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+        let machine = &mut self.sim.machines[host.0 as usize];
+        if machine.busy == Busy::Held {
+            machine.busy = Busy::Paid;
+            self.proceed(host, observer);
         }
     }
 

@@ -19,13 +19,22 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     pub(crate) fn inject(&mut self, moment: Moment) -> Result<(), RunError> {
-        let entry = &self.plan.entries[moment.entry];
-        let fault = match entry.fault.resolve(&self.cluster(self.cluster_of(moment))) {
+        let entry = self.plan.entries[moment.entry].clone();
+        match entry.when {
+            Some(when) => self.arm(moment.entry, when),
+            None => self.resolve_and_strike(moment, &entry.fault)?,
+        }
+        self.serve_firings();
+        Ok(())
+    }
+
+    pub(super) fn resolve_and_strike(&mut self, moment: Moment, fault: &Fault) -> Result<(), RunError> {
+        let fault = match fault.resolve(&self.cluster(self.cluster_of(moment))) {
             Ok(fault) => fault,
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
-                let what = format!("{} (no target: there is no {role} at this time)", entry.fault);
-                self.spans.push(without_effect(moment, what));
+                let what = format!("{fault} (no target: there is no {role} at this time)");
+                self.spans.push(without_effect(moment.at, what));
                 return Ok(());
             }
             Err(error) => return Err(RunError::Fault { at: moment.at, what: error.to_string() }),
@@ -44,7 +53,7 @@ impl<E: Engine<Member>> Run<E> {
                 Err(FaultError::NothingToStrike(what)) => {
                     let what =
                         format!("{what} (no effect: the file does not exist or has no data on the device)");
-                    self.spans.push(without_effect(moment, what));
+                    self.spans.push(without_effect(moment.at, what));
                     return Ok(());
                 }
                 Err(error) => return Err(RunError::Fault { at: moment.at, what: error.to_string() }),
@@ -52,8 +61,9 @@ impl<E: Engine<Member>> Run<E> {
         }
 
         let written = self.plan.entries[moment.entry].lasts;
+        let is_instant = fault.is_instant() || (fault.kind().needs_trigger() && written.is_none());
         let to = match written {
-            _ if fault.is_instant() => moment.at,
+            _ if is_instant => moment.at,
             Some(lasts) => moment.at + lasts,
             None if matches!(fault, Fault::Restart(_)) => moment.at,
             None => Time::MAX,
@@ -76,8 +86,11 @@ impl<E: Engine<Member>> Run<E> {
                 None => self.scenario.removed_faults.number(moment.entry),
             };
             recorder.injected(moment.at, number, span, &fault);
+            if is_instant && !fault.is_instant() {
+                recorder.healed(moment.at, span);
+            }
         }
-        if !fault.is_instant() {
+        if !is_instant {
             self.active.push(Active { moment, fault, span, injected });
         }
         Ok(())
@@ -124,6 +137,7 @@ impl<E: Engine<Member>> Run<E> {
         if let Some(recorder) = &mut self.watch.first_mut().recorder {
             recorder.healed(now, span);
         }
+        self.disarm(moment.entry);
         let healed = self.world.heal(&fault, &mut self.watch);
         healed.map_err(|error| RunError::Fault { at: now, what: error.to_string() })?;
         self.spans[span].to_ns = now.0;
@@ -132,6 +146,7 @@ impl<E: Engine<Member>> Run<E> {
         if injected.lasts.is_some() || now > moment.at {
             injected.lasts = Some(now.since(moment.at));
         }
+        self.serve_firings();
         Ok(())
     }
 
@@ -142,6 +157,6 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-fn without_effect(moment: Moment, what: String) -> FaultSpan {
-    FaultSpan { had_no_effect: true, from_ns: moment.at.0, to_ns: moment.at.0, hosts: Vec::new(), what }
+pub(super) fn without_effect(at: Time, what: String) -> FaultSpan {
+    FaultSpan { had_no_effect: true, from_ns: at.0, to_ns: at.0, hosts: Vec::new(), what }
 }

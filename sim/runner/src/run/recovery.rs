@@ -43,9 +43,15 @@ impl<E: Engine<Member>> Run<E> {
         let mut samples = Vec::from_iter(self.watch.cluster_ids().map(|id| self.cluster(id).first_sample()));
         self.advance(end, progress)?;
 
+        // An aimed fault that fired late may outlast the load.
+        self.stop_aiming();
+        let end = self.planned();
+        self.advance(end, progress)?;
+
+        let last_heal = self.last_heal();
         let mut deadline = end;
         for cluster in &mut self.watch.clusters {
-            cluster.checkers.healed(self.plan.last_heal());
+            cluster.checkers.healed(last_heal);
             deadline = deadline.max(end + cluster.scenario.settle());
         }
 

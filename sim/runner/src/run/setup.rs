@@ -37,7 +37,7 @@ impl<E: Engine<Member>> Run<E> {
         options: RunOptions,
         make: impl FnOnce(WorldConfig) -> E,
     ) -> Result<Run<E>, RunError> {
-        if first.nemesis.is_some() && options.outside.is_some() {
+        if first.nemesis.is_some() && options.outside.is_some() && first.app().is_none() {
             return Err(RunError::ServedNemesis);
         }
         if others.iter().any(|other| other.nemesis.is_some()) {
@@ -79,7 +79,11 @@ impl<E: Engine<Member>> Run<E> {
         let mut clusters = Vec::from_iter(clusters);
         let seed = options.seed;
         add_optional_judges(&mut clusters[0], &table, options, wall_start_ms);
-        Ok(Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
+        let mut run = Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) };
+        if run.plan.entries.iter().any(|entry| entry.when.is_some()) {
+            run.tap_clients();
+        }
+        Ok(run)
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
@@ -117,6 +121,9 @@ impl<E: Engine<Member>> Run<E> {
             outside: Vec::new(),
             entry_clusters: Vec::new(),
             planned: plan.entries.len(),
+            manual: Default::default(),
+            aimed: Default::default(),
+            drawing: None,
             plan,
             injected: FaultPlan::default(),
             spans: Vec::new(),
@@ -218,6 +225,11 @@ fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan)
         return Some("bandwidth limits are not supported; remove bandwidth from [network]".to_owned());
     }
     plan.entries.iter().find_map(|entry| {
+        if entry.when.is_some() && !E::AIMS {
+            return Some(format!(
+                "{entry}: only the engine world can aim at a request; use it, or replace when with at"
+            ));
+        }
         let why = engine.refuses(&entry.fault)?;
         Some(format!("fault at {}, {}: {why}", entry.at, entry.fault))
     })

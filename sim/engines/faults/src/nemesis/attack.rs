@@ -31,7 +31,8 @@ pub enum Attack {
 impl Attack {
     /// All attacks.
     pub fn all() -> impl Iterator<Item = Attack> {
-        let faults = FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::Exec);
+        let faults =
+            FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::Exec && !kind.needs_trigger());
         faults.map(Attack::Fault).chain([
             Attack::LateRequest,
             Attack::RepeatedRequest,
@@ -160,7 +161,12 @@ impl Attack {
             FaultKind::BitRot => disk(DiskFault::BitRot { file: "log".to_owned(), bits: 1 }, Fault::PowerOff),
             FaultKind::MisdirectedWrite => disk(DiskFault::MisdirectedWrite, Fault::PowerOff),
             FaultKind::FileLost => disk(DiskFault::FileLost { file: "log".to_owned() }, Fault::Kill),
-            FaultKind::Exec => unreachable!("`Attack::all` leaves it out"),
+            FaultKind::DropRequest
+            | FaultKind::DropResponse
+            | FaultKind::DelayResponse
+            | FaultKind::CloseConnection
+            | FaultKind::AnswerError
+            | FaultKind::Exec => unreachable!("`Attack::all` leaves it out"),
         }
     }
 }

@@ -129,6 +129,7 @@ impl Fabric for Tcp {
             | Fault::ClockSkew { .. }
             | Fault::TransferLeadership(_)
             | Fault::Disk { .. }
+            | Fault::Request { .. }
             | Fault::Exec(_) => None,
         }
     }

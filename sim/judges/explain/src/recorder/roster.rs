@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::{Fact, Harm, Host, HostIndex, Injection, list};
 use trial_client::producer::ProducerConfig;
-use trial_faults::{Fault, Hosts, Links, ResolvedFault};
+use trial_faults::{Fault, Hosts, Links, RequestFault, ResolvedFault, error_name};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_text::quantity::{format_bandwidth, format_span};
@@ -147,6 +147,17 @@ fn effect(fault: &ResolvedFault) -> (Harm, String) {
         }
         Fault::Disk { on, .. } => (Harm::Damages, format!("{} struck the disk of {on}", fault.kind().name())),
         Fault::ClockSkew { on, .. } => (Harm::Disturbs, format!("the clock of {on} was set wrong")),
+        Fault::Request { on, what } => match what {
+            RequestFault::DropRequest => (Harm::Stops, format!("a request of {on} was dropped")),
+            RequestFault::DropResponse => (Harm::Stops, format!("a response to {on} was dropped")),
+            RequestFault::DelayResponse(delay) => {
+                (Harm::Slows, format!("a response to {on} was delayed by {}", format_span(*delay)))
+            }
+            RequestFault::CloseConnection => (Harm::Stops, format!("a connection of {on} was closed")),
+            RequestFault::AnswerError(error) => {
+                (Harm::Stops, format!("{on} was answered with {}", error_name(*error)))
+            }
+        },
         Fault::TransferLeadership(_) | Fault::Exec(_) => {
             (Harm::Disturbs, format!("the operator asked to {fault}"))
         }

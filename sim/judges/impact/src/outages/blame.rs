@@ -162,7 +162,7 @@ fn harm(fault: &ResolvedFault) -> Option<Harm> {
         Fault::Disk { .. } => Harm::BreaksDisk,
         Fault::TransferLeadership(Leadership::Quorum(_)) => Harm::MovesQuorum,
         Fault::TransferLeadership(Leadership::Partition(tp)) => Harm::MovesLeader(tp.clone()),
-        Fault::Exec(_) => Harm::Unknown,
+        Fault::Exec(_) | Fault::Request { .. } => Harm::Unknown,
         Fault::ClockSkew { .. } => return None,
     })
 }

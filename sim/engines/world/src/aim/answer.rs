@@ -1,0 +1,265 @@
+//! Builds the responses of `answer_error`, in the shapes of Kafka's `getErrorResponse`.
+
+use bytes::Bytes;
+use trial_wire::message::response_api;
+use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use trial_wire::messages::add_partitions_to_txn_response::{
+    AddPartitionsToTxnPartitionResult, AddPartitionsToTxnTopicResult,
+};
+use trial_wire::messages::fetch_response::{FetchableTopicResponse, PartitionData};
+use trial_wire::messages::find_coordinator_response::Coordinator;
+use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
+use trial_wire::messages::offset_commit_response::{
+    OffsetCommitResponsePartition, OffsetCommitResponseTopic,
+};
+use trial_wire::messages::offset_fetch_response::{
+    OffsetFetchResponseGroup, OffsetFetchResponsePartition, OffsetFetchResponsePartitions,
+    OffsetFetchResponseTopic, OffsetFetchResponseTopics,
+};
+use trial_wire::messages::produce_request::TopicProduceData;
+use trial_wire::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use trial_wire::messages::txn_offset_commit_response::{
+    TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
+};
+use trial_wire::messages::{
+    AddOffsetsToTxnResponse, AddPartitionsToTxnResponse, ConsumerGroupHeartbeatResponse, EndTxnResponse,
+    FetchRequest, FetchResponse, FindCoordinatorRequest, FindCoordinatorResponse, HeartbeatResponse,
+    InitProducerIdResponse, JoinGroupResponse, LeaveGroupResponse, ListOffsetsResponse, OffsetCommitResponse,
+    OffsetFetchRequest, OffsetFetchResponse, ProduceResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
+
+use super::triggers::TopicFilter;
+
+/// Builds the response to a request that the broker never sees. Returns `None` for Metadata, whose response must
+/// list the real brokers, and for requests that `answer_error` does not accept.
+pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> Option<ResponseKind> {
+    let code = code_in(trial_wire::message::request_api(request), version, error);
+    // Answers each partition of each topic.
+    macro_rules! topics {
+        ($topics:expr, $topic:ident, $partition:ident $(, $with_id:ident)?) => {
+            Vec::from_iter($topics.iter().map(|topic| {
+                let indexes = topic.partitions.iter().map(|partition| partition.partition_index);
+                let partitions =
+                    indexes.map(|index| $partition::default().with_partition_index(index).with_error_code(code));
+                $topic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+                    $(.$with_id(topic.topic_id))?
+            }))
+        };
+    }
+
+    Some(match request {
+        RequestKind::Produce(it) => {
+            ProduceResponse::default().with_responses(refused_topics(&it.topic_data, version, error)).into()
+        }
+        RequestKind::Fetch(it) => fetch(it, code).into(),
+        RequestKind::ListOffsets(it) => {
+            let topics = topics!(it.topics, ListOffsetsTopicResponse, ListOffsetsPartitionResponse);
+            ListOffsetsResponse::default().with_topics(topics).into()
+        }
+        RequestKind::OffsetCommit(it) => {
+            let topics =
+                topics!(it.topics, OffsetCommitResponseTopic, OffsetCommitResponsePartition, with_topic_id);
+            OffsetCommitResponse::default().with_topics(topics).into()
+        }
+        RequestKind::TxnOffsetCommit(it) => {
+            let topics = topics!(it.topics, TxnOffsetCommitResponseTopic, TxnOffsetCommitResponsePartition);
+            TxnOffsetCommitResponse::default().with_topics(topics).into()
+        }
+        RequestKind::OffsetFetch(it) => offset_fetch(it, version, error).into(),
+        RequestKind::FindCoordinator(it) => find_coordinator(it, version, code).into(),
+        RequestKind::AddPartitionsToTxn(_) if version >= 4 => {
+            AddPartitionsToTxnResponse::default().with_error_code(code).into()
+        }
+        RequestKind::AddPartitionsToTxn(it) => {
+            let topics = it.v3_and_below_topics.iter().map(|topic| not_added(topic, code));
+            AddPartitionsToTxnResponse::default().with_results_by_topic_v3_and_below(topics.collect()).into()
+        }
+        RequestKind::JoinGroup(it) => {
+            JoinGroupResponse::default().with_member_id(it.member_id.clone()).with_error_code(code).into()
+        }
+        other => return bare(trial_wire::message::request_api(other), code),
+    })
+}
+
+/// Builds the part of a Produce response that refuses these topics.
+pub(super) fn refused_topics(
+    topics: &[TopicProduceData],
+    version: i16,
+    error: ErrorCode,
+) -> Vec<TopicProduceResponse> {
+    let code = code_in(ApiKey::Produce, version, error);
+    let refuse = |topic: &TopicProduceData| {
+        let partitions = topic.partition_data.iter().map(|partition| not_produced(partition.index, code));
+        TopicProduceResponse::default()
+            .with_name(topic.name.clone())
+            .with_topic_id(topic.topic_id)
+            .with_partition_responses(partitions.collect())
+    };
+    topics.iter().map(refuse).collect()
+}
+
+/// Turns a broker's response into an error. In Produce and Metadata, only the topics that pass the filter fail.
+pub(super) fn spoil(response: &mut ResponseKind, error: ErrorCode, topics: TopicFilter<'_>) {
+    let code = error.code();
+    match response {
+        ResponseKind::Produce(it) => {
+            let wanted = it.responses.iter_mut().filter(|it| topics.admits(&it.name, it.topic_id));
+            for partition in wanted.flat_map(|topic| &mut topic.partition_responses) {
+                *partition = not_produced(partition.index, code);
+            }
+        }
+        ResponseKind::Metadata(it) => {
+            for topic in &mut it.topics {
+                if topics.admits(topic.name.as_ref().map_or("", |name| name), topic.topic_id) {
+                    topic.error_code = code;
+                    topic.partitions.clear();
+                }
+            }
+        }
+        ResponseKind::OffsetCommit(it) => {
+            for partition in it.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+                partition.error_code = code;
+            }
+        }
+        ResponseKind::TxnOffsetCommit(it) => {
+            for partition in it.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+                partition.error_code = code;
+            }
+        }
+        ResponseKind::AddPartitionsToTxn(it) => {
+            let batched = it.results_by_transaction.iter_mut().flat_map(|result| &mut result.topic_results);
+            let all = batched.chain(&mut it.results_by_topic_v3_and_below);
+            for partition in all.flat_map(|topic| &mut topic.results_by_partition) {
+                partition.partition_error_code = code;
+            }
+        }
+        ResponseKind::JoinGroup(it) => {
+            *it = JoinGroupResponse::default().with_member_id(it.member_id.clone()).with_error_code(code);
+        }
+        other => {
+            if let Some(spoiled) = bare(response_api(other), code) {
+                *other = spoiled;
+            }
+        }
+    }
+}
+
+/// Returns the code by which clients of this version know the error.
+fn code_in(api: ApiKey, version: i16, error: ErrorCode) -> i16 {
+    use ApiKey::{AddOffsetsToTxn, AddPartitionsToTxn, EndTxn, Fetch, InitProducerId, Produce};
+    let known = match (error, api, version) {
+        (ErrorCode::KafkaStorageError, Produce, ..=3) | (ErrorCode::KafkaStorageError, Fetch, ..=5) => {
+            ErrorCode::NotLeaderOrFollower
+        }
+        // KIP-588.
+        (ErrorCode::ProducerFenced, InitProducerId, ..=3)
+        | (ErrorCode::ProducerFenced, AddPartitionsToTxn | AddOffsetsToTxn | EndTxn, ..=1) => {
+            ErrorCode::InvalidProducerEpoch
+        }
+        _ => error,
+    };
+    known.code()
+}
+
+/// Builds a response that holds nothing but the error.
+fn bare(api: ApiKey, code: i16) -> Option<ResponseKind> {
+    Some(match api {
+        ApiKey::Heartbeat => HeartbeatResponse::default().with_error_code(code).into(),
+        ApiKey::LeaveGroup => LeaveGroupResponse::default().with_error_code(code).into(),
+        ApiKey::SyncGroup => SyncGroupResponse::default().with_error_code(code).into(),
+        ApiKey::ConsumerGroupHeartbeat => {
+            ConsumerGroupHeartbeatResponse::default().with_error_code(code).into()
+        }
+        ApiKey::InitProducerId => {
+            InitProducerIdResponse::default().with_producer_epoch(-1).with_error_code(code).into()
+        }
+        ApiKey::AddOffsetsToTxn => AddOffsetsToTxnResponse::default().with_error_code(code).into(),
+        ApiKey::EndTxn => EndTxnResponse::default().with_error_code(code).into(),
+        _ => return None,
+    })
+}
+
+fn not_produced(index: i32, code: i16) -> PartitionProduceResponse {
+    PartitionProduceResponse::default().with_index(index).with_base_offset(-1).with_error_code(code)
+}
+
+fn not_added(topic: &AddPartitionsToTxnTopic, code: i16) -> AddPartitionsToTxnTopicResult {
+    let partitions = topic.partitions.iter().map(|index| {
+        AddPartitionsToTxnPartitionResult::default()
+            .with_partition_index(*index)
+            .with_partition_error_code(code)
+    });
+    AddPartitionsToTxnTopicResult::default()
+        .with_name(topic.name.clone())
+        .with_results_by_partition(partitions.collect())
+}
+
+/// The response has no session, so the client starts a new one and does not skip an epoch of the old.
+fn fetch(request: &FetchRequest, code: i16) -> FetchResponse {
+    let topics = request.topics.iter().map(|topic| {
+        let partitions = topic.partitions.iter().map(|partition| {
+            PartitionData::default()
+                .with_partition_index(partition.partition)
+                .with_high_watermark(-1)
+                .with_records(Some(Bytes::new()))
+                .with_error_code(code)
+        });
+        FetchableTopicResponse::default()
+            .with_topic(topic.topic.clone())
+            .with_topic_id(topic.topic_id)
+            .with_partitions(partitions.collect())
+    });
+    FetchResponse::default().with_responses(topics.collect())
+}
+
+fn find_coordinator(request: &FindCoordinatorRequest, version: i16, code: i16) -> FindCoordinatorResponse {
+    let response = FindCoordinatorResponse::default();
+    if version < 4 {
+        return response.with_node_id((-1).into()).with_port(-1).with_error_code(code);
+    }
+
+    let nobody = Coordinator::default().with_node_id((-1).into()).with_port(-1).with_error_code(code);
+    let keys = request.coordinator_keys.iter();
+    response.with_coordinators(keys.map(|key| nobody.clone().with_key(key.clone())).collect())
+}
+
+fn offset_fetch(request: &OffsetFetchRequest, version: i16, error: ErrorCode) -> OffsetFetchResponse {
+    let code = error.code();
+    let is_of_partitions = error == ErrorCode::UnstableOffsetCommit || version < 2;
+    macro_rules! topics {
+        ($topics:expr, $topic:ident, $partition:ident) => {
+            Vec::from_iter($topics.iter().flatten().map(|topic| {
+                let failed = $partition::default().with_committed_offset(-1).with_error_code(code);
+                let partitions =
+                    topic.partition_indexes.iter().map(|it| failed.clone().with_partition_index(*it));
+                $topic::default().with_name(topic.name.clone()).with_partitions(partitions.collect())
+            }))
+        };
+    }
+
+    let response = OffsetFetchResponse::default();
+    if version < 8 && is_of_partitions {
+        return response.with_topics(topics!(
+            request.topics,
+            OffsetFetchResponseTopic,
+            OffsetFetchResponsePartition
+        ));
+    }
+    if version < 8 {
+        return response.with_error_code(code);
+    }
+
+    let groups = request.groups.iter().map(|group| {
+        let answer = OffsetFetchResponseGroup::default().with_group_id(group.group_id.clone());
+        match is_of_partitions {
+            true => answer.with_topics(topics!(
+                group.topics,
+                OffsetFetchResponseTopics,
+                OffsetFetchResponsePartitions
+            )),
+            false => answer.with_error_code(code),
+        }
+    });
+    response.with_groups(groups.collect())
+}
