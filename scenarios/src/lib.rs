@@ -40,7 +40,7 @@ pub use read::{ReadOptions, ScenarioError};
 pub use scenario::Scenario;
 pub use services::{DeployedService, Services};
 pub use tables::admin::{self, AdminEntry};
-pub use tables::app::{AppEntry, app_host};
+pub use tables::app::{AppComparison, AppEntry, AppPromise, app_host};
 pub use tables::cluster::Cluster;
 pub use tables::expect::{CheckerSelection, Expect, ExpectedPipeline};
 pub use tables::fault::{NO_SLOW_DISK, too_often};

@@ -24,17 +24,18 @@ pub struct JunitCase {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-enum CaseResult {
+pub(crate) enum CaseResult {
     Ended { class: String, wall_ns: u64, output: String, failure: Option<CaseFailure> },
     Aborted(String),
+    Skipped { class: String, wall_ns: u64, reason: String },
 }
 
 /// The violations and unmet expectations, with their evidence and the last trace lines.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct CaseFailure {
-    kind: String,
-    message: String,
-    text: String,
+pub(crate) struct CaseFailure {
+    pub kind: String,
+    pub message: String,
+    pub text: String,
 }
 
 /// A growing JUnit document with one test suite per scenario and variant. Its memory use is bounded.
@@ -53,11 +54,16 @@ struct Suite {
 #[derive(Clone, Copy, Debug, Default)]
 struct Counts {
     tests: u64,
+    skipped: u64,
     failures: u64,
     errors: u64,
 }
 
 impl JunitCase {
+    pub(crate) fn new(suite: String, name: String, result: CaseResult) -> JunitCase {
+        JunitCase { suite, name, result }
+    }
+
     /// Describes a completed run. Its time is wall time, as CI servers expect.
     pub fn ended(name: String, record: &RunRecord) -> JunitCase {
         let output = format!(
@@ -88,7 +94,8 @@ impl JunitCase {
 
     fn counts(&self) -> Counts {
         let failures = matches!(self.result, CaseResult::Ended { failure: Some(_), .. }).into();
-        Counts { tests: 1, failures, errors: matches!(self.result, CaseResult::Aborted(_)).into() }
+        let skipped = matches!(self.result, CaseResult::Skipped { .. }).into();
+        Counts { tests: 1, skipped, failures, errors: matches!(self.result, CaseResult::Aborted(_)).into() }
     }
 
     fn test_case(&self, repeat: Option<&str>) -> TestCase {
@@ -102,6 +109,11 @@ impl JunitCase {
                     case.status = TestCaseStatus::non_success(NonSuccessKind::Failure);
                     case.status.set_type(kind).set_message(message).set_description(text);
                 }
+            }
+            CaseResult::Skipped { class, wall_ns, reason } => {
+                case.set_classname(class).set_time(Duration::from_nanos(*wall_ns));
+                case.status = TestCaseStatus::skipped();
+                case.status.set_message(reason);
             }
             CaseResult::Aborted(error) => {
                 case.status = TestCaseStatus::non_success(NonSuccessKind::Error);
@@ -130,6 +142,7 @@ impl Counts {
     fn plus(self, other: Counts) -> Counts {
         Counts {
             tests: self.tests + other.tests,
+            skipped: self.skipped + other.skipped,
             failures: self.failures + other.failures,
             errors: self.errors + other.errors,
         }
@@ -159,11 +172,11 @@ impl Junit {
     /// Any I/O error.
     pub fn write(&mut self, provisional: Option<&JunitCase>, out: &mut dyn Write) -> io::Result<()> {
         let counts = self.suites.iter().map(|suite| suite.counts).chain(provisional.map(JunitCase::counts));
-        let Counts { tests, failures, errors } = counts.fold(Counts::default(), Counts::plus);
+        let Counts { tests, skipped, failures, errors } = counts.fold(Counts::default(), Counts::plus);
         writeln!(out, r#"<?xml version="1.0" encoding="UTF-8"?>"#)?;
         writeln!(
             out,
-            r#"<testsuites name="trial" tests="{tests}" skipped="0" failures="{failures}" errors="{errors}">"#
+            r#"<testsuites name="trial" tests="{tests}" skipped="{skipped}" failures="{failures}" errors="{errors}">"#
         )?;
         for suite in &mut self.suites {
             suite.cases.rewind()?;
@@ -177,10 +190,10 @@ impl Junit {
 }
 
 fn write_suite(name: &str, counts: Counts, cases: &mut dyn Read, out: &mut dyn Write) -> io::Result<()> {
-    let (name, Counts { tests, failures, errors }) = (esc(name), counts);
+    let (name, Counts { tests, skipped, failures, errors }) = (esc(name), counts);
     writeln!(
         out,
-        r#"    <testsuite name="{name}" tests="{tests}" skipped="0" errors="{errors}" failures="{failures}">"#
+        r#"    <testsuite name="{name}" tests="{tests}" skipped="{skipped}" errors="{errors}" failures="{failures}">"#
     )?;
     io::copy(cases, out)?;
     writeln!(out, "    </testsuite>")

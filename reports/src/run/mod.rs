@@ -22,6 +22,7 @@ pub use alerts::{AlertRecord, Alerts, Firing};
 pub use history::{history_edn, history_ndjson};
 pub use impact::*;
 pub use impact_words::RecordCount;
+pub(crate) use junit::{CaseFailure, CaseResult};
 pub use junit::{Junit, JunitCase};
 pub use page::to_html;
 pub use record::*;

@@ -135,6 +135,13 @@ impl Scenario {
         problems.errors
     }
 
+    /// Returns the problems of the `[[app]]` as the file has it, before flags change it.
+    pub(crate) fn check_written_app(&self) -> Vec<CheckError> {
+        let mut problems = Problems::default();
+        self.check_apps(&mut problems);
+        problems.errors
+    }
+
     /// Returns true if the numbers of hosts are valid, so that references to hosts can be checked.
     pub(crate) fn hosts_are_known(&self) -> bool {
         (1..=NODES_MAX).contains(&self.cluster.nodes)

@@ -35,7 +35,8 @@ impl Scenario {
                 .collect(),
             racks: self.cluster.all_racks(),
             topics: self
-                .partition_counts()
+                .app_topics()
+                .chain(self.partition_counts())
                 .map(|(name, count)| (name.clone(), most_partitions(self, &name, count)))
                 .collect(),
             // Only its code knows the names that a user's application has.

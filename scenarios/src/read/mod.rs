@@ -1,5 +1,6 @@
 //! Reads a scenario file as people type it, and reports all of its problems at once.
 
+mod app;
 mod client_set;
 mod configs;
 mod doubts;
@@ -14,11 +15,11 @@ use std::path::Path;
 
 use serde::Deserialize;
 
-use crate::Scenario;
 use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};
 use crate::services::{Services, Undeployed};
 use crate::write::Draft;
+use crate::{AppEntry, Scenario};
 
 use doubts::Doubts;
 pub(crate) use fields::spelled;
@@ -81,10 +82,12 @@ pub struct ReadOptions {
 }
 
 /// The use of a scenario, which decides what it must contain.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Purpose {
+#[derive(Clone, Copy)]
+enum Purpose<'a> {
     Run,
     Serve,
+    /// `trial test`, with the change that its flags make to the application.
+    Test(&'a dyn Fn(&mut AppEntry)),
     /// A saved run, which has to be repeated as it was read then.
     Replay,
     LegacyReplay,
@@ -133,6 +136,15 @@ impl Scenario {
         read(file, text, Purpose::Serve, &ReadOptions::default())
     }
 
+    /// Like [`Scenario::to_serve`], for `trial test`. `amend` changes the file's application, or else an empty one,
+    /// before faults are checked against its hosts and topics. The caller checks the changed entry.
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn to_test(file: &str, text: &str, amend: &dyn Fn(&mut AppEntry)) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Test(amend), &ReadOptions::default())
+    }
+
     /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
     ///
     /// # Errors
@@ -147,7 +159,12 @@ impl Scenario {
     }
 }
 
-fn read(file: &str, text: &str, purpose: Purpose, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
+fn read(
+    file: &str,
+    text: &str,
+    purpose: Purpose<'_>,
+    options: &ReadOptions,
+) -> Result<Scenario, ScenarioError> {
     let (text, left_out) = server_properties::embed(text, file)?;
     let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
     read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, options)
@@ -164,13 +181,16 @@ struct TreeOrigin<'a> {
 fn read_tree(
     source: TreeOrigin<'_>,
     mut root: Node,
-    purpose: Purpose,
+    purpose: Purpose<'_>,
     options: &ReadOptions,
 ) -> Result<Scenario, ScenarioError> {
     let TreeOrigin { file, text, left_out } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
     let as_written = root.to_value();
     name_after_file(&mut root, file);
+    if matches!(purpose, Purpose::Test(_)) || app::has(&root, "app") {
+        app::add_defaults(&mut root, text.len());
+    }
 
     let services = options.services.manifests().collect();
     let mut findings = Findings { source: text.to_owned(), services, ..Findings::default() };
@@ -180,7 +200,7 @@ fn read_tree(
     scenario.source = text.to_owned();
     scenario.read_with = options.clone();
     scenario.cluster.name.clone_from(&options.cluster_name);
-    scenario.legacy = purpose == Purpose::LegacyReplay;
+    scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
     scenario.cluster.adopt_properties(scenario.behavior(), left_out);
 
     let nodes = root.descendants();
@@ -199,7 +219,7 @@ fn read_tree(
     }
 
     let doubts = Doubts::of(text, &root);
-    if matches!(purpose, Purpose::Run | Purpose::Serve) {
+    if matches!(purpose, Purpose::Run | Purpose::Serve | Purpose::Test(_)) {
         let is_new = |(at, _): &(usize, String)| !nodes.iter().any(|node| node.rejected && node.at == *at);
         findings.problems.extend(doubts.problems.into_iter().filter(is_new));
     }
@@ -208,7 +228,11 @@ fn read_tree(
     }
 
     // Code that edits a scenario's text then needs to know only one spelling.
-    let standard = root.to_value();
+    let mut standard = root.to_value();
+    if let (Purpose::Test(_), Some(app), Some(table)) = (purpose, scenario.app(), standard.as_table_mut()) {
+        // An edited copy is read without the flags, and must still have the same hosts and topics.
+        table.insert("app".to_owned(), vec![app.outline()].into());
+    }
     if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
         scenario.source = table.to_string();
     }
@@ -277,18 +301,21 @@ fn deserialize(
 }
 
 /// Checks every variant, the default one last so that it stays selected.
-fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose) -> Vec<CheckError> {
+fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose<'_>) -> Vec<CheckError> {
     if let Err(error) = services.into_iter().try_for_each(|service| scenario.deploy(service)) {
         // The rest of the file may refer to the topics and hosts that the service would have had.
         return vec![error.into()];
     }
 
-    let mut errors = Vec::new();
+    let mut errors = scenario.check_written_app();
+    if let Purpose::Test(amend) = purpose {
+        scenario.amend_app(amend);
+    }
     for variant in scenario.variants.all().into_iter().rev() {
         scenario.variant = variant;
         errors.extend(scenario.check());
     }
-    if purpose == Purpose::Run && scenario.topics.is_empty() {
+    if matches!(purpose, Purpose::Run) && scenario.topics.is_empty() && scenario.apps.is_empty() {
         errors.push(CheckError {
             from: 0,
             mistake: Mistake::based_on(Basis::Topics, "topic", NO_TOPIC.to_owned()),

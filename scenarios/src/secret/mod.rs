@@ -79,6 +79,22 @@ impl Mask {
         self.hide(text, find::secrets(text))
     }
 
+    /// Masks the words of a command, in which a secret may follow its flag or hold spaces.
+    pub fn words(&self, words: &[String]) -> Vec<String> {
+        let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c));
+        let mut flag: Option<&str> = None;
+        let mut masked = Vec::new();
+        for word in words {
+            masked.push(match (flag, word.split_once('=')) {
+                (Some(flag), _) if is_secret(flag) && !word.starts_with("--") => self.config(flag, word),
+                (_, Some((name, value))) if is_name(name) => format!("{name}={}", self.config(name, value)),
+                _ => self.text(word),
+            });
+            flag = Some(word.as_str()).filter(|word| word.starts_with('-') && is_name(word));
+        }
+        masked
+    }
+
     /// Masks the output of a command, which may also write a secret as `name: value`. [`Mask::text`] leaves that
     /// form alone, because our own messages name a config in the same way.
     pub fn command_output(&self, output: &str) -> String {

@@ -33,7 +33,8 @@ impl Scenario {
             rewrite(about, |text| mask.text(text));
         }
 
-        let can_hold_secrets = |name: &str| name == "cluster" || self.lists().any(|list| list == name);
+        let can_hold_secrets =
+            |name: &str| matches!(name, "cluster" | "app") || self.lists().any(|list| list == name);
         for (_, part) in file.iter_mut().filter(|(name, _)| can_hold_secrets(name)) {
             let entries = match part {
                 Value::Array(entries) => entries.as_mut_slice(),
@@ -50,7 +51,7 @@ impl Scenario {
 fn mask_entry(entry: &mut Table, mask: &Mask) {
     for (key, value) in entry {
         match key.as_str() {
-            "config" | "producer" | "consumer" | "broker_config" => mask_configs(value, mask),
+            "config" | "producer" | "consumer" | "broker_config" | "env" => mask_configs(value, mask),
             "topic_config" => {
                 for (_, configs) in children(value) {
                     mask_configs(configs, mask);
@@ -62,10 +63,23 @@ fn mask_entry(entry: &mut Table, mask: &Mask) {
                 }
             }
             "sql" => rewrite(value, |script| mask.sql(script)),
-            "exec" | "heal" => rewrite(value, |command| mask.text(command)),
+            "exec" | "heal" | "command" | "result" | "reset" => mask_command(value, mask),
             _ => {}
         }
     }
+}
+
+/// Masks a command for the shell, or a list of words.
+fn mask_command(command: &mut Value, mask: &Mask) {
+    let Value::Array(items) = command else { return rewrite(command, |script| mask.text(script)) };
+    let words: Vec<String> = items.iter().map(text_of).collect();
+    for (item, masked) in items.iter_mut().zip(mask.words(&words)) {
+        rewrite(item, |_| masked.clone());
+    }
+}
+
+fn text_of(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
 fn mask_configs(configs: &mut Value, mask: &Mask) {
@@ -80,7 +94,7 @@ fn children(table: &mut Value) -> impl Iterator<Item = (&String, &mut Value)> {
 
 /// Masks a value as text, because a password may be a number. A value without a secret keeps its type.
 fn rewrite(value: &mut Value, mask: impl Fn(&str) -> String) {
-    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let text = text_of(value);
     let masked = mask(&text);
     if masked != text {
         *value = masked.into();

@@ -4,7 +4,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
     bench, campaign, compare, debug, import, inspect, list, log, manual, replay, run, serve, shrink, size,
-    sql, verify, why,
+    sql, test, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -19,6 +19,7 @@ Start here:
   trial list                          list the built-in scenarios
   trial bench                         find a simulated cluster's highest sustainable rate
   trial run my-scenario.toml --seed 7 run your own scenario
+  trial test --in in --out out -- python app.py   put your own application on trial
 
 Exit codes:
   0  every invariant and expectation held
@@ -39,6 +40,8 @@ pub struct Arguments {
 pub enum Command {
     /// Run a scenario and write a report.
     Run(run::RunArgs),
+    /// Run your own application under faults, and check that it keeps its promise.
+    Test(Box<test::TestArgs>),
     /// Run a scenario under random faults with many seeds, then group and shrink the failures.
     Campaign(campaign::CampaignArgs),
     /// Reduce a failing scenario or recorded session to a small one that fails in the same way.
@@ -86,6 +89,7 @@ impl Command {
     pub fn execute(self) -> anyhow::Result<bool> {
         match self {
             Command::Run(args) => run::run(&args),
+            Command::Test(args) => test::test(&args),
             Command::Campaign(args) => campaign::campaign(&args),
             Command::Shrink(args) => shrink::shrink(&args),
             Command::Bench(args) => bench::bench(&args),
@@ -109,7 +113,9 @@ impl Command {
 
     /// Returns true for a command that writes files, which must not depend on anybody reading its output.
     pub fn writes_results(&self) -> bool {
-        use Command::{Bench, Calibrate, Campaign, Compare, Import, Replay, Run, Serve, Shrink, Size, Why};
+        use Command::{
+            Bench, Calibrate, Campaign, Compare, Import, Replay, Run, Serve, Shrink, Size, Test, Why,
+        };
         matches!(
             self,
             Bench(_)
@@ -122,6 +128,7 @@ impl Command {
                 | Serve(_)
                 | Shrink(_)
                 | Size(_)
+                | Test(_)
                 | Why(_)
         )
     }

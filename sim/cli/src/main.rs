@@ -38,11 +38,13 @@ mod serve;
 mod shrink;
 mod size;
 mod sql;
+mod test;
 mod verify;
 mod why;
 
 use std::process::ExitCode;
 
+use clap::error::ErrorKind;
 use mimalloc::MiMalloc;
 use out::complain;
 
@@ -60,6 +62,11 @@ const FAILS: u8 = 1;
 const BAD_INPUT: u8 = 2;
 
 fn main() -> ExitCode {
+    // A keeper needs neither flags nor the memory watch, which could end it before the application.
+    if let Some(code) = test::keep_if_asked() {
+        return code;
+    }
+
     let arguments = args::Arguments::from_command_line().unwrap_or_else(|error| refuse(&error));
     if arguments.command.writes_results() {
         out::outlive_readers();
@@ -82,7 +89,12 @@ fn main() -> ExitCode {
 fn refuse(error: &clap::Error) -> ! {
     if error.use_stderr() {
         let message = error.to_string();
-        out::stale::report_bad_flags(&Vec::from_iter(std::env::args_os()), &message);
+        let words = Vec::from_iter(std::env::args_os());
+        out::stale::report_bad_flags(&words, &message);
+        if error.kind() == ErrorKind::UnknownArgument && test::lacks_separator(&words) {
+            complain!("{message}note: {}", test::SEPARATOR_ADVICE);
+            std::process::exit(BAD_INPUT.into());
+        }
         if !out::is_harmless(&message) {
             complain!("{}", message.trim_end());
             std::process::exit(BAD_INPUT.into());

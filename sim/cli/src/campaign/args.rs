@@ -3,10 +3,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::Result;
 use clap::{Args, Subcommand};
 use trial_campaign::campaign::Shard;
 
 use crate::flags::{self, EffortArgs, Range, SearchArgs};
+use crate::test::{self, Caller, TestArgs};
 
 const DEFAULT_SEEDS: u64 = 100;
 
@@ -47,6 +49,9 @@ pub struct CampaignArgs {
     /// Draw every plan from its seed alone, instead of varying those that reached new states.
     #[arg(long)]
     pub unguided: bool,
+    /// Start the scenario's [[app]], and judge it with each seed as `trial test` does.
+    #[arg(long)]
+    pub allow_apps: bool,
     #[command(flatten)]
     pub choices: SearchArgs,
     #[command(flatten)]
@@ -94,6 +99,32 @@ impl CampaignArgs {
     pub(super) fn seed_range(&self) -> Range {
         let last = if self.time.is_some() { u64::MAX } else { DEFAULT_SEEDS };
         self.seeds.unwrap_or(Range { first: 1, last })
+    }
+
+    /// Describes the test of the application in the scenario `named`. It is always fresh, unguided and not shrunk,
+    /// so the flags that ask for that are accepted.
+    pub(super) fn as_test(&self, named: &str) -> Result<TestArgs> {
+        let SearchArgs { variant, causes, alerts } = &self.choices;
+        test::refuse_flags(&[
+            ("--for", self.time.is_some()),
+            ("--shard", self.shard.is_some()),
+            ("--mend", !causes.mend.is_empty()),
+            ("--bug", causes.bug.is_some()),
+            ("--allow", !causes.allow.is_empty()),
+            ("--alerts and its options", alerts.is_given()),
+            ("--hang-after", self.results.effort.hang_after != EffortArgs::HANG_AFTER),
+            ("--shrink-runs", self.results.effort.shrink_runs != EffortArgs::SHRINK_RUNS),
+        ])?;
+
+        Ok(TestArgs {
+            seeds: Some(self.seed_range()),
+            jobs: self.results.effort.jobs,
+            variant: *variant,
+            report: self.results.report.clone(),
+            junit: self.results.junit.clone(),
+            json: self.results.json,
+            ..TestArgs::of_scenario(named, Caller::Campaign)
+        })
     }
 }
 

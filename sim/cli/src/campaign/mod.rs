@@ -27,6 +27,10 @@ use crate::version::BUILD;
 
 /// Runs or merges a campaign. Returns true if every run passed and none is missing.
 pub fn campaign(args: &CampaignArgs) -> Result<bool> {
+    if let Some(named) = args.scenario.as_deref().filter(|named| args.allow_apps && input::has_app(named)) {
+        return crate::test::test_for(args.as_test(named), args.results.junit.as_deref());
+    }
+
     let (results, opened) = match &args.merge {
         Some(Merge::Merge { folders, results }) => (results, merge(folders, results)),
         None => (&args.results, open(args)),

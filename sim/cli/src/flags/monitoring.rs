@@ -53,6 +53,11 @@ impl LabelArgs {
 }
 
 impl AlertArgs {
+    /// Returns true if any of the flags is given.
+    pub fn is_given(&self) -> bool {
+        self.spec() != AlertSpec::default()
+    }
+
     /// Describes the rules and their series.
     pub fn spec(&self) -> AlertSpec {
         AlertSpec { rules: self.files.clone(), scrape_interval: self.scrape_interval, ..self.labels.spec() }

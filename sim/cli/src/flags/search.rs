@@ -30,7 +30,7 @@ pub struct EffortArgs {
     #[arg(long, default_value = "2m", value_name = "TIME", value_parser = real_time)]
     pub hang_after: Duration,
     /// The most runs to spend on shrinking one case.
-    #[arg(long, default_value_t = 1500, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, default_value_t = EffortArgs::SHRINK_RUNS, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     pub shrink_runs: u32,
 }
 
@@ -47,6 +47,11 @@ impl SearchArgs {
 }
 
 impl EffortArgs {
+    /// The default of `--hang-after`.
+    pub const HANG_AFTER: Duration = Duration::from_secs(120);
+    /// The default of `--shrink-runs`.
+    pub const SHRINK_RUNS: u32 = 1500;
+
     /// Creates the workers' pool.
     pub fn pool(&self) -> anyhow::Result<Pool> {
         Ok(Pool::of_workers(self.jobs, self.hang_after)?)

@@ -12,8 +12,8 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
-use trial_runner::RunSpec;
 use trial_runner::spec::ScenarioSource;
+use trial_runner::{RunError, RunSpec};
 use trial_scenarios::{Scenario, catalog};
 use trial_text::decode_text;
 
@@ -35,7 +35,21 @@ pub fn scenario(named: &str) -> Result<Scenario> {
 
 /// Like [`scenario`], but returns the source for a spec.
 pub fn source(named: &str) -> Result<ScenarioSource> {
-    load(named).map(|(source, _)| source)
+    let (source, scenario) = load(named)?;
+    refuse_app(&scenario)?;
+    Ok(source)
+}
+
+/// Refuses a scenario with an `[[app]]`, before anything is written or connected to.
+pub fn refuse_app(scenario: &Scenario) -> Result<()> {
+    ensure!(scenario.app().is_none(), RunError::NeedsApp { scenario: scenario.name.clone() });
+    Ok(())
+}
+
+/// Returns true for a valid scenario with an `[[app]]`.
+pub fn has_app(named: &str) -> bool {
+    let read = text(named).ok().and_then(|(file, text)| Scenario::to_serve(&file, &text).ok());
+    read.is_some_and(|scenario| scenario.app().is_some())
 }
 
 fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
@@ -87,9 +101,14 @@ pub fn text(named: &str) -> Result<(String, String)> {
 
 /// Returns the text of a SQL script.
 pub fn script(file: &Path) -> Result<String> {
-    let text = decode_text(&read(file, SCENARIO_MIB_MAX)?).replace("\r\n", "\n").replace('\r', "\n");
+    let text = any_text(file)?;
     ensure!(!text.contains('\0'), "it is not text; expected SQL statements");
     Ok(text)
+}
+
+/// Returns the text of a file in any encoding, with Unix line ends.
+pub fn any_text(file: &Path) -> Result<String> {
+    Ok(decode_text(&read(file, SCENARIO_MIB_MAX)?).replace("\r\n", "\n").replace('\r', "\n"))
 }
 
 /// Reads a file, a pipe or standard input. A pipe gives the same bytes every time.

@@ -43,7 +43,7 @@ fn piped(spec: &RunSpec, path: &Path) -> Option<Bytes> {
 }
 
 /// Saves `bytes` under a name that depends on them, so that later runs leave the copy alone.
-fn keep(bytes: &[u8], folder: &Path) -> std::io::Result<PathBuf> {
+pub fn keep(bytes: &[u8], folder: &Path) -> std::io::Result<PathBuf> {
     let mut hasher = DefaultHasher::new();
     hasher.write(bytes);
     let copy = folder.join(format!("piped-{:016x}.txt", hasher.finish()));

@@ -31,6 +31,8 @@ pub fn report_bad_input(junit: &Path, suite: &str, error: &str) {
 
 /// Replaces the earlier JUnit file of a command line that cannot be parsed.
 pub fn report_bad_flags(words: &[OsString], error: &str) {
+    // The words after `--` belong to the user's application.
+    let words = words.split(|word| word == "--").next().unwrap_or_default();
     let apart = words.windows(2).filter(|pair| pair[0] == "--junit").map(|pair| Path::new(&pair[1]));
     let joined = words.iter().filter_map(|word| word.to_str()?.strip_prefix("--junit=")).map(Path::new);
     // In a faulty command line, the word after the flag may just as well be the scenario.

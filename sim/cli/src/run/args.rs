@@ -9,6 +9,7 @@ use trial_runner::spec::{Changes, EngineKind, RealCluster};
 use trial_runner::{RunSpec, Wire};
 
 use crate::flags::{self, AlertArgs, CauseArgs, ChangeArgs, Choice, Range, VariantArgs};
+use crate::test::{self, Caller, TestArgs};
 use crate::{input, rerun};
 
 /// `trial run`.
@@ -85,6 +86,9 @@ pub struct RunArgs {
     /// Take record values from this text file instead of the built-in text.
     #[arg(long, value_name = "FILE")]
     pub corpus: Option<PathBuf>,
+    /// Start the scenario's [[app]], and judge it under the scenario's faults as `trial test` does.
+    #[arg(long)]
+    pub allow_apps: bool,
     #[command(flatten)]
     pub guest: crate::guest::GuestArgs,
     /// Print hashed events A to B (numbered from 1) instead of the summary, to compare two runs.
@@ -118,6 +122,39 @@ impl RunArgs {
         }
         rerun::prepare_edits(&mut spec)?;
         Ok(spec)
+    }
+
+    /// Describes the test of the scenario's application.
+    pub(super) fn as_test(&self) -> Result<TestArgs> {
+        test::refuse_flags(&[
+            ("--engine", self.engine != EngineKind::World),
+            ("--wire", self.wire != Wire::Typed),
+            ("--mend", !self.causes.mend.is_empty()),
+            ("--bug", self.causes.bug.is_some()),
+            ("--allow", !self.causes.allow.is_empty()),
+            ("--nemesis", self.nemesis),
+            ("--set", !self.changes.set.is_empty()),
+            ("--without-fault", !self.changes.without_fault.is_empty()),
+            ("--legacy", self.legacy),
+            ("--every-variant", self.every_variant),
+            ("--history", self.history.is_some()),
+            ("--metrics", self.metrics.is_some()),
+            ("--alerts and its options", self.alerts.is_given()),
+            ("--corpus", self.corpus.is_some()),
+            ("a real cluster", self.guest.is_real() || !self.guest.topic.is_empty()),
+            ("--events", self.events.is_some()),
+        ])?;
+
+        Ok(TestArgs {
+            seed: Some(self.seed),
+            seeds: self.seeds,
+            jobs: self.jobs,
+            variant: self.variant,
+            report: self.report.clone(),
+            junit: self.junit.clone(),
+            json: self.json,
+            ..TestArgs::of_scenario(&self.scenario, Caller::Run)
+        })
     }
 
     fn refuse_contradictions(&self) -> Result<()> {

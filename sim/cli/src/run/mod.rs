@@ -19,6 +19,10 @@ use crate::out::{complain, stale};
 
 /// Runs the scenario. Returns true if every run passed.
 pub fn run(args: &RunArgs) -> Result<bool> {
+    if args.allow_apps && input::has_app(&args.scenario) {
+        return crate::test::test_for(args.as_test(), args.junit.as_deref());
+    }
+
     if let Some(folder) = &args.report {
         stale::remove_report(folder, report::RECORD);
     }

@@ -1,0 +1,64 @@
+//! Turns the tries of a test into JUnit cases.
+
+use std::collections::BTreeMap;
+
+use trial_text::format::seconds;
+
+use super::{TestRecord, TestVerdict, TryOutcome, TryRecord};
+use crate::JunitCase;
+use crate::run::{CaseFailure, CaseResult};
+
+impl TestRecord {
+    /// Returns one case for each try. A test without a verdict gets an errored one too, so that it never looks green.
+    pub fn junit_cases(&self) -> Vec<JunitCase> {
+        let mut cases = Vec::new();
+        let mut uses: BTreeMap<String, u32> = BTreeMap::new();
+        for tried in &self.tries {
+            // CI servers merge cases of the same name.
+            let title = self.title(tried);
+            let number = *uses.entry(title.clone()).and_modify(|number| *number += 1).or_insert(1);
+            let name = if number == 1 { title } else { format!("{title} ({number})") };
+            cases.push(JunitCase::new(self.app.clone(), name, self.result(tried)));
+        }
+
+        let is_red = self.tries.iter().any(|tried| tried.outcome.is_failure());
+        if self.verdict != TestVerdict::Pass && !is_red {
+            let why = self.why.as_deref().unwrap_or("no verdict");
+            cases.push(JunitCase::aborted("verdict".to_owned(), &self.app, "", why));
+        }
+        cases
+    }
+
+    fn result(&self, tried: &TryRecord) -> CaseResult {
+        let class = format!("trial.{}", self.app);
+        let wall_ns = tried.wall_ns;
+        if tried.outcome == TryOutcome::Missed {
+            return CaseResult::Skipped { class, wall_ns, reason: tried.finding().to_owned() };
+        }
+
+        let failure = tried.outcome.is_failure().then(|| failure(tried));
+        let mut output = format!("{}\n{}\n", tried.about, tried.traffic());
+        for line in tried.output.iter().filter(|_| failure.is_some()) {
+            output += &format!("{} s {}: {}\n", seconds(line.at_ns), line.host, line.text);
+        }
+        CaseResult::Ended { class, wall_ns, output, failure }
+    }
+}
+
+fn failure(tried: &TryRecord) -> CaseFailure {
+    let mut text = String::new();
+    for sentence in tried.why.iter().chain(&tried.fix) {
+        text += &format!("{sentence}\n");
+    }
+    for harm in &tried.harms {
+        text += &format!("{}\n", harm.tally());
+        text.extend(harm.examples.iter().map(|example| format!("  {example}\n")));
+    }
+    for (label, command) in tried.commands() {
+        text += &format!("{label}: {command}\n");
+    }
+
+    let harm = tried.harms.first().filter(|_| tried.outcome == TryOutcome::Harmed);
+    let kind = harm.map_or(tried.outcome.word(), |harm| harm.kind);
+    CaseFailure { kind: kind.to_owned(), message: tried.finding().to_owned(), text }
+}

@@ -1,0 +1,52 @@
+//! The lines that `trial test` prints at its end.
+
+use trial_text::format::count;
+
+use super::{TestRecord, TestVerdict};
+
+/// The most failed tries that get a line after the leading one.
+const OTHERS_MAX: usize = 20;
+
+impl TestRecord {
+    /// Returns the summary, without a newline at its end.
+    pub fn summary(&self) -> String {
+        let rows = self.rows();
+        let width = rows.iter().map(|(label, _)| label.len()).fold("inspect".len(), usize::max);
+
+        let mut out = format!("{}: {} ({}), {}", self.app, self.verdict.word(), self.promise, self.extent());
+        for (label, text) in rows {
+            for (index, line) in text.lines().enumerate() {
+                let label = if index == 0 { label } else { "" };
+                out += format!("\n  {label:<width$} {line}").trim_end();
+            }
+        }
+        out
+    }
+
+    fn rows(&self) -> Vec<(&'static str, String)> {
+        let mut rows = Vec::new();
+        for (label, text) in [("WHY", &self.why), ("FIX", &self.fix), ("repeat", &self.repeat)] {
+            rows.extend(text.clone().map(|text| (label, text)));
+        }
+
+        if self.verdict == TestVerdict::Pass {
+            rows.extend(self.checked.iter().map(|sentence| ("checked", sentence.clone())));
+            rows.extend(self.not_checked.iter().map(|sentence| ("not checked", sentence.clone())));
+        }
+        rows.extend(self.other_failures().into_iter().map(|line| ("also", line)));
+
+        rows.extend(self.report.as_ref().map(|page| ("report", page.display().to_string())));
+        rows.extend(self.leading_try().into_iter().flat_map(|tried| tried.looks()));
+        rows
+    }
+
+    fn other_failures(&self) -> Vec<String> {
+        let mut others = self.worst_first().split_off(self.leading_try().iter().len());
+        others.retain(|tried| tried.outcome.is_failure());
+
+        let (shown, hidden) = others.split_at(others.len().min(OTHERS_MAX));
+        let lines = shown.iter().map(|tried| format!("{}: {}", self.title(tried), tried.finding()));
+        let more = (!hidden.is_empty()).then(|| format!("{} more", count(hidden.len() as u64)));
+        lines.chain(more).collect()
+    }
+}

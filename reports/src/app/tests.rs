@@ -1,0 +1,127 @@
+use expect_test::expect;
+
+use super::*;
+use crate::Junit;
+
+fn tried(name: &str, outcome: TryOutcome, why: Option<&str>) -> TryRecord {
+    TryRecord {
+        name: name.to_owned(),
+        about: "the fault".to_owned(),
+        seed: 1,
+        outcome,
+        why: why.map(str::to_owned),
+        inputs: 120,
+        outputs: 120,
+        ..TryRecord::default()
+    }
+}
+
+fn green() -> TestRecord {
+    TestRecord {
+        schema: SCHEMA,
+        app: "pipeline.py".to_owned(),
+        promise: "exactly-once".to_owned(),
+        verdict: TestVerdict::Pass,
+        checked: vec!["Each input was written once.".to_owned()],
+        not_checked: vec!["The order of records.".to_owned()],
+        tries: vec![
+            tried("join", TryOutcome::Held, None),
+            tried("join", TryOutcome::Missed, Some("It never struck.")),
+        ],
+        report: Some("my report/report.html".into()),
+        ..TestRecord::default()
+    }
+}
+
+/// Returns a failed test with `words` in every place that takes text from outside.
+fn red(words: &str) -> TestRecord {
+    let text = |start: &str| format!("{start} {words}");
+    let leading = TryRecord {
+        about: text("about"),
+        fix: Some(text("fix")),
+        repeat: Some(text("trial test --")),
+        harms: vec![HarmRecord {
+            kind: "twice",
+            count: 7,
+            examples: vec![text("example")],
+            record: Some("out-0@8".to_owned()),
+        }],
+        fault_ns: Some(6_250_000_000),
+        events: vec![TryEvent { at_ns: 6_250_000_000, what: text("event") }],
+        output: vec![OutputLine { at_ns: 6_000_000_000, host: "app-0".to_owned(), text: text("output") }],
+        session: Some("my report/tries/kill.trial".into()),
+        ..tried("kill-after:EndTxn", TryOutcome::Harmed, Some(&text("why")))
+    };
+
+    let mut record = green();
+    record.app = words.to_owned();
+    record.checked.push(text("checked"));
+    record.verdict = TestVerdict::Fail;
+    record.why.clone_from(&leading.why);
+    record.fix.clone_from(&leading.fix);
+    record.repeat.clone_from(&leading.repeat);
+    record.leading = Some(3);
+    record.tries.extend([tried("pause", TryOutcome::Stuck, Some("It stopped.\nlast line")), leading]);
+    record
+}
+
+fn unjudged() -> TestRecord {
+    let why = Some("No fault hit it.\nIt ended too early.".to_owned());
+    TestRecord { verdict: TestVerdict::Unjudged, why, report: None, ..green() }
+}
+
+fn junit(record: &TestRecord) -> String {
+    let mut document = Junit::default();
+    for case in record.junit_cases() {
+        document.add(&case, None).unwrap();
+    }
+    let mut xml = Vec::new();
+    document.write(None, &mut xml).unwrap();
+    String::from_utf8(xml).unwrap()
+}
+
+#[test]
+fn a_red_summary_leads_with_one_try() {
+    expect![[""]].assert_eq(&red("pipeline.py").summary());
+}
+
+#[test]
+fn a_green_summary_names_its_limits() {
+    expect![[""]].assert_eq(&green().summary());
+}
+
+#[test]
+fn a_summary_without_a_verdict_claims_nothing() {
+    expect![[""]].assert_eq(&unjudged().summary());
+}
+
+#[test]
+fn many_failed_seeds_are_told_apart_and_cut_short() {
+    let mut record = red("app");
+    record
+        .tries
+        .extend((1..=25).map(|seed| TryRecord { seed, ..tried("scenario", TryOutcome::Stuck, None) }));
+
+    let summary = record.summary();
+    assert!(summary.contains("also    scenario, seed 19: stuck\n  also    6 more\n"), "{summary}");
+}
+
+#[test]
+fn junit_has_a_case_for_each_try() {
+    expect![[""]].assert_eq(&junit(&red("<a>\u{1b}&")));
+}
+
+#[test]
+fn junit_without_a_verdict_is_not_green() {
+    assert!(junit(&green()).contains(r#"tests="2" skipped="1" failures="0" errors="0""#));
+    assert!(junit(&unjudged()).contains(r#"tests="3" skipped="1" failures="0" errors="1""#));
+}
+
+#[test]
+fn the_page_escapes_all_text_and_opens_failed_tries() {
+    let page = red("<script>").to_html();
+    assert!(!page.contains("<script>"));
+
+    let body = page.split_once("<main>\n").unwrap().1;
+    expect_test::expect_file!["../../tests/golden/test.html"].assert_eq(body);
+}

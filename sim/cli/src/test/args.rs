@@ -1,0 +1,203 @@
+//! The arguments of `trial test`, and the change that they make to a scenario's `[[app]]`.
+
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+
+use clap::builder::{RangedU64ValueParser, TypedValueParser};
+use clap::{Args, value_parser};
+use trial_scenarios::{AppComparison, AppEntry, AppPromise};
+
+use crate::flags::{self, Choice, Range, VariantArgs};
+
+/// The seed of a test that names none.
+pub const SEED: u64 = 1;
+
+/// `trial test`.
+#[derive(Debug, Default, Args)]
+#[command(after_help = "\
+Examples:
+  trial test --in in --out out -- python pipeline.py     report in trial-report/pipeline.py-test
+  trial test --in in --out out --promise at-least-once -- java -jar app.jar
+  trial test --in in --result ./ids.sh --reset ./empty.sh -- ./sink {bootstrap}
+  trial test mine.toml --junit out.xml                   the scenario's [[app]], for a CI server
+
+The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE. In its arguments and in
+--env, {bootstrap}, {instance} and {dir} are replaced.
+Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input or no verdict.")]
+pub struct TestArgs {
+    /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers]
+    pub scenario: Option<String>,
+    /// The topic that the application reads. Leave it out if it only produces.
+    #[arg(long = "in", value_name = "TOPIC")]
+    pub input_topic: Option<String>,
+    /// A topic that it writes. Can be repeated.
+    #[arg(long = "out", value_name = "TOPIC", value_delimiter = ',')]
+    pub output_topics: Vec<String>,
+    /// The promise to hold it to. [default: exactly-once]
+    #[arg(long, value_parser = promise())]
+    pub promise: Option<AppPromise>,
+    /// The number of processes. [default: 1]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(AppEntry::INSTANCES_MAX)))]
+    pub instances: Option<u32>,
+    /// The number of partitions of the topics that Trial creates for it. [default: 3]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(AppEntry::PARTITIONS_MAX)))]
+    pub partitions: Option<u32>,
+    /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array.
+    #[arg(long, value_name = "FILE")]
+    pub input: Option<PathBuf>,
+    /// The number of inputs to generate. [default: 120]
+    #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app::RECORDS_MAX as u64))]
+    pub records: Option<usize>,
+    /// The JSON field that identifies a record in inputs and outputs, such as order.id. [default: id]
+    #[arg(long, value_name = "FIELD")]
+    pub id: Option<String>,
+    /// Identify records by their key.
+    #[arg(long)]
+    pub id_key: bool,
+    /// Identify records by this header.
+    #[arg(long, value_name = "NAME")]
+    pub id_header: Option<String>,
+    /// The part of the outputs that must equal a run without faults. [default: values]
+    #[arg(long, value_parser = comparison())]
+    pub compare: Option<AppComparison>,
+    /// Also demand that the records of each key stay in order.
+    #[arg(long)]
+    pub ordered: bool,
+    /// Also try inputs that are sent twice, which must be written once.
+    #[arg(long)]
+    pub resend: bool,
+    /// In place of --out: a shell command that prints one line for each output, with its id first.
+    #[arg(long, value_name = "COMMAND")]
+    pub result: Option<String>,
+    /// A shell command to run before each try, such as one that empties a database.
+    #[arg(long, value_name = "COMMAND")]
+    pub reset: Option<String>,
+    /// Set an environment variable for the application. Can be repeated.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
+    pub env: Vec<(String, String)>,
+    /// Make only these tries, besides the runs without faults. `kill` also selects kill-after:EndTxn.
+    #[arg(long, value_name = "TRY,...", value_delimiter = ',', value_parser = try_name)]
+    pub only: Vec<String>,
+    /// Leave out these tries.
+    #[arg(long, value_name = "TRY,...", value_delimiter = ',', value_parser = try_name)]
+    pub skip: Vec<String>,
+    /// The number of tries at once. By default it follows from the cores and the application.
+    #[arg(short, long, value_name = "N", value_parser = flags::jobs)]
+    pub jobs: Option<NonZeroUsize>,
+    /// Let the application's clock run at most this many times faster; 1 leaves it alone. [default: 100]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(trial_app::SPEED_MAX)))]
+    pub speed: Option<u32>,
+    /// Seed for the cluster's randomness. [default: 1]
+    #[arg(long, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
+    pub seed: Option<u64>,
+    /// Try the scenario's own faults with seeds A to B. The other tries use A.
+    #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with = "seed")]
+    pub seeds: Option<Range>,
+    #[command(flatten)]
+    pub variant: VariantArgs,
+    /// Report folder, created if needed. [default: trial-report/NAME-test]
+    #[arg(long, value_name = "DIR")]
+    pub report: Option<PathBuf>,
+    /// Also write the results as JUnit XML, with one test case per try.
+    #[arg(long, value_name = "FILE")]
+    pub junit: Option<PathBuf>,
+    /// Print one JSON object (schema trial.test/1) instead of the summary. Writes a report only with --report.
+    #[arg(long)]
+    pub json: bool,
+    /// The application and its arguments.
+    #[arg(last = true)]
+    pub command: Vec<String>,
+    #[arg(skip)]
+    pub caller: Caller,
+}
+
+/// The command that the user typed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Caller {
+    #[default]
+    Test,
+    /// `trial run --allow-apps`.
+    Run,
+    /// `trial campaign --allow-apps`, which adds random faults.
+    Campaign,
+}
+
+impl TestArgs {
+    /// Describes a test with only the scenario's own faults.
+    pub fn of_scenario(named: &str, caller: Caller) -> TestArgs {
+        TestArgs {
+            scenario: Some(named.to_owned()),
+            only: vec!["scenario".to_owned()],
+            caller,
+            ..TestArgs::default()
+        }
+    }
+
+    /// Overrides the settings of `app`. A flag also replaces the setting's alternatives, as `--out` does `result`.
+    pub(super) fn amend(&self, app: &mut AppEntry) {
+        if !self.command.is_empty() {
+            app.command.clone_from(&self.command);
+        }
+        app.instances = self.instances.unwrap_or(app.instances);
+        app.env.extend(self.env.iter().cloned());
+        app.reset = self.reset.clone().or(app.reset.take());
+
+        app.input_topic = self.input_topic.clone().or(app.input_topic.take());
+        app.partitions = self.partitions.or(app.partitions);
+        if !self.output_topics.is_empty() || self.result.is_some() {
+            app.output_topics.clone_from(&self.output_topics);
+            app.result.clone_from(&self.result);
+        }
+        if self.input.is_some() || self.records.is_some() {
+            app.input.clone_from(&self.input);
+            app.records = self.records;
+        }
+
+        if self.id.is_some() || self.id_key || self.id_header.is_some() {
+            app.id.clone_from(&self.id);
+            app.id_key = self.id_key;
+            app.id_header.clone_from(&self.id_header);
+        }
+        app.promise = self.promise.or(app.promise);
+        app.compare = self.compare.or(app.compare);
+        app.ordered |= self.ordered;
+        app.resend |= self.resend;
+    }
+
+    /// Returns the seeds of the try `scenario`.
+    pub(super) fn seed_range(&self) -> Range {
+        let seed = self.seed.unwrap_or(SEED);
+        self.seeds.unwrap_or(Range { first: seed, last: seed })
+    }
+}
+
+fn promise() -> impl TypedValueParser<Value = AppPromise> {
+    let choice = |value: AppPromise, help| Choice { value, name: value.name(), help };
+    flags::one_of(vec![
+        choice(AppPromise::ExactlyOnce, "Nothing is lost or written twice"),
+        choice(AppPromise::AtLeastOnce, "Nothing is lost"),
+        choice(AppPromise::AtMostOnce, "Nothing is written twice"),
+    ])
+}
+
+fn comparison() -> impl TypedValueParser<Value = AppComparison> {
+    let choice = |value: AppComparison, help| Choice { value, name: value.name(), help };
+    flags::one_of(vec![
+        choice(AppComparison::Values, "The number of outputs for each input id, and their values"),
+        choice(AppComparison::Ids, "Only the number of outputs for each input id"),
+        choice(AppComparison::Outputs, "All outputs, by key and value; needs no ids"),
+        choice(AppComparison::Table, "The last value of each output key, for aggregates"),
+    ])
+}
+
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, as in MODE=test")?;
+    Ok((name.to_owned(), value.to_owned()))
+}
+
+fn try_name(text: &str) -> Result<String, &'static str> {
+    match text.trim() {
+        "" => Err("expected the name of a try, as in kill-after:EndTxn"),
+        name => Ok(name.to_owned()),
+    }
+}

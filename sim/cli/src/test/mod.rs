@@ -1,0 +1,146 @@
+//! `trial test`: reads what to test, lets `trial_app` make the tries, and reports them.
+
+mod args;
+mod name;
+mod plan;
+mod records;
+mod repeat;
+mod results;
+mod secrets;
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use anyhow::{Context, Result, anyhow, bail};
+use trial_app::{Keeper, Progress, TestPlan};
+use trial_reports::app::{TestRecord, TestVerdict};
+use trial_text::format::count;
+
+pub use self::args::{Caller, TestArgs};
+use self::plan::Subject;
+use self::results::{Folder, Suite};
+use self::secrets::Secrets;
+use crate::out::status::Status;
+use crate::out::{complain, say, stale, try_complaint};
+use crate::version::BUILD;
+
+/// The advice for a command line in which the application's command may stand among Trial's arguments.
+pub const SEPARATOR_ADVICE: &str = "the application's command goes last, after `--`, as in: trial test --in in --out out -- python pipeline.py";
+
+/// The first argument of a keeper.
+const KEEPER: &str = "keeper";
+
+static STOP: AtomicBool = AtomicBool::new(false);
+
+/// Tests the application. Returns true if it kept its promise; having no verdict is an error.
+pub fn test(args: &TestArgs) -> Result<bool> {
+    let mut suite = Suite::create(args)?;
+    let record = judge(args, &mut suite).inspect_err(|error| suite.abort(error))?;
+
+    if args.json {
+        say!("{}", serde_json::to_string(&record).context("cannot serialize the results")?);
+    } else {
+        say!("{}", record.summary());
+    }
+    suite.end(&record)?;
+
+    match (record.verdict, record.why.filter(|_| args.json)) {
+        (TestVerdict::Pass, _) => Ok(true),
+        (TestVerdict::Fail, _) => Ok(false),
+        (TestVerdict::Unjudged, Some(why)) => bail!("no verdict on {}: {why}", record.app),
+        (TestVerdict::Unjudged, None) => bail!("no verdict on {}", record.app),
+    }
+}
+
+/// Makes the test that `run` or `campaign` has described, or reports in `junit` why it could not.
+pub fn test_for(args: Result<TestArgs>, junit: Option<&Path>) -> Result<bool> {
+    if let (Err(error), Some(junit)) = (&args, junit) {
+        stale::report_bad_input(junit, "trial test", &format!("{error:#}"));
+    }
+    test(&args?)
+}
+
+/// Refuses the first of another command's flags that is given.
+pub fn refuse_flags(flags: &[(&str, bool)]) -> Result<()> {
+    match flags.iter().find(|(_, is_given)| *is_given) {
+        Some((flag, _)) => bail!("{flag} cannot be used with a scenario that has an [[app]]; leave it out"),
+        None => Ok(()),
+    }
+}
+
+/// Does the work of a keeper if this process was started as one, and returns its exit code.
+pub fn keep_if_asked() -> Option<ExitCode> {
+    let mut words = std::env::args_os().skip(1);
+    if words.next()? != KEEPER {
+        return None;
+    }
+    let Err(error) = trial_app::keep(words.collect()) else { return Some(ExitCode::SUCCESS) };
+    complain!("error: {error}");
+    Some(ExitCode::from(crate::BAD_INPUT))
+}
+
+/// Returns true for a command line of `trial test` that lacks `--`.
+pub fn lacks_separator(words: &[OsString]) -> bool {
+    words.get(1).is_some_and(|word| word == "test") && words.iter().all(|word| word != "--")
+}
+
+/// Makes the tries and writes the report.
+fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
+    if let Some(folder) = &args.report {
+        results::remove_earlier(folder);
+    }
+    let subject = Subject::read(args)?;
+    suite.name.clone_from(&subject.name);
+
+    let program = std::env::current_exe().context("cannot find Trial's own binary")?;
+    let mut plan = subject.plan(args, Keeper::new(program, vec![KEEPER.into()]))?;
+    let folder = Folder::prepare(args, &subject.name)?;
+    plan.sessions = folder.as_ref().map(Folder::sessions);
+
+    let secrets = Secrets::of(&plan);
+    let mut record = sweep(&plan, &subject.name, &secrets)?;
+    secrets.hide_in(&mut record);
+    record.app = subject.name;
+    record.commit.clone_from(&BUILD.commit);
+    repeat::fill_in(&mut record, args, folder.as_ref().map(Folder::path));
+
+    if let Some(folder) = &folder {
+        folder.write(&mut record)?;
+    }
+    Ok(record)
+}
+
+/// Makes the tries, and shows their progress.
+fn sweep(plan: &TestPlan, name: &str, secrets: &Secrets) -> Result<TestRecord> {
+    ctrlc::set_handler(interrupt).context("cannot install the signal handler")?;
+
+    let mut status = Status::new();
+    let mut failed = 0;
+    let show = &mut |progress: Progress<'_>| match progress {
+        Progress::Note(note) => status.announce(&format!("note: {}", secrets.output(note))),
+        Progress::Tried(tried) if tried.outcome.is_failure() => {
+            failed += 1;
+            status.announce(&secrets.text(&tried.headline()));
+        }
+        Progress::Tried(_) => {}
+        Progress::Counts { total: None, .. } => status.show(format!("{name}: running without faults")),
+        Progress::Counts { done, total: Some(total) } => {
+            status.show(format!(
+                "{name}: {} of {} tries, {failed} failed",
+                count(done as u64),
+                count(total as u64)
+            ));
+        }
+    };
+    trial_app::test(plan, &STOP, show).map_err(|obstacle| anyhow!(secrets.output(&obstacle.to_string())))
+}
+
+/// The keepers end the application however Trial ends, so a second signal need not wait for anything.
+fn interrupt() {
+    if STOP.swap(true, Ordering::Relaxed) {
+        crate::remote::exit_interrupted();
+    }
+    try_complaint("Stopping. Press Ctrl-C again to leave without results.");
+}

@@ -1,0 +1,232 @@
+//! Joins the flags and the scenario into a checked [`TestPlan`].
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result, bail, ensure};
+use trial_app::{App, Comparison, IdSource, InputSource, Keeper, Promise, Selection, Sink, TestPlan};
+use trial_campaign::campaign::with_random_faults;
+use trial_campaign::command::absolute;
+use trial_scenarios::secret::Mask;
+use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario};
+
+use super::{Caller, SEPARATOR_ADVICE, TestArgs, name, records};
+use crate::input;
+use crate::out::complain;
+use crate::version::BUILD;
+
+/// The most seeds, since every try is kept for the report.
+const SEEDS_MAX: u64 = 10_000;
+
+const _: () = assert!(AppEntry::RECORDS_MAX == trial_app::RECORDS_MAX);
+
+/// The application under test.
+pub struct Subject {
+    /// The name that a person would call it.
+    pub name: String,
+    /// Its settings, from the file and the flags.
+    app: AppEntry,
+    scenario: Option<Scenario>,
+    /// The folder of a scenario whose `[[app]]` is used.
+    home: Option<PathBuf>,
+}
+
+impl Subject {
+    /// Reads the scenario, if there is one, and applies the flags.
+    pub fn read(args: &TestArgs) -> Result<Subject> {
+        let (scenario, written) = match &args.scenario {
+            Some(named) => read_scenario(args, named).map(|(scenario, written)| (Some(scenario), written))?,
+            None => (bare_variant(args)?, AppEntry::default()),
+        };
+        let home = args.scenario.as_deref().filter(|_| !written.command.is_empty()).and_then(folder_of);
+
+        let mut app = written;
+        app.input = app.input.map(|file| home.clone().unwrap_or_default().join(file));
+        args.amend(&mut app);
+        check(args, &app)?;
+
+        // A command that the user has just typed means the files that the shell would.
+        let home = home.filter(|_| args.command.is_empty());
+        let name = name::of(
+            &Mask::default().words(&app.command),
+            &absolute(home.as_deref().unwrap_or(Path::new("."))),
+        );
+        Ok(Subject { name, app, scenario, home })
+    }
+
+    /// Reads the input and describes the test, which so far keeps no recordings.
+    pub fn plan(&self, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
+        let app = &self.app;
+        let input = match &app.input {
+            Some(file) => InputSource::Given(records::read(file)?),
+            None => InputSource::Generated(app.records.unwrap_or(trial_app::RECORDS)),
+        };
+
+        Ok(TestPlan {
+            app: App {
+                command: app.command.clone(),
+                env: app.env.clone().into_iter().collect(),
+                folder: self.home.as_deref().map(absolute),
+                instances: app.instances,
+                reset: app.reset.clone(),
+            },
+            input_topic: app.input_topic.clone(),
+            sink: sink(app),
+            input,
+            promise: promise(app.promise.unwrap_or_default()),
+            id: id_source(app),
+            comparison: comparison(app.compare.unwrap_or_default()),
+            ordered: app.ordered,
+            resend: app.resend,
+            scenario: self.scenario.clone(),
+            partitions: app.partitions(),
+            selection: selection(args)?,
+            jobs: args.jobs,
+            speed: args.speed.unwrap_or(trial_app::SPEED),
+            sessions: None,
+            keeper,
+            build: BUILD.clone(),
+        })
+    }
+}
+
+/// Returns the scenario, and its application as it was written.
+fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
+    let written = RefCell::new(AppEntry::default());
+    let amend = |app: &mut AppEntry| {
+        written.replace(app.clone());
+        args.amend(app);
+    };
+    let read = input::served_text(named).and_then(|(file, text)| {
+        let scenario = Scenario::to_test(&file, &text, &amend)?;
+        input::print_notes(&file, &scenario);
+        Ok(scenario)
+    });
+
+    let may_be_program = args.command.is_empty() && args.caller == Caller::Test && !named.ends_with(".toml");
+    let mut scenario = match read {
+        Err(_) if may_be_program && input::is_file(named) && !is_toml(named) => {
+            bail!("{named} is not a scenario; {SEPARATOR_ADVICE}")
+        }
+        Err(error) if may_be_program && !input::is_file(named) => {
+            bail!("{error:#}\n       {SEPARATOR_ADVICE}")
+        }
+        read => read?.choose(args.variant.variant())?,
+    };
+
+    let written = written.into_inner();
+    if args.caller == Caller::Campaign && scenario.nemesis.is_none() && !written.command.is_empty() {
+        scenario = under_random_faults(named, scenario)?;
+    }
+    Ok((scenario, written))
+}
+
+fn is_toml(named: &str) -> bool {
+    input::text(named).is_ok_and(|(_, text)| text.parse::<toml::Table>().is_ok_and(|file| !file.is_empty()))
+}
+
+fn under_random_faults(named: &str, scenario: Scenario) -> Result<Scenario> {
+    let variant = scenario.variant();
+    let (text, dropped) = with_random_faults(scenario, variant);
+    if !dropped.is_empty() {
+        complain!(
+            "note: {named}: random faults replace {}; add a [nemesis] table to keep that",
+            dropped.join(", ")
+        );
+    }
+    Ok(Scenario::to_serve(named, &text)?)
+}
+
+/// Returns the default cluster in the variant that the flags ask for, if they ask for one.
+fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
+    ensure!(
+        args.variant.group_protocol.is_none(),
+        "--group-protocol picks a variant of a scenario; an application chooses its own with group.protocol"
+    );
+    let Some(version) = args.variant.transaction_version else { return Ok(None) };
+    let text = format!("{}\n[variants]\ntransaction_version = [{version}]\n", trial_scenarios::BARE);
+    Ok(Some(Scenario::to_serve("serve.toml", &text)?))
+}
+
+/// Returns the folder of a scenario's file, unless it is the current one or the scenario was piped in.
+fn folder_of(named: &str) -> Option<PathBuf> {
+    let file = Path::new(named);
+    let folder = file.parent().filter(|folder| !folder.as_os_str().is_empty())?;
+    input::piped(file).is_none().then(|| folder.to_owned())
+}
+
+fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
+    match (app.command.first(), &args.scenario) {
+        (Some(program), _) => ensure!(!program.trim().is_empty(), "the command is empty; {SEPARATOR_ADVICE}"),
+        (None, None) => bail!("there is nothing to test; {SEPARATOR_ADVICE}"),
+        (None, Some(named)) if args.caller == Caller::Test => {
+            bail!("{named} has no [[app]]; {SEPARATOR_ADVICE}")
+        }
+        (None, Some(named)) => bail!("{named} has no [[app]]; remove --allow-apps"),
+    }
+
+    let mistakes = app.mistakes(|key| format!("--{}", key.replace('_', "-")));
+    let messages: Vec<String> = mistakes.into_iter().map(|mistake| mistake.what).collect();
+    ensure!(messages.is_empty(), "{}", messages.join("\n       "));
+
+    let has_sink = !app.output_topics.is_empty() || app.result.is_some();
+    let or_in_file = if args.command.is_empty() { " (in [[app]]: `out` or `result`)" } else { "" };
+    ensure!(
+        has_sink,
+        "Trial needs to see the outputs; name their topic with --out, or a command that prints their ids with \
+         --result{or_in_file}"
+    );
+    ensure!(
+        app.instances <= AppEntry::INSTANCES_MAX,
+        "app: `instances` must be from 1 to {}",
+        AppEntry::INSTANCES_MAX
+    );
+    Ok(())
+}
+
+fn selection(args: &TestArgs) -> Result<Selection> {
+    let seeds = args.seed_range();
+    let more = Some(seeds.last - seeds.first).filter(|more| *more < SEEDS_MAX);
+    let more =
+        more.with_context(|| format!("--seeds: an application can be tried with at most {SEEDS_MAX} seeds"))?;
+    ensure!(
+        more == 0 || args.scenario.is_some(),
+        "--seeds repeats the faults of a scenario; name one, or use --seed"
+    );
+    Ok(Selection { only: args.only.clone(), skip: args.skip.clone(), seed: seeds.first, seeds: more + 1 })
+}
+
+fn sink(app: &AppEntry) -> Sink {
+    let mut topics: Vec<String> = Vec::new();
+    for topic in &app.output_topics {
+        if !topics.contains(topic) {
+            topics.push(topic.clone());
+        }
+    }
+    app.result.clone().map_or(Sink::Topics(topics), Sink::Command)
+}
+
+fn id_source(app: &AppEntry) -> IdSource {
+    match &app.id_header {
+        Some(header) => IdSource::Header(header.clone()),
+        None if app.id_key => IdSource::Key,
+        None => IdSource::Field(app.id.clone().unwrap_or_else(|| "id".to_owned())),
+    }
+}
+
+fn promise(promise: AppPromise) -> Promise {
+    match promise {
+        AppPromise::ExactlyOnce => Promise::ExactlyOnce,
+        AppPromise::AtLeastOnce => Promise::AtLeastOnce,
+        AppPromise::AtMostOnce => Promise::AtMostOnce,
+    }
+}
+
+fn comparison(comparison: AppComparison) -> Comparison {
+    match comparison {
+        AppComparison::Values => Comparison::Values,
+        AppComparison::Ids => Comparison::Ids,
+        AppComparison::Outputs => Comparison::Outputs,
+        AppComparison::Table => Comparison::Table,
+    }
+}

@@ -1,0 +1,157 @@
+//! Writes the commands that repeat single tries.
+
+use std::fmt::Display;
+use std::path::Path;
+
+use trial_reports::app::{TestRecord, TryRecord};
+use trial_reports::words::shell_word;
+use trial_scenarios::secret::Mask;
+
+use super::args::SEED;
+use super::{Caller, TestArgs};
+use crate::input;
+use crate::out::repeat::keep;
+
+/// Gives each try its command, and the record that of the leading try. Piped input is copied into `folder`.
+pub fn fill_in(record: &mut TestRecord, args: &TestArgs, folder: Option<&Path>) {
+    let start = start(args, folder);
+    for tried in &mut record.tries {
+        tried.repeat = Some(command(start.clone(), args, tried));
+    }
+    record.repeat = record.leading_try().and_then(|tried| tried.repeat.clone());
+}
+
+fn command(mut words: Words, args: &TestArgs, tried: &TryRecord) -> String {
+    let seed = tried.seed;
+    if args.caller == Caller::Test {
+        words.value("only", Some(&tried.name));
+    }
+    if args.caller == Caller::Campaign {
+        words.value("seeds", Some(format!("{seed}-{seed}")));
+    } else {
+        words.value("seed", (seed != SEED).then_some(seed));
+    }
+
+    if !args.command.is_empty() {
+        words.list.push("--".to_owned());
+        words.list.extend(Mask::default().words(&args.command));
+    }
+    words.list.iter().map(|word| shell_word(word)).collect::<Vec<_>>().join(" ")
+}
+
+/// Returns the words that all tries share, up to the choice of the try.
+fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
+    let mask = Mask::default();
+    let subcommand = match args.caller {
+        Caller::Test => "test",
+        Caller::Run => "run",
+        Caller::Campaign => "campaign",
+    };
+    let mut words = Words { list: vec!["trial".to_owned(), subcommand.to_owned()] };
+    words.list.extend(args.scenario.clone());
+    words.switch("allow-apps", args.caller != Caller::Test);
+
+    words.value("in", args.input_topic.as_ref());
+    words.value("out", &args.output_topics);
+    words.value("promise", args.promise.map(|promise| promise.name()));
+    words.value("instances", args.instances);
+    words.value("partitions", args.partitions);
+    words.value("input", args.input.as_deref().map(|file| lasting(file, folder)));
+    words.value("records", args.records);
+
+    words.value("id", args.id.as_ref());
+    words.switch("id-key", args.id_key);
+    words.value("id-header", args.id_header.as_ref());
+    words.value("compare", args.compare.map(|comparison| comparison.name()));
+    words.switch("ordered", args.ordered);
+    words.switch("resend", args.resend);
+
+    words.value("result", args.result.as_deref().map(|script| mask.text(script)));
+    words.value("reset", args.reset.as_deref().map(|script| mask.text(script)));
+    words.value("env", args.env.iter().map(|(name, value)| format!("{name}={}", mask.config(name, value))));
+
+    words.value("skip", &args.skip);
+    words.value("jobs", args.jobs);
+    words.value("speed", args.speed);
+    words.value("group-protocol", args.variant.group_protocol.map(|protocol| protocol.name()));
+    words.value("transaction-version", args.variant.transaction_version);
+    words
+}
+
+/// Returns a name under which a file can be read again, which for a pipe is that of a copy.
+fn lasting(file: &Path, folder: Option<&Path>) -> String {
+    let copy = input::piped(file).zip(folder).and_then(|(bytes, folder)| keep(&bytes, folder).ok());
+    copy.as_deref().unwrap_or(file).display().to_string()
+}
+
+/// A command line without quotes.
+#[derive(Clone)]
+struct Words {
+    list: Vec<String>,
+}
+
+impl Words {
+    fn switch(&mut self, flag: &str, is_on: bool) {
+        self.list.extend(is_on.then(|| format!("--{flag}")));
+    }
+
+    /// Adds the flag once for each value.
+    fn value(&mut self, flag: &str, values: impl IntoIterator<Item = impl Display>) {
+        for value in values.into_iter().map(|value| value.to_string()) {
+            if value.starts_with('-') && value != "-" {
+                self.list.push(format!("--{flag}={value}"));
+            } else {
+                self.list.extend([format!("--{flag}"), value]);
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::args::{Arguments, Command};
+
+    fn repeated(line: &str, caller: Caller, seed: u64) -> String {
+        let Command::Test(mut args) = Arguments::parse_from(line.split('|')).command else {
+            panic!("{line}")
+        };
+        args.caller = caller;
+        let tried = TryRecord { name: "kill-after:EndTxn".to_owned(), seed, ..TryRecord::default() };
+        let mut record = TestRecord { tries: vec![tried], leading: Some(0), ..TestRecord::default() };
+
+        fill_in(&mut record, &args, None);
+        record.repeat.unwrap()
+    }
+
+    #[test]
+    fn the_command_picks_one_try_and_writes_no_results() {
+        let line = "trial|test|--json|--in=in|--only|kill|--out|out|--report|r|--junit|j|--|python|my app.py";
+        let expected = "trial test --in in --out out --only kill-after:EndTxn -- python 'my app.py'";
+        assert_eq!(repeated(line, Caller::Test, 1), expected);
+
+        let line = "trial|test|a.toml|--seeds|1-9";
+        assert_eq!(repeated(line, Caller::Test, 7), "trial test a.toml --only kill-after:EndTxn --seed 7");
+        assert_eq!(repeated(line, Caller::Run, 7), "trial run a.toml --allow-apps --seed 7");
+        assert_eq!(repeated(line, Caller::Campaign, 7), "trial campaign a.toml --allow-apps --seeds 7-7");
+    }
+
+    #[test]
+    fn every_flag_about_the_application_is_kept() {
+        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --input f --records 5 \
+            --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
+            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1";
+        let line = format!("trial test {flags} --only kill-after:EndTxn");
+        assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);
+    }
+
+    #[test]
+    fn secrets_are_hidden() {
+        let line = "trial|test|--env|DB_PASSWORD=s3 cret|--reset|psql pg://me:s3@db|--|app|--token|s3|-Dpassword=s3 x";
+        let command = repeated(line, Caller::Test, 1);
+        assert!(!command.contains("s3") && !command.contains("cret"), "{command}");
+        assert_eq!(command.matches("(hidden)").count(), 4, "{command}");
+    }
+}

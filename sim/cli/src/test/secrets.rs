@@ -1,0 +1,135 @@
+//! Keeps an application's secrets out of the results.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use trial_app::{Sink, TestPlan};
+use trial_reports::app::{OutputLine, TestRecord, TryRecord};
+use trial_scenarios::Scenario;
+use trial_scenarios::secret::{HIDDEN, Mask};
+
+/// A shorter secret is hidden only next to its name, since it may also be a topic, an id or a word.
+const BARE_LENGTH_MIN: usize = 6;
+
+/// Hides all that looks like a secret, and the secrets that the application was given wherever they turn up.
+pub struct Secrets {
+    mask: Mask,
+    /// The longest first, since one may contain another.
+    given: Vec<String>,
+}
+
+impl Secrets {
+    /// Finds the secrets in the plan's commands and environment.
+    pub fn of(plan: &TestPlan) -> Secrets {
+        let mut words = plan.app.command.clone();
+        words.extend(plan.app.env.iter().map(|(name, value)| format!("{name}={value}")));
+        words.extend(plan.app.reset.clone());
+        if let Sink::Command(script) = &plan.sink {
+            words.push(script.clone());
+        }
+        Secrets::among(&words, plan.scenario.as_ref().map(Scenario::mask).unwrap_or_default())
+    }
+
+    fn among(words: &[String], mask: Mask) -> Secrets {
+        let masked = mask.words(words);
+        let hidden = words.iter().zip(&masked).flat_map(|(word, masked)| hidden_parts(word, masked));
+        let mut given: Vec<String> =
+            hidden.filter(|part| part.len() >= BARE_LENGTH_MIN).map(str::to_owned).collect();
+        given.sort_by_key(|secret| Reverse(secret.len()));
+        Secrets { mask, given }
+    }
+
+    /// Masks a sentence of ours, which may quote records.
+    pub fn text(&self, text: &str) -> String {
+        self.mask.text(&self.without_given(text))
+    }
+
+    /// Masks what a command printed, or a message that quotes it.
+    pub fn output(&self, output: &str) -> String {
+        self.mask.command_output(&self.without_given(output))
+    }
+
+    /// Masks all texts of a record.
+    pub fn hide_in(&self, record: &mut TestRecord) {
+        let sentences = record.why.iter_mut().chain(&mut record.fix).chain(&mut record.checked);
+        for text in sentences.chain(&mut record.not_checked) {
+            *text = self.output(text);
+        }
+        for tried in &mut record.tries {
+            self.hide_in_try(tried);
+        }
+    }
+
+    fn hide_in_try(&self, tried: &mut TryRecord) {
+        let examples = tried.harms.iter_mut().flat_map(|harm| &mut harm.examples);
+        let events = tried.events.iter_mut().map(|event| &mut event.what);
+        for text in
+            tried.why.iter_mut().chain(&mut tried.fix).chain([&mut tried.about]).chain(examples).chain(events)
+        {
+            *text = self.output(text);
+        }
+        self.hide_in_lines(&mut tried.output);
+    }
+
+    /// A PEM block takes several lines, between which other hosts may print.
+    fn hide_in_lines(&self, lines: &mut [OutputLine]) {
+        let mut within_block = BTreeSet::new();
+        for OutputLine { host, text, .. } in lines {
+            let was_within = within_block.contains(host);
+            if text.contains("-----END ") {
+                within_block.remove(host);
+            } else if text.contains("-----BEGIN ") {
+                within_block.insert(host.clone());
+            }
+            *text = if was_within { HIDDEN.to_owned() } else { self.output(text) };
+        }
+    }
+
+    fn without_given(&self, text: &str) -> String {
+        self.given.iter().fold(text.to_owned(), |text, secret| text.replace(secret, HIDDEN))
+    }
+}
+
+/// Returns the parts of `text` that are hidden in `masked`.
+fn hidden_parts<'a>(text: &'a str, masked: &str) -> Vec<&'a str> {
+    let mut kept = masked.split(HIDDEN);
+    let mut rest = kept.next().and_then(|start| text.strip_prefix(start)).unwrap_or_default();
+    let mut parts = Vec::new();
+    for between in kept {
+        let (part, after) = rest.split_once(between).filter(|_| !between.is_empty()).unwrap_or((rest, ""));
+        parts.push(part);
+        rest = after;
+    }
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn given_secrets_are_hidden_without_their_names() {
+        let words = ["--token", "first-one", "DB=pg://me:second-one@db/x", "PASSWORD=out", "MODE=harmless"];
+        let secrets = Secrets::among(&words.map(str::to_owned), Mask::default());
+
+        let masked = secrets.output("first-one, second-one, out, harmless\napi_key: third");
+        assert_eq!(masked, "(hidden), (hidden), out, harmless\napi_key: (hidden)");
+    }
+
+    #[test]
+    fn a_key_is_hidden_on_all_of_its_lines() {
+        let printed =
+            [(0, "-----BEGIN KEY-----"), (1, "up"), (0, "MIIE"), (0, "-----END KEY-----"), (0, "done")];
+        let line = |(host, text): (u32, &str)| OutputLine {
+            at_ns: 0,
+            host: host.to_string(),
+            text: text.to_owned(),
+        };
+        let mut record = TestRecord::default();
+        record.tries.push(TryRecord { output: printed.map(line).into(), ..TryRecord::default() });
+
+        Secrets::among(&[], Mask::default()).hide_in(&mut record);
+        let texts: Vec<&str> = record.tries[0].output.iter().map(|line| line.text.as_str()).collect();
+        assert_eq!(texts, [HIDDEN, "up", HIDDEN, HIDDEN, "done"]);
+    }
+}
