@@ -6,7 +6,9 @@ use super::overview::{self, command};
 use super::{alerts, guest, impact_lanes, impact_sections, latency, why};
 use crate::draw::{TimeAxis, timeline};
 use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, blocks_to_html, page_start, shortened};
-use crate::{PipelineRecord, RunRecord, Transactions, Verdict};
+use crate::{
+    OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, RunRecord, Transactions, Verdict,
+};
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
 const FAULTS_MAX: usize = 40;
@@ -111,6 +113,9 @@ fn outside(record: &RunRecord) -> Section {
     for (error, records) in &outside.failures {
         out += &format!(" {} were refused with {error}.", count(*records));
     }
+    if outside.unanswered_records > 0 {
+        out += &format!(" {} got no answer, and may have been written.", count(outside.unanswered_records));
+    }
 
     if outside.fetched_records > 0 {
         out += &format!(
@@ -120,7 +125,35 @@ fn outside(record: &RunRecord) -> Section {
         );
     }
 
-    Section::new("outside", "External clients", vec![Block::paragraph(out)])
+    let mut blocks = vec![Block::paragraph(out)];
+    blocks.extend(outside_commits(outside).into_iter().map(Block::paragraph));
+    if outside.requests > 0 {
+        let scope =
+            format!("Not judged: {}. This verdict is about the cluster; ", OutsideTraffic::NOT_JUDGED);
+        blocks.push(Block::paragraph(
+            Text::from(scope).and(Text::code("trial test")).and(" judges an application."),
+        ));
+    }
+    Section::new("outside", "External clients", blocks)
+}
+
+/// Describes the transactions and offset commits of external clients, if they had any.
+fn outside_commits(outside: &OutsideTraffic) -> Vec<String> {
+    let mut sentences = Vec::new();
+    if outside.transactions != OutsideTransactions::default() {
+        let OutsideTransactions { committed, aborted, open } = outside.transactions;
+        let [committed, aborted, open] = [committed, aborted, open].map(count);
+        sentences.push(format!("Transactions: {committed} committed, {aborted} aborted, {open} left open."));
+    }
+
+    if outside.offset_commits != OffsetCommits::default() {
+        let OffsetCommits { plain, transactional, refused } = outside.offset_commits;
+        let [plain, transactional, refused] = [plain, transactional, refused].map(count);
+        sentences.push(format!(
+            "Offset commits: {plain} plain, {transactional} transactional, {refused} refused."
+        ));
+    }
+    sentences
 }
 
 /// Renders each pipeline's delivery guarantee next to its results.

@@ -258,6 +258,45 @@ pub struct OutsideTraffic {
     pub last_produce_ns: Option<u64>,
     /// Latency from Produce request to response, in ns of simulated time.
     pub produce_latency_ns: Distribution,
+    /// Records whose connection closed before the response came. They may be in the log. Excludes `acks=0`.
+    #[serde(default)]
+    pub unanswered_records: u64,
+    /// Transactions, as their coordinators had them when the clients left.
+    #[serde(default)]
+    pub transactions: OutsideTransactions,
+    /// Answered requests to commit offsets.
+    #[serde(default)]
+    pub offset_commits: OffsetCommits,
+    /// [`OutsideTraffic::NOT_JUDGED`].
+    #[serde(default)]
+    pub not_judged: String,
+}
+
+impl OutsideTraffic {
+    /// The part of a session that the verdict does not cover.
+    pub const NOT_JUDGED: &str = "whether your application lost, repeated or invented records";
+}
+
+/// The transactions of external clients.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutsideTransactions {
+    /// Committed transactions.
+    pub committed: u64,
+    /// Transactions that their client, its successor or a timeout aborted.
+    pub aborted: u64,
+    /// Undecided transactions.
+    pub open: u64,
+}
+
+/// The offset commits of external clients, counted by request.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OffsetCommits {
+    /// Accepted OffsetCommit requests.
+    pub plain: u64,
+    /// Accepted TxnOffsetCommit requests. They take effect only if their transaction commits.
+    pub transactional: u64,
+    /// Requests of either kind with an error for any partition.
+    pub refused: u64,
 }
 
 /// The results of one pipeline.
@@ -416,7 +455,8 @@ pub struct CompressionFigures {
     pub record_bytes: u64,
     /// Bytes of committed batches, including headers, in one replica of the workloads' topics.
     pub batch_bytes: u64,
-    /// True if some batches were deleted, compacted or offline, so that the two sizes cannot be compared.
+    /// True if some batches were deleted, compacted, offline or not the workloads', so that the two sizes cannot
+    /// be compared.
     #[serde(default)]
     pub partial: bool,
 }

@@ -8,8 +8,8 @@ use trial_text::format::counted;
 
 use crate::layout::Summary;
 use crate::{
-    Alerts, Distribution, Fencing, GuestRecord, OutsideTraffic, RunRecord, Transactions, Verdict,
-    ViolationRecord,
+    Alerts, Distribution, Fencing, GuestRecord, OffsetCommits, OutsideTraffic, OutsideTransactions,
+    RunRecord, Transactions, Verdict, ViolationRecord,
 };
 
 /// The most entries of one kind that the summary lists. The report has more.
@@ -196,8 +196,25 @@ fn outside(out: &mut Summary, outside: &OutsideTraffic) {
     for (error, count) in &outside.failures {
         out.more(format!("{count} refused with {error}"));
     }
+    if outside.unanswered_records > 0 {
+        out.more(format!("{} never answered, and perhaps written", outside.unanswered_records));
+    }
     if outside.fetched_records > 0 {
         out.more(format!("{} records fetched", outside.fetched_records));
+    }
+
+    if outside.transactions != OutsideTransactions::default() {
+        let OutsideTransactions { committed, aborted, open } = outside.transactions;
+        out.more(format!("transactions: {committed} committed, {aborted} aborted, {open} left open"));
+    }
+    if outside.offset_commits != OffsetCommits::default() {
+        let OffsetCommits { plain, transactional, refused } = outside.offset_commits;
+        out.more(format!("offset commits: {plain} plain, {transactional} transactional, {refused} refused"));
+    }
+
+    if *requests > 0 {
+        out.line("not judged", OutsideTraffic::NOT_JUDGED);
+        out.more("this verdict is about the cluster; `trial test` judges an application");
     }
 }
 

@@ -21,6 +21,9 @@ pub struct Explanation {
     pub chains: Vec<Chain>,
     /// The faults that were injected, by number.
     pub faults: Vec<FaultWeight>,
+    /// For a green session with external clients: what its verdict covers, its faults, and what to ask next.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outside: Option<Chain>,
 }
 
 /// The way from one harm back to the settings and faults behind it.
@@ -115,10 +118,12 @@ impl Explanation {
 
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.chains.is_empty() {
+        if self.chains.is_empty() && self.outside.is_none() {
             return f.write_str("Nothing went wrong: the run has no violation, loss, duplicate or outage.");
         }
-        f.write_str(&Vec::from_iter(self.chains.iter().map(Chain::to_string)).join("\n\n"))
+        f.write_str(
+            &Vec::from_iter(self.outside.iter().chain(&self.chains).map(Chain::to_string)).join("\n\n"),
+        )
     }
 }
 

@@ -81,9 +81,15 @@ impl Run {
         for (name, role) in [(OUTSIDE.to_owned(), Role::Outside)].into_iter().chain(apps) {
             let host = self.world.add_outside(&name);
             self.world.core(host).last_conn = (self.outside.len() as u64) << CONN_BITS;
+            if self.scenario.app().is_some() {
+                self.watch.first_mut().timeline.add_running(&name);
+            }
             self.watch.add_host(HostRow { name, cluster: ClusterId::FIRST, role });
             self.outside.push(host);
         }
+
+        let produces = self.scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
+        self.watch.first_mut().checkers.admit_outside_clients(produces);
     }
 
     /// Returns `None` if the run has no such host.

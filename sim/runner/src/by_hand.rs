@@ -274,7 +274,7 @@ impl Run {
             "planned": planned,
             "aimed": Vec::from_iter(self.aimed.keys().map(|id| self.aimed_state(*id))),
             "violations": self.violations_so_far(),
-            "outside": self.traffic.record(),
+            "outside": self.outside_traffic(),
         })
     }
 

@@ -5,13 +5,14 @@ use trial_impact::RequestStats;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::StaticConfig;
 use trial_node::{ConnId, Endpoint, Input, NodeId, Request, Time};
+use trial_reports::OutsideTraffic;
 use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::message::MessageError;
 use trial_world::Engine;
 
 use crate::OutsideHost;
-use crate::observe::tell_checkers;
+use crate::member::Member;
 use crate::run::{Run, RunError};
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
@@ -127,7 +128,7 @@ impl Run {
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
         let requested = RequestStats::new(self.world.now(), &request);
-        tell_checkers(&request.body, &mut self.watch.first_mut().checkers);
+        self.watch.first_mut().outside_request(&request.body);
         let now = self.now();
         if let Some(recorder) = self.watch.first_mut().full_recorder() {
             recorder.request(now, host, conn, &request);
@@ -164,6 +165,13 @@ impl Run {
     /// Returns the event count, time and trace hash at a checkpoint, if the run has reached it.
     pub fn checkpoint(&self, index: usize) -> Option<(u64, Time, u128)> {
         self.world.checkpoints().get(index).map(|c| (c.event, c.at, c.hash))
+    }
+}
+
+impl<E: Engine<Member>> Run<E> {
+    /// Counts what external clients have done so far.
+    pub(crate) fn outside_traffic(&self) -> OutsideTraffic {
+        OutsideTraffic { transactions: self.watch.first().outside.transactions(), ..self.traffic.record() }
     }
 }
 

@@ -31,6 +31,7 @@ impl<E: Engine<Member>> Run<E> {
         let mut record = self.figures_of(cluster);
         record.compression =
             self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
+        record.compression.partial |= record.outside.as_ref().is_some_and(|outside| outside.sent_records > 0);
 
         let mut expectations = Vec::new();
         let mut remarks = Vec::new();
@@ -68,7 +69,7 @@ impl<E: Engine<Member>> Run<E> {
         let spans = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
         let checkpoints = self.world.checkpoints().iter();
 
-        let outside = self.cluster(cluster).has_outside_clients().then(|| self.traffic.record());
+        let outside = self.cluster(cluster).has_outside_clients().then(|| self.outside_traffic());
         let series = self.watch.of_mut(cluster).load.series(now);
         let watch = self.watch.of(cluster);
         let ClusterWatch { scenario, checkers, load, .. } = watch;

@@ -267,6 +267,7 @@ impl<E: Engine<Member>> Run<E> {
     /// [`RunError`] if the run cannot complete. Neither a violation nor reaching the memory budget is an error.
     pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.watch.stops_at_budget = true;
+        self.watch.first_mut().outside.end();
         match self.run_and_check(progress) {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),

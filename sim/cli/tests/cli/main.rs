@@ -27,6 +27,7 @@ mod relay;
 mod released;
 mod secrets;
 mod serve;
+mod sessions;
 mod size;
 mod sql_prompt;
 mod verdicts;

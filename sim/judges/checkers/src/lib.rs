@@ -34,6 +34,7 @@ mod load;
 mod lost;
 mod misplaced;
 mod model;
+mod outside;
 mod quorum;
 mod rebuilt_state;
 mod served;
@@ -225,6 +226,8 @@ pub struct Checkers {
     late_end_txn: late_end_txn::LateEndTxn,
     /// The brokers that a fault of Kafka keeps out of service until they restart.
     stranded: BTreeMap<NodeId, KafkaFault>,
+    /// Set if external clients may write too.
+    outside: Option<Box<outside::OutsideWrites>>,
     findings: Findings,
 }
 
@@ -275,6 +278,7 @@ impl Checkers {
             stranded: BTreeMap::new(),
             data_loss: data_loss::DataLoss::default(),
             late_end_txn: Default::default(),
+            outside: None,
             findings: Findings::new(properties),
         }
     }

@@ -650,6 +650,18 @@ impl ClusterModel {
         self.named.get(tp).map(|slot| self.partitions[slot.0 as usize].committed.end)
     }
 
+    /// Returns the batch that a consumer gets at an offset. Once committed records are lost, only the newest leader
+    /// can tell.
+    pub(crate) fn readable_batch(&self, tp: &TopicPartition, offset: Offset) -> Option<(Slot, &BatchView)> {
+        let slot = *self.named.get(tp)?;
+        let Partition { replicas, committed, diverged, .. } = &self.partitions[slot.0 as usize];
+
+        let replicas = replicas.0.iter().map(|(_, replica)| replica).filter(|_| *diverged);
+        let leader = replicas.max_by_key(|replica| (replica.head.leader_epoch, replica.head.leader));
+        let mut logs = leader.map(|leader| &leader.batches).into_iter().chain([&committed.batches]);
+        logs.find_map(|log| log.range(offset, offset + 1).next()).map(|batch| (slot, batch))
+    }
+
     /// Returns a replica's log end, formatted for a message, if it lacks records below `claimed`. Records
     /// lost in a power failure are excused: the controller only finds out when the broker re-registers.
     pub(crate) fn falls_short(&self, slot: Slot, member: NodeId, claimed: Offset) -> Option<String> {

@@ -151,6 +151,10 @@ impl Checkers {
         }
 
         let change = self.model.change();
+        if let Some(outside) = &mut self.outside {
+            outside.appended((broker, disk), tp, &change);
+        }
+
         let kinds = change.change_kinds();
         let diverged = kinds.intersects(ReplicaChanges::BECAME_LEADER)
             && self.data_loss.new_leader(at, broker, &change, &mut self.findings.causes);

@@ -8,7 +8,8 @@ use trial_reports::RunRecord;
 use crate::recording::duration;
 use crate::state::until;
 use crate::{
-    Event, Fact, HostIndex, LookupError, PartitionIndex, Recording, Selection, Snapshot, State, WhyQuestion,
+    Event, Fact, HostIndex, Intent, LookupError, PartitionIndex, Recording, Selection, Snapshot, State,
+    WhyQuestion,
 };
 
 const HELP: &str = "\
@@ -220,6 +221,9 @@ impl<'a> Debugger<'a> {
         let roster = &self.recording.roster;
         match (term, &event.fact) {
             (Term::Partitions(wanted), Fact::Ownership(_, moved)) => moved.iter().any(|p| wanted.contains(p)),
+            (Term::Partitions(wanted), Fact::Member(member)) => {
+                member.partitions.iter().flatten().any(|p| wanted.contains(p))
+            }
             (Term::Partitions(wanted), fact) => fact.partition().is_some_and(|p| wanted.contains(&p)),
             (Term::Host(host), Fact::Fenced(broker) | Fact::Unfenced(broker)) => host == broker,
             (Term::Host(host), Fact::Sent(call) | Fact::Ended(call, _)) => {
@@ -233,6 +237,11 @@ impl<'a> Debugger<'a> {
             (Term::Id(id), Fact::Committed(_, group, _)) => group == id,
             (Term::Id(id), Fact::Transaction(transaction)) => transaction.id == *id,
             (Term::Id(id), Fact::Ownership(..)) => roster.group_of(event.host) == Some(id),
+            (Term::Id(id), Fact::Member(member)) => member.group == *id,
+            (Term::Id(id), Fact::Outside(call)) => {
+                call.intent.transactional_id() == Some(id)
+                    || matches!(&call.intent, Intent::Commit { group, .. } if group == id)
+            }
             (Term::Id(_), _) => false,
             (Term::Kind(kind), fact) => fact.kind().eq_ignore_ascii_case(kind),
         }

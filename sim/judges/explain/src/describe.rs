@@ -8,7 +8,8 @@ use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
 use crate::{
-    Assignment, Event, Fact, HostIndex, Offsets, Ownership, ProcessState, RecordRange, RequestOutcome, Roster,
+    Assignment, Event, Fact, HostIndex, Intent, Membership, Offsets, OutsideCall, Ownership, ProcessState,
+    RecordRange, RequestOutcome, Roster,
 };
 
 impl Roster {
@@ -80,11 +81,61 @@ impl Roster {
             Fact::Transaction(it) => {
                 format!("transactional id {} is {} in epoch {}", it.id, it.state, it.producer.1)
             }
+            Fact::Outside(call) => self.outside_call(event.host, call),
+            Fact::Member(member) => format!("{host} {}", self.membership(member)),
             Fact::KafkaFault(_, note) => format!("{host} met Kafka's fault {}: {}", note.kind, note.text),
             Fact::Traced(_, note) | Fact::Throttled(_, note) => format!("{host}: {}", note.text),
             Fact::Violated(.., note) => format!("{} was violated: {}", note.kind, note.text),
         })
         .into_owned()
+    }
+
+    /// Names an external client. Several may share a host.
+    pub(crate) fn client(&self, host: HostIndex, call: &OutsideCall) -> String {
+        match call.client.as_str() {
+            "" => self.host(host).to_owned(),
+            client => format!("{} (client {client})", self.host(host)),
+        }
+    }
+
+    pub(crate) fn outside_call(&self, host: HostIndex, call: &OutsideCall) -> String {
+        let client = self.client(host, call);
+        let tp = call.intent.partition().map(|partition| self.partition(partition)).unwrap_or_default();
+
+        let request = match &call.intent {
+            Intent::Fetch { offsets, committed_only, .. } => {
+                let level = if *committed_only { "read_committed" } else { "read_uncommitted" };
+                return format!("{client} fetched {tp} {offsets} with {level}");
+            }
+            Intent::Write { records, .. } => {
+                format!("write {} to {tp}", counted((*records).into(), "record"))
+            }
+            Intent::Commit { group, offset, transaction, .. } => {
+                let within = transaction
+                    .as_ref()
+                    .map_or("outside any transaction".to_owned(), |id| format!("in a transaction of {id}"));
+                format!("commit {tp} offset {offset} for group {group}, {within}")
+            }
+            Intent::Init { id, .. } => format!("take over the transactional id {id}"),
+            Intent::End { id, commit: true } => format!("commit the transaction of {id}"),
+            Intent::End { id, commit: false } => format!("abort the transaction of {id}"),
+        };
+
+        let outcome = match call.outcome {
+            RequestOutcome::Answered => "succeeded".to_owned(),
+            other => other.to_string(),
+        };
+        format!("{client} asked to {request}; the request {outcome}")
+    }
+
+    fn membership(&self, Membership { group, partitions, .. }: &Membership) -> String {
+        match partitions.as_deref() {
+            None => format!("stopped being a member of group {group}"),
+            Some([]) => format!("was assigned nothing in group {group}"),
+            Some(all) => {
+                format!("was assigned {} in group {group}", list(all.iter().map(|p| self.partition(*p))))
+            }
+        }
     }
 
     fn assignment(&self, Assignment { leader, epoch, isr, .. }: &Assignment) -> String {
@@ -127,7 +178,14 @@ impl Fact {
             Fact::Failed(..) => "failed",
             Fact::Copied(..) => "output",
             Fact::Read(..) => "read",
-            Fact::Ownership(..) => "assignment",
+            Fact::Outside(call) => match call.intent {
+                Intent::Write { .. } => "write",
+                Intent::Fetch { .. } => "read",
+                Intent::Commit { .. } => "offset-commit",
+                Intent::Init { .. } => "init-txn",
+                Intent::End { .. } => "end-txn",
+            },
+            Fact::Ownership(..) | Fact::Member(_) => "assignment",
             Fact::Group(group) => group.state(),
             Fact::Committed(..) => "commit",
             Fact::Transaction(_) => "transaction",
@@ -135,6 +193,18 @@ impl Fact {
             Fact::Traced(_, note) | Fact::Throttled(_, note) => &note.kind,
             Fact::Violated(..) => "violation",
         }
+    }
+}
+
+impl crate::Injection {
+    /// Describes the fault in a clause, with its time, number and end.
+    pub(crate) fn told(&self) -> String {
+        let end = match self.to {
+            Some(to) if to == self.from => String::new(),
+            Some(to) => format!(", until {}", when(to)),
+            None => ", never healed".to_owned(),
+        };
+        format!("at {}, {} (fault {}{end})", when(self.from), self.what, self.number)
     }
 }
 

@@ -71,6 +71,10 @@ pub enum Fact {
     Committed(PartitionIndex, String, Offset),
     /// A transactional id changed at its coordinator.
     Transaction(Box<Transaction>),
+    /// A request of an external client on the host ended. One for several partitions has a fact for each.
+    Outside(Box<OutsideCall>),
+    /// An external client on the host got an assignment in its group, or left the group.
+    Member(Box<Membership>),
     /// A known fault of Kafka struck. The note's kind is the fault's name.
     KafkaFault(Option<PartitionIndex>, Box<TextFact>),
     /// The host throttled the client with this `client.id` for exceeding a quota.
@@ -181,6 +185,93 @@ pub struct Append {
     pub epoch: LeaderEpoch,
     /// The batch's producer id, which is negative without idempotence.
     pub producer: ProducerId,
+    /// Its part in a transaction.
+    pub kind: BatchKind,
+}
+
+/// The part of a batch in a transaction.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BatchKind {
+    /// Records outside any transaction.
+    Plain,
+    /// Records of a transaction.
+    Transactional,
+    /// The marker that ends a transaction in a partition.
+    Marker,
+}
+
+/// A request of an external client. Such clients have no history, so their requests stand in for it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OutsideCall {
+    /// The `client.id`.
+    pub client: String,
+    /// The request.
+    pub request: SentRequest,
+    /// Its purpose.
+    pub intent: Intent,
+    /// The way it ended.
+    pub outcome: RequestOutcome,
+}
+
+/// The purpose of an [`OutsideCall`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Intent {
+    /// It writes a batch.
+    Write {
+        /// The partition.
+        partition: PartitionIndex,
+        /// The batch.
+        batch: BatchId,
+        /// The number of its records.
+        records: u32,
+        /// The offset in the acknowledgement, or [`Offset::UNKNOWN`].
+        offset: Offset,
+    },
+    /// It fetched records. The client may not have handed them to its application.
+    Fetch {
+        /// The partition.
+        partition: PartitionIndex,
+        /// The offsets in the response, from the one that was asked for.
+        offsets: Offsets,
+        /// True with `read_committed`. The client then drops the records of aborted transactions.
+        committed_only: bool,
+    },
+    /// It commits an offset.
+    Commit {
+        /// The partition.
+        partition: PartitionIndex,
+        /// The group.
+        group: String,
+        /// The offset to be read next.
+        offset: Offset,
+        /// The transactional id, if the commit is part of a transaction.
+        transaction: Option<String>,
+    },
+    /// It takes over a transactional id, which aborts that id's open transaction.
+    Init {
+        /// The transactional id.
+        id: String,
+        /// `transaction.timeout.ms`.
+        timeout: Span,
+    },
+    /// It ends a transaction.
+    End {
+        /// The transactional id.
+        id: String,
+        /// False for an abort.
+        commit: bool,
+    },
+}
+
+/// An external client's place in a group, as it was last told.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Membership {
+    /// The group.
+    pub group: String,
+    /// The member id.
+    pub member: String,
+    /// Its partitions, or `None` once it is no member.
+    pub partitions: Option<Vec<PartitionIndex>>,
 }
 
 /// A request.
@@ -315,6 +406,7 @@ impl Fact {
             | Fact::KafkaFault(partition, ..)
             | Fact::Traced(partition, ..)
             | Fact::Violated(partition, ..) => *partition,
+            Fact::Outside(call) => call.intent.partition(),
             _ => None,
         }
     }
@@ -335,7 +427,28 @@ impl Fact {
                 | Fact::Read(..)
                 | Fact::Committed(..)
                 | Fact::Transaction(..)
+                | Fact::Outside(..)
         )
+    }
+}
+
+impl Intent {
+    pub(crate) fn partition(&self) -> Option<PartitionIndex> {
+        match self {
+            Intent::Write { partition, .. }
+            | Intent::Fetch { partition, .. }
+            | Intent::Commit { partition, .. } => Some(*partition),
+            Intent::Init { .. } | Intent::End { .. } => None,
+        }
+    }
+
+    /// The transactional id that the request names, apart from a write's.
+    pub(crate) fn transactional_id(&self) -> Option<&str> {
+        match self {
+            Intent::Init { id, .. } | Intent::End { id, .. } => Some(id),
+            Intent::Commit { transaction, .. } => transaction.as_deref(),
+            Intent::Write { .. } | Intent::Fetch { .. } => None,
+        }
     }
 }
 

@@ -51,6 +51,8 @@ pub struct Host {
     pub name: String,
     /// True for a broker or controller.
     pub is_server: bool,
+    /// True if its clients are external.
+    pub is_outside: bool,
     /// The group of a workload's consumer.
     pub group: Option<String>,
     /// The client settings that explanations cite.
@@ -173,6 +175,15 @@ impl Roster {
 
     pub(crate) fn host(&self, host: HostIndex) -> &str {
         self.hosts.get(host.0 as usize).map_or("an unknown host", |host| &host.name)
+    }
+
+    pub(crate) fn is_outside(&self, host: HostIndex) -> bool {
+        self.hosts.get(host.0 as usize).is_some_and(|host| host.is_outside)
+    }
+
+    /// Returns true if the run was open to external clients, and their requests are recorded.
+    pub(crate) fn follows_outside_clients(&self) -> bool {
+        !self.sampled && self.hosts.iter().any(|host| host.is_outside)
     }
 
     pub(crate) fn group_of(&self, host: HostIndex) -> Option<&str> {

@@ -179,9 +179,29 @@ impl View<'_> {
     fn groups(&self) -> Table {
         let mut rows = self.state.groups.values().map(|(host, group)| {
             let protocol = if group.classic { "classic" } else { "consumer" };
-            row![&*group.name, group.state(), protocol, group.epoch, group.members, self.roster.host(*host)]
+            let coordinator = self.roster.host(*host);
+            let hosts = self.names(&self.outside_members(&group.name, None));
+            row![&*group.name, group.state(), protocol, group.epoch, group.members, coordinator, hosts]
         });
-        self.table("groups", &["group", "state", "protocol", "epoch", "members", "coordinator"], &mut rows)
+        let columns = &["group", "state", "protocol", "epoch", "members", "coordinator", "external_hosts"];
+        self.with_outside_column(self.table("groups", columns, &mut rows))
+    }
+
+    /// Lists the hosts of a group's external members, or of those that own a partition.
+    fn outside_members(&self, group: &str, partition: Option<PartitionIndex>) -> Vec<HostIndex> {
+        let members = self.state.members.get(group).into_iter().flat_map(|members| members.values());
+        let owners =
+            members.filter(|(_, owned)| partition.is_none_or(|partition| owned.contains(&partition)));
+        Vec::from_iter(BTreeSet::from_iter(owners.map(|(host, _)| *host)))
+    }
+
+    /// Keeps a table's last column only in a run with external clients.
+    fn with_outside_column(&self, mut table: Table) -> Table {
+        if !self.roster.follows_outside_clients() {
+            table.columns = &table.columns[..table.columns.len() - 1];
+            table.rows.iter_mut().for_each(|row| row.truncate(table.columns.len()));
+        }
+        table
     }
 
     fn offsets(&self) -> Table {
@@ -190,8 +210,10 @@ impl View<'_> {
             state.groups.keys().flat_map(|group| selection.partitions.iter().map(move |p| (group, *p)));
         let mut rows = pairs.filter_map(|(group, partition)| {
             let owners = state.owned.range((partition, HostIndex(0))..(partition, HostIndex::NONE));
-            let owners: Vec<_> =
+            let mut owners: Vec<_> =
                 owners.map(|it| it.1).filter(|it| roster.group_of(*it) == Some(group)).collect();
+            owners.extend(self.outside_members(group, Some(partition)));
+
             let committed = state.committed.get(&(group.clone(), partition)).map(|offset| offset.0);
             let log =
                 state.assignments.get(&partition).and_then(|it| state.logs.get(&(partition, it.leader?)));
@@ -207,10 +229,20 @@ impl View<'_> {
         let mut rows = self.state.transactions.values().map(|(since, host, it)| {
             let partitions: Value = it.partitions.iter().map(|p| self.roster.partition(*p)).collect();
             let (since, (id, epoch)) = ((!self.roster.sampled).then_some(since.0), it.producer);
-            row![&*it.id, &*it.state, since, id.0, epoch.0, self.roster.host(*host), partitions]
+            let client = self.state.transactors.get(&it.id).map(|client| self.roster.host(*client));
+            row![&*it.id, &*it.state, since, id.0, epoch.0, self.roster.host(*host), partitions, client]
         });
-        let columns = &["id", "state", "since_ns", "producer_id", "epoch", "coordinator", "partitions"];
-        self.table("open_transactions", columns, &mut rows)
+        let columns = &[
+            "id",
+            "state",
+            "since_ns",
+            "producer_id",
+            "epoch",
+            "coordinator",
+            "partitions",
+            "external_host",
+        ];
+        self.with_outside_column(self.table("open_transactions", columns, &mut rows))
     }
 
     fn requests(&self) -> Table {

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use trial_node::{LeaderEpoch, Offset, Time};
 
 use crate::{
-    Assignment, Event, Fact, Group, HostIndex, Log, Ownership, PartitionIndex, ProcessState, Recording,
-    Roster, SentRequest, Transaction,
+    Assignment, Event, Fact, Group, HostIndex, Intent, Log, Membership, Ownership, PartitionIndex,
+    ProcessState, Recording, RequestOutcome, Roster, SentRequest, Transaction,
 };
 
 /// The number of milestones that a state remembers.
@@ -33,6 +33,10 @@ pub struct State {
     pub(crate) owned: BTreeSet<(PartitionIndex, HostIndex)>,
     /// The open transactions, with their start and coordinator.
     pub(crate) transactions: BTreeMap<String, (Time, HostIndex, Transaction)>,
+    /// The external members of each group by member id, with their hosts and partitions.
+    pub(crate) members: BTreeMap<String, BTreeMap<String, (HostIndex, Vec<PartitionIndex>)>>,
+    /// The host of the external client that last took over each transactional id.
+    pub(crate) transactors: BTreeMap<String, HostIndex>,
     pub(crate) recent: VecDeque<Event>,
 }
 
@@ -84,6 +88,9 @@ impl State {
             Fact::Healed(index) => _ = self.faults.remove(index),
             Fact::Process(process) => {
                 self.owned.retain(|(_, owner)| *owner != host || !process.is_down());
+                for members in self.members.values_mut().filter(|_| process.is_down()) {
+                    members.retain(|_, (member, _)| *member != host);
+                }
                 self.processes.insert(host, (at, process.clone()));
             }
             Fact::Controls(Some(epoch)) => _ = self.controllers.insert(host, *epoch),
@@ -96,7 +103,18 @@ impl State {
                 self.logs.retain(|(other, _), _| other != partition);
                 self.committed.retain(|(_, other), _| other != partition);
             }
-            Fact::Group(group) => _ = self.groups.insert(group.name.clone(), (host, (**group).clone())),
+            Fact::Group(group) => {
+                if group.members == 0 && !group.rebalancing {
+                    self.members.remove(&group.name);
+                }
+                self.groups.insert(group.name.clone(), (host, (**group).clone()));
+            }
+            Fact::Member(member) => self.apply_membership(host, member),
+            Fact::Outside(call) => {
+                if let (Intent::Init { id, .. }, RequestOutcome::Answered) = (&call.intent, call.outcome) {
+                    self.transactors.insert(id.clone(), host);
+                }
+            }
             Fact::Committed(partition, group, to) => {
                 _ = self.committed.insert((group.clone(), *partition), *to)
             }
@@ -113,6 +131,18 @@ impl State {
             }
             _ => {}
         }
+    }
+
+    fn apply_membership(&mut self, host: HostIndex, Membership { group, member, partitions }: &Membership) {
+        let members = self.members.entry(group.clone()).or_default();
+        members.remove(member);
+        let Some(partitions) = partitions else { return };
+
+        // A process on a shared host can die unnoticed, and leaves its partitions to another.
+        for (_, owned) in members.values_mut().filter(|(other, _)| *other == host) {
+            owned.retain(|partition| !partitions.contains(partition));
+        }
+        members.insert(member.clone(), (host, partitions.clone()));
     }
 }
 

@@ -1,10 +1,12 @@
 //! Measures what clients suffered in a run. Everything here watches one cluster and changes nothing.
 //!
-//! - [`LoadFigures`] counts the scenario's records and their latencies; [`Traffic`] those of outside clients.
+//! - [`LoadFigures`] counts the scenario's records and their latencies; [`Traffic`] those of outside clients, and
+//!   [`OutsideCoordination`] their transactions.
 //! - [`Impact`] finds the outages, and the fault behind each.
 //! - [`TimelineBuilder`] and [`Story`] tell what happened, for a report and for the live page.
 //! - [`coverage`] notes the protocol states that a run reaches.
 
+mod coordination;
 pub mod coverage;
 mod load;
 mod outages;
@@ -13,6 +15,7 @@ mod story;
 mod timeline;
 mod traffic;
 
+pub use coordination::OutsideCoordination;
 pub use load::LoadFigures;
 pub use outages::Impact;
 pub use story::Story;

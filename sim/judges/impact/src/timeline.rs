@@ -31,20 +31,22 @@ struct LaneBuilder {
 }
 
 impl TimelineBuilder {
-    /// Creates a lane for each host, in which only the servers of `cluster` show their roles. Hosts that join
-    /// later have none.
+    /// Creates a lane for each host, in which only the servers of `cluster` show their roles. The auditor,
+    /// which joins later, has none.
     pub fn new(hosts: &HostTable, cluster: ClusterId) -> TimelineBuilder {
         let lanes = hosts.all().map(|(_, row)| {
             let broker = row.cluster == cluster && row.server().is_some();
             let is_dedicated_controller = broker && row.server().is_some_and(|server| !server.is_broker);
-            LaneBuilder {
-                lane: Lane { host: row.name.clone(), broker, is_dedicated_controller, ..Lane::default() },
-                since: Time::ZERO,
-                state: LaneState::Down,
-                controller_since: None,
-            }
+            let lane = Lane { host: row.name.clone(), broker, is_dedicated_controller, ..Lane::default() };
+            LaneBuilder::new(lane, LaneState::Down)
         });
         TimelineBuilder { lanes: lanes.collect(), events: Vec::new(), dropped: 0 }
+    }
+
+    /// Adds a lane for the next host of the table, which is up from the start.
+    pub fn add_running(&mut self, name: &str) {
+        let lane = Lane { host: name.to_owned(), ..Lane::default() };
+        self.lanes.push(LaneBuilder::new(lane, LaneState::Up));
     }
 
     /// Records that a process started, stopped or was paused.
@@ -136,6 +138,10 @@ impl TimelineBuilder {
 }
 
 impl LaneBuilder {
+    fn new(lane: Lane, state: LaneState) -> LaneBuilder {
+        LaneBuilder { lane, since: Time::ZERO, state, controller_since: None }
+    }
+
     fn enter(&mut self, at: Time, state: LaneState) {
         if at > self.since {
             self.lane.states.push(StateSpan { from_ns: self.since.0, to_ns: at.0, state: self.state });

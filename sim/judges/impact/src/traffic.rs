@@ -5,8 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Input, Request, Time};
-use trial_reports::OutsideTraffic;
-use trial_reports::Series;
+use trial_reports::{OffsetCommits, OutsideTraffic, Series};
 use trial_wire::messages::{FetchResponse, ProduceResponse};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
@@ -53,6 +52,12 @@ struct Produced {
     partitions: Vec<Sent>,
 }
 
+impl Produced {
+    fn records(&self) -> u64 {
+        self.partitions.iter().map(|sent| sent.records).sum()
+    }
+}
+
 /// One partition's data in a Produce request.
 struct Sent {
     /// The topic's name or, from version 13 on, its id; the other is empty.
@@ -75,9 +80,12 @@ impl Default for Traffic {
 
 impl Traffic {
     /// Returns the totals so far.
-    /// Returns the totals so far.
     pub fn record(&self) -> OutsideTraffic {
-        OutsideTraffic { produce_latency_ns: distribution(&self.latency), ..self.counts.clone() }
+        OutsideTraffic {
+            produce_latency_ns: distribution(&self.latency),
+            not_judged: OutsideTraffic::NOT_JUDGED.to_owned(),
+            ..self.counts.clone()
+        }
     }
 
     /// Adds the traffic per second to that of the scenario's own clients.
@@ -90,12 +98,12 @@ impl Traffic {
         self.counts.connections += 1;
     }
 
-    /// Forgets the open requests of a connection.
+    /// Counts the open requests of a connection as unanswered.
     pub fn closed(&mut self, conn: ConnId) {
-        self.produces.remove(&conn);
+        let waiting = self.produces.remove(&conn).unwrap_or_default();
+        self.counts.unanswered_records += waiting.iter().map(Produced::records).sum::<u64>();
     }
 
-    /// Counts a sent request.
     /// Counts a request that was sent.
     pub fn request(&mut self, conn: ConnId, requested: RequestStats) {
         self.counts.requests += 1;
@@ -122,6 +130,16 @@ impl Traffic {
                         self.answered(at, *conn, response.correlation_id, produce);
                     }
                     ResponseKind::Fetch(fetch) => self.fetched(at, fetch),
+                    ResponseKind::OffsetCommit(commit) => {
+                        let mut partitions = commit.topics.iter().flat_map(|topic| &topic.partitions);
+                        let OffsetCommits { plain, refused, .. } = &mut self.counts.offset_commits;
+                        *if partitions.all(|it| it.error_code == 0) { plain } else { refused } += 1;
+                    }
+                    ResponseKind::TxnOffsetCommit(commit) => {
+                        let mut partitions = commit.topics.iter().flat_map(|topic| &topic.partitions);
+                        let OffsetCommits { transactional, refused, .. } = &mut self.counts.offset_commits;
+                        *if partitions.all(|it| it.error_code == 0) { transactional } else { refused } += 1;
+                    }
                     _ => {}
                 }
             }
@@ -134,11 +152,10 @@ impl Traffic {
     }
 
     fn answered(&mut self, at: Time, conn: ConnId, correlation_id: i32, response: &ProduceResponse) {
-        let waiting = self.produces.get_mut(&conn);
-        let first = waiting.and_then(|waiting| waiting.pop_front());
-        let Some(produced) = first.filter(|produced| produced.correlation_id == correlation_id) else {
-            return;
-        };
+        // Earlier requests stay behind if a fault dropped them or their responses.
+        let Some(waiting) = self.produces.get_mut(&conn) else { return };
+        let place = waiting.iter().position(|produced| produced.correlation_id == correlation_id);
+        let Some(produced) = place.and_then(|place| waiting.remove(place)) else { return };
 
         self.latency.record(at.since(produced.at).0);
         let second = self.seconds.at(at);

@@ -6,7 +6,7 @@ use trial_broker::Broker;
 use trial_checkers::{Checkers, DeclaredLoad, Violation};
 use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
-use trial_impact::{Impact, LoadFigures, Story, TimelineBuilder};
+use trial_impact::{Impact, LoadFigures, OutsideCoordination, Story, TimelineBuilder};
 use trial_monitoring::prometheus::Monitor;
 use trial_node::{
     ClientEvent, Disk, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent,
@@ -32,6 +32,7 @@ pub struct ClusterWatch {
     pub checkers: Checkers,
     pub(crate) load: LoadFigures,
     pub(crate) impact: Impact,
+    pub(crate) outside: OutsideCoordination,
     /// The timeline.
     pub timeline: TimelineBuilder,
     /// One watcher for each of the scenario's services.
@@ -77,6 +78,7 @@ impl ClusterWatch {
             checkers,
             load: LoadFigures::default(),
             impact: Impact::new(&scenario, table, id),
+            outside: OutsideCoordination::default(),
             timeline: TimelineBuilder::new(table, id),
             services: services.collect(),
             scenario,
@@ -96,6 +98,15 @@ impl ClusterWatch {
     /// The recorder, if it follows every step.
     pub(crate) fn full_recorder(&mut self) -> Option<&mut Recorder> {
         self.recorder.as_deref_mut().filter(|recorder| recorder.is_full())
+    }
+
+    /// Sees a request that an external client sends.
+    pub(crate) fn outside_request(&mut self, request: &RequestKind) {
+        tell_checkers(request, &mut self.checkers);
+        self.outside.requested(request);
+        if let RequestKind::Produce(produce) = request {
+            self.checkers.outside_produce(produce);
+        }
     }
 
     /// The violations with their traces.
@@ -144,6 +155,10 @@ impl ClusterWatch {
         node: &Member,
         disk: &mut dyn Disk,
     ) -> Result<(), DiskError> {
+        // No judge may see the ids that external clients have copied.
+        let cleaned = self.checkers.without_outside_ids(step.effects);
+        let step = &StepFacts { effects: cleaned.as_deref().unwrap_or(step.effects), ..*step };
+
         match node {
             Member::Broker(broker) => self.impact.broker_stepped(step, &**broker, &mut self.timeline),
             Member::Client(client) => self.impact.client_stepped(step, client, &mut self.load),
@@ -236,6 +251,7 @@ impl ClusterWatch {
         if let Some(monitor) = &mut self.monitor {
             monitor.step(step, broker);
         }
+        self.outside.broker_stepped(broker);
         self.checkers.broker_stepped(step.at, broker, disk)?;
         self.services.iter_mut().try_for_each(|service| service.broker_stepped(broker, disk))
     }

@@ -13,7 +13,7 @@ use trial_world::{
     ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
 };
 
-pub(crate) use announce::tell_checkers;
+use announce::tell_checkers;
 pub use cluster::ClusterWatch;
 
 use crate::member::Member;
@@ -84,7 +84,7 @@ impl RunObserver {
     /// Registers a host that joins mid-run.
     pub(crate) fn add_host(&mut self, row: HostRow) -> HostId {
         for recorder in self.clusters.iter_mut().filter_map(|cluster| cluster.recorder.as_mut()) {
-            recorder.add_host(&row.name);
+            recorder.add_host(&row);
         }
         self.hosts.add(row)
     }

@@ -52,7 +52,11 @@ impl<E: Engine<Member>> Run<E> {
         let mut deadline = end;
         for cluster in &mut self.watch.clusters {
             cluster.checkers.healed(last_heal);
-            deadline = deadline.max(end + cluster.scenario.settle());
+
+            // An application may outlast the plan, and leave transactions and members that have yet to time out.
+            let is_app = cluster.scenario.app().is_some();
+            let quiet = if is_app { self.world.now() + cluster.outside.longest_timeout() } else { end };
+            deadline = deadline.max(quiet + cluster.scenario.settle());
         }
 
         loop {

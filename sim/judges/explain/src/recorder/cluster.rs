@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Append, Assignment, BatchId, ConfigSetting, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex};
+use crate::{
+    Append, Assignment, BatchId, BatchKind, ConfigSetting, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex,
+};
 use trial_node::view::{BrokerView, MetadataView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 use trial_wire::TopicName;
@@ -68,7 +70,14 @@ impl Recorder {
             broker.batches(disk, id, from, &mut |view| {
                 let batch = BatchId { crc: view.crc, timestamp: view.max_timestamp as u32 };
                 let offsets = Offsets { first: view.base_offset, end: view.last_offset + 1 };
-                let append = Append { batch, offsets, epoch: view.leader_epoch, producer: view.producer_id };
+                let kind = match (view.control, view.transactional) {
+                    (true, _) => BatchKind::Marker,
+                    (false, true) => BatchKind::Transactional,
+                    (false, false) => BatchKind::Plain,
+                };
+
+                let append =
+                    Append { batch, offsets, epoch: view.leader_epoch, producer: view.producer_id, kind };
                 self.push(at, host, Fact::Appended(partition, append));
             })?;
         }

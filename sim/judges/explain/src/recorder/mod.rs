@@ -3,6 +3,7 @@
 mod clients;
 mod cluster;
 mod coordinators;
+mod outside;
 mod requests;
 mod roster;
 
@@ -43,6 +44,7 @@ pub struct Recorder {
     cluster: cluster::Known,
     coordinators: coordinators::Known,
     requests: requests::InFlight,
+    fetch_offsets: outside::FetchOffsets,
     /// The scenario's records, by producer and sequence.
     sends: Vec<Vec<clients::SentRecord>>,
     /// The times of the samples.

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::{Attempt, BatchId, Fact, HostIndex, Offsets, PartitionIndex, RequestOutcome, SentRequest};
+use crate::{Attempt, BatchId, Fact, HostIndex, PartitionIndex, RequestOutcome, SentRequest};
 use trial_node::{ConnId, Endpoint, Input, Offset, Request, Response, Time, TopicIdPartition};
-use trial_scenarios::OUTSIDE;
 use trial_wire::message::request_api;
-use trial_wire::messages::{FetchResponse, ProduceResponse};
+use trial_wire::messages::ProduceResponse;
 use trial_wire::{Batch, RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::HostId;
 
+use super::outside::OutsideRequest;
 use super::{Recorder, slot};
 
 /// The requests that await a response.
@@ -29,7 +29,10 @@ struct Connection {
 
 struct Waiting {
     call: SentRequest,
+    correlation_id: i32,
     batches: Vec<(PartitionIndex, Attempt)>,
+    /// Set for those requests of external clients that tell of their records.
+    outside: Option<Box<OutsideRequest>>,
 }
 
 impl Recorder {
@@ -46,7 +49,15 @@ impl Recorder {
         let call =
             SentRequest { number: self.requests.count, to, api: request_api(&request.body) as i16, sent: at };
         self.push(at, HostIndex(host.0), Fact::Sent(call));
-        let waiting = Waiting { call, batches: self.batches(call, &request.body) };
+
+        let is_outside = self.recording.roster.is_outside(HostIndex(host.0));
+        let waiting = Waiting {
+            call,
+            correlation_id: request.correlation_id,
+            batches: self.batches(call, &request.body),
+            outside: is_outside.then(|| self.outside_request(conn, call, request)).flatten(),
+        };
+
         if matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0) {
             self.end(at, host, waiting, RequestOutcome::OneWay);
         } else if let Some(connection) = self.connections(host).get_mut(&conn) {
@@ -75,31 +86,40 @@ impl Recorder {
     }
 
     fn disconnect(&mut self, at: Time, host: HostId, conn: ConnId, outcome: RequestOutcome) {
+        if self.recording.roster.is_outside(HostIndex(host.0)) {
+            self.fetch_offsets.remove(&conn);
+        }
         for waiting in self.connections(host).remove(&conn).into_iter().flat_map(|it| it.waiting) {
             self.end(at, host, waiting, outcome);
         }
     }
 
     fn response(&mut self, at: Time, host: HostId, conn: ConnId, response: &Response) {
-        let oldest = self.connections(host).get_mut(&conn).and_then(|it| it.waiting.pop_front());
-        let Some(mut waiting) = oldest else { return };
-        match &*response.body {
-            ResponseKind::Produce(produce) => self.note_results(&mut waiting.batches, produce),
-            ResponseKind::Fetch(fetch) if self.recording.roster.hosts[host.0 as usize].name == OUTSIDE => {
-                self.fetched(at, host, fetch);
-            }
-            _ => {}
+        // Earlier requests go on waiting if a fault dropped them or their responses.
+        let Some(Connection { waiting, .. }) = self.connections(host).get_mut(&conn) else { return };
+        let place = waiting.iter().position(|it| it.correlation_id == response.correlation_id);
+        let Some(mut waiting) = place.and_then(|place| waiting.remove(place)) else { return };
+
+        if let ResponseKind::Produce(produce) = &*response.body {
+            self.note_results(&mut waiting.batches, produce);
+        }
+        if let Some(request) = &mut waiting.outside {
+            self.outside_response(at, HostIndex(host.0), request, &response.body);
         }
         self.end(at, host, waiting, RequestOutcome::Answered);
     }
 
-    fn end(&mut self, at: Time, host: HostId, waiting: Waiting, outcome: RequestOutcome) {
+    fn end(&mut self, at: Time, host: HostId, mut waiting: Waiting, outcome: RequestOutcome) {
         self.push(at, HostIndex(host.0), Fact::Ended(waiting.call, outcome));
-        for (partition, mut attempt) in waiting.batches {
+        for (partition, attempt) in &mut waiting.batches {
             if outcome != RequestOutcome::Answered {
                 attempt.outcome = outcome;
             }
-            self.push(at, HostIndex(host.0), Fact::Produced(partition, attempt));
+            self.push(at, HostIndex(host.0), Fact::Produced(*partition, *attempt));
+        }
+
+        if let Some(request) = waiting.outside {
+            self.outside_ended(at, HostIndex(host.0), *request, &waiting.batches, outcome);
         }
     }
 
@@ -140,29 +160,13 @@ impl Recorder {
         }
     }
 
-    /// Records the batches that external clients fetched, since they have no history.
-    fn fetched(&mut self, at: Time, host: HostId, response: &FetchResponse) {
-        for topic in &response.responses {
-            for data in &topic.partitions {
-                let mut rest = data.records.as_deref().unwrap_or_default();
-                let mut read = None::<Offsets>;
-                while let Ok(header) = Batch::peek(rest)
-                    && rest.split_off(..header.size.max(1)).is_some()
-                {
-                    let end =
-                        Offset(header.base_offset.saturating_add(i64::from(header.last_offset_delta) + 1));
-                    read.get_or_insert(Offsets { first: Offset(header.base_offset), end }).end = end;
-                }
-                let partition = self.addressed(&topic.topic, topic.topic_id, data.partition_index);
-                if let Some((partition, read)) = partition.zip(read) {
-                    self.push(at, HostIndex(host.0), Fact::Read(partition, read));
-                }
-            }
-        }
-    }
-
     /// Finds a partition by its topic's id or, in older API versions, its name.
-    fn addressed(&self, topic: &TopicName, topic_id: Uuid, partition: i32) -> Option<PartitionIndex> {
+    pub(super) fn addressed(
+        &self,
+        topic: &TopicName,
+        topic_id: Uuid,
+        partition: i32,
+    ) -> Option<PartitionIndex> {
         let by_id = self.cluster.ids.get(&TopicIdPartition { topic_id, partition });
         by_id.copied().or_else(|| self.find_partition(topic, partition))
     }

@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Fact, Harm, Host, HostIndex, Injection, list};
+use crate::{Fact, Harm, Host, HostIndex, Injection, ProcessState, list};
 use trial_client::producer::ProducerConfig;
 use trial_faults::{Fault, Hosts, Links, RequestFault, ResolvedFault, error_name};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_text::quantity::{format_bandwidth, format_span};
-use trial_world::{ClusterId, HostTable, Role};
+use trial_world::{ClusterId, HostRow, HostTable, Role};
 
 use super::{Detail, Recorder};
 
@@ -48,8 +48,16 @@ impl Recorder {
     }
 
     /// Registers a client that joins mid-run.
-    pub fn add_host(&mut self, name: &str) {
-        self.recording.roster.hosts.push(Host { name: name.to_owned(), ..Host::default() });
+    pub fn add_host(&mut self, row: &HostRow) {
+        let hosts = &mut self.recording.roster.hosts;
+        let host = HostIndex(hosts.len() as u32);
+        let is_outside = matches!(row.role, Role::Outside | Role::App(_));
+        hosts.push(Host { name: row.name.clone(), is_outside, ..Host::default() });
+
+        // Such a host is up from the start, so the engine never reports that it has started.
+        if matches!(row.role, Role::App(_)) {
+            self.push(self.now, host, Fact::Process(ProcessState::Started));
+        }
     }
 
     pub(super) fn find_host(&self, name: &str) -> Option<u32> {

@@ -55,6 +55,11 @@ impl<'a> Inquiry<'a> {
         self.say(event.at, format!("at {}, {}", when(event.at), self.roster.describe(event)));
     }
 
+    /// Puts the sentences so far into the order of their times.
+    pub(super) fn sort(&mut self) {
+        self.chain.steps.sort_by_key(|step| step.at_ns);
+    }
+
     /// Adds a sentence with its cause, or admits that none was recorded.
     pub(super) fn because(&mut self, at: Time, effect: &str, cause: Option<String>) {
         match cause {

@@ -9,14 +9,17 @@ mod inquiry;
 mod kafka;
 mod loss;
 mod outage;
+mod outside;
 mod record;
 mod recovery;
 mod replication;
 mod retry;
 mod search;
+mod session;
 mod slow;
 #[cfg(test)]
 mod tests;
+mod transaction;
 mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -75,6 +78,7 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
     chains.extend(record.expectations.iter().filter(|it| !it.met).map(|it| facts.unmet(record, it)));
     chains.extend([violations(true, false), violations(true, true)].concat());
 
+    let outside = chains.is_empty().then(|| facts.green_session(record)).flatten();
     if chains.is_empty() {
         let harms = [
             facts.any_loss(record),
@@ -85,7 +89,7 @@ pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
         chains.extend(harms.into_iter().chain([facts.longest_outage(record, None, None)]).flatten());
         chains.extend(facts.other_kafka_faults(&chains));
     }
-    explanation(&recording.roster, chains)
+    Explanation { outside, ..explanation(&recording.roster, chains) }
 }
 
 /// Answers one question about a run.
@@ -216,5 +220,5 @@ fn explanation(roster: &Roster, found: Vec<Chain>) -> Explanation {
         };
         faults.entry(fault.number).or_insert_with(first).spans.push(fault.span);
     }
-    Explanation { chains, faults: faults.into_values().collect() }
+    Explanation { chains, faults: faults.into_values().collect(), outside: None }
 }

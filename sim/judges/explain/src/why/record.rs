@@ -6,9 +6,10 @@ use trial_reports::Chain;
 use super::facts::{Facts, Found, pick};
 use super::group::GroupInput;
 use super::inquiry::Inquiry;
+use super::outside::RecordPlace;
 use super::slow::Write;
 use crate::describe::when;
-use crate::{Append, Fact, LookupError, PartitionIndex};
+use crate::{Append, BatchKind, Fact, LookupError, PartitionIndex};
 
 /// The most reads of a record that are listed.
 const READS_MAX: usize = 4;
@@ -66,6 +67,8 @@ impl<'a> Facts<'a> {
     fn fate(&'a self, partition: PartitionIndex, appended: Found<'a, Append>, offset: Offset) -> Chain {
         let record = self.record_name(partition, appended.1, offset);
         let mut inquiry = Inquiry::new(self);
+        let place = RecordPlace { partition, appended, offset };
+        let is_session = self.roster.follows_outside_clients();
 
         if let Some(loss) = self.loss_of(partition, appended, offset) {
             let harm = inquiry.loss(&loss);
@@ -75,8 +78,19 @@ impl<'a> Facts<'a> {
             });
         }
 
+        if is_session && appended.1.kind == BatchKind::Marker {
+            let headline = inquiry.marker(&place);
+            return inquiry.report(&headline);
+        }
+
         if let Some(harm) = inquiry.mishap(partition, offset) {
-            return inquiry.conclude(&harm);
+            let chain = inquiry.conclude(&harm);
+            let more = self.outside_story(&record, &place).into_iter().flat_map(|story| story.steps);
+            let more = Vec::from_iter(more.filter(|step| !chain.steps.contains(step)));
+            return Chain { steps: [chain.steps, more].concat(), ..chain };
+        }
+        if let Some(story) = self.outside_story(&record, &place) {
+            return story;
         }
 
         inquiry.failed_attempts(partition, appended.1.batch);
@@ -107,12 +121,19 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Lists the append, commit, acknowledgement, reads and removal of a record.
-    fn journey(&mut self, partition: PartitionIndex, (appended, append): Found<'a, Append>, offset: Offset) {
+    pub(super) fn journey(
+        &mut self,
+        partition: PartitionIndex,
+        (appended, append): Found<'a, Append>,
+        offset: Offset,
+    ) {
         let facts = self.facts;
         let later = || facts.of(partition, Time::MAX).filter(|event| event.at >= appended.at);
 
         let commit = pick!(later(), Fact::Log(_, log) if log.high_watermark > offset => ()).take(1);
         let answer = pick!(later(), Fact::Produced(_, it) if it.batch == append.batch && it.offset >= Offset::ZERO => ());
+        // An external client's request has a fact of its own.
+        let answer = answer.filter(|(event, ())| !facts.roster.is_outside(event.host));
         let reads = pick!(later(), Fact::Read(_, it) | Fact::Copied(_, it, ..) if it.contains(offset) => ())
             .take(READS_MAX);
         for (event, ()) in [(appended, ())].into_iter().chain(commit).chain(answer).chain(reads) {

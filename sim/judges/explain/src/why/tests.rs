@@ -10,8 +10,8 @@ use trial_reports::{Subject, Verdict, ViolationFacts, ViolationRecord};
 
 use super::*;
 use crate::{
-    Append, Archive, Assignment, Attempt, BatchId, Event, Harm, Host, HostIndex, Injection, Log, Offsets,
-    Partition, PartitionIndex, ProcessState, RequestOutcome, TextFact, weigh_faults,
+    Append, Archive, Assignment, Attempt, BatchId, BatchKind, Event, Harm, Host, HostIndex, Injection, Log,
+    Offsets, Partition, PartitionIndex, ProcessState, RequestOutcome, TextFact, weigh_faults,
 };
 
 const BROKER_1: HostIndex = HostIndex(0);
@@ -98,7 +98,13 @@ impl BuiltRun {
 
     fn append(&mut self, millis: u64, offset: i64) {
         let offsets = offsets(offset, offset + 1);
-        let append = Append { batch: BATCH, offsets, epoch: LeaderEpoch(0), producer: ProducerId::NONE };
+        let append = Append {
+            batch: BATCH,
+            offsets,
+            epoch: LeaderEpoch(0),
+            producer: ProducerId::NONE,
+            kind: BatchKind::Plain,
+        };
         self.at(millis, BROKER_1, Fact::Appended(ORDERS, append));
         self.at(millis, BROKER_1, Fact::Log(ORDERS, Log { end: offsets.end, ..Log::default() }));
     }
