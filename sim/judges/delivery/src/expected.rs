@@ -50,9 +50,9 @@ pub enum Unlearnable {
     /// There are no outputs.
     NoOutputs,
     /// No output has an id. This is the first.
-    NoIds(Entry),
+    NoIds(Box<Entry>),
     /// This output's id is no input's.
-    ForeignId(Entry),
+    ForeignId(Box<Entry>),
     /// No output has a key, so there is no table.
     NoKeys,
     /// The two runs differ in this.
@@ -99,10 +99,10 @@ impl Expected {
                 let inputs = by_id(&run.inputs);
                 let outputs = by_id(&run.outputs);
                 if outputs.is_empty() {
-                    return Err(Unlearnable::NoIds(first.clone()));
+                    return Err(Unlearnable::NoIds(first.clone().into()));
                 }
                 if let Some((_, foreign)) = outputs.iter().find(|(id, _)| !inputs.contains_key(*id)) {
-                    return Err(Unlearnable::ForeignId(foreign[0].clone()));
+                    return Err(Unlearnable::ForeignId(foreign[0].clone().into()));
                 }
 
                 let count = |id: &&str| ((*id).to_owned(), outputs.get(id).map_or(0, Vec::len));

@@ -1,9 +1,35 @@
 //! Puts a user's own application on trial.
+//!
+//! [`test`] runs it without faults, to learn its requests and its results (`baseline`). From those it chooses the
+//! tries (`tries`), and makes each on a `rig` of its own: a `script` feeds the input and does the harm, `catch_up`
+//! waits for the results, `trial_delivery` judges them, and `diagnosis` looks for the mistake.
+//!
+//! Architecture invariant: a slow machine makes a test slower, never red. Harm is read from committed records, and
+//! a deadline counts only the real time in which the application could have worked.
 
+#![allow(clippy::disallowed_types, reason = "the application runs in real time")]
+
+mod attempt;
+mod baseline;
+mod catch_up;
+mod conduct;
+mod diagnosis;
+mod feed;
+mod input;
+mod obstacle;
 mod plan;
+mod pool;
+mod rig;
+mod script;
+mod start;
+mod sweep;
+mod tries;
+mod verdict;
+mod words;
 
 use std::sync::atomic::AtomicBool;
 
+pub use obstacle::Obstacle;
 pub use plan::{App, InputRecord, InputSource, Selection, Sink, TestPlan};
 pub use trial_delivery::{Comparison, IdSource, Promise};
 pub use trial_process::{Keeper, keep};
@@ -34,21 +60,17 @@ pub enum Progress<'a> {
     },
 }
 
-/// Something that keeps Trial from judging. The message names the cause and the fix, and ends with the
-/// application's last lines.
-#[derive(Debug, thiserror::Error)]
-#[error("not built yet")]
-pub struct Obstacle;
-
 /// Makes all tries. Once `stop` is set, it returns what they have shown so far, which is never green. The caller
 /// fills in the record's `app`, `commit`, `report` and all `repeat` commands.
 ///
 /// # Errors
 /// [`Obstacle`].
 pub fn test(
-    _: &TestPlan,
-    _stop: &AtomicBool,
-    _: &mut dyn FnMut(Progress<'_>),
+    plan: &TestPlan,
+    stop: &AtomicBool,
+    progress: &mut dyn FnMut(Progress<'_>),
 ) -> Result<TestRecord, Obstacle> {
-    Err(Obstacle)
+    let began = std::time::Instant::now();
+    let record = sweep::run(plan, stop, progress)?;
+    Ok(TestRecord { wall_ns: began.elapsed().as_nanos() as u64, ..record })
 }

@@ -72,6 +72,12 @@ pub enum Sink {
     Command(String),
 }
 
+impl Sink {
+    pub(crate) fn topics(&self) -> &[String] {
+        if let Sink::Topics(topics) = self { topics } else { &[] }
+    }
+}
+
 /// The origin of the input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InputSource {

@@ -43,7 +43,7 @@ pub struct StructuredRecords {
 
 impl StructuredRecords {
     /// Returns the number of records after which the workload stops.
-    pub(super) fn count(&self) -> Option<u64> {
+    pub fn count(&self) -> Option<u64> {
         self.count.or((!self.rows.is_empty()).then_some(self.rows.len() as u64))
     }
 

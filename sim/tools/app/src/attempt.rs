@@ -1,0 +1,210 @@
+//! Makes one try, from a new cluster to its record.
+
+use std::path::Path;
+use std::time::Instant;
+
+use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
+use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
+use trial_wire::ApiKey;
+
+use crate::TestPlan;
+use crate::baseline::Baseline;
+use crate::catch_up::{Goal, catch_up, is_missing, is_passed_over};
+use crate::conduct::Conduct;
+use crate::diagnosis::{Evidence, usual_fix};
+use crate::feed::{Feed, committed};
+use crate::input::Prepared;
+use crate::obstacle::{Halt, Obstacle};
+use crate::rig::{ClusterSetup, Oversight, Rig, Seen};
+use crate::script::{Player, Strike};
+use crate::tries::{Script, Try};
+use crate::words;
+
+/// The number of examples for each kind of harm.
+const EXAMPLES: usize = 5;
+
+/// The things that all tries have in common.
+#[derive(Clone, Copy)]
+pub(crate) struct Shared<'a> {
+    pub plan: &'a TestPlan,
+    pub input: &'a [Prepared],
+    pub oversight: Oversight<'a>,
+}
+
+/// A try that has run to its end.
+pub(crate) struct Attempt {
+    pub record: TryRecord,
+    pub findings: Findings,
+    pub seen: Seen,
+}
+
+/// The facts of a try, before they are put into words.
+pub(crate) struct Findings {
+    pub delivered: Delivered,
+    pub conduct: Conduct,
+    pub strike: Option<Strike>,
+    /// The harm that breaks the promise, the gravest first.
+    pub harms: Vec<Harm>,
+    /// The number of expected outputs that the application never got to.
+    pub unreached: usize,
+    pub has_stalled: bool,
+    /// True if it ended with the offset of each partition's last record committed, and not the next one.
+    pub commits_one_short: bool,
+}
+
+/// Makes a try. `baseline` is `None` for the first run without faults.
+pub(crate) fn attempt(
+    shared: Shared<'_>,
+    it: &Try,
+    baseline: Option<&Baseline>,
+    session: Option<&Path>,
+) -> Result<Attempt, Halt> {
+    let began = Instant::now();
+    let setup = ClusterSetup { seed: it.seed, is_as_written: it.script == Script::AsWritten };
+    let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
+
+    let findings = match find(&mut rig, shared.input, &it.script, baseline) {
+        Ok(findings) => findings,
+        Err(Halt::Blocked(obstacle)) if obstacle.output.is_empty() => {
+            return Err(Halt::Blocked(Obstacle::with_output(obstacle, &rig.seen.output)));
+        }
+        Err(halt) => return Err(halt),
+    };
+    let simulated_ns = rig.now().0;
+    let faults = rig
+        .run()
+        .spans
+        .iter()
+        .map(|span| TryEvent { at_ns: span.from_ns, what: format!("fault: {}", span.what) });
+    let mut events = Vec::from_iter(faults);
+    let (cluster, seen) = rig.close()?;
+
+    events.extend(seen.events.iter().cloned());
+    events.sort_by_key(|event| event.at_ns);
+    let inputs = if shared.plan.input_topic.is_some() {
+        findings.delivered.inputs.len()
+    } else {
+        seen.acknowledged.len()
+    };
+    let mut record = TryRecord {
+        inputs: inputs as u64,
+        outputs: findings.delivered.outputs.len() as u64,
+        harms: harm_records(&findings.harms),
+        fault_ns: findings.strike.as_ref().map(|strike| strike.at.0),
+        events,
+        output: seen.output.clone(),
+        session: session.map(Path::to_owned),
+        simulated_ns,
+        wall_ns: began.elapsed().as_nanos() as u64,
+        ..blank_record(it)
+    };
+
+    let evidence =
+        Evidence { plan: shared.plan, script: &it.script, findings: &findings, seen: &seen, baseline };
+    let broken = cluster.violations.first().map(|violation| violation.property.to_string());
+    conclude(&mut record, &evidence, broken);
+    Ok(Attempt { record, findings, seen })
+}
+
+/// Describes a try that has shown nothing yet.
+pub(crate) fn blank_record(it: &Try) -> TryRecord {
+    TryRecord {
+        name: it.name.clone(),
+        about: words::fault(&it.script, "an instance"),
+        seed: it.seed,
+        ..TryRecord::default()
+    }
+}
+
+fn find(
+    rig: &mut Rig<'_>,
+    input: &[Prepared],
+    script: &Script,
+    baseline: Option<&Baseline>,
+) -> Result<Findings, Halt> {
+    let unknown = Conduct::default();
+    let usual = baseline.map_or(&unknown, |baseline| &baseline.conduct);
+    let feed = Feed::new(input, *script == Script::Calm { is_varied: true });
+    let strike = Player { rig, feed, usual }.play(script)?;
+
+    let known = baseline.filter(|_| !matches!(script, Script::Calm { .. }));
+    let goal = known.and_then(|baseline| {
+        Some(Goal {
+            expected: baseline.expected.as_ref()?,
+            inputs: &baseline.inputs,
+            commits: usual.commit().is_some(),
+        })
+    });
+    let caught = catch_up(rig, goal)?;
+
+    let plan = rig.plan;
+    let mut harms = match goal {
+        Some(goal) => goal.expected.judge(&caught.delivered),
+        None => judge_acknowledged(&rig.seen.acknowledged, &caught.delivered.outputs, rig.seen.starts),
+    };
+    if goal.is_none() && plan.input_topic.is_some() {
+        harms.clear();
+    }
+    let is_unreached = |harm: &mut Harm| {
+        goal.is_some_and(|it| is_missing(harm, plan.comparison) && !is_passed_over(rig, harm, it.commits))
+    };
+    let unreached = harms.extract_if(.., is_unreached).count();
+
+    if plan.ordered {
+        harms.extend(judge_order(&caught.delivered));
+    }
+    harms.retain(|harm| harm.kind.breaks(plan.promise));
+    harms.sort_by_key(|harm| harm.kind);
+
+    let last_offsets = &rig.clients.feeder.last_offsets;
+    Ok(Findings {
+        commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
+        delivered: caught.delivered,
+        conduct: rig.conduct().clone(),
+        strike,
+        harms,
+        unreached,
+        has_stalled: caught.has_stalled,
+    })
+}
+
+/// Fills in the outcome and its reason. `broken` is a property that the cluster itself broke.
+fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<String>) {
+    let Evidence { plan, script, findings, .. } = *evidence;
+    let moment = words::moment(script, findings.strike.as_ref());
+    let is_stuck = findings.has_stalled || (findings.unreached > 0 && plan.promise != Promise::AtMostOnce);
+    // Kafka's clients call this error fatal, so an application may leave the restart to its operator.
+    let may_halt =
+        findings.unreached == 0 && matches!(script, Script::Error(aim, _) if aim.api == ApiKey::Produce);
+
+    (record.outcome, record.why) = if !findings.harms.is_empty() {
+        (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.harms))))
+    } else if is_stuck {
+        let outcome = if may_halt { TryOutcome::Held } else { TryOutcome::Stuck };
+        (outcome, Some(words::stall(findings, evidence.seen, &moment)))
+    } else if findings.strike.is_none() && !matches!(script, Script::Calm { .. }) {
+        (
+            TryOutcome::Missed,
+            Some("The fault never struck, because the request that it waited for did not come.".to_owned()),
+        )
+    } else {
+        (TryOutcome::Held, None)
+    };
+
+    match (broken, &mut record.why) {
+        (Some(property), Some(why)) => {
+            *why += &format!(" The cluster itself broke `{property}` in this try.")
+        }
+        _ => record.fix = usual_fix(evidence).map(str::to_owned),
+    }
+}
+
+fn harm_records(harms: &[Harm]) -> Vec<HarmRecord> {
+    let of_kind = |harms: &[Harm]| HarmRecord {
+        kind: HarmKind::name(harms[0].kind),
+        count: harms.len() as u64,
+        examples: harms.iter().take(EXAMPLES).map(|harm| harm.what.clone()).collect(),
+        record: harms.iter().find_map(|harm| Some(harm.place.as_ref()?.to_string())),
+    };
+    harms.chunk_by(|a, b| a.kind == b.kind).map(of_kind).collect()
+}

@@ -1,0 +1,188 @@
+//! Collects what an application's requests show about it. That chooses the tries and explains harm, but never
+//! decides a verdict.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use trial_wire::message::request_api;
+use trial_wire::messages::{FetchRequest, ProduceRequest};
+use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
+
+use crate::Sink;
+
+/// A kind of request that changes something in the cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Write {
+    pub api: ApiKey,
+    /// Set for Produce.
+    pub topic: Option<String>,
+    pub count: u64,
+    /// The next other kind within one batch of input.
+    pub followed_by: Option<ApiKey>,
+}
+
+/// The facts from the requests of one try.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Conduct {
+    /// In the order of their first use.
+    pub writes: Vec<Write>,
+    /// The request with which it joins a group, if it does.
+    pub join: Option<ApiKey>,
+    pub group: Option<String>,
+    pub transactional_id: Option<String>,
+    /// The topics that it has fetched or asked about.
+    pub named_topics: BTreeSet<String>,
+    /// The offset that it last fetched from, for each partition of the input.
+    pub positions: BTreeMap<i32, i64>,
+    /// The number of responses that brought it input.
+    pub deliveries: u64,
+    pub aborts: u64,
+    pub is_java: bool,
+    pub reads_uncommitted: bool,
+    /// True if it wrote with `acks` 0 or 1.
+    pub has_weak_acks: bool,
+    pub has_writes_without_idempotence: bool,
+    /// True if it sent offsets to a transaction without its generation in the group.
+    pub has_unfenced_offsets: bool,
+
+    input_topic: Option<String>,
+    topic_names: BTreeMap<Uuid, String>,
+    /// The index of the latest write, unless input has arrived since.
+    last_write: Option<usize>,
+}
+
+impl Conduct {
+    pub fn new(input_topic: Option<String>) -> Conduct {
+        Conduct { input_topic, ..Conduct::default() }
+    }
+
+    pub fn write(&self, api: ApiKey) -> Option<&Write> {
+        self.writes.iter().find(|write| write.api == api)
+    }
+
+    pub fn sends(&self, api: ApiKey) -> bool {
+        self.write(api).is_some()
+    }
+
+    /// The request with which it commits offsets, if it does.
+    pub fn commit(&self) -> Option<ApiKey> {
+        [ApiKey::TxnOffsetCommit, ApiKey::OffsetCommit].into_iter().find(|api| self.sends(*api))
+    }
+
+    /// Counts its requests that write to the output.
+    pub fn writes_to(&self, sink: &Sink) -> u64 {
+        let is_output =
+            |write: &&Write| write.topic.as_ref().is_some_and(|topic| sink.topics().contains(topic));
+        self.writes.iter().filter(is_output).map(|write| write.count).sum()
+    }
+
+    pub fn request(&mut self, request: &RequestKind) {
+        let api = request_api(request);
+        match request {
+            RequestKind::Produce(produce) => self.produce(produce),
+            RequestKind::Fetch(fetch) => self.fetch(fetch),
+            RequestKind::ApiVersions(hello) => {
+                self.is_java |= &*hello.client_software_name == "apache-kafka-java"
+            }
+            RequestKind::Metadata(metadata) => {
+                let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());
+                self.named_topics.extend(names.map(|name| name.to_string()));
+            }
+            RequestKind::JoinGroup(_) | RequestKind::ConsumerGroupHeartbeat(_) => self.join = Some(api),
+
+            RequestKind::OffsetCommit(commit)
+                if commit.topics.iter().any(|it| self.is_input(&it.name, it.topic_id)) =>
+            {
+                self.group = Some(commit.group_id.to_string());
+                self.wrote(api, None);
+            }
+            RequestKind::TxnOffsetCommit(commit) => {
+                self.group = Some(commit.group_id.to_string());
+                self.has_unfenced_offsets |= commit.generation_id < 0;
+                self.wrote(api, None);
+            }
+            RequestKind::EndTxn(end) => {
+                self.transactional_id = Some(end.transactional_id.to_string());
+                self.aborts += u64::from(!end.committed);
+                self.wrote(api, None);
+            }
+            RequestKind::AddPartitionsToTxn(_) | RequestKind::AddOffsetsToTxn(_) => self.wrote(api, None),
+            _ => {}
+        }
+    }
+
+    /// Returns true if the response brings input.
+    pub fn response(&mut self, response: &ResponseKind) -> bool {
+        match response {
+            ResponseKind::Metadata(metadata) => {
+                let named =
+                    metadata.topics.iter().filter_map(|topic| Some((topic.topic_id, topic.name.as_ref()?)));
+                self.topic_names.extend(named.map(|(id, name)| (id, name.to_string())));
+                false
+            }
+            ResponseKind::Fetch(fetch) => {
+                let topics =
+                    fetch.responses.iter().filter(|topic| self.is_input(&topic.topic, topic.topic_id));
+                let mut records =
+                    topics.flat_map(|topic| &topic.partitions).filter_map(|part| part.records.as_ref());
+                let has_input = records.any(|records| !records.is_empty());
+
+                if has_input {
+                    self.deliveries += 1;
+                    self.last_write = None;
+                }
+                has_input
+            }
+            _ => false,
+        }
+    }
+
+    fn produce(&mut self, produce: &ProduceRequest) {
+        self.has_weak_acks |= produce.acks != -1;
+        for topic in &produce.topic_data {
+            let batches = topic.partition_data.iter().filter_map(|partition| partition.records.as_ref());
+            let mut headers = batches.filter_map(|records| Batch::peek(records).ok());
+            self.has_writes_without_idempotence |= headers.any(|header| header.producer_id < 0);
+
+            let name = self.name(&topic.name, topic.topic_id).to_owned();
+            self.wrote(ApiKey::Produce, Some(name));
+        }
+    }
+
+    fn fetch(&mut self, fetch: &FetchRequest) {
+        for topic in &fetch.topics {
+            if self.is_input(&topic.topic, topic.topic_id) {
+                self.reads_uncommitted |= fetch.isolation_level == 0;
+                self.positions
+                    .extend(topic.partitions.iter().map(|part| (part.partition, part.fetch_offset)));
+            } else {
+                self.named_topics.insert(self.name(&topic.topic, topic.topic_id).to_owned());
+            }
+        }
+    }
+
+    fn wrote(&mut self, api: ApiKey, topic: Option<String>) {
+        let known = self.writes.iter().position(|write| write.api == api && write.topic == topic);
+        let index = known.unwrap_or_else(|| {
+            self.writes.push(Write { api, topic, count: 0, followed_by: None });
+            self.writes.len() - 1
+        });
+        self.writes[index].count += 1;
+
+        // The list has the order of one batch, so an earlier kind begins the next batch.
+        if let Some(last) = self.last_write.replace(index)
+            && last < index
+            && self.writes[last].api != api
+        {
+            self.writes[last].followed_by.get_or_insert(api);
+        }
+    }
+
+    fn is_input(&self, name: &TopicName, id: Uuid) -> bool {
+        self.input_topic.as_deref() == Some(self.name(name, id))
+    }
+
+    /// Newer requests have a topic's id in place of its name.
+    fn name<'a>(&'a self, name: &'a TopicName, id: Uuid) -> &'a str {
+        if name.is_empty() { self.topic_names.get(&id).map_or("", String::as_str) } else { name }
+    }
+}

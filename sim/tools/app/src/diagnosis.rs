@@ -1,0 +1,132 @@
+//! Names the mistake behind a harm, where the requests show it. Saying nothing is better than a false cause.
+
+use trial_delivery::{Comparison, HarmKind};
+use trial_node::TopicPartition;
+use trial_wire::ApiKey;
+
+use crate::attempt::Findings;
+use crate::baseline::Baseline;
+use crate::rig::Seen;
+use crate::tries::{BrokerFault, Script};
+use crate::{Sink, TestPlan};
+
+/// All that is known about one try.
+#[derive(Clone, Copy)]
+pub(crate) struct Evidence<'a> {
+    pub plan: &'a TestPlan,
+    pub script: &'a Script,
+    pub findings: &'a Findings,
+    pub seen: &'a Seen,
+    pub baseline: Option<&'a Baseline>,
+}
+
+/// Returns the mistake and its usual fix.
+pub(crate) fn usual_fix(evidence: &Evidence<'_>) -> Option<&'static str> {
+    let Evidence { script, findings, .. } = *evidence;
+    let gravest = findings.harms.first().filter(|_| findings.strike.is_some())?.kind;
+
+    match script {
+        Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(
+            "It reads with isolation.level=read_uncommitted, so it sees aborted records. Set read_committed.",
+        ),
+        Script::Resend => (gravest != HarmKind::Lost).then_some(
+            "It does not recognise an input that comes again at another offset. Remember inputs by their id.",
+        ),
+        // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
+        Script::AsWritten => None,
+        _ if gravest == HarmKind::Lost => of_loss(evidence),
+        _ if gravest == HarmKind::Twice || evidence.plan.comparison == Comparison::Table => {
+            of_repeat(evidence)
+        }
+        _ if gravest == HarmKind::Changed && evidence.went_on_after_abort() => Some(
+            "After it aborted a transaction, it wrote other values for the same inputs. Roll its state back with the \
+             transaction.",
+        ),
+        _ => None,
+    }
+}
+
+fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
+    let conduct = &evidence.findings.conduct;
+    let has_input = evidence.plan.input_topic.is_some();
+    let is_transactional = conduct.sends(ApiKey::EndTxn);
+
+    Some(match evidence.script {
+        Script::Broker(_, BrokerFault::KillLeader(_) | BrokerFault::IsolateLeader(_))
+        | Script::RollingRestart
+            if conduct.has_weak_acks =>
+        {
+            "It writes with acks=0 or acks=1, so a record can be lost with its leader. Set acks=all."
+        }
+        _ if has_input && evidence.went_on_after_abort() && !conduct.sends(ApiKey::OffsetCommit) => {
+            "After it aborted a transaction, it committed later offsets without writing the aborted inputs again. \
+             Seek back to the committed offsets after an abort."
+        }
+        Script::RefuseWrites(..) if has_input && !is_transactional => {
+            "It commits offsets although the broker refused their outputs. Check every delivery before you commit."
+        }
+        _ if has_input && evidence.was_committed_before_kill() && conduct.sends(ApiKey::OffsetCommit) => {
+            "It commits offsets before their outputs are written. Turn enable.auto.commit off, and commit afterwards, \
+             or with the transaction if it has one."
+        }
+        Script::RefuseWrites(..) | Script::KillWhileRefused(..) if !has_input => {
+            "It reports records as acknowledged that the broker refused. Wait for each delivery report, and check it."
+        }
+        _ => return None,
+    })
+}
+
+fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
+    let conduct = &evidence.findings.conduct;
+    let has_input = evidence.plan.input_topic.is_some();
+    let is_transactional = conduct.sends(ApiKey::EndTxn);
+    let has_own_offsets = conduct.sends(ApiKey::TxnOffsetCommit);
+    let writes_topics = matches!(evidence.plan.sink, Sink::Topics(_));
+    let has_restarted = evidence.seen.starts > evidence.plan.app.instances as usize;
+
+    Some(match evidence.script {
+        Script::CloseAfter(_) if conduct.has_writes_without_idempotence && !has_restarted => {
+            "Its producer is not idempotent, so a retry writes the records again. Set enable.idempotence=true."
+        }
+        _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => {
+            "It commits the offset of the last record that it processed. Commit the next one: that offset plus 1."
+        }
+        Script::LoseResponses(..) if !has_restarted && (has_own_offsets || !has_input) => {
+            "It wrote a batch again whose commit had timed out, but had succeeded. After a timeout, repeat only the \
+             commit, or start over from the committed offsets."
+        }
+        _ if is_transactional && !has_own_offsets && conduct.sends(ApiKey::OffsetCommit) => {
+            "It commits offsets outside the transaction. Send them with the transaction."
+        }
+        Script::Zombie(_) | Script::Join(_) if conduct.has_unfenced_offsets && conduct.join.is_some() => {
+            "It sends offsets without its generation in the group, so nothing fences an old member. Pass the \
+             consumer's group metadata with the offsets."
+        }
+        _ if has_input && writes_topics && !is_transactional => {
+            "It writes without transactions, which gives at-least-once at best. Write outputs and offsets in one \
+             transaction (in Kafka Streams: processing.guarantee=exactly_once_v2), or test with --promise at-least-once."
+        }
+        _ => return None,
+    })
+    .filter(|_| evidence.plan.promise == crate::Promise::ExactlyOnce)
+}
+
+impl Evidence<'_> {
+    /// Returns true if one and the same process aborted a transaction and wrote more.
+    fn went_on_after_abort(&self) -> bool {
+        self.findings.conduct.aborts > 0 && self.seen.starts == self.plan.app.instances as usize
+    }
+
+    /// Returns true if the offsets of all lost inputs were committed when the process died.
+    fn was_committed_before_kill(&self) -> bool {
+        let Some(committed) = &self.seen.committed_at_kill else { return false };
+        let lost = self.findings.harms.iter().filter(|harm| harm.kind == HarmKind::Lost);
+
+        lost.map(|harm| harm.place.as_ref()).all(|place| {
+            place.is_some_and(|place| {
+                let tp = TopicPartition::new(place.topic.clone(), place.partition);
+                committed.iter().any(|((_, of), offset)| *of == tp && offset.0 > place.offset)
+            })
+        })
+    }
+}

@@ -1,0 +1,56 @@
+//! The things that keep Trial from judging an application.
+
+use std::fmt;
+
+use trial_reports::app::OutputLine;
+
+/// The number of the application's lines that follow a message.
+const LINES_SHOWN: usize = 12;
+/// The length at which those are cut, in characters.
+const LINE_MAX: usize = 300;
+
+/// Something that keeps Trial from judging. The message names the cause and the fix, and ends with the
+/// application's last lines.
+#[derive(Clone, Debug, thiserror::Error)]
+#[error("{what}{}", LastLines(output))]
+pub struct Obstacle {
+    pub(crate) what: String,
+    pub(crate) output: Vec<OutputLine>,
+}
+
+impl Obstacle {
+    pub(crate) fn new(what: impl fmt::Display) -> Obstacle {
+        Obstacle { what: what.to_string(), output: Vec::new() }
+    }
+
+    pub(crate) fn with_output(self, output: &[OutputLine]) -> Obstacle {
+        Obstacle { output: output.to_vec(), ..self }
+    }
+}
+
+/// The reason why a try ends early.
+#[derive(Debug)]
+pub(crate) enum Halt {
+    /// The user asked to stop.
+    Stopped,
+    /// The try cannot go on.
+    Blocked(Obstacle),
+}
+
+impl Halt {
+    pub fn because(what: impl fmt::Display) -> Halt {
+        Halt::Blocked(Obstacle::new(what))
+    }
+}
+
+/// Shows the end of an application's output below a message.
+pub(crate) struct LastLines<'a>(pub &'a [OutputLine]);
+
+impl fmt::Display for LastLines<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for line in &self.0[self.0.len().saturating_sub(LINES_SHOWN)..] {
+            write!(f, "\n  {} | {:.LINE_MAX$}", line.host, line.text)?;
+        }
+        Ok(())
+    }
+}

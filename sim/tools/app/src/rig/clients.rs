@@ -1,0 +1,261 @@
+//! Trial's own clients in a try: they write the input and read the output, from the host `outside`.
+
+use std::collections::{BTreeMap, VecDeque};
+
+use bytes::{Bytes, BytesMut};
+use trial_client::consumer::{Consumer, ConsumerConfig};
+use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_delivery::{Entry, IdSource, Place};
+use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Request};
+use trial_runner::{OutsideHost, Run};
+use trial_server::ServedCluster;
+use trial_wire::frame::encode_request_frame;
+use trial_wire::{ErrorCode, RecordRef, StrBytes};
+use trial_workloads::{conn_of, topic_name};
+use trial_world::HostCore;
+
+use super::tap::Tap;
+use crate::input::Prepared;
+
+/// Writes records to the input topic.
+pub(crate) struct Feeder {
+    pub producer: Producer,
+    topic: String,
+    unsent: VecDeque<Prepared>,
+    /// The offset of the last acknowledged record in each partition.
+    pub last_offsets: BTreeMap<i32, i64>,
+    /// The number of acknowledged records.
+    pub written: usize,
+    /// The first error that cost a record.
+    pub error: Option<ErrorCode>,
+}
+
+/// Reads the committed records of some topics from their start.
+pub(crate) struct Reader {
+    consumer: Consumer,
+    topics: Vec<String>,
+    /// The assigned partitions, by the consumer's index.
+    assigned: Vec<(String, i32)>,
+    id: IdSource,
+    pub entries: Vec<Entry>,
+}
+
+/// All of Trial's clients, and their connections.
+pub(crate) struct OwnClients {
+    pub feeder: Feeder,
+    /// A second feeder, which uses transactions.
+    pub transactor: Feeder,
+    pub reader: Reader,
+    host: HostCore,
+    /// The cluster's id for each open connection.
+    conns: BTreeMap<ConnId, ConnId>,
+}
+
+fn properties(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+    pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+}
+
+/// Like the operator, these clients use the listener that needs no login.
+fn bootstrap(run: &Run) -> Vec<Endpoint> {
+    trial_scenarios::plan::endpoints(&run.scenario, trial_broker::BROKER_PORT)
+}
+
+impl Feeder {
+    fn new(run: &Run, topic: &str, more: &[(&str, &str)]) -> Feeder {
+        // Input must outlast every fault.
+        let patient =
+            [("linger.ms", "0"), ("delivery.timeout.ms", "86400000"), ("request.timeout.ms", "5000")];
+        let config = ProducerConfig::from_properties(&properties(&[&patient, more].concat()));
+        let producer =
+            config.and_then(|config| Producer::new(config, StrBytes::from("trial-input"), bootstrap(run)));
+        Feeder {
+            producer: producer.expect("the config is valid"),
+            topic: topic.to_owned(),
+            unsent: VecDeque::new(),
+            last_offsets: BTreeMap::new(),
+            written: 0,
+            error: None,
+        }
+    }
+
+    pub fn send(&mut self, records: impl IntoIterator<Item = Prepared>) {
+        self.unsent.extend(records);
+    }
+
+    /// Returns true if every record has been answered.
+    pub fn is_idle(&self) -> bool {
+        self.unsent.is_empty() && self.producer.is_idle()
+    }
+
+    fn step(&mut self, now: Now, io: &mut Io<'_>) {
+        while let Some(Prepared { record, partition, timestamp }) = self.unsent.front() {
+            let headers = Vec::from_iter(record.headers.iter().map(|(name, value)| (&name[..], &value[..])));
+            let record = ProducerRecord {
+                timestamp: *timestamp,
+                key: record.key.as_deref(),
+                value: record.value.as_deref(),
+                partition: Some(*partition),
+                headers: &headers,
+                token: 0,
+            };
+
+            let topic = self.producer.topic(&topic_name(&self.topic));
+            match self.producer.send(now, io, topic, &record) {
+                Ok(()) => {}
+                Err(SendError::NoMetadata | SendError::BufferFull) => break,
+                Err(SendError::Failed(error)) => self.error = self.error.or(Some(error)),
+            }
+            self.unsent.pop_front();
+        }
+        self.producer.poll(now, io);
+
+        for report in self.producer.deliveries() {
+            match report.outcome {
+                Ok(base) => {
+                    self.written += report.tokens.len();
+                    self.last_offsets.insert(report.partition, base.0 + report.tokens.len() as i64 - 1);
+                }
+                Err(failure) => self.error = self.error.or(Some(failure.error)),
+            }
+        }
+    }
+}
+
+impl Reader {
+    pub fn new(run: &Run, topics: Vec<String>, id: IdSource) -> Reader {
+        let config = ConsumerConfig::from_properties(&properties(&[
+            ("isolation.level", "read_committed"),
+            ("auto.offset.reset", "earliest"),
+            // Long waits keep the recording small.
+            ("fetch.max.wait.ms", "4000"),
+            ("request.timeout.ms", "5000"),
+        ]));
+        let consumer =
+            config.and_then(|config| Consumer::new(config, StrBytes::from("trial-reader"), bootstrap(run)));
+        Reader {
+            consumer: consumer.expect("the config is valid"),
+            topics,
+            assigned: Vec::new(),
+            id,
+            entries: Vec::new(),
+        }
+    }
+
+    /// Returns true if it has read to the end of every log, so that no transaction is open there.
+    pub fn is_at_end(&mut self, run: &Run) -> bool {
+        let ends = run.log_ends();
+        let wanted = ends.keys().filter(|tp| self.topics.iter().any(|topic| topic == tp.topic.as_str()));
+        for tp in wanted {
+            let partition = (tp.topic.to_string(), tp.partition);
+            if !self.assigned.contains(&partition) {
+                let topic = self.consumer.topic(&tp.topic);
+                self.consumer.assign(topic, tp.partition);
+                self.assigned.push(partition);
+            }
+        }
+
+        self.assigned.iter().enumerate().all(|(index, (topic, partition))| {
+            let end = ends.get(&trial_node::TopicPartition::new(topic.clone(), *partition));
+            end.zip(self.consumer.position(index))
+                .is_some_and(|(end, position)| position >= end.log_end_offset)
+        })
+    }
+
+    fn step(&mut self, now: Now, io: &mut Io<'_>) {
+        self.consumer.wake(now, io);
+        let mut keep = |index: usize, record: &RecordRef<'_>| {
+            let headers = Vec::from_iter(record.headers.filter_map(|(name, value)| Some((name, value?))));
+            let (topic, partition) = self.assigned[index].clone();
+            self.entries.push(Entry {
+                id: self.id.find(record.key, record.value, &headers),
+                key: record.key.map(Bytes::copy_from_slice),
+                value: record.value.map(Bytes::copy_from_slice),
+                place: Some(Place { topic, partition, offset: record.offset }),
+            });
+        };
+        while self.consumer.take(now, &mut keep) > 0 {}
+
+        self.consumer.events();
+        self.consumer.poll(now, io);
+    }
+}
+
+impl OwnClients {
+    pub fn new(run: &Run, input_topic: &str, reader: Reader, wall_start_ms: i64) -> OwnClients {
+        OwnClients {
+            feeder: Feeder::new(run, input_topic, &[]),
+            transactor: Feeder::new(run, input_topic, &[("transactional.id", "trial-input")]),
+            reader,
+            host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
+            conns: BTreeMap::new(),
+        }
+    }
+
+    /// Handles what has arrived, and sends what is due. Returns true if there was anything to send.
+    pub(super) fn step(&mut self, tap: &mut Tap) -> bool {
+        let now = self.host.clock.now(tap.now());
+        let arrivals = std::mem::take(&mut tap.own_arrivals);
+        let inputs = Vec::from_iter(arrivals.into_iter().filter_map(|input| self.renamed(input)));
+
+        let mut effects = Vec::new();
+        let HostCore { disk, node_rng, last_conn, .. } = &mut self.host;
+        let io = &mut Io { disk, rng: node_rng, effects: &mut effects, last_conn };
+        for (conn, input) in inputs {
+            let mut producers = [&mut self.feeder.producer, &mut self.transactor.producer].into_iter();
+            if let Some(producer) = producers.find(|producer| producer.owns(conn)) {
+                producer.handle(now, input, io);
+            } else if self.reader.consumer.owns(conn) {
+                self.reader.consumer.handle(now, input, io);
+            }
+        }
+        self.feeder.step(now, io);
+        self.transactor.step(now, io);
+        self.reader.step(now, io);
+
+        let has_sent =
+            effects.iter().any(|effect| matches!(effect, Effect::Send { .. } | Effect::Connect { .. }));
+        for effect in effects {
+            self.carry_out(effect, tap);
+        }
+        has_sent
+    }
+
+    /// Gives an input the id under which its client knows the connection.
+    fn renamed(&mut self, mut input: Input) -> Option<(ConnId, Input)> {
+        let in_cluster = conn_of(&input)?;
+        let own = *self.conns.iter().find(|(_, conn)| **conn == in_cluster)?.0;
+        if let Input::Connected { conn } | Input::Response { conn, .. } | Input::Closed { conn, .. } =
+            &mut input
+        {
+            *conn = own;
+        }
+        if matches!(input, Input::Closed { .. }) {
+            self.conns.remove(&own);
+        }
+        Some((own, input))
+    }
+
+    fn carry_out(&mut self, effect: Effect, tap: &mut Tap) {
+        match effect {
+            Effect::Connect { conn, to } => {
+                let opened = tap.connect(OutsideHost::Shared, &to);
+                // While a fault keeps the host down, the cluster gives out no id.
+                let in_cluster = opened.unwrap_or(ConnId(0));
+                self.conns.insert(conn, in_cluster);
+                if opened.is_none() {
+                    tap.own_arrivals.push(Input::Closed { conn: in_cluster, reason: CloseReason::Refused });
+                }
+            }
+            Effect::Send { conn, message: Message::Request(request) } => {
+                let Some(conn) = self.conns.get(&conn) else { return };
+                let Request { correlation_id, api_version, client_id, body } = &request;
+                let mut frame = BytesMut::new();
+                encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)
+                    .and_then(|()| tap.request(*conn, request, frame.split_off(4).freeze()))
+                    .expect("our clients send valid requests");
+            }
+            Effect::Close { conn } => self.conns.remove(&conn).into_iter().for_each(|conn| tap.close(conn)),
+            _ => {}
+        }
+    }
+}

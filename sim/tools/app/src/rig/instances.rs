@@ -1,0 +1,320 @@
+//! Supervises the application's processes, and keeps each in step with its simulated host.
+
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+
+use trial_node::{Span, Time};
+use trial_process::{Exit, Line, Process};
+use trial_reports::app::OutputLine;
+use trial_runner::{AppOrder, ProcessAction};
+use trial_scenarios::app_host;
+use trial_server::ControlCommand;
+
+use super::pace::{Activity, Mark, Patience};
+use super::{Oddity, Rig};
+use crate::obstacle::Halt;
+
+/// The time that a process gets after SIGTERM: 30 s, as in Kubernetes, where that can be skipped.
+const SHUTDOWN: Patience = Patience::of(30, 10, 3_000);
+/// The delay before the first restart after an exit.
+const RESTART_SOON: Span = Span::from_secs(1);
+/// An absence after which the brokers have given up on a member and on its transaction. It costs no real time.
+pub(crate) const LONG_ABSENCE: Span = Span::from_secs(75);
+/// The idle time after which a process that has not connected is taken to sleep.
+const START_IDLE_MAX: Duration = Duration::from_secs(2);
+/// The time between two readings of CPU time.
+const CPU_INTERVAL: Duration = Duration::from_millis(20);
+/// The output of one process that counts as a flood, in bytes.
+const FLOOD: u64 = 32 << 20;
+/// The number of output lines that a try keeps.
+const LINES_KEPT: usize = 300;
+
+/// One host of the application.
+pub(super) struct Instance {
+    /// The value of `INSTANCE`.
+    pub number: u32,
+    pub bootstrap: String,
+    pub tmp: PathBuf,
+    /// True if it should run whenever its host does.
+    pub is_wanted: bool,
+    pub running: Option<Running>,
+    pub restart_at: Option<Time>,
+}
+
+/// A process, paused or not.
+pub(super) struct Running {
+    process: Process,
+    started: Mark,
+    is_paused: bool,
+    /// Known once it has sent a request.
+    pub follows_clock: Option<bool>,
+    terminated: Option<Mark>,
+    cpu: Duration,
+    cpu_read: Instant,
+}
+
+impl Rig<'_> {
+    /// Starts an instance as `number`, and again whenever it exits.
+    pub fn start(&mut self, instance: u32, number: u32) -> Result<(), Halt> {
+        let slot = &mut self.instances[instance as usize];
+        slot.number = number;
+        slot.is_wanted = true;
+
+        // A host that is down starts its process when it comes up.
+        self.command(&ControlCommand::RestartApp(instance))?;
+        if self.is_host_up(instance) { self.spawn(instance) } else { Ok(()) }
+    }
+
+    /// Sends SIGTERM to these instances and waits for their end. They stay down.
+    pub fn stop(&mut self, instances: &[u32]) -> Result<(), Halt> {
+        for &instance in instances {
+            self.instances[instance as usize].is_wanted = false;
+            self.follow(AppOrder { at: self.now(), instance, action: ProcessAction::Terminate })?;
+        }
+        while instances.iter().any(|instance| self.is_running(*instance)) {
+            self.tick()?;
+        }
+        Ok(())
+    }
+
+    /// Kills an instance, which stays down.
+    pub fn discard(&mut self, instance: u32) -> Result<(), Halt> {
+        self.instances[instance as usize].is_wanted = false;
+        if self.reap(instance) {
+            self.command(&ControlCommand::AppExited(instance)).map(drop)
+        } else {
+            Ok(())
+        }
+    }
+
+    /// Lets every instance stay down once it ends.
+    pub fn stop_restarting(&mut self) {
+        self.instances.iter_mut().for_each(|instance| instance.is_wanted = false);
+    }
+
+    /// Lists the instances that run or will run again, with their numbers.
+    pub fn live_instances(&self) -> Vec<(u32, u32)> {
+        let all = (0..).zip(&self.instances);
+        all.filter(|(_, it)| it.is_wanted || it.running.is_some())
+            .map(|(index, it)| (index, it.number))
+            .collect()
+    }
+
+    pub fn is_running(&self, instance: u32) -> bool {
+        self.instances[instance as usize].running.is_some()
+    }
+
+    /// Returns true if the instance's present process has sent a request.
+    pub fn has_connected(&self, instance: u32) -> bool {
+        self.instances[instance as usize]
+            .running
+            .as_ref()
+            .is_some_and(|running| running.follows_clock.is_some())
+    }
+
+    /// Does to a process what a fault did to its host.
+    pub(super) fn follow(&mut self, AppOrder { instance, action, .. }: AppOrder) -> Result<(), Halt> {
+        if action == ProcessAction::Start {
+            return if self.instances[instance as usize].is_wanted { self.spawn(instance) } else { Ok(()) };
+        }
+        let mark = self.mark();
+        let Some(running) = &mut self.instances[instance as usize].running else { return Ok(()) };
+
+        let what = match action {
+            ProcessAction::Kill | ProcessAction::Start => {
+                self.reap(instance);
+                self.seen.committed_at_kill.get_or_insert_with(|| self.cluster.run().committed_offsets());
+                "was killed"
+            }
+            ProcessAction::Terminate => {
+                running.terminated.get_or_insert(mark);
+                running.process.terminate();
+                "got SIGTERM"
+            }
+            ProcessAction::Pause => {
+                running.is_paused = true;
+                running.process.pause();
+                "was frozen"
+            }
+            ProcessAction::Resume => {
+                running.is_paused = false;
+                running.process.resume();
+                "woke up"
+            }
+        };
+        self.event(format!("{} {what}", app_host(instance)));
+        Ok(())
+    }
+
+    /// Collects output, notices exits and restarts what has exited.
+    pub(super) fn supervise(&mut self) -> Result<(), Halt> {
+        for instance in 0..self.instances.len() as u32 {
+            let now = self.now();
+            let slot = &mut self.instances[instance as usize];
+            if slot.restart_at.take_if(|at| *at <= now).is_some() && slot.is_wanted {
+                self.command(&ControlCommand::RestartApp(instance))?;
+                continue;
+            }
+
+            let Some(running) = &mut slot.running else { continue };
+            let exit = running.process.exit();
+            let lines = running.process.take_lines();
+            let is_flood = running.process.output_bytes() > FLOOD;
+            let terminated = running.terminated.filter(|_| !running.is_paused);
+            self.keep_lines(instance, lines);
+
+            if is_flood {
+                self.notice(Oddity::Floods);
+            }
+            if let Some(exit) = exit {
+                self.exited(instance, exit)?;
+            } else if terminated.is_some_and(|since| self.is_over(SHUTDOWN, since)) {
+                self.notice(Oddity::IgnoresSigterm);
+                self.reap(instance);
+                self.after_end(instance, "was killed, because it did not end after SIGTERM")?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Notes that an instance has sent a request.
+    pub(super) fn heard_from(&mut self, instance: u32) {
+        let Some(running) = &mut self.instances[instance as usize].running else { return };
+        if running.follows_clock.is_none() {
+            let follows = self.pace.shared.is_some() && running.process.follows_clock();
+            running.follows_clock = Some(follows);
+            self.seen.follows_clock = Some(follows);
+            self.seen.connected.insert(instance);
+        }
+    }
+
+    /// Returns the state of all instances, and whether those that run can follow a skip.
+    pub(super) fn activity(&mut self) -> (Activity, bool) {
+        let fair = self.pace.fair;
+        let mut activity = Activity::Absent;
+        let mut may_skip = true;
+
+        let all = self.instances.iter_mut().filter_map(|instance| instance.running.as_mut());
+        for running in all.filter(|running| !running.is_paused) {
+            let sleeps = self.pace.shared.is_some() && fair - running.started.fair > START_IDLE_MAX;
+            may_skip &= running.follows_clock.unwrap_or(sleeps);
+
+            activity = match (activity, running.process.is_busy()) {
+                (Activity::Busy(cpu), _) => Activity::Busy(cpu),
+                (_, true) => Activity::Busy(running.new_cpu()),
+                (_, false) => Activity::Idle,
+            };
+        }
+        (activity, may_skip)
+    }
+
+    fn spawn(&mut self, instance: u32) -> Result<(), Halt> {
+        let slot = &self.instances[instance as usize];
+        if slot.running.is_some() {
+            return Ok(());
+        }
+        let launch = self.surroundings(instance).instance(slot.number, &slot.tmp);
+        let process =
+            Process::start(&self.plan.keeper, &launch, self.pace.shared.as_ref()).map_err(Halt::because)?;
+
+        let running = Running {
+            process,
+            started: self.mark(),
+            is_paused: false,
+            follows_clock: None,
+            terminated: None,
+            cpu: Duration::ZERO,
+            cpu_read: Instant::now(),
+        };
+        self.instances[instance as usize].running = Some(running);
+        self.seen.starts += 1;
+        self.event(format!("{} started", app_host(instance)));
+        Ok(())
+    }
+
+    /// Kills what is left of an instance's processes, and keeps their last lines. Returns false if it had none.
+    fn reap(&mut self, instance: u32) -> bool {
+        let Some(mut running) = self.instances[instance as usize].running.take() else { return false };
+        running.process.kill();
+        self.keep_lines(instance, running.process.take_lines());
+        true
+    }
+
+    fn exited(&mut self, instance: u32, exit: Exit) -> Result<(), Halt> {
+        // Its last requests may still be in the sockets.
+        while self.exchange(Duration::from_millis(5))? && self.cluster.senders.contains(&instance) {
+            self.cluster.senders.clear();
+        }
+        let Some(running) = &self.instances[instance as usize].running else { return Ok(()) };
+        if running.terminated.is_none() {
+            self.seen.exits.push((instance, exit));
+        }
+        self.reap(instance);
+
+        // A producer that ends well has sent all that it had.
+        if self.plan.input_topic.is_none() && exit == Exit::Code(0) {
+            self.instances[instance as usize].is_wanted = false;
+        }
+        self.after_end(instance, &exit.to_string())
+    }
+
+    fn after_end(&mut self, instance: u32, how: &str) -> Result<(), Halt> {
+        self.event(format!("{} {how}", app_host(instance)));
+
+        // Each start costs real time, so an instance that keeps failing waits longer, as under any supervisor.
+        let is_soon = self.is_fast() && self.seen.exits.len() <= 1;
+        let delay = if is_soon { RESTART_SOON } else { LONG_ABSENCE };
+        self.instances[instance as usize].restart_at = Some(self.now() + delay);
+        self.command(&ControlCommand::AppExited(instance)).map(drop)
+    }
+
+    fn keep_lines(&mut self, instance: u32, lines: Vec<Line>) {
+        if self.plan.input_topic.is_none() {
+            self.seen.acknowledged.extend(lines.iter().filter_map(|line| acknowledged_id(&line.text)));
+        }
+
+        let at_ns = self.now().0;
+        let output = &mut self.seen.output;
+        let too_many = lines.len().saturating_sub(LINES_KEPT);
+        // A JVM repeats the options that Trial gave it.
+        let kept = lines
+            .into_iter()
+            .skip(too_many)
+            .filter(|line| !line.text.starts_with("Picked up JAVA_TOOL_OPTIONS"));
+        output.extend(kept.map(|line| OutputLine { at_ns, host: app_host(instance), text: line.text }));
+        output.drain(..output.len().saturating_sub(LINES_KEPT));
+    }
+}
+
+impl Running {
+    fn new_cpu(&mut self) -> Duration {
+        if self.cpu_read.elapsed() < CPU_INTERVAL {
+            return Duration::ZERO;
+        }
+        self.cpu_read = Instant::now();
+        let before = std::mem::replace(&mut self.cpu, self.process.cpu_time());
+        self.cpu.saturating_sub(before)
+    }
+}
+
+/// Finds the id in a line that ends in `acked 7`, so that a logger may put its own words first.
+fn acknowledged_id(line: &str) -> Option<String> {
+    let mut words = line.split([' ', '\t', ':', '=']).filter(|word| !word.is_empty()).rev();
+    let id = words.next()?.trim();
+    let verb = words.next()?.to_ascii_lowercase();
+    let is_denied = words.next().is_some_and(|word| word.eq_ignore_ascii_case("not"));
+    (matches!(verb.as_str(), "acked" | "acknowledged") && !is_denied).then(|| id.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn acknowledgements_are_found_in_log_lines() {
+        for line in ["acked 7", "ACKED: 7\r", "12:00:01 INFO main acknowledged=7"] {
+            assert_eq!(super::acknowledged_id(line).as_deref(), Some("7"), "{line}");
+        }
+        for line in ["", "7", "unacked 7", "not acked 7", "acked 7 records"] {
+            assert_eq!(super::acknowledged_id(line), None, "{line}");
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Writes the scenario of a try, and makes a recorded cluster of it.
+
+use std::path::Path;
+
+use toml::{Table, Value, toml};
+use trial_runner::spec::ScenarioSource;
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_scenarios::secret::Mask;
+use trial_scenarios::write::tables;
+use trial_scenarios::{RemovedFaults, Scenario};
+use trial_server::ServedRun;
+use trial_server::session::{Journal, Password, Recorded, SessionHeader};
+
+use crate::TestPlan;
+use crate::obstacle::Obstacle;
+
+/// The cluster of a test without a scenario. Few internal partitions keep idle time cheap to simulate.
+const DEFAULT: &str = r#"
+name = "test"
+duration = "6s"
+
+[cluster]
+nodes = 3
+
+[cluster.config]
+"default.replication.factor" = 3
+"min.insync.replicas" = 2
+"group.initial.rebalance.delay.ms" = 0
+"offsets.topic.num.partitions" = 3
+"transaction.state.log.num.partitions" = 3
+
+[network]
+latency = "10us"
+"#;
+
+/// The choices for one try's cluster.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ClusterSetup {
+    pub seed: u64,
+    /// Keeps the scenario's faults, nemesis, admin steps and other clients if true.
+    pub is_as_written: bool,
+}
+
+/// Returns the number of partitions that a topic has in every try.
+pub(crate) fn partitions(plan: &TestPlan, topic: &str) -> usize {
+    let mut declared =
+        plan.scenario.iter().flat_map(|scenario| &scenario.topics).map(|topic| topic.get_ref());
+    declared.find(|declared| declared.name == topic).map_or(plan.partitions, |declared| declared.partitions)
+        as usize
+}
+
+/// Returns a cluster whose topics exist, and the wall clock at its start. Its clock agrees with the real one now.
+pub(super) fn cluster(
+    plan: &TestPlan,
+    setup: ClusterSetup,
+    session: &Path,
+    now_ms: i64,
+) -> Result<(Recorded<ServedRun>, i64), Obstacle> {
+    let source = ScenarioSource::Stored {
+        path: "test.toml".to_owned(),
+        text: scenario_table(plan, setup).to_string(),
+        removed_faults: RemovedFaults::default(),
+    };
+    let variant = plan.scenario.as_ref().map(Scenario::variant).unwrap_or_default();
+    let spec = RunSpec { variant, ..RunSpec::new(source, setup.seed) };
+    let prepared =
+        PreparedRun::new(&spec, Preloaded::default(), Capture::default()).map_err(Obstacle::new)?;
+
+    let recorded_users = &prepared.scenario.cluster.users;
+    let users = plan.scenario.as_ref().map(|written| Password::pair(&written.cluster.users, recorded_users));
+    let wall_start_ms = now_ms - prepared.scenario.warmup.as_millis().cast_signed();
+    let mut served = ServedRun::new(prepared, wall_start_ms).map_err(Obstacle::new)?;
+    served.run.run_until(served.run.warm()).map_err(Obstacle::new)?;
+
+    let journal = Journal::create(session, SessionHeader::new(&spec, &plan.build, wall_start_ms).to_json());
+    let journal = journal
+        .map_err(|error| Obstacle::new(format!("{}: cannot be written: {error}", session.display())))?;
+    let brokers = served.run.bootstrap();
+    Ok((Recorded::new(served, journal, brokers, users.unwrap_or_default()), wall_start_ms))
+}
+
+fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
+    let written = plan.scenario.as_ref();
+    let text = written.map(|scenario| scenario.masked_text(&Mask::standing_in(&scenario.cluster.users)));
+    let mut table: Table = text.as_deref().unwrap_or(DEFAULT).parse().expect("the scenario has been read");
+
+    // The application is judged, not the scenario's expectations.
+    table.remove("expect");
+    if setup.is_as_written {
+        remove_input_workloads(&mut table, plan);
+    } else {
+        table.retain(|key, _| !matches!(key, "fault" | "nemesis" | "admin" | "workload"));
+        let warmup_ms = written.map_or(5_000, |scenario| scenario.warmup.as_millis());
+        table.insert("duration".to_owned(), format!("{}ms", warmup_ms + 1_000).into());
+    }
+    add_topics(&mut table, plan);
+
+    // A recording is passed around and starts nothing, so it has no command. The other tries need a spare host.
+    let instances = plan.app.instances + u32::from(!setup.is_as_written);
+    table.insert("app".to_owned(), vec![toml! { command = ["(not recorded)"] instances = instances }].into());
+    table
+}
+
+/// Trial writes the input itself, in step with the application.
+fn remove_input_workloads(table: &mut Table, plan: &TestPlan) {
+    let Some(Value::Array(workloads)) = table.get_mut("workload") else { return };
+    workloads.retain(|workload| {
+        let field = |key| workload.get(key).and_then(Value::as_str);
+        field("kind") != Some("produce") || field("topic") != plan.input_topic.as_deref()
+    });
+}
+
+fn add_topics(table: &mut Table, plan: &TestPlan) {
+    let partitions = plan.partitions;
+    let replicas = plan.scenario.as_ref().map_or(3, |scenario| scenario.cluster.nodes.min(3));
+
+    let mut topics = Vec::from_iter(tables(table, "topic").cloned());
+    for name in plan.input_topic.iter().chain(plan.sink.topics()).map(String::as_str) {
+        if topics.iter().all(|topic| topic.get("name").and_then(Value::as_str) != Some(name)) {
+            topics.push(toml! { name = name partitions = partitions replication_factor = replicas });
+        }
+    }
+    table.insert("topic".to_owned(), topics.into());
+}

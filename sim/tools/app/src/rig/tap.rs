@@ -1,0 +1,115 @@
+//! Stands between the server and the cluster: watches the application's traffic, and keeps Trial's own apart.
+
+use bytes::Bytes;
+use trial_node::{ConnId, Endpoint, Input, Request, Time};
+use trial_reports::live::Live;
+use trial_runner::{OutsideHost, Run, RunError};
+use trial_server::session::{Recorded, RecordedCheckpoint, RecordingError};
+use trial_server::{ControlCommand, ListenerState, Scrape, ServedCluster, ServedRun};
+use trial_wire::ApiKey;
+use trial_wire::message::{MessageError, request_api};
+use trial_workloads::conn_of;
+
+use crate::conduct::Conduct;
+
+/// The requests that an idle client sends.
+const IDLE_APIS: [ApiKey; 4] =
+    [ApiKey::Fetch, ApiKey::Heartbeat, ApiKey::ConsumerGroupHeartbeat, ApiKey::Metadata];
+
+/// A recorded cluster whose traffic is watched.
+pub(super) struct Tap {
+    pub cluster: Recorded<ServedRun>,
+    pub conduct: Conduct,
+    /// The inputs for Trial's own clients.
+    pub own_arrivals: Vec<Input>,
+    /// The instances that have sent a request since this was last emptied.
+    pub senders: Vec<u32>,
+    /// True if the application has got input, or sent more than an idle client does, since this was last reset.
+    pub has_worked: bool,
+}
+
+impl Tap {
+    pub fn new(cluster: Recorded<ServedRun>, conduct: Conduct) -> Tap {
+        Tap { cluster, conduct, own_arrivals: Vec::new(), senders: Vec::new(), has_worked: false }
+    }
+
+    pub fn run(&self) -> &Run {
+        &self.cluster.cluster().run
+    }
+}
+
+impl ServedCluster for Tap {
+    type Error = RecordingError<RunError>;
+
+    fn request(&mut self, conn: ConnId, request: Request, frame: Bytes) -> Result<(), MessageError> {
+        if let OutsideHost::App(instance) = OutsideHost::of(conn) {
+            self.senders.push(instance);
+            self.has_worked |= !IDLE_APIS.contains(&request_api(&request.body));
+            self.conduct.request(&request.body);
+        }
+        self.cluster.request(conn, request, frame)
+    }
+
+    fn arrivals(&mut self) -> Vec<Input> {
+        let mut arrivals = self.cluster.arrivals();
+        let is_own = |input: &mut Input| {
+            conn_of(input).is_some_and(|conn| OutsideHost::of(conn) == OutsideHost::Shared)
+        };
+        self.own_arrivals.extend(arrivals.extract_if(.., is_own));
+
+        for input in &arrivals {
+            if let Input::Response { response, .. } = input {
+                self.has_worked |= self.conduct.response(&response.body);
+            }
+        }
+        arrivals
+    }
+
+    fn now(&self) -> Time {
+        self.cluster.now()
+    }
+
+    fn next_event(&self) -> Option<Time> {
+        self.cluster.next_event()
+    }
+
+    fn run_until(&mut self, until: Time) -> Result<(), Self::Error> {
+        self.cluster.run_until(until)
+    }
+
+    fn listener(&self, from: OutsideHost, broker: &Endpoint) -> ListenerState {
+        self.cluster.listener(from, broker)
+    }
+
+    fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
+        self.cluster.connect(from, to)
+    }
+
+    fn close(&mut self, conn: ConnId) {
+        self.cluster.close(conn);
+    }
+
+    fn unread(&self, conn: ConnId) -> u64 {
+        self.cluster.unread(conn)
+    }
+
+    fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {
+        self.cluster.execute(order)
+    }
+
+    fn state(&self) -> String {
+        self.cluster.state()
+    }
+
+    fn live(&mut self) -> Live {
+        self.cluster.live()
+    }
+
+    fn scrape(&self, target: usize) -> Scrape {
+        self.cluster.scrape(target)
+    }
+
+    fn checkpoint(&self, index: usize) -> Option<RecordedCheckpoint> {
+        self.cluster.checkpoint(index)
+    }
+}

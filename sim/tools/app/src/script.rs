@@ -1,0 +1,353 @@
+//! Carries out the script of a try: starts the application, feeds it and does the harm.
+
+use std::time::{Duration, Instant};
+
+use serde_json::{Value as Json, json};
+use trial_node::{Span, Time};
+use trial_scenarios::app_host;
+use trial_scenarios::plan::broker_names;
+use trial_server::FaultId;
+use trial_wire::ApiKey;
+
+use crate::conduct::Conduct;
+use crate::feed::{self, CLUSTER_PATIENCE, Feed, has_committed_all, has_fetched_all};
+use crate::obstacle::Halt;
+use crate::rig::{LONG_ABSENCE, Patience, Rig};
+use crate::tries::{Aim, BrokerFault, Script};
+use crate::{input, start};
+
+/// The time for an application to commit or flush. Kafka Streams does so every 30 s.
+const COMMIT: Patience = Patience::of(35, 6, 100);
+/// The time for it to come back after a fault.
+const RECOVERY: Patience = Patience::of(80, 50, 1_000);
+/// The waves that are kept for the time during and after a fault.
+const WAVES_RESERVED: usize = 4;
+/// The time for which a broker is away. The controller notices after 9 s.
+const BROKER_OUTAGE: Span = Span::from_secs(20);
+/// The time for which a response is held up. A member hears of a rebalance within 3 s, or 5 s with KIP-848.
+const BATCH_DELAY: Span = Span::from_secs(7);
+/// The time after which a frozen instance's replacement starts. It must have work done between the end of the
+/// session, after 45 s, and that of the transaction, after 60 s.
+const REPLACEMENT_DELAY: Span = Span::from_secs(41);
+/// The acknowledgements after which a producer has shown enough.
+const ACKNOWLEDGED_MAX: usize = 100_000;
+
+/// The moment at which a try's fault struck.
+#[derive(Clone, Debug)]
+pub(crate) struct Strike {
+    pub at: Time,
+    /// The instance that it hit, if it hit one.
+    pub instance: u32,
+}
+
+/// Plays a script on a rig.
+pub(crate) struct Player<'r, 'a> {
+    pub rig: &'r mut Rig<'a>,
+    pub feed: Feed,
+    /// The application's requests without faults. It is empty in the first run.
+    pub usual: &'r Conduct,
+}
+
+impl Player<'_, '_> {
+    /// Returns after the fault has healed and all input is written. Returns `None` if no fault struck.
+    pub fn play(&mut self, script: &Script) -> Result<Option<Strike>, Halt> {
+        let strike = match script {
+            Script::Calm { is_varied } => self.calm(*is_varied).map(|()| None),
+            Script::AsWritten => self.as_written(),
+            Script::Kill(aim) => self.kill(aim, json!({ "kill": "sender" })),
+            Script::KillWhileProcessing(delays) => self.kill_while_processing(delays),
+            Script::Restart(Some(aim)) => self.kill(aim, json!({ "restart": "sender" })),
+            Script::Restart(None) => self.restart_when_idle(),
+            Script::Pause(aim) => self.outage(aim, json!({ "pause": "sender" }), LONG_ABSENCE),
+            Script::Zombie(aim) => self.zombie(aim),
+            Script::Join(aim) => self.join(aim.as_ref()),
+            Script::CloseAfter(aim) => self.strike(aim, json!({ "close_connection": true })),
+            Script::LoseResponses(aim, lasts) => self.outage(aim, json!({ "drop_response": true }), *lasts),
+            Script::Error(aim, error) => self.strike(aim, json!({ "answer_error": error })),
+            Script::RefuseWrites(aim, lasts) => self.outage(aim, refusal(), *lasts),
+            Script::KillWhileRefused(aim, lasts) => self.kill_while_refused(aim, *lasts),
+            Script::AbortedInput => self.aborted_input(),
+            Script::Resend => self.resend(),
+            Script::Broker(aim, fault) => self.outage(aim, broker_fault(fault), BROKER_OUTAGE),
+            Script::RollingRestart => self.rolling_restart(),
+        }?;
+
+        // A fault that has not struck by now would find no input left to harm.
+        if strike.is_none() && *script != Script::AsWritten {
+            self.rig.heal_all()?;
+        }
+        self.feed.finish(self.rig)?;
+        Ok(strike)
+    }
+
+    fn calm(&mut self, is_varied: bool) -> Result<(), Halt> {
+        // Without a group, the number may decide which partitions an instance reads.
+        let is_renumbered = is_varied && self.usual.join.is_some();
+        start::start_all(self.rig, if is_renumbered { self.rig.plan.app.instances } else { 0 })?;
+        if is_varied { self.feed.wave_in_transaction(self.rig) } else { Ok(()) }
+    }
+
+    /// Spreads the input over the scenario's duration, while its own faults strike.
+    fn as_written(&mut self) -> Result<Option<Strike>, Halt> {
+        start::start_all(self.rig, 0)?;
+        let duration = Time::ZERO + self.rig.run().scenario.duration;
+        self.feed.trickle();
+        while self.feed.waves_left() > WAVES_RESERVED {
+            self.feed.send(self.rig);
+            self.rig.pass(Span(
+                duration.since(self.rig.now()).0 / (self.feed.waves_left() + 1 - WAVES_RESERVED) as u64,
+            ))?;
+        }
+
+        while self.rig.now() < self.rig.run().planned() {
+            self.rig.tick()?;
+        }
+        self.rig.heal_all()?;
+        let first =
+            self.rig.run().spans.iter().find(|span| !span.had_no_effect).map(|span| Time(span.from_ns));
+        let first_step = self.rig.run().scenario.admin.first().map(|step| Time::ZERO + step.get_ref().at);
+        Ok(first.or(first_step).map(|at| Strike { at, instance: 0 }))
+    }
+
+    /// Starts the application and lets it work through one wave, so that it has offsets to go back to.
+    fn warm_up(&mut self) -> Result<(), Halt> {
+        start::start_all(self.rig, 0)?;
+        self.feed.wave(self.rig)?;
+        self.wait_for_commit(COMMIT)
+    }
+
+    fn wait_for_commit(&mut self, patience: Patience) -> Result<(), Halt> {
+        let commits = self.usual.commit().is_some();
+        self.rig
+            .wait(patience, |rig| if commits { has_committed_all(rig) } else { has_fetched_all(rig) })
+            .map(drop)
+    }
+
+    /// Starts the application, arms a fault and feeds input until it strikes.
+    fn strike(&mut self, aim: &Aim, fault: Json) -> Result<Option<Strike>, Halt> {
+        let has_input = self.rig.plan.input_topic.is_some();
+        if has_input {
+            self.warm_up()?;
+        }
+        let armed = self.arm(aim, fault)?;
+        if !has_input {
+            start::start_all(self.rig, 0)?;
+        }
+        self.feed_until_fired(armed)
+    }
+
+    fn arm(&mut self, aim: &Aim, mut fault: Json) -> Result<FaultId, Halt> {
+        fault["when"] = aim.to_json();
+        self.rig.inject(&fault)
+    }
+
+    fn feed_until_fired(&mut self, FaultId(id): FaultId) -> Result<Option<Strike>, Halt> {
+        let is_over = |rig: &Rig<'_>| rig.run().fired(id).is_some() || has_nothing_to_show(rig);
+        loop {
+            self.feed.wave_until(self.rig, is_over)?;
+            // The application may write only now and then.
+            let has_fired = self.rig.wait(COMMIT, |rig| is_over(rig))?;
+            if has_fired || self.feed.waves_left() <= 1 {
+                break;
+            }
+        }
+
+        let mut hit = self.rig.run().spans.iter().rev().flat_map(|span| &span.hosts);
+        let instance =
+            hit.find_map(|host| (0..=self.rig.plan.app.instances).find(|it| app_host(*it) == *host));
+        Ok(self.rig.run().fired(id).map(|at| Strike { at, instance: instance.unwrap_or(0) }))
+    }
+
+    /// Lets a fault last for a while, in which input keeps coming.
+    fn outage(&mut self, aim: &Aim, fault: Json, lasts: Span) -> Result<Option<Strike>, Halt> {
+        let Some(strike) = self.strike(aim, lasting(fault, lasts))? else { return Ok(None) };
+        for _ in 0..2 {
+            self.feed.wave(self.rig)?;
+        }
+
+        let left = (strike.at + lasts).since(self.rig.now());
+        self.rig.wait(Patience::exactly(left), |rig| has_nothing_to_show(rig))?;
+        Ok(Some(strike))
+    }
+
+    fn kill(&mut self, aim: &Aim, fault: Json) -> Result<Option<Strike>, Halt> {
+        if self.rig.plan.input_topic.is_some() {
+            return self.outage(aim, fault, LONG_ABSENCE);
+        }
+        // A second start could write the ids that the first one lost.
+        let strike = self.strike(aim, lasting(fault, LONG_ABSENCE))?;
+        self.rig.stop_restarting();
+        Ok(strike)
+    }
+
+    /// Hits the first instance now. It is back after a long absence.
+    fn take_down(&mut self, how: &str) -> Result<Strike, Halt> {
+        let at = self.rig.now();
+        self.rig.inject(&lasting(json!({ how: app_host(0) }), LONG_ABSENCE))?;
+        if self.rig.plan.input_topic.is_none() {
+            self.rig.stop_restarting();
+        }
+        self.rig.pass(LONG_ABSENCE)?;
+        Ok(Strike { at, instance: 0 })
+    }
+
+    fn restart_when_idle(&mut self) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        self.take_down("restart").map(Some)
+    }
+
+    fn kill_while_processing(&mut self, delays: &[Duration]) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        let mut first = None;
+        for delay in delays {
+            let deliveries = self.rig.conduct().deliveries;
+            self.feed.send(self.rig);
+            if !self.rig.wait(COMMIT, |rig| rig.conduct().deliveries > deliveries)? {
+                break;
+            }
+
+            self.rig.is_skipping_barred = true;
+            let delivered = Instant::now();
+            while delivered.elapsed() < *delay {
+                self.rig.tick()?;
+            }
+            self.rig.is_skipping_barred = false;
+            first.get_or_insert(self.take_down("kill")?);
+
+            // The next kill is timed for a fresh wave, not for what this one left.
+            self.rig.wait(RECOVERY, |rig| rig.has_connected(0))?;
+            self.wait_for_commit(COMMIT)?;
+        }
+        Ok(first)
+    }
+
+    /// Shows offsets that are committed while their outputs are still on the way.
+    fn kill_while_refused(&mut self, aim: &Aim, lasts: Span) -> Result<Option<Strike>, Halt> {
+        if self.outage(aim, lasting(refusal(), lasts + BATCH_DELAY), lasts)?.is_none() {
+            return Ok(None);
+        }
+        self.take_down("kill").map(Some)
+    }
+
+    fn zombie(&mut self, aim: &Aim) -> Result<Option<Strike>, Halt> {
+        let Some(strike) = self.strike(aim, json!({ "pause": "sender" }))? else { return Ok(None) };
+        self.rig.pass(REPLACEMENT_DELAY)?;
+
+        // Outside a group, only the same number makes it take over the same partitions.
+        let is_member = self.usual.join.is_some();
+        let spare = self.rig.plan.app.instances;
+        self.rig.start(spare, if is_member { spare } else { strike.instance })?;
+        start::wait_for_connection(self.rig, spare)?;
+        self.feed.wave(self.rig)?;
+        self.wait_for_commit(RECOVERY)?;
+
+        self.rig.heal_all()?;
+        self.feed.wave(self.rig)?;
+        self.rig.wait(Patience::of(10, 5, 100), |_| false)?;
+        self.feed.wave(self.rig)?;
+        // Two that share a transactional.id would fence each other for ever.
+        self.rig.stop(&[if is_member { spare } else { strike.instance }])?;
+        Ok(Some(strike))
+    }
+
+    fn join(&mut self, aim: Option<&Aim>) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        let spare = self.rig.plan.app.instances;
+        let api = self.usual.join.unwrap_or(ApiKey::JoinGroup);
+
+        // A start takes too long to aim with, so the newcomer waits at its first request to join.
+        let when = json!({ "before": format!("{api:?}"), "client": app_host(spare) });
+        let gate = self.rig.inject(&json!({ "when": when, "pause": "sender" }))?;
+        self.rig.start(spare, spare)?;
+        start::wait_for_connection(self.rig, spare)?;
+        if !self.rig.wait(RECOVERY, |rig| rig.run().fired(gate.0).is_some())? {
+            return self.rig.discard(spare).map(|()| None);
+        }
+
+        if let Some(aim) = aim {
+            let delay = self.arm(aim, json!({ "delay_response": BATCH_DELAY.to_string() }))?;
+            if self.feed_until_fired(delay)?.is_none() {
+                return self.rig.discard(spare).map(|()| None);
+            }
+        }
+        self.rig.heal(gate)?;
+        let strike = Strike { at: self.rig.now(), instance: spare };
+
+        self.feed.trickle();
+        let trickled = self.feed.waves_left() * 3 / 4;
+        for _ in 0..trickled {
+            self.feed.send(self.rig);
+            self.rig.pass(Span(BATCH_DELAY.times(2).0 / trickled as u64))?;
+        }
+        self.rig.stop(&[spare])?;
+        Ok(Some(strike))
+    }
+
+    fn aborted_input(&mut self) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        let at = self.rig.now();
+        let records =
+            Vec::from_iter(self.feed.peek().iter().map(|it| input::to_abort(it, &self.rig.plan.id)));
+
+        self.rig
+            .event(format!("{} inputs were written in a transaction that is then aborted", records.len()));
+        feed::transact(self.rig, records, false)?;
+        Ok(Some(Strike { at, instance: 0 }))
+    }
+
+    fn resend(&mut self) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        let at = self.rig.now();
+        let first = self.feed.last.clone();
+        self.feed.wave(self.rig)?;
+
+        // Both an old input and a recent one, since an application may remember only the latest.
+        let again = [first, self.feed.last.clone()].concat();
+        self.rig.event(format!("{} inputs were sent again", again.len()));
+        self.rig.clients.feeder.send(again);
+        Ok(Some(Strike { at, instance: 0 }))
+    }
+
+    fn rolling_restart(&mut self) -> Result<Option<Strike>, Halt> {
+        self.warm_up()?;
+        let at = self.rig.now();
+
+        for broker in broker_names(&self.rig.run().scenario) {
+            self.feed.send(self.rig);
+            self.rig.inject(&json!({ "restart": broker, "for": "2s" }))?;
+            self.rig.pass(Span::from_secs(3))?;
+            self.rig.wait(CLUSTER_PATIENCE, |rig| rig.run().is_fully_replicated())?;
+        }
+        Ok(Some(Strike { at, instance: 0 }))
+    }
+}
+
+/// Returns true if an application without input has ended, or has written more than a try needs.
+pub(crate) fn has_nothing_to_show(rig: &Rig<'_>) -> bool {
+    rig.live_instances().is_empty() || rig.seen.acknowledged.len() > ACKNOWLEDGED_MAX
+}
+
+/// A fault that has a duration already keeps it.
+fn lasting(mut fault: Json, lasts: Span) -> Json {
+    if fault.get("for").is_none() {
+        fault["for"] = format!("{}ms", lasts.as_millis()).into();
+    }
+    fault
+}
+
+fn refusal() -> Json {
+    json!({ "answer_error": "NOT_ENOUGH_REPLICAS" })
+}
+
+fn broker_fault(fault: &BrokerFault) -> Json {
+    match fault {
+        BrokerFault::KillLeader(partition) => json!({ "kill": { "leader_of": partition } }),
+        BrokerFault::IsolateLeader(partition) => {
+            json!({ "partition": { "between": [{ "leader_of": partition }, { "followers_of": partition }] } })
+        }
+        BrokerFault::KillGroupCoordinator(group) => json!({ "kill": { "group_coordinator_of": group } }),
+        BrokerFault::KillTransactionCoordinator(id) => {
+            json!({ "kill": { "transaction_coordinator_of": id } })
+        }
+    }
+}

@@ -1,0 +1,197 @@
+//! Makes the runs without faults, and then all tries.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use trial_reports::app::{TestRecord, TryOutcome, TryRecord};
+
+use crate::attempt::{Attempt, Shared, attempt, blank_record};
+use crate::baseline::Baseline;
+use crate::input::{self, Prepared};
+use crate::obstacle::{Halt, LastLines, Obstacle};
+use crate::pool::{self, News};
+use crate::rig::{self, Oddity};
+use crate::tries::{self, Script, Try};
+use crate::verdict::{self, Coverage};
+use crate::{Progress, TestPlan};
+
+/// The tries at once for each core. A try often waits for a few milliseconds.
+const JOBS_PER_CORE: usize = 2;
+/// The same on the real clock, where it waits nearly all the time.
+const SLOW_JOBS_PER_CORE: usize = 16;
+
+/// One test under way.
+struct Sweep<'a> {
+    plan: &'a TestPlan,
+    input: Vec<Prepared>,
+    stop: &'a AtomicBool,
+    progress: &'a mut dyn FnMut(Progress<'_>),
+    records: Vec<TryRecord>,
+    /// The number of tries that were begun or planned, which numbers their recordings.
+    numbered: usize,
+    total: Option<usize>,
+    oddities: BTreeSet<Oddity>,
+}
+
+pub(crate) fn run(
+    plan: &TestPlan,
+    stop: &AtomicBool,
+    progress: &mut dyn FnMut(Progress<'_>),
+) -> Result<TestRecord, Obstacle> {
+    let prepare =
+        |topic: &str| input::prepare(plan, topic, rig::partitions(plan, topic), rig::wall_clock_ms());
+    let input = plan.input_topic.as_deref().map(prepare).transpose()?.unwrap_or_default();
+    let mut sweep = Sweep {
+        plan,
+        input,
+        stop,
+        progress,
+        records: Vec::new(),
+        numbered: 0,
+        total: None,
+        oddities: BTreeSet::new(),
+    };
+
+    let (baseline, may_overlap) = match sweep.learn() {
+        Ok(learned) => learned,
+        Err(Halt::Blocked(obstacle)) => return Err(obstacle),
+        Err(Halt::Stopped) => return Ok(verdict::of(plan, sweep.records, None)),
+    };
+    let all = tries::all(plan, &baseline.conduct, !baseline.is_slow);
+    let selected = tries::select(all.clone(), &plan.selection)?;
+    sweep.total = Some(sweep.records.len() + selected.len());
+    sweep.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });
+
+    let is_whole = !stop.load(Ordering::Relaxed);
+    let coverage = Coverage {
+        baseline: &baseline,
+        left_out: all.len() - selected.len(),
+        oddities: &sweep.oddities,
+        is_whole,
+    };
+    Ok(verdict::of(plan, sweep.records, Some(coverage)))
+}
+
+fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
+    let cores = std::thread::available_parallelism().map_or(1, NonZeroUsize::get);
+    let per_core = if baseline.is_slow { SLOW_JOBS_PER_CORE } else { JOBS_PER_CORE };
+    plan.jobs.map_or((cores * per_core).min(32), NonZeroUsize::get)
+}
+
+impl Sweep<'_> {
+    /// Makes the runs without faults. Also returns whether tries can run side by side.
+    fn learn(&mut self) -> Result<(Baseline, bool), Halt> {
+        let seed = self.plan.selection.seed;
+        let [plain, varied] = [false, true].map(|is_varied| Script::Calm { is_varied }.with_seed(seed));
+        let first = self.alone(&plain, None)?;
+        let baseline = Baseline::of_first(self.plan, &first).map_err(Halt::Blocked)?;
+        self.keep(first.record.clone());
+        if baseline.is_slow && self.plan.speed > 1 {
+            (self.progress)(Progress::Note(
+                "the application's clock cannot be sped up, so some tries take a minute or two",
+            ));
+        }
+
+        // Two at once show whether they get in each other's way, through a port or a file.
+        let tries_overlap = self.plan.jobs.map_or(!rig::shares_state(self.plan), |jobs| jobs.get() > 1);
+        if tries_overlap {
+            let mut pair = BTreeMap::new();
+            self.make(&[varied.clone(), plain], Some(&baseline), 2, |_, index, result| {
+                drop(pair.insert(index, result))
+            });
+            if let (Some(Ok(second)), Some(Ok(third))) = (pair.remove(&0), pair.remove(&1))
+                && baseline.confirmed(self.plan, &first, &third).is_ok()
+                && let Ok(confirmed) = baseline.confirmed(self.plan, &first, &second)
+            {
+                self.keep(second.record);
+                self.keep(third.record);
+                return Ok((confirmed, true));
+            }
+        }
+
+        let second = self.alone(&varied, Some(&baseline))?;
+        let confirmed = baseline.confirmed(self.plan, &first, &second).map_err(Halt::Blocked)?;
+        self.keep(second.record);
+        if tries_overlap {
+            let note = "two copies of the application disturb each other, so the tries run one by one; give each its own \
+                        ports, and keep files in $TRIAL_DIR";
+            (self.progress)(Progress::Note(note));
+        }
+        Ok((confirmed, false))
+    }
+
+    fn alone(&mut self, it: &Try, baseline: Option<&Baseline>) -> Result<Attempt, Halt> {
+        let mut made = Err(Halt::Stopped);
+        self.make(std::slice::from_ref(it), baseline, 1, |_, _, result| made = result);
+        made
+    }
+
+    fn try_all(&mut self, tries: &[Try], baseline: &Baseline, jobs: usize) {
+        let known = self.records.len();
+        let mut indexes = Vec::new();
+        self.make(tries, Some(baseline), jobs, |sweep, index, result| {
+            sweep.keep(match result {
+                Ok(attempt) => attempt.record,
+                Err(Halt::Stopped) => return,
+                Err(Halt::Blocked(Obstacle { what, output })) => {
+                    let why = Some(format!("The try could not be made: {what}."));
+                    TryRecord { outcome: TryOutcome::Missed, why, output, ..blank_record(&tries[index]) }
+                }
+            });
+            indexes.push(index);
+        });
+
+        let by_index = BTreeMap::from_iter(indexes.into_iter().zip(self.records.drain(known..)));
+        self.records.extend(by_index.into_values());
+    }
+
+    /// Makes tries, and hands each result to `take` with its index.
+    fn make(
+        &mut self,
+        tries: &[Try],
+        baseline: Option<&Baseline>,
+        jobs: usize,
+        mut take: impl FnMut(&mut Self, usize, Result<Attempt, Halt>),
+    ) {
+        let sessions = Vec::from_iter(tries.iter().map(|it| self.session_file(it)));
+        let plan = self.plan;
+        let input = self.input.clone();
+        let job = |index: usize, oversight: rig::Oversight<'_>| {
+            attempt(
+                Shared { plan, input: &input, oversight },
+                &tries[index],
+                baseline,
+                sessions[index].as_deref(),
+            )
+        };
+
+        pool::run(tries.len(), jobs, self.stop, &job, &mut |news| {
+            match news {
+                News::Done(index, result) => take(self, index, result),
+                // Before the first run has ended, an obstacle may say the same.
+                News::Oddity(oddity, lines) if baseline.is_some() && self.oddities.insert(oddity) => {
+                    (self.progress)(Progress::Note(&format!(
+                        "{}{}",
+                        verdict::describe(oddity),
+                        LastLines(&lines)
+                    )));
+                }
+                News::Oddity(..) | News::Heartbeat => {}
+            }
+            (self.progress)(Progress::Counts { done: self.records.len(), total: self.total });
+        });
+    }
+
+    fn session_file(&mut self, it: &Try) -> Option<PathBuf> {
+        self.numbered += 1;
+        let name = format!("{:02}-{}.trial", self.numbered, it.name.replace(':', "-"));
+        self.plan.sessions.as_ref().map(|folder| folder.join(name))
+    }
+
+    fn keep(&mut self, record: TryRecord) {
+        (self.progress)(Progress::Tried(&record));
+        self.records.push(record);
+    }
+}

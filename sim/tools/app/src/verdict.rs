@@ -1,0 +1,161 @@
+//! Sums the tries up in a verdict that claims only what they have shown.
+
+use std::collections::BTreeSet;
+
+use trial_delivery::{Comparison, Expected, Promise};
+use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use trial_text::format::{counted, listed};
+use trial_wire::ApiKey;
+
+use crate::TestPlan;
+use crate::baseline::Baseline;
+use crate::rig::Oddity;
+use crate::tries::OUTAGE_MAX_SLOW;
+
+/// The extent of a sweep.
+pub(crate) struct Coverage<'a> {
+    pub baseline: &'a Baseline,
+    /// The number of tries that the user left out.
+    pub left_out: usize,
+    pub oddities: &'a BTreeSet<Oddity>,
+    /// False if the user stopped it.
+    pub is_whole: bool,
+}
+
+/// `coverage` is `None` if the sweep was stopped during the runs without faults.
+pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Coverage<'_>>) -> TestRecord {
+    let mut record = TestRecord {
+        schema: SCHEMA,
+        promise: promise_name(plan.promise).to_owned(),
+        ..TestRecord::default()
+    };
+    let struck = tries.iter().filter(|it| it.outcome == TryOutcome::Held && it.fault_ns.is_some()).count();
+    let missed = Vec::from_iter(tries.iter().filter(|it| it.outcome == TryOutcome::Missed));
+
+    let failed = tries.iter().enumerate().filter(|(_, it)| it.outcome.is_failure());
+    let leading = failed
+        .min_by_key(|(_, it)| (it.outcome != TryOutcome::Harmed, it.fault_ns.is_some(), it.fix.is_none()));
+    if let Some((index, it)) = leading {
+        record.verdict = TestVerdict::Fail;
+        record.leading = Some(index);
+        record.why.clone_from(&it.why);
+        record.fix.clone_from(&it.fix);
+    } else if coverage.as_ref().is_none_or(|coverage| !coverage.is_whole) {
+        record.why = Some("The test was stopped before all tries were made.".to_owned());
+    } else if struck == 0 || missed.len() > struck {
+        let reason =
+            missed.first().and_then(|it| it.why.as_deref()).unwrap_or("No try with a fault was selected.");
+        record.why = Some(format!(
+            "Faults hit the application in only {struck} of {} tries. {reason}",
+            struck + missed.len()
+        ));
+    } else {
+        record.verdict = TestVerdict::Pass;
+    }
+
+    if let Some(coverage) = coverage {
+        record.checked = checked(plan, coverage.baseline, &tries);
+        record.not_checked = [limits(plan, coverage.baseline), gaps(&coverage, &tries)].concat();
+    }
+    TestRecord { tries, ..record }
+}
+
+pub(crate) fn describe(oddity: Oddity) -> &'static str {
+    match oddity {
+        Oddity::IgnoresSigterm => {
+            "the application does not end after SIGTERM, so Trial kills it; a clean shutdown is not tested"
+        }
+        Oddity::Floods => {
+            "the application floods its output, which slows the test; Trial keeps only the last lines"
+        }
+    }
+}
+
+fn promise_name(promise: Promise) -> &'static str {
+    match promise {
+        Promise::ExactlyOnce => "exactly-once",
+        Promise::AtLeastOnce => "at-least-once",
+        Promise::AtMostOnce => "at-most-once",
+    }
+}
+
+fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<String> {
+    let struck = tries.iter().filter(|it| it.fault_ns.is_some()).count();
+    let harms = match plan.promise {
+        Promise::ExactlyOnce => "lost or written twice",
+        Promise::AtLeastOnce => "lost",
+        Promise::AtMostOnce => "written twice",
+    };
+    let inputs = counted(baseline.inputs.len() as u64, "input");
+    let how = match plan.comparison {
+        _ if plan.input_topic.is_none() => format!("whether an acknowledged record is {harms}"),
+        Comparison::Values | Comparison::Ids => {
+            format!("{inputs} by id: whether one is {harms}, or an output invented")
+        }
+        Comparison::Outputs => format!("all outputs of {inputs}: whether one is {harms}, or invented"),
+        Comparison::Table => {
+            format!("the last value of each key after {inputs}, against a run without faults")
+        }
+    };
+
+    let mut checked = vec![format!("in {struck} tries with faults, {how}")];
+    let fields = baseline.expected.as_ref().and_then(Expected::shape).unwrap_or_default().fields;
+    if !fields.is_empty() && plan.promise == Promise::ExactlyOnce {
+        checked.push(format!("that outputs have the same {} as without faults", listed(&fields, 6)));
+    }
+    if plan.ordered {
+        checked.push("the order of each input key within an output partition".to_owned());
+    }
+    checked
+}
+
+/// Lists what this way of testing cannot show.
+fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
+    let mut limits = Vec::new();
+    let shape = baseline.expected.as_ref().and_then(Expected::shape).unwrap_or_default();
+    for (count, outputs) in [(shape.filtered, "no output"), (shape.multiplied, "several outputs")] {
+        if count > 0 {
+            let inputs = counted(count as u64, "input");
+            limits.push(format!(
+                "whether {inputs} should have {outputs}: that is so without faults, and taken as right"
+            ));
+        }
+    }
+
+    let written = baseline.conduct.writes.iter().filter(|write| write.api == ApiKey::Produce);
+    let others = Vec::from_iter(
+        written.filter_map(|write| write.topic.clone()).filter(|topic| !plan.sink.topics().contains(topic)),
+    );
+    if !others.is_empty() {
+        limits.push(format!("what it writes to {}", listed(&others, 4)));
+    }
+
+    if plan.input_topic.is_some() {
+        let unasked =
+            [(plan.ordered, "order (--ordered)"), (plan.resend, "inputs that are sent twice (--resend)")];
+        let unasked =
+            Vec::from_iter(unasked.into_iter().filter(|(is_asked, _)| !is_asked).map(|(_, what)| what));
+        limits.extend((!unasked.is_empty()).then(|| unasked.join("; ")));
+    }
+    if baseline.is_slow {
+        limits.push(format!(
+            "timeouts of more than {OUTAGE_MAX_SLOW}, because the application runs on the real clock"
+        ));
+    }
+    limits
+}
+
+/// Lists what these tries did not show.
+fn gaps(coverage: &Coverage<'_>, tries: &[TryRecord]) -> Vec<String> {
+    let mut gaps = Vec::new();
+    if coverage.left_out > 0 {
+        gaps.push(format!("{} of the tries, which were not selected", coverage.left_out));
+    }
+    if coverage.oddities.contains(&Oddity::IgnoresSigterm) {
+        gaps.push("a clean shutdown: the application does not end after SIGTERM".to_owned());
+    }
+
+    let remarked = tries.iter().filter(|it| !it.outcome.is_failure());
+    gaps.extend(remarked.filter_map(|it| Some(format!("{}: {}", it.name, it.why.as_ref()?))));
+    gaps
+}
