@@ -99,7 +99,6 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
         None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
     };
     let written = Scenario::to_serve(&path, &text)?;
-    input::refuse_app(&written)?;
     ensure!(
         written.app().is_none(),
         "{path}: `trial serve` does not start the application in [[app]]; run the scenario with `trial test`, \
