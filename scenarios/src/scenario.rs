@@ -55,7 +55,8 @@ pub struct Scenario {
     /// The client workloads.
     #[serde(rename = "workload", default)]
     pub workloads: Vec<Spanned<Workload>>,
-    /// The user's own application.
+    /// The user's own application. With it, `cluster` may be left out, and `duration` too unless there are faults
+    /// or admin steps.
     #[serde(rename = "app", default)]
     pub apps: Vec<Spanned<AppEntry>>,
     /// The services that the file uses. Each reads a table of its own.

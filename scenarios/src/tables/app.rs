@@ -28,7 +28,7 @@ pub struct AppEntry {
     /// The topics that it writes.
     #[serde(rename = "out", default)]
     pub output_topics: Vec<String>,
-    /// Its promise. Defaults to `exactly-once`.
+    /// Its promise: `exactly-once` (the default), `at-least-once` or `at-most-once`.
     pub promise: Option<AppPromise>,
     /// The number of partitions of those of its topics that have no `[[topic]]`. Defaults to 3.
     pub partitions: Option<u32>,
@@ -43,7 +43,8 @@ pub struct AppEntry {
     pub id_key: bool,
     /// Identifies records by this header instead.
     pub id_header: Option<String>,
-    /// The way to compare its outputs with those of a run without faults. Defaults to `values`.
+    /// The part of its outputs that must equal a run without faults: `values` (the default), `ids`, `outputs`
+    /// or `table`.
     pub compare: Option<AppComparison>,
     /// Also demands that the records of each key stay in order.
     #[serde(default)]
@@ -366,5 +367,73 @@ impl Scenario {
             self.apps.push(Spanned::new(0..0, AppEntry::default()));
         }
         amend(self.apps[0].get_mut());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::secret::Mask;
+
+    const FAULTS: &str = "duration = '30s'\n\
+        [[fault]]\nat = '10s'\nkill = 'app-1'\n\
+        [[fault]]\nat = '12s'\nkill = { leader_of = 'out-3' }\n";
+
+    fn problems(text: &str) -> String {
+        Scenario::to_serve("a.toml", text).unwrap_err().to_string()
+    }
+
+    #[test]
+    fn an_application_alone_is_a_scenario() {
+        let scenario = Scenario::from_toml("a.toml", "[[app]]\ncommand = 'a | b'\nout = 'x'").unwrap();
+        assert_eq!(scenario.app().unwrap().command, ["sh", "-c", "a | b"]);
+        assert_eq!(scenario.cluster.nodes, 3);
+
+        let late = Scenario::to_serve("a.toml", "warmup = '5m'\n[[app]]\ncommand = ['a', 1]\ninstances = 65")
+            .unwrap();
+        assert!(late.duration > late.warmup);
+        assert_eq!(late.app().unwrap().command, ["a", "1"]);
+    }
+
+    #[test]
+    fn faults_need_a_duration() {
+        let text = "[[app]]\ncommand = 'a'\n[[fault]]\nat = '10s'\nkill = 'app-0'";
+        assert!(problems(text).contains("missing field `duration`"));
+    }
+
+    #[test]
+    fn mistakes_have_their_lines() {
+        let text = "[[app]]\ncommand = []\ninstances = 66\nin = 'a b'\nout = 'x'\nresult = 'y'\n\
+            promise = 'at-most-once'\nresend = true\n[[app]]\ncommand = 'b'";
+        expect_test::expect![[""]].assert_eq(&problems(text));
+    }
+
+    #[test]
+    fn faults_may_name_its_hosts_and_partitions() {
+        let with = |fields: &str| format!("{FAULTS}[[app]]\ncommand = 'a'\nout = 'out'\n{fields}");
+        Scenario::to_serve("a.toml", &with("instances = 2\npartitions = 4")).unwrap();
+
+        let wrong = problems(&with(""));
+        assert!(wrong.contains("no host \"app-1\"") && wrong.contains("no partition out-3"), "{wrong}");
+    }
+
+    #[test]
+    fn flags_count_before_faults_are_checked_and_outlast_an_edit() {
+        let flags = |app: &mut AppEntry| {
+            app.command = vec!["a".to_owned()];
+            app.instances = 2;
+            app.output_topics = vec!["out".to_owned()];
+            app.partitions = Some(4);
+        };
+        let edited = Scenario::to_test("a.toml", FAULTS, &flags).unwrap().with_settings(&[]).unwrap();
+        assert_eq!(Vec::from_iter(edited.app_hosts()), ["app-0", "app-1"]);
+    }
+
+    #[test]
+    fn its_secrets_are_masked() {
+        let text = "[[app]]\ncommand = ['a', '--token', 's3', '--db', 'pg://me:s3@db']\nreset = 'PGPASSWORD=s3 psql'\n\
+            env = { API_KEY = 's3 s3', MODE = 'test' }";
+        let masked = Scenario::to_serve("a.toml", text).unwrap().masked_text(&Mask::default());
+        assert!(!masked.contains("s3") && masked.contains("MODE = \"test\""), "{masked}");
     }
 }

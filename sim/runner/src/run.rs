@@ -119,7 +119,7 @@ pub enum RunError {
     /// The scenario would start a process, which needs the user's consent.
     #[error(
         "scenario {scenario} has an [[app]], which starts a program on this machine; read its commands, then use \
-         `trial test` or add --allow-apps"
+         `trial test`, or `trial run` or `trial campaign` with --allow-apps"
     )]
     NeedsApp {
         /// The scenario's name.

@@ -158,7 +158,9 @@ fn open(
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
         let (file, text) = named.map_or_else(bare, |named| input::served_text(named))?;
-        return Ok(trial_shell::simulate(Scenario::to_serve(&file, &text)?, args.at, options)?);
+        let scenario = Scenario::to_serve(&file, &text)?;
+        input::refuse_app(&scenario)?;
+        return Ok(trial_shell::simulate(scenario, args.at, options)?);
     }
     if let Some(named) = named {
         bail!(

@@ -77,6 +77,8 @@ fn help_matches_the_golden_files() {
     expect_file!["../golden/help.txt"].assert_eq(&text(&help.stdout));
     let help = trial(&["run", "--help"]);
     expect_file!["../golden/run-help.txt"].assert_eq(&text(&help.stdout));
+    let help = trial(&["test", "--help"]);
+    expect_file!["../golden/test-help.txt"].assert_eq(&text(&help.stdout));
     let help = trial(&["bench", "--help"]);
     expect_file!["../golden/bench-help.txt"].assert_eq(&text(&help.stdout));
     let help = text(&trial(&["verify", "--help"]).stdout);

@@ -19,6 +19,7 @@ mod memory;
 mod monitoring;
 mod other_clusters;
 mod output;
+mod own_app;
 mod ports;
 mod queries;
 mod query_results;
