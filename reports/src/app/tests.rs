@@ -82,17 +82,32 @@ fn junit(record: &TestRecord) -> String {
 
 #[test]
 fn a_red_summary_leads_with_one_try() {
-    expect![[""]].assert_eq(&red("pipeline.py").summary());
+    expect![[r#"
+        pipeline.py: FAIL (exactly-once), in 2 of 4 tries
+          WHY     why pipeline.py
+          FIX     fix pipeline.py
+          repeat  trial test -- pipeline.py
+          also    pause: It stopped.
+          report  my report/report.html
+          explain trial why 'my report/tries/kill.trial' --record out-0@8
+          inspect trial inspect 'my report/tries/kill.trial' --at 6.249s"#]].assert_eq(&red("pipeline.py").summary());
 }
 
 #[test]
 fn a_green_summary_names_its_limits() {
-    expect![[""]].assert_eq(&green().summary());
+    expect![[r#"
+        pipeline.py: pass (exactly-once), in 1 of 2 tries; 1 showed nothing
+          checked     Each input was written once.
+          not checked The order of records.
+          report      my report/report.html"#]].assert_eq(&green().summary());
 }
 
 #[test]
 fn a_summary_without_a_verdict_claims_nothing() {
-    expect![[""]].assert_eq(&unjudged().summary());
+    expect![[r#"
+        pipeline.py: NOT JUDGED (exactly-once), after 2 tries
+          WHY     No fault hit it.
+                  It ended too early."#]].assert_eq(&unjudged().summary());
 }
 
 #[test]
@@ -108,7 +123,43 @@ fn many_failed_seeds_are_told_apart_and_cut_short() {
 
 #[test]
 fn junit_has_a_case_for_each_try() {
-    expect![[""]].assert_eq(&junit(&red("<a>\u{1b}&")));
+    expect![[r#"
+        <?xml version="1.0" encoding="UTF-8"?>
+        <testsuites name="trial" tests="4" skipped="1" failures="2" errors="0">
+            <testsuite name="&lt;a&gt;�&amp;" tests="4" skipped="1" errors="0" failures="2">
+                <testcase name="join" classname="trial.&lt;a&gt;" time="0.000">
+                    <system-out>the fault
+        120 inputs, 120 outputs
+        </system-out>
+                </testcase>
+                <testcase name="join (2)" classname="trial.&lt;a&gt;" time="0.000">
+                    <skipped message="It never struck."/>
+                </testcase>
+                <testcase name="pause" classname="trial.&lt;a&gt;" time="0.000">
+                    <failure message="It stopped." type="stuck">It stopped.
+        last line
+        </failure>
+                    <system-out>the fault
+        120 inputs, 120 outputs
+        </system-out>
+                </testcase>
+                <testcase name="kill-after:EndTxn" classname="trial.&lt;a&gt;" time="0.000">
+                    <failure message="why &lt;a&gt;" type="twice">why &lt;a&gt;
+        ix &lt;a&gt;
+         twice
+          example &lt;a&gt;
+        epeat: trial test -- &lt;a&gt;
+        xplain: trial why &apos;my report/tries/kill.trial&apos; --record out-0@8
+        inspect: trial inspect &apos;my report/tries/kill.trial&apos; --at 6.249s
+        </failure>
+                    <system-out>about &lt;a&gt;
+        20 inputs, 120 outputs
+        6.000 s app-0: output &lt;a&gt;
+        </system-out>
+                </testcase>
+            </testsuite>
+        </testsuites>
+    "#]].assert_eq(&junit(&red("<a>\u{1b}&")));
 }
 
 #[test]

@@ -405,7 +405,13 @@ mod tests {
     fn mistakes_have_their_lines() {
         let text = "[[app]]\ncommand = []\ninstances = 66\nin = 'a b'\nout = 'x'\nresult = 'y'\n\
             promise = 'at-most-once'\nresend = true\n[[app]]\ncommand = 'b'";
-        expect_test::expect![[""]].assert_eq(&problems(text));
+        expect_test::expect![[r#"
+            a.toml:2: app: `command` is empty; write it as in ["python", "app.py"]
+                   a.toml:3: app: `instances` must be from 1 to 64
+                   a.toml:4: app: `in` "a b" is not a topic's name; use up to 249 ASCII letters, digits, dots, dashes or underscores, and do not start with __
+                   a.toml:6: app: `out` and `result` both say where the outputs are; remove one of them
+                   a.toml:8: app: `resend` needs the promise exactly-once, not at-most-once; remove one of them
+                   a.toml:9: a scenario can have one [[app]]; for more processes of it, set `instances`"#]].assert_eq(&problems(text));
     }
 
     #[test]

@@ -80,7 +80,7 @@ impl Subject {
             resend: app.resend,
             scenario: self.scenario.clone(),
             partitions: app.partitions(),
-            selection: selection(args)?,
+            selection: selection(args, self.scenario.as_ref())?,
             jobs: args.jobs,
             speed: args.speed.unwrap_or(trial_app::SPEED),
             sessions: None,
@@ -184,14 +184,21 @@ fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
     Ok(())
 }
 
-fn selection(args: &TestArgs) -> Result<Selection> {
+fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> {
     let seeds = args.seed_range();
     let more = Some(seeds.last - seeds.first).filter(|more| *more < SEEDS_MAX);
     let more =
         more.with_context(|| format!("--seeds: an application can be tried with at most {SEEDS_MAX} seeds"))?;
+
+    let has_faults =
+        scenario.is_some_and(|it| !it.faults.is_empty() || it.nemesis.is_some() || !it.admin.is_empty());
     ensure!(
-        more == 0 || args.scenario.is_some(),
-        "--seeds repeats the faults of a scenario; name one, or use --seed"
+        has_faults || args.caller == Caller::Test,
+        "the scenario has no faults to run its [[app]] under; add some, or let `trial test` choose them"
+    );
+    ensure!(
+        has_faults || more == 0,
+        "--seeds repeats a scenario's own faults; name one that has some, or use --seed"
     );
     Ok(Selection { only: args.only.clone(), skip: args.skip.clone(), seed: seeds.first, seeds: more + 1 })
 }

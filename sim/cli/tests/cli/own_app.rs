@@ -55,7 +55,7 @@ fn contradictions_are_refused_before_anything_starts() {
         ("--in a --out __b", "--out \"__b\" is not a topic's name"),
         ("--in a --out b --instances 65", "1..=64"),
         ("--in a --out b --env MODE", "expected NAME=VALUE"),
-        ("--in a --out b --seeds 1-5", "name one, or use --seed"),
+        ("--in a --out b --seeds 1-5", "that has some, or use --seed"),
         ("--in a --out b --input missing.txt", "--input missing.txt: cannot be read"),
         ("--in a --out b --input in.txt --junit in.txt", "would overwrite an input"),
     ];
@@ -85,6 +85,7 @@ fn other_commands_start_no_application() {
     assert_refusals(
         &folder,
         &[
+            ("run app.toml --allow-apps", "has no faults"),
             ("run app.toml --allow-apps --engine tcp", "--engine cannot be used"),
             ("run app.toml --allow-apps --set acks=1", "--set cannot be used"),
             ("campaign app.toml --allow-apps --for 1m", "--for cannot be used"),
