@@ -58,6 +58,8 @@ catalog! {
     "pipeline-held-end-txn",
     "pipeline-late-produce",
     "pipeline-commit-timeout",
+    "pipeline-aimed-faults",
+    "kill-before-commit",
     "rebalance-storm",
     "static-member-bounce",
     "protocol-migration",

@@ -224,6 +224,14 @@ fn faults(record: &RunRecord) -> Section {
 
     let mut blocks = vec![Block::Table(table)];
     blocks.extend(Block::left_out(faults.len(), FAULTS_MAX, "record.json"));
+    if !record.aimed.is_empty() {
+        let mut aimed = Table::numbers([Column::words("aimed fault"), Column::figures("requests hit")]);
+        for fault in record.aimed.iter().take(FAULTS_MAX) {
+            aimed.push([fault.what.clone(), fault.fired.to_string()]);
+        }
+        blocks.push(Block::Table(aimed));
+        blocks.extend(Block::left_out(record.aimed.len(), FAULTS_MAX, "record.json"));
+    }
     Section::new("faults", "Faults", blocks)
 }
 

@@ -158,6 +158,9 @@ pub struct RunRecord {
     pub series: Series,
     /// Host states, faults and trace events over time.
     pub timeline: Timeline,
+    /// The faults that waited for a request, and whether it came.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub aimed: Vec<AimedFault>,
     /// The executed fault plan, in scenario file syntax (TOML).
     pub fault_plan: String,
     /// For a run with a nemesis: a scenario file with the cluster and faults that this seed drew.
@@ -582,6 +585,17 @@ pub enum LaneState {
     Down,
     /// Stopped by SIGSTOP.
     Paused,
+}
+
+/// A fault that waited for a request.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AimedFault {
+    /// The fault and its trigger, in words.
+    pub what: String,
+    /// The number of requests that it hit.
+    pub fired: u64,
+    /// The time of the first, in ns of simulated time.
+    pub first_ns: Option<u64>,
 }
 
 /// A fault on the timeline.

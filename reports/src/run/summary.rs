@@ -247,6 +247,18 @@ fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("failed", record.failures_in_words());
     first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
 
+    // Those that never fired are on the timeline, as faults without effect.
+    let written = record.aimed.iter().filter(|_| record.drawn_scenario.is_none());
+    let fired = written.filter_map(|aimed| {
+        Some(format!(
+            "{}: hit {} from {}",
+            aimed.what,
+            counted(aimed.fired, "request"),
+            Time(aimed.first_ns?)
+        ))
+    });
+    first_few(out, "aimed", fired.collect());
+
     let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect);
     first_few(
         out,

@@ -75,6 +75,15 @@ impl Findings {
         let Content::Table(entries) = &mut node.content else {
             return self.reject(node, ReadError::Missing(field).to_string());
         };
+        // A fault with a trigger needs no time, and the mistake in its trigger has been reported.
+        if field == "at"
+            && entries
+                .iter()
+                .any(|entry| entry.key == "when" && entry.rejected && !entry.children().is_empty())
+        {
+            node.rejected = true;
+            return;
+        }
         if entries.iter().all(|entry| entry.key != field) {
             let mut absent = Node::of_text(field, node.at, "");
             self.reject(&mut absent, ReadError::Missing(field).to_string());

@@ -20,11 +20,12 @@ pub use edit::{pin_variant, section, tables, tables_mut};
 pub use sections::{ClusterSpec, DraftSection, FaultTarget};
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
-const LEADING: [&str; 14] = [
+const LEADING: [&str; 15] = [
     "name",
     "about",
     "kind",
     "at",
+    "when",
     "warmup",
     "duration",
     "nodes",

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::{Arg, Command, CommandFactory, Subcommand};
 use clap_complete::Shell;
-use trial_faults::FaultKind;
+use trial_faults::{AIMED_APIS, FaultKind, Point, error_name, possible_errors};
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_monitoring::prometheus::Metric;
 use trial_scenarios::{all_properties, catalog};
@@ -24,6 +24,8 @@ pub enum Manual {
     Flags,
     /// Print all faults as Markdown.
     Faults,
+    /// Print the errors that `answer_error` accepts as Markdown.
+    AnswerErrors,
     /// Print all checkers as Markdown.
     Checkers,
     /// Print the built-in scenarios as Markdown.
@@ -62,6 +64,16 @@ pub fn manual(part: &Manual) -> Result<bool> {
             header(&["fault", "effect"]);
             for kind in FaultKind::ALL {
                 row(&[&format!("`{} = {}`", kind.name(), kind.example()), kind.about()]);
+            }
+        }
+        Manual::AnswerErrors => {
+            header(&["request", "before", "after"]);
+            for api in AIMED_APIS {
+                let names = |point| {
+                    let errors = possible_errors(point, api).into_iter();
+                    Vec::from_iter(errors.map(|error| format!("`{}`", error_name(error)))).join(", ")
+                };
+                row(&[&format!("{api:?}"), &names(Point::Before), &names(Point::After)]);
             }
         }
         Manual::Checkers => {

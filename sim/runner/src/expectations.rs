@@ -42,7 +42,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
             list.push(other(format!("{property} is violated"), met, format!("{count} times")));
         }
 
-        if watch.scenario.nemesis.is_some() && run.plan.entries.len() == run.planned {
+        if watch.scenario.nemesis.is_some() && !run.has_attacked() {
             let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
             list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_faults::{Fault, FaultEntry, FaultPlan, Moment, Nemesis, Target};
+use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Moment, Nemesis, Target, aim_ends};
 use trial_node::{Span, Time};
 use trial_world::Engine;
 
@@ -32,7 +32,8 @@ impl Drawing {
 
 impl<E: Engine<Member>> Run<E> {
     pub(crate) fn start_nemesis(&mut self) {
-        let Some(config) = self.scenario.nemesis_config() else { return };
+        let Some(mut config) = self.scenario.nemesis_config() else { return };
+        config.attacks.retain(|attack| E::AIMS || !attack.is_aimed());
         let nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
         let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
         let branches = branches.map(|branch| (Time::ZERO + branch.at, branch.seed)).collect();
@@ -73,6 +74,9 @@ impl<E: Engine<Member>> Run<E> {
             self.watch.cues = nemesis.cues().to_vec();
             self.advance(next.min(until), progress)?;
             self.watch.cues.clear();
+            for (host, api) in self.world.take_request_kinds() {
+                nemesis.note_request(self.world.name(host), api);
+            }
 
             if let Some(host) = self.watch.cued.take() {
                 self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
@@ -87,6 +91,17 @@ impl<E: Engine<Member>> Run<E> {
             }
         }
         Ok(())
+    }
+
+    /// Returns true if the nemesis drew this plan entry.
+    pub(crate) fn is_drawn(&self, entry: usize) -> bool {
+        entry >= self.planned && !self.manual.contains(&entry)
+    }
+
+    /// Returns true if the nemesis has drawn a fault that has not just waited for a request in vain.
+    pub(crate) fn has_attacked(&self) -> bool {
+        let mut drawn = (self.planned..self.plan.entries.len()).filter(|entry| self.is_drawn(*entry));
+        drawn.any(|entry| self.plan.entries[entry].when.is_none() || self.fired(entry as u64).is_some())
     }
 
     fn stragglers_due(&self) -> Time {
@@ -115,11 +130,20 @@ impl<E: Engine<Member>> Run<E> {
         let resolve = |entry: FaultEntry| {
             let fault =
                 entry.fault.resolve(&roles).ok().filter(|fault| self.world.refuses(fault).is_none())?;
-            Some(FaultEntry::once(entry.at, fault, entry.lasts))
+            Some(FaultEntry { when: entry.when, ..FaultEntry::once(entry.at, fault, entry.lasts) })
         };
         let Some(entries) = entries.into_iter().map(resolve).collect() else { return };
         let attack = FaultPlan::<Target>::from(FaultPlan::<trial_faults::Hosts> { entries });
-        for moment in attack.schedule() {
+
+        let load_ends = Time::ZERO + self.scenario.duration;
+        let aimed = attack.entries.iter().enumerate().filter(|(_, entry)| entry.when.is_some());
+        let ends = aimed.map(|(entry, aimed)| Moment {
+            at: aim_ends(aimed).min(load_ends),
+            entry,
+            repetition: 0,
+            what: FaultAction::Heal,
+        });
+        for moment in attack.schedule().into_iter().chain(ends) {
             let place =
                 self.moments.partition_point(|other| (other.at, other.what) <= (moment.at, moment.what));
             self.moments.insert(place, Moment { entry: self.plan.entries.len() + moment.entry, ..moment });

@@ -116,6 +116,7 @@ impl<E: Engine<Member>> Run<E> {
 
             checkpoints: checkpoints.map(|c| (c.event, c.at.0, format!("{:032x}", c.hash))).collect(),
             timeline: watch.timeline.clone().finish(now, spans.collect()),
+            aimed: self.aimed_faults(),
             fault_plan: plan.to_toml(),
             drawn_scenario: scenario.nemesis.is_some().then(|| scenario.with_plan(&plan)),
             ..RunRecord::default()

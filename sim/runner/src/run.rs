@@ -228,7 +228,6 @@ impl Run {
         let mut run = Run::with_others_on(first, others, options, World::new)?;
         if has_outside {
             run.add_outside_hosts();
-            run.tap_clients();
         }
         Ok(run)
     }
@@ -341,6 +340,9 @@ impl<E: Engine<Member>> Run<E> {
     /// Starts every host. Later calls do nothing.
     pub fn begin(&mut self) {
         if !std::mem::replace(&mut self.begun, true) {
+            if self.may_aim() {
+                self.tap_clients();
+            }
             for host in 0..self.world.host_count() as u32 {
                 self.world.start(HostId(host), &mut self.watch);
             }

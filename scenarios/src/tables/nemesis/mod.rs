@@ -18,7 +18,8 @@ use crate::plan::host_names;
 #[serde(deny_unknown_fields)]
 pub struct NemesisEntry {
     /// The kinds from which each seed picks some: fault types, `late_request`, `repeated_request`,
-    /// `stalled_link` and `late_write`. By default, all that leave flushed data intact.
+    /// `stalled_link` and `late_write`. By default, all that leave flushed data intact. Those that wait for a
+    /// request (`aimed`) must be listed, unless the scenario has an `[[app]]`.
     #[serde(default = "repairable", deserialize_with = "attacks")]
     pub kinds: Vec<Attack>,
     /// The typical time between faults, at least 100 ms. Defaults to 2 s.
@@ -112,9 +113,14 @@ impl Scenario {
 
         let has_effect =
             |attack: &Attack| *attack != Attack::Fault(FaultKind::SlowDisk) || self.machine.has_disk();
+        let mut kinds = entry.kinds.clone();
+        if self.app().is_some() && kinds == repairable() {
+            kinds.extend(Attack::aimed());
+        }
+
         let load = self.duration - self.warmup;
         Some(NemesisConfig {
-            attacks: entry.kinds.iter().copied().filter(has_effect).collect(),
+            attacks: kinds.into_iter().filter(has_effect).collect(),
             brokers,
             clients,
             roles: roles.collect(),
@@ -162,8 +168,11 @@ fn repairable() -> Vec<Attack> {
 }
 
 fn attacks<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Attack>, D::Error> {
-    names(deserializer, |name| {
-        select(name, &Attack::all().map(|attack| (attack.name(), attack)).collect::<Vec<_>>())
+    names(deserializer, |name| match dashed(name).as_str() {
+        // Files that say "all" keep their runs.
+        "all" => Ok(Attack::all().collect()),
+        "aimed" => Ok(Attack::aimed().collect()),
+        _ => select(name, &Vec::from_iter(Attack::all().chain(Attack::aimed()).map(|it| (it.name(), it)))),
     })
 }
 

@@ -19,7 +19,7 @@ mod target;
 
 pub use aim::{AIMED_APIS, Point, RequestFault, Trigger, error_name, possible_errors};
 pub use fault::{Commands, Fault, Leadership, Links, ResolvedFault};
-pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig};
+pub use nemesis::{Attack, LASTS_MIN, Nemesis, NemesisConfig, aim_ends};
 pub use plan::{FaultAction, FaultEntry, FaultPlan, FaultPlanError, Moment, Repeats};
 pub use syntax::FaultKind;
 pub use target::{Hosts, ResolveError, Roles, Target, parse_partition};

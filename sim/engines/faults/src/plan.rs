@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, de};
 use trial_node::{Span, Time};
 
-use crate::aim::Trigger;
+use crate::aim::{Point, Trigger};
 use crate::fault::Fault;
 use crate::syntax::{EntryForm, FaultKind};
 use crate::target::{Hosts, Target};
@@ -18,12 +18,8 @@ use crate::target::{Hosts, Target};
 /// power_off = { leader_of = "orders-0" }
 /// for = "10s"
 /// ```
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(
-    try_from = "EntryForm<T>",
-    into = "EntryForm<T>",
-    bound(deserialize = "T: Default + Deserialize<'de>", serialize = "T: Clone + Serialize")
-)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[serde(into = "EntryForm<T>", bound(serialize = "T: Clone + Serialize"))]
 pub struct FaultEntry<T = Target> {
     /// The time of the first injection, from the start of the run. With a trigger, the time at which that is armed.
     pub at: Span,
@@ -95,9 +91,6 @@ pub enum FaultPlanError {
         /// The second fault's key.
         second: &'static str,
     },
-    /// The table has neither a time nor a trigger.
-    #[error("missing field `at`; give a time, or aim at a request with when = {{ before = \"Produce\" }}")]
-    NoMoment,
     /// `every` without `times`, or the other way round.
     #[error("every and times belong together: give both or neither")]
     HalfRepeats,
@@ -205,6 +198,16 @@ pub(crate) fn value(key: &'static str, what: impl Into<String>) -> FaultPlanErro
     FaultPlanError::Value { key, what: what.into() }
 }
 
+impl<'de, T: Default + Deserialize<'de>> Deserialize<'de> for FaultEntry<T> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let form = EntryForm::deserialize(deserializer)?;
+        if form.at.is_none() && form.when.is_none() && !form.needs_trigger() {
+            return Err(de::Error::missing_field("at"));
+        }
+        form.try_into().map_err(de::Error::custom)
+    }
+}
+
 impl<T: Default> TryFrom<EntryForm<T>> for FaultEntry<T> {
     type Error = FaultPlanError;
 
@@ -227,12 +230,11 @@ impl<T: Default> TryFrom<EntryForm<T>> for FaultEntry<T> {
             }
             Some(when) => when.admit(&fault)?,
             None if fault.kind().needs_trigger() => {
-                return Err(value(
-                    fault.kind().name(),
-                    "needs a request to hit, as in when = { after = \"Produce\" }",
-                ));
+                let is_late = matches!(fault.kind(), FaultKind::DropResponse | FaultKind::DelayResponse);
+                let point = if is_late { Point::After } else { Point::Before };
+                let what = format!("needs a request to hit, as in when = {{ {point} = \"Produce\" }}");
+                return Err(value(fault.kind().name(), what));
             }
-            None if form.at.is_none() => return Err(FaultPlanError::NoMoment),
             None => {}
         }
 

@@ -86,6 +86,11 @@ macro_rules! faults {
                 form
             }
 
+            /// Returns true if the table names a fault that needs a trigger.
+            pub(crate) fn needs_trigger(&self) -> bool {
+                $( (self.$key.is_some() && FaultKind::$kind.needs_trigger()) )||*
+            }
+
             /// Validates and removes every fault that the table names.
             pub(crate) fn take_faults(&mut self) -> Result<Vec<Fault<T>>, FaultPlanError> where T: Default {
                 let mut faults = Vec::new();

@@ -91,7 +91,13 @@ fn every_fault_has_a_sentence() {
         misdirect the next write to a log in the files of orders-0 of leader of orders-0
         lose a file called log in the files of orders-0 of broker-1
         run `docker pause kafka-1`
-        run `systemctl stop kafka` and more"#]]
+        run `systemctl stop kafka` and more
+        drop a request of the sender
+        drop a response to the sender
+        delay a response to the sender by 2.000s
+        close a connection of the sender
+        answer the sender with NOT_ENOUGH_REPLICAS
+        kill the process of the sender"#]]
     .assert_eq(&sentences.join("\n"));
 }
 
@@ -154,8 +160,11 @@ fn schedule_repeats_and_heals_before_it_injects() {
 #[test]
 fn roles_become_names_and_the_resolved_plan_replays() {
     let plan = plan(include_str!("golden/every_fault.toml"));
-    let entries = plan.entries.iter().map(|entry| {
-        let fault = entry.fault.resolve(&Cluster).unwrap();
+    // The fault of a single message has no target to write down.
+    let targeted = plan.entries.iter().filter(|entry| !entry.fault.kind().needs_trigger());
+    let entries = targeted.map(|entry| {
+        let Ok(fault) = entry.fault.map(|it| Ok::<_, std::convert::Infallible>(it.with_sender("produce-0")));
+        let fault = fault.resolve(&Cluster).unwrap();
         FaultEntry {
             at: entry.at,
             when: entry.when.clone(),

@@ -3,6 +3,7 @@
 use trial_disk::SimDisk;
 use trial_faults::{Fault, ResolvedFault};
 use trial_node::{Node, Now, Time};
+use trial_wire::ApiKey;
 
 use crate::aim::{Aim, Firing};
 use crate::config::{HostSpec, MachineProfile};
@@ -72,6 +73,11 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// The number of requests that a trigger has hit.
     fn hits(&self, _id: usize) -> u64 {
         0
+    }
+
+    /// Lists the kinds of request that each tapped host has sent since the last call.
+    fn take_request_kinds(&mut self) -> Vec<(HostId, ApiKey)> {
+        Vec::new()
     }
 
     /// Takes the oldest firing. Any call that lets a client send or receive can cause one. The caller injects the

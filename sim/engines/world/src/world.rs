@@ -3,6 +3,7 @@
 use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault};
 use trial_node::{Effect, Node, Now, Time};
+use trial_wire::ApiKey;
 
 use crate::aim::{Aim, Firing};
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
@@ -263,6 +264,10 @@ impl<N: Node> Engine<N> for World<N> {
 
     fn hits(&self, id: usize) -> u64 {
         self.sim.triggers.hits(id)
+    }
+
+    fn take_request_kinds(&mut self) -> Vec<(HostId, ApiKey)> {
+        std::mem::take(&mut self.sim.triggers.sent)
     }
 
     fn take_firing(&mut self) -> Option<Firing> {

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 
 use trial_faults::{Fault, FaultAction, FaultPlan, Hosts, Moment, Trigger};
 use trial_node::{Span, Time};
+use trial_reports::AimedFault;
 use trial_world::{Aim, Engine, Firing, Role};
 
 use super::faults::without_effect;
@@ -32,8 +33,15 @@ impl<E: Engine<Member>> Run<E> {
         self.aimed.get(&usize::try_from(id).ok()?)?.fired
     }
 
+    /// Returns true if the plan, the nemesis or an operator may aim at a request. Other runs do not pay for taps.
+    pub(super) fn may_aim(&self) -> bool {
+        let drawn =
+            self.scenario.nemesis.iter().flat_map(|nemesis| &nemesis.kinds).any(|kind| kind.is_aimed());
+        drawn || !self.outside.is_empty() || self.plan.entries.iter().any(|entry| entry.when.is_some())
+    }
+
     /// Lets triggers see the requests of all clients. With an application, the host `outside` is Trial's own.
-    pub(crate) fn tap_clients(&mut self) {
+    pub(super) fn tap_clients(&mut self) {
         for (host, row) in self.watch.hosts.all() {
             let is_client = match row.role {
                 Role::Workload(_) | Role::Service(_) | Role::App(_) => true,
@@ -57,7 +65,8 @@ impl<E: Engine<Member>> Run<E> {
         self.aimed.insert(id, aimed);
     }
 
-    /// Ends the trigger of a plan entry, if it has one. One that never fired is noted on the timeline.
+    /// Ends the trigger of a plan entry, if it has one. One that somebody asked for and that never fired is noted
+    /// on the timeline.
     pub(crate) fn disarm(&mut self, id: usize) {
         let Some(aimed) = self.aimed.get_mut(&id) else { return };
         self.world.disarm(id);
@@ -65,7 +74,7 @@ impl<E: Engine<Member>> Run<E> {
             aimed.ends = self.world.now();
         }
 
-        if std::mem::take(&mut aimed.is_waiting) {
+        if std::mem::take(&mut aimed.is_waiting) && !self.is_drawn(id) {
             let what = format!("{} (never fired: no such request came)", self.plan.entries[id]);
             self.spans.push(without_effect(self.world.now(), what));
         }
@@ -150,6 +159,17 @@ impl<E: Engine<Member>> Run<E> {
     /// The time of the last injection or healing, as far as it is known.
     pub(crate) fn last_heal(&self) -> Time {
         self.aimed.values().map(|aimed| aimed.ends).fold(self.plan.last_heal(), Time::max)
+    }
+
+    /// Says of each aimed fault whether it fired. The nemesis's misses are of no interest.
+    pub(crate) fn aimed_faults(&self) -> Vec<AimedFault> {
+        let told = self.aimed.iter().filter(|(id, aimed)| aimed.fired.is_some() || !self.is_drawn(**id));
+        let describe = |(id, aimed): (&usize, &Aimed)| AimedFault {
+            what: self.plan.entries[*id].to_string(),
+            fired: self.world.hits(*id),
+            first_ns: aimed.fired.map(|at| at.0),
+        };
+        told.map(describe).collect()
     }
 
     /// Returns the faults so far as a plan that repeats them. No time can name the point between two messages of

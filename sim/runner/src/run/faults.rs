@@ -125,6 +125,10 @@ impl<E: Engine<Member>> Run<E> {
     pub fn heal(&mut self, moment: Moment) -> Result<(), RunError> {
         let of_moment =
             |a: &Active| (a.moment.entry, a.moment.repetition) == (moment.entry, moment.repetition);
+        if self.aimed.get(&moment.entry).is_some_and(|aimed| aimed.is_waiting) {
+            self.disarm(moment.entry);
+        }
+
         // A fault that had no target needs no healing.
         let Some(index) = self.active.iter().position(of_moment) else { return Ok(()) };
         self.heal_active(index)

@@ -79,11 +79,7 @@ impl<E: Engine<Member>> Run<E> {
         let mut clusters = Vec::from_iter(clusters);
         let seed = options.seed;
         add_optional_judges(&mut clusters[0], &table, options, wall_start_ms);
-        let mut run = Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) };
-        if run.plan.entries.iter().any(|entry| entry.when.is_some()) {
-            run.tap_clients();
-        }
-        Ok(run)
+        Ok(Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.

@@ -1,5 +1,6 @@
 //! Tests of the runner's seams, without the binary.
 
+mod aimed;
 mod clusters;
 mod counter;
 mod services;

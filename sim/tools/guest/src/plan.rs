@@ -71,7 +71,7 @@ impl GuestPlan {
             match skip_reason(&entry, &clients) {
                 None => faults.entries.push(entry),
                 Some(why) => {
-                    skipped.push(format!("fault at {}, {}: {why}", format_span(entry.at), entry.fault));
+                    skipped.push(format!("fault at {}, {entry}: {why}", format_span(entry.at)));
                 }
             }
         }
@@ -255,6 +255,7 @@ fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
         };
     });
     match entry.fault {
+        _ if entry.when.is_some() => Some("only a simulated cluster can aim at a request"),
         Fault::Exec(_) => None,
         Fault::Kill(_)
         | Fault::PowerOff(_)

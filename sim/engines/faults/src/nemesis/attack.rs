@@ -3,7 +3,7 @@
 use trial_disk::{DiskFault, DiskPart, FailingOps};
 use trial_node::{Rng, Span};
 
-use super::NemesisConfig;
+use super::{NemesisConfig, aimed};
 use crate::fault::{Fault, Leadership, Links};
 use crate::plan::FaultEntry;
 use crate::syntax::FaultKind;
@@ -26,10 +26,12 @@ pub enum Attack {
     /// A transactional client's link to a broker is held up, or briefly all that reaches the broker.
     /// It strikes just as that client is about to write.
     LateWrite,
+    /// A fault that waits for a request of a client.
+    Aimed(FaultKind),
 }
 
 impl Attack {
-    /// All attacks.
+    /// All attacks but the aimed ones.
     pub fn all() -> impl Iterator<Item = Attack> {
         let faults =
             FaultKind::ALL.into_iter().filter(|kind| *kind != FaultKind::Exec && !kind.needs_trigger());
@@ -41,6 +43,16 @@ impl Attack {
         ])
     }
 
+    /// The attacks that wait for a request.
+    pub fn aimed() -> impl Iterator<Item = Attack> {
+        aimed::KINDS.into_iter().map(|(kind, _)| Attack::Aimed(kind))
+    }
+
+    /// Returns true for one of [`Attack::aimed`].
+    pub fn is_aimed(self) -> bool {
+        matches!(self, Attack::Aimed(_))
+    }
+
     /// The name in `nemesis.kinds`.
     pub fn name(self) -> &'static str {
         match self {
@@ -49,6 +61,9 @@ impl Attack {
             Attack::RepeatedRequest => "repeated_request",
             Attack::StalledLink => "stalled_link",
             Attack::LateWrite => "late_write",
+            Attack::Aimed(kind) => {
+                aimed::KINDS.iter().find(|it| it.0 == kind).map_or(kind.name(), |(_, name)| name)
+            }
         }
     }
 
@@ -81,6 +96,7 @@ impl Attack {
 
         let kind = match self {
             Attack::Fault(kind) => kind,
+            Attack::Aimed(_) => unreachable!("these need a request, not a victim"),
             Attack::LateRequest => {
                 let delay =
                     Fault::LinkDelay { on: Links::OutOf(on()), add: Span(lasts.0 / 2), jitter: Span::ZERO };

@@ -2,7 +2,9 @@
 //!
 //! Call [`Nemesis::handle_timeout`] at [`Nemesis::poll_timeout`], and [`Nemesis::handle_cue`] when a host
 //! receives a message of one of the APIs in [`Nemesis::cues`]. Both return ordinary plan entries to inject.
+//! Aimed attacks also need [`Nemesis::note_request`]. Whoever injects one ends it by [`aim_ends`].
 
+mod aimed;
 mod attack;
 #[cfg(test)]
 mod tests;
@@ -12,6 +14,7 @@ use trial_wire::ApiKey;
 
 pub use attack::Attack;
 
+use crate::aim::AIMED_APIS;
 use crate::fault::Fault;
 use crate::plan::{FaultEntry, FaultPlan};
 use crate::target::Target;
@@ -33,6 +36,14 @@ const CUES: [&[ApiKey]; 6] = [
 const WRITE_CUES: [ApiKey; 2] = [ApiKey::AddPartitionsToTxn, ApiKey::EndTxn];
 /// The shortest attack.
 pub const LASTS_MIN: Span = Span::from_millis(100);
+
+/// The time for which an attack on a single request waits for it.
+const AIM_WAIT: Span = Span::from_secs(2);
+
+/// Returns the time at which a drawn entry with a trigger must be disarmed or healed, however late it has fired.
+pub fn aim_ends(entry: &FaultEntry) -> Time {
+    Time::ZERO + entry.at + entry.lasts.unwrap_or(AIM_WAIT)
+}
 
 /// The cluster to attack, and the limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +89,8 @@ pub struct Nemesis {
     ends: Vec<Time>,
     /// The only broker whose stored data is damaged, so that intact replicas remain.
     damaged: Target,
+    /// The kinds of request that each client has sent since the last aimed attack.
+    requests: Vec<(String, ApiKey)>,
 }
 
 impl NemesisConfig {
@@ -86,6 +99,9 @@ impl NemesisConfig {
         let config = self.clone();
         let mut rng = Rng::named(0, "sample");
         self.attacks.retain(|attack| {
+            if attack.is_aimed() {
+                return !config.clients.is_empty();
+            }
             let mut sample =
                 || attack.entries(Target::Controller, (Span::ZERO, LASTS_MIN), &config, &mut rng);
             !(attack.damages_data() && config.replicated.is_empty())
@@ -108,7 +124,17 @@ impl Nemesis {
         config.at_once_max = rng.between(1, config.at_once_max.into()) as u32;
         let damaged = Target::Host(rng.pick(&config.brokers).clone());
         let due = config.start + Span::from_millis(rng.below(config.every.as_millis()));
-        Nemesis { config, rng, left_out, due, cues: Vec::new(), aimed: None, ends: Vec::new(), damaged }
+        Nemesis {
+            config,
+            rng,
+            left_out,
+            due,
+            cues: Vec::new(),
+            aimed: None,
+            ends: Vec::new(),
+            damaged,
+            requests: Vec::new(),
+        }
     }
 
     /// Draws the remaining faults from `seed`, starting at once and with one more kind of attack. The attacks
@@ -122,6 +148,14 @@ impl Nemesis {
         self.cues.clear();
         self.aimed = None;
         self.due = now.max(self.config.start);
+    }
+
+    /// Notes that a host has sent a request, which makes more of its kind likely.
+    pub fn note_request(&mut self, host: &str, api: ApiKey) {
+        let is_known = self.requests.iter().any(|(known, of)| (known.as_str(), *of) == (host, api));
+        if !is_known && AIMED_APIS.contains(&api) && self.config.clients.iter().any(|client| client == host) {
+            self.requests.push((host.to_owned(), api));
+        }
     }
 
     /// Returns the time of the next decision, or `None` if no more faults fit.
@@ -173,6 +207,15 @@ impl Nemesis {
         let lasts = Span::from_millis(self.rng.between(longest / 2, longest)).max(LASTS_MIN);
         self.cues.clear();
         self.due = at + Span::from_millis(self.rng.between(1, self.config.every.as_millis()));
+        if let Attack::Aimed(kind) = attack {
+            let request = match std::mem::take(&mut self.requests) {
+                none if none.is_empty() => (self.rng.pick(&self.config.clients).clone(), ApiKey::Metadata),
+                requests => self.rng.pick(&requests).clone(),
+            };
+            self.ends.push(at + lasts);
+            return vec![aimed::entry(kind, request, (Span(at.0), lasts), &mut self.rng)];
+        }
+
         let plan =
             FaultPlan { entries: attack.entries(victim, (Span(at.0), lasts), &self.config, &mut self.rng) };
         self.ends.push(plan.last_heal().max(at));

@@ -37,6 +37,8 @@ pub(crate) struct Triggers {
     armed: BTreeMap<usize, Armed>,
     hits: BTreeMap<usize, u64>,
     pub(crate) firings: VecDeque<Firing>,
+    /// The distinct kinds of request that each host has sent, until somebody takes them.
+    pub(crate) sent: Vec<(HostId, ApiKey)>,
     /// A client learns a topic's id from a Metadata response, so the taps see every id before it is used.
     topics: BTreeMap<Uuid, TopicName>,
 }
@@ -161,6 +163,10 @@ impl Triggers {
         call: &Call,
         counts: &dyn Fn(TopicFilter<'_>, Option<RequestFault>) -> bool,
     ) -> Verdict {
+        if point == Point::Before && !self.sent.contains(&(host, call.api)) {
+            self.sent.push((host, call.api));
+        }
+
         let mut verdict = Verdict::default();
         self.armed.retain(|id, Armed { aim, matches }| {
             let Aim { when, fault, persists } = aim;

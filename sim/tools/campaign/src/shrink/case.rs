@@ -234,6 +234,11 @@ impl Case {
             Target::Host(name) => rename(name).map(Target::Host),
             _ => None,
         });
+        for client in self.faults.iter_mut().filter_map(|entry| entry.when.as_mut()?.client.as_mut()) {
+            if let Some(renamed) = rename(client) {
+                *client = renamed;
+            }
+        }
     }
 
     /// Replaces the targets for which `change` returns one, also inside lists.

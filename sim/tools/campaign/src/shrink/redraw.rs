@@ -24,7 +24,7 @@ pub(super) fn redraw(case: &Case, nemesis: &Table, allowed: &[Attack]) -> Vec<Ed
     let left: BTreeSet<&str> = case.faults.iter().map(|entry| entry.fault.kind().name()).collect();
     let has = |kind: FaultKind| left.contains(kind.name());
     let kinds = allowed.iter().filter(|attack| match attack {
-        Attack::Fault(kind) => has(*kind),
+        Attack::Fault(kind) | Attack::Aimed(kind) => has(*kind),
         Attack::LateRequest | Attack::StalledLink | Attack::LateWrite => has(FaultKind::LinkDelay),
         Attack::RepeatedRequest => has(FaultKind::Partition) && has(FaultKind::Kill),
     });

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_faults::{Fault, FaultEntry, Links, Target};
+use trial_faults::{Fault, FaultEntry, Links, Target, Trigger};
 use trial_node::Span;
 
 use super::case::{Case, end_of, map_targets};
@@ -41,7 +41,7 @@ pub(super) fn drop_inputs(case: &Case) -> Vec<Edit> {
         .collect()
 }
 
-/// Gives each fault fewer repetitions or targets.
+/// Gives each fault fewer repetitions or targets, or an earlier request.
 pub(super) fn narrow_faults(case: &Case) -> Vec<Edit> {
     each_fault(case, &|entry| {
         let mut narrower = Vec::new();
@@ -53,6 +53,13 @@ pub(super) fn narrow_faults(case: &Case) -> Vec<Edit> {
                     ..entry.clone()
                 });
             }
+        }
+        if let Some(when) = entry.when.as_ref().filter(|when| when.nth > 1) {
+            let earlier = [1, when.nth / 2].map(|nth| Trigger { nth, ..when.clone() });
+            narrower.extend(earlier.map(|when| FaultEntry { when: Some(when), ..entry.clone() }));
+        }
+        if entry.fault.kind().needs_trigger() && entry.lasts.is_some() {
+            narrower.push(FaultEntry { lasts: None, ..entry.clone() });
         }
         entry.fault.for_each_target(&mut |spared| {
             let mut entry = entry.clone();
@@ -83,6 +90,11 @@ pub(super) fn join_faults(case: &Case) -> Vec<Edit> {
 }
 
 fn joined(first: &FaultEntry, second: &FaultEntry) -> Vec<FaultEntry> {
+    // An aimed fault has no time of its own.
+    if first.when.is_some() || second.when.is_some() {
+        return Vec::new();
+    }
+
     let mut targets = Vec::new();
     for entry in [first, second] {
         entry.fault.for_each_target(&mut |target| targets.push(target.clone()));
