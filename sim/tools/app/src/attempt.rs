@@ -5,13 +5,12 @@ use std::time::Instant;
 
 use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
 use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
-use trial_wire::ApiKey;
 
 use crate::TestPlan;
 use crate::baseline::Baseline;
-use crate::catch_up::{Goal, catch_up, is_missing, is_passed_over};
+use crate::catch_up::{Goal, Stall, catch_up, is_missing, is_passed_over};
 use crate::conduct::Conduct;
-use crate::diagnosis::{Evidence, usual_fix};
+use crate::diagnosis::{Evidence, excuse_for_stall, usual_fix};
 use crate::feed::{Feed, committed};
 use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
@@ -47,7 +46,7 @@ pub(crate) struct Findings {
     pub harms: Vec<Harm>,
     /// The number of expected outputs that the application never got to.
     pub unreached: usize,
-    pub has_stalled: bool,
+    pub stall: Option<Stall>,
     /// True if it ended with the offset of each partition's last record committed, and not the next one.
     pub commits_one_short: bool,
 }
@@ -164,7 +163,7 @@ fn find(
         strike,
         harms,
         unreached,
-        has_stalled: caught.has_stalled,
+        stall: caught.stall,
     })
 }
 
@@ -172,16 +171,17 @@ fn find(
 fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<String>) {
     let Evidence { plan, script, findings, .. } = *evidence;
     let moment = words::moment(script, findings.strike.as_ref());
-    let is_stuck = findings.has_stalled || (findings.unreached > 0 && plan.promise != Promise::AtMostOnce);
-    // Kafka's clients call this error fatal, so an application may leave the restart to its operator.
-    let may_halt =
-        findings.unreached == 0 && matches!(script, Script::Error(aim, _) if aim.api == ApiKey::Produce);
+    let is_stuck =
+        findings.stall.is_some() || (findings.unreached > 0 && plan.promise != Promise::AtMostOnce);
 
     (record.outcome, record.why) = if !findings.harms.is_empty() {
         (TryOutcome::Harmed, Some(format!("{}, {moment}.", words::harm(plan, &findings.harms))))
     } else if is_stuck {
-        let outcome = if may_halt { TryOutcome::Held } else { TryOutcome::Stuck };
-        (outcome, Some(words::stall(findings, evidence.seen, &moment)))
+        let stall = words::stall(findings, &moment);
+        match excuse_for_stall(evidence) {
+            Some(excuse) => (TryOutcome::Held, Some(format!("{stall} {excuse}"))),
+            None => (TryOutcome::Stuck, Some(stall)),
+        }
     } else if findings.strike.is_none() && !matches!(script, Script::Calm { .. }) {
         (
             TryOutcome::Missed,

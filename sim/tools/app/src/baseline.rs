@@ -25,7 +25,7 @@ impl Baseline {
     pub fn of_first(plan: &TestPlan, first: &Attempt) -> Result<Baseline, Obstacle> {
         let Attempt { findings, seen, .. } = first;
         let refuse = |what: String| Obstacle::new(what).with_output(&seen.output);
-        if findings.has_stalled {
+        if findings.stall.is_some() {
             let how = seen
                 .exits
                 .last()

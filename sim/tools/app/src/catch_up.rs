@@ -37,7 +37,7 @@ enum Ending {
     Complete,
     /// The application is silent, but outputs are missing or harmed.
     Incomplete,
-    Stalled,
+    Stalled(Stall),
 }
 
 /// The things that are known about the application before the try.
@@ -53,39 +53,51 @@ pub(crate) struct Goal<'a> {
 /// The results of a try.
 pub(crate) struct Caught {
     pub delivered: Delivered,
-    /// True if the application stopped making progress, even if a restart mended that.
-    pub has_stalled: bool,
+    /// Set if the application stopped making progress, even if a restart mended that.
+    pub stall: Option<Stall>,
+}
+
+/// The way in which an application stopped making progress.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Stall {
+    Silent,
+    Crashing,
+    /// See [`Conduct::is_librdkafka_waiting`](crate::conduct::Conduct::is_librdkafka_waiting).
+    InLibrdkafka,
 }
 
 /// Waits for the application, ends it and reads what is committed. Without a goal, it waits for silence.
 pub(crate) fn catch_up(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Caught, Halt> {
     if rig.plan.input_topic.is_none() {
         wait_for_producer(rig)?;
-        return Ok(Caught { delivered: read_all(rig)?, has_stalled: false });
+        return Ok(Caught { delivered: read_all(rig)?, stall: None });
     }
 
     let first = settle(rig, goal)?;
-    let mut has_stalled = first == Ending::Stalled;
-    let instances = rig.live_instances();
-    let hosts = Vec::from_iter(instances.iter().map(|(instance, _)| *instance));
+    let mut stall = if let Ending::Stalled(stall) = first { Some(stall) } else { None };
+    let mut last = first;
 
     // With offsets of its own, only a new start shows where the application really stands.
-    let needs_restart =
-        goal.is_some_and(|goal| has_stalled || (first == Ending::Incomplete && !goal.commits));
-    if needs_restart {
+    if goal.is_some_and(|goal| stall.is_some() || (first == Ending::Incomplete && !goal.commits)) {
         rig.event("outputs are missing, so Trial restarts the application".to_owned());
-        rig.stop(&hosts)?;
-        for (instance, number) in instances {
+        for (instance, number) in rig.live_instances() {
+            rig.discard(instance)?;
             rig.start(instance, number)?;
         }
-        has_stalled |= settle(rig, goal)? != Ending::Incomplete;
+
+        last = settle(rig, goal)?;
+        stall = match last {
+            Ending::Complete => stall.or(Some(Stall::Silent)),
+            Ending::Incomplete => stall,
+            Ending::Stalled(again) => Some(again),
+        };
     }
 
     // A clean shutdown may still flush what is missing.
-    if first != Ending::Complete {
-        rig.stop(&hosts)?;
+    if last == Ending::Incomplete {
+        rig.stop_all()?;
     }
-    Ok(Caught { delivered: read_all(rig)?, has_stalled })
+    Ok(Caught { delivered: read_all(rig)?, stall })
 }
 
 /// Returns true if the application has moved past the input of a missing output.
@@ -166,11 +178,14 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
             return Ok(ending);
         }
         if crashes(rig) - crashes_before >= CRASHES_MAX {
-            return Ok(Ending::Stalled);
+            return Ok(Ending::Stalled(Stall::Crashing));
+        }
+        if rig.conduct().is_librdkafka_waiting() && rig.is_over(GIVEN_UP, progress.since) {
+            return Ok(Ending::Stalled(Stall::InLibrdkafka));
         }
         if rig.is_over(STUCK, progress.since) {
             let only_chatters = goal.is_none() && has_fetched_all(rig) && is_read;
-            return Ok(if only_chatters { Ending::Complete } else { Ending::Stalled });
+            return Ok(if only_chatters { Ending::Complete } else { Ending::Stalled(Stall::Silent) });
         }
     }
 }
@@ -235,9 +250,7 @@ fn wait_for_producer(rig: &mut Rig<'_>) -> Result<(), Halt> {
             || crashes(rig) > crashes_before
     };
     rig.wait(GIVEN_UP, |rig| is_over(rig))?;
-
-    let hosts = Vec::from_iter(rig.live_instances().into_iter().map(|(instance, _)| instance));
-    rig.stop(&hosts)
+    rig.stop_all()
 }
 
 /// Ends the application, and reads all topics from their start, so that what the cluster lost does not count.

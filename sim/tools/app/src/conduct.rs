@@ -44,6 +44,9 @@ pub(crate) struct Conduct {
     /// True if it sent offsets to a transaction without its generation in the group.
     pub has_unfenced_offsets: bool,
 
+    is_librdkafka: bool,
+    /// True between its AddOffsetsToTxn and the next request about that transaction.
+    owes_offsets: bool,
     input_topic: Option<String>,
     topic_names: BTreeMap<Uuid, String>,
     /// The index of the latest write, unless input has arrived since.
@@ -75,13 +78,29 @@ impl Conduct {
         self.writes.iter().filter(is_output).map(|write| write.count).sum()
     }
 
+    /// Returns true if librdkafka has announced offsets and not sent them. If that lasts, it is waiting for a
+    /// coordinator that has left the cluster (confluentinc/librdkafka#5511).
+    pub fn is_librdkafka_waiting(&self) -> bool {
+        self.is_librdkafka && self.owes_offsets
+    }
+
     pub fn request(&mut self, request: &RequestKind) {
         let api = request_api(request);
+        if matches!(
+            api,
+            ApiKey::AddOffsetsToTxn | ApiKey::TxnOffsetCommit | ApiKey::EndTxn | ApiKey::InitProducerId
+        ) {
+            self.owes_offsets = api == ApiKey::AddOffsetsToTxn;
+        }
+
         match request {
             RequestKind::Produce(produce) => self.produce(produce),
             RequestKind::Fetch(fetch) => self.fetch(fetch),
             RequestKind::ApiVersions(hello) => {
-                self.is_java |= &*hello.client_software_name == "apache-kafka-java"
+                self.is_java |= &*hello.client_software_name == "apache-kafka-java";
+                // Its bindings give their own name, and mention it in their version.
+                self.is_librdkafka |= hello.client_software_name.contains("rdkafka")
+                    || hello.client_software_version.contains("rdkafka");
             }
             RequestKind::Metadata(metadata) => {
                 let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());

@@ -6,6 +6,7 @@ use trial_wire::ApiKey;
 
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
+use crate::catch_up::Stall;
 use crate::rig::Seen;
 use crate::tries::{BrokerFault, Script};
 use crate::{Sink, TestPlan};
@@ -41,6 +42,22 @@ pub(crate) fn usual_fix(evidence: &Evidence<'_>) -> Option<&'static str> {
         _ if gravest == HarmKind::Changed && evidence.went_on_after_abort() => Some(
             "After it aborted a transaction, it wrote other values for the same inputs. Roll its state back with the \
              transaction.",
+        ),
+        _ => None,
+    }
+}
+
+/// Returns the reason why a stall that a restart mended is no mistake of the application, if it is none.
+pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> {
+    let Evidence { script, findings, .. } = *evidence;
+    match (script, findings.stall.filter(|_| findings.unreached == 0)?) {
+        (Script::Error(aim, _), Stall::Silent) if aim.api == ApiKey::Produce => Some(
+            "Kafka's clients may treat that error as fatal, so this is not counted. Let the process exit then.",
+        ),
+        (Script::Broker(..) | Script::RollingRestart | Script::AsWritten, Stall::InLibrdkafka) => Some(
+            "Its requests match a bug of librdkafka (confluentinc/librdkafka#5511), so this is not counted: \
+             send_offsets_to_transaction hangs once the group's coordinator has left the cluster. In production it \
+             needs a liveness check.",
         ),
         _ => None,
     }

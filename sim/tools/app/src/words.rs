@@ -1,14 +1,13 @@
 //! Puts faults and harm into words.
 
 use trial_delivery::{Comparison, Harm, HarmKind};
-use trial_process::Exit;
 use trial_scenarios::app_host;
 use trial_text::format::counted;
 use trial_wire::ApiKey;
 
 use crate::TestPlan;
 use crate::attempt::Findings;
-use crate::rig::Seen;
+use crate::catch_up::Stall;
 use crate::script::Strike;
 use crate::tries::{Aim, BrokerFault, Script};
 
@@ -108,13 +107,9 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
 }
 
 /// Describes an application that stopped making progress.
-pub(crate) fn stall(findings: &Findings, seen: &Seen, moment: &str) -> String {
-    let crashes = seen.exits.iter().filter(|(_, exit)| *exit != Exit::Code(0)).count();
-    let how = if crashes > 2 {
-        format!("failed {crashes} times in a row")
-    } else {
-        "stopped making progress".to_owned()
-    };
+pub(crate) fn stall(findings: &Findings, moment: &str) -> String {
+    let how =
+        if findings.stall == Some(Stall::Crashing) { "kept failing" } else { "stopped making progress" };
     let cure = match findings.unreached {
         0 => "It caught up only when Trial restarted it.".to_owned(),
         count => format!("A restart did not help; {} never came.", counted(count as u64, "result")),

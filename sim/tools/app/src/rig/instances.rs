@@ -77,6 +77,10 @@ impl Rig<'_> {
         Ok(())
     }
 
+    pub fn stop_all(&mut self) -> Result<(), Halt> {
+        self.stop(&Vec::from_iter(0..self.instances.len() as u32))
+    }
+
     /// Kills an instance, which stays down.
     pub fn discard(&mut self, instance: u32) -> Result<(), Halt> {
         self.instances[instance as usize].is_wanted = false;
