@@ -53,9 +53,9 @@ impl<E: Engine<Member>> Run<E> {
         for cluster in &mut self.watch.clusters {
             cluster.checkers.healed(last_heal);
 
-            // An application may outlast the plan, and leave transactions and members that have yet to time out.
-            let is_app = cluster.scenario.app().is_some();
-            let quiet = if is_app { self.world.now() + cluster.outside.longest_timeout() } else { end };
+            // Real clients may outlast the plan, and leave transactions and members that have yet to time out.
+            let is_served = !self.outside.is_empty() && !cluster.scenario.legacy;
+            let quiet = if is_served { self.world.now() + cluster.outside.longest_timeout() } else { end };
             deadline = deadline.max(quiet + cluster.scenario.settle());
         }
 

@@ -1,0 +1,114 @@
+"""`trial test` on applications that are odd or broken. They need a real client; scripts/check/plugins runs this."""
+
+import json
+import os
+import signal
+import socket
+import subprocess
+import sys
+import time
+from pathlib import Path
+
+import pytest
+
+QUIRKY = [sys.executable, str(Path(__file__).with_name("quirky.py"))]
+TEST = [os.environ["TRIAL"], "test", "--in", "in", "--out", "out", "--json"]
+
+
+def run(command, only="kill-after:Produce", promise="at-least-once"):
+    return subprocess.run([*TEST, "--promise", promise, "--only", only, "--", *command], capture_output=True, text=True, check=False)
+
+
+def verdict(command, **options):
+    ran = run(command, **options)
+    return json.loads(ran.stdout) | {"code": ran.returncode, "stderr": ran.stderr}
+
+
+@pytest.mark.parametrize(
+    ("command", "message", "last_line"),
+    [
+        (["sh", "-c", "echo usage: app; exit 3"], "exited with code 3 before it connected", "usage: app"),
+        (["sh", "-c", "echo waiting; sleep 1000000"], "did not connect", "waiting"),
+        (["yes", "noise"], "floods its output", "noise"),
+        ([*QUIRKY, "other-topic"], "does not read `in`, but asks for `other`", "subscribed"),
+        ([*QUIRKY, "other-output"], "it writes to `elsewhere`", "subscribed"),
+        ([*QUIRKY, "no-ids"], "the outputs have no id", "subscribed"),
+        ([*QUIRKY, "crashes"], "never catches up", "ValueError: no such column"),
+    ],
+)
+def test_what_cannot_be_judged_gets_one_message_with_its_last_lines(command, message, last_line):
+    ran = run(command)
+
+    assert ran.returncode == 2
+    assert ran.stderr.count(message) == 1, ran.stderr
+    assert f"app-0 | {last_line}" in ran.stderr
+
+
+def test_runs_without_faults_that_differ_give_no_verdict():
+    ran = run([*QUIRKY, "random"])
+
+    assert ran.returncode == 2
+    assert "two runs without faults differ" in ran.stderr
+
+
+def test_an_application_that_no_fault_hit_is_not_green():
+    result = verdict([*QUIRKY, "none"], only="no-faults")
+
+    assert (result["code"], result["verdict"]) == (2, "unjudged")
+
+
+@pytest.mark.parametrize(("promise", "code"), [("at-least-once", 0), ("exactly-once", 1)])
+def test_a_filter_is_held_to_its_own_results_and_its_promise(promise, code):
+    result = verdict([*QUIRKY, "filters-and-splits"], promise=promise)
+
+    assert result["code"] == code
+    assert any("40 inputs should have no output" in line for line in result["not_checked"])
+
+
+def test_times_and_instance_numbers_in_outputs_are_no_harm():
+    result = verdict([*QUIRKY, "none"], only="kill-after:OffsetCommit", promise="exactly-once")
+
+    assert result["verdict"] == "pass"
+    assert "that outputs have the same `amount` and `id` as without faults" in result["checked"]
+
+
+def test_an_application_that_does_not_come_back_is_stuck():
+    result = verdict([*QUIRKY, "hangs-after-restart"])
+
+    assert (result["code"], result["tries"][-1]["outcome"]) == (1, "stuck")
+
+
+def test_ignoring_sigterm_is_told_once():
+    result = verdict([*QUIRKY, "ignores-sigterm"], only="restart")
+
+    assert result["verdict"] == "pass"
+    assert result["stderr"].count("does not end after SIGTERM") == 1
+
+
+def test_copies_that_disturb_each_other_run_one_by_one():
+    with socket.create_server(("127.0.0.1", 0)) as free:
+        port = free.getsockname()[1]
+    result = verdict([*QUIRKY, "fixed-port", str(port)], only="kill-after")
+
+    assert [attempt["outcome"] for attempt in result["tries"]] == ["held"] * 4
+    assert "one by one" in result["stderr"]
+
+
+@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
+def test_no_process_outlives_trial(tmp_path, how):
+    pipe = tmp_path / "pipe"
+    os.mkfifo(pipe)
+    trial = subprocess.Popen([*TEST, "--", "sh", "-c", 'setsid sleep 1000000 >"$0" & wait', pipe], stdout=subprocess.DEVNULL)
+
+    # The pipe opens when the grandchild has started, and ends when it is gone.
+    with pipe.open() as grandchild:
+        trial.send_signal(how)
+        assert trial.wait() != 0
+        os.set_blocking(grandchild.fileno(), False)
+        for _ in range(600):
+            try:
+                if os.read(grandchild.fileno(), 1) == b"":
+                    return
+            except BlockingIOError:
+                time.sleep(0.1)
+    pytest.fail("the grandchild is still there")
