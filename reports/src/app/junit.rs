@@ -41,7 +41,7 @@ impl TestRecord {
         for line in tried.output.iter().filter(|_| failure.is_some()) {
             output += &format!("{} s {}: {}\n", seconds(line.at_ns), line.host, line.text);
         }
-        CaseResult::Ended { class, wall_ns, output, failure }
+        CaseResult::Ended { class, wall_ns, output: without_escapes(&output), failure }
     }
 }
 
@@ -60,5 +60,14 @@ fn failure(tried: &TryRecord) -> CaseFailure {
 
     let harm = tried.harms.first().filter(|_| tried.outcome == TryOutcome::Harmed);
     let kind = harm.map_or(tried.outcome.word(), |harm| harm.kind);
-    CaseFailure { kind: kind.to_owned(), message: tried.finding().to_owned(), text }
+    CaseFailure {
+        kind: kind.to_owned(),
+        message: without_escapes(tried.finding()),
+        text: without_escapes(&text),
+    }
+}
+
+/// The XML writer would take a stray ESC for the start of a terminal code, and drop the text after it.
+fn without_escapes(text: &str) -> String {
+    text.replace('\u{1b}', "\u{fffd}")
 }

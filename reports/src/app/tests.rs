@@ -90,7 +90,8 @@ fn a_red_summary_leads_with_one_try() {
           also    pause: It stopped.
           report  my report/report.html
           explain trial why 'my report/tries/kill.trial' --record out-0@8
-          inspect trial inspect 'my report/tries/kill.trial' --at 6.249s"#]].assert_eq(&red("pipeline.py").summary());
+          inspect trial inspect 'my report/tries/kill.trial' --at 6.249s"#]]
+    .assert_eq(&red("pipeline.py").summary());
 }
 
 #[test]
@@ -99,7 +100,8 @@ fn a_green_summary_names_its_limits() {
         pipeline.py: pass (exactly-once), in 1 of 2 tries; 1 showed nothing
           checked     Each input was written once.
           not checked The order of records.
-          report      my report/report.html"#]].assert_eq(&green().summary());
+          report      my report/report.html"#]]
+    .assert_eq(&green().summary());
 }
 
 #[test]
@@ -107,7 +109,8 @@ fn a_summary_without_a_verdict_claims_nothing() {
     expect![[r#"
         pipeline.py: NOT JUDGED (exactly-once), after 2 tries
           WHY     No fault hit it.
-                  It ended too early."#]].assert_eq(&unjudged().summary());
+                  It ended too early."#]]
+    .assert_eq(&unjudged().summary());
 }
 
 #[test]
@@ -126,16 +129,16 @@ fn junit_has_a_case_for_each_try() {
     expect![[r#"
         <?xml version="1.0" encoding="UTF-8"?>
         <testsuites name="trial" tests="4" skipped="1" failures="2" errors="0">
-            <testsuite name="&lt;a&gt;�&amp;" tests="4" skipped="1" errors="0" failures="2">
-                <testcase name="join" classname="trial.&lt;a&gt;" time="0.000">
+            <testsuite name="app" tests="4" skipped="1" errors="0" failures="2">
+                <testcase name="join" classname="trial.app" time="0.000">
                     <system-out>the fault
         120 inputs, 120 outputs
         </system-out>
                 </testcase>
-                <testcase name="join (2)" classname="trial.&lt;a&gt;" time="0.000">
+                <testcase name="join (2)" classname="trial.app" time="0.000">
                     <skipped message="It never struck."/>
                 </testcase>
-                <testcase name="pause" classname="trial.&lt;a&gt;" time="0.000">
+                <testcase name="pause" classname="trial.app" time="0.000">
                     <failure message="It stopped." type="stuck">It stopped.
         last line
         </failure>
@@ -143,23 +146,24 @@ fn junit_has_a_case_for_each_try() {
         120 inputs, 120 outputs
         </system-out>
                 </testcase>
-                <testcase name="kill-after:EndTxn" classname="trial.&lt;a&gt;" time="0.000">
-                    <failure message="why &lt;a&gt;" type="twice">why &lt;a&gt;
-        ix &lt;a&gt;
-         twice
-          example &lt;a&gt;
-        epeat: trial test -- &lt;a&gt;
-        xplain: trial why &apos;my report/tries/kill.trial&apos; --record out-0@8
+                <testcase name="kill-after:EndTxn" classname="trial.app" time="0.000">
+                    <failure message="why &lt;a&gt;�&amp;" type="twice">why &lt;a&gt;�&amp;
+        fix &lt;a&gt;�&amp;
+        7 twice
+          example &lt;a&gt;�&amp;
+        repeat: trial test -- &lt;a&gt;�&amp;
+        explain: trial why &apos;my report/tries/kill.trial&apos; --record out-0@8
         inspect: trial inspect &apos;my report/tries/kill.trial&apos; --at 6.249s
         </failure>
-                    <system-out>about &lt;a&gt;
-        20 inputs, 120 outputs
-        6.000 s app-0: output &lt;a&gt;
+                    <system-out>about &lt;a&gt;�&amp;
+        120 inputs, 120 outputs
+        6.000 s app-0: output &lt;a&gt;�&amp;
         </system-out>
                 </testcase>
             </testsuite>
         </testsuites>
-    "#]].assert_eq(&junit(&red("<a>\u{1b}&")));
+    "#]]
+    .assert_eq(&junit(&TestRecord { app: "app".to_owned(), ..red("<a>\u{1b}&") }));
 }
 
 #[test]

@@ -19,7 +19,7 @@ Start here:
   trial list                          list the built-in scenarios
   trial bench                         find a simulated cluster's highest sustainable rate
   trial run my-scenario.toml --seed 7 run your own scenario
-  trial test --in in --out out -- python app.py   put your own application on trial
+  trial test --in a --out b -- ./app  put your own application on trial
 
 Exit codes:
   0  every invariant and expectation held

@@ -6,14 +6,32 @@ use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use serde::de::IgnoredAny;
 use trial_app::{InputRecord, RECORDS_MAX};
-use trial_text::format::count;
+use trial_reports::layout::shortened;
+use trial_text::format::{count, counted};
 
 use crate::input;
+use crate::out::complain;
 
 /// Returns the records of a file; at least one.
 pub fn read(file: &Path) -> Result<Vec<InputRecord>> {
     let records = input::any_text(file).context("cannot be read").and_then(|text| parse(&text));
-    records.with_context(|| format!("--input {}", file.display()))
+    let records = records.with_context(|| format!("--input {}", file.display()))?;
+
+    if let Some(note) = note_on_strays(&records) {
+        complain!("note: --input {}: {note}", file.display());
+    }
+    Ok(records)
+}
+
+/// Points out text among JSON objects. It may be a comment or a typo, but also a poison pill on purpose.
+fn note_on_strays(records: &[InputRecord]) -> Option<String> {
+    let values = records.iter().filter_map(|record| std::str::from_utf8(record.value.as_deref()?).ok());
+    let (json, strays): (Vec<&str>, Vec<&str>) = values.partition(|value| is_json(value));
+    let has_objects = json.iter().any(|value| value.trim_start().starts_with('{'));
+
+    let first = shortened(strays.first().filter(|_| has_objects)?, 60);
+    let number = counted(strays.len() as u64, "record");
+    Some(format!("Trial will also send {number} of text that is not JSON, starting with: {first}"))
 }
 
 fn parse(text: &str) -> Result<Vec<InputRecord>> {
@@ -134,6 +152,13 @@ mod tests {
         let array = "[\n {\"z\": 1.10,\n  \"id\": 123456789012345678901},\n \"a, b\" , 7,[8]\n]\n";
         assert_eq!(shown(array), ["={\"z\": 1.10,\"id\": 123456789012345678901}", "=a, b", "=7", "=[8]"]);
         assert_eq!(shown("{\n \"id\": 1\n}\n{\n \"id\": 2\n}"), ["={\"id\": 1}", "={\"id\": 2}"]);
+    }
+
+    #[test]
+    fn text_among_json_gets_a_note() {
+        let note = |text| note_on_strays(&parse(text).unwrap());
+        assert!(note("// exported\n{\"id\": 1}").unwrap().ends_with("starting with: // exported"));
+        assert_eq!((note("a\n7"), note("k\t{}")), (None, None));
     }
 
     #[test]

@@ -44,9 +44,10 @@ impl Secrets {
         self.mask.text(&self.without_given(text))
     }
 
-    /// Masks what a command printed, or a message that quotes it.
+    /// Masks what a command printed, or a message that quotes it. Colors are dropped, since their codes could
+    /// stand between a secret and its name.
     pub fn output(&self, output: &str) -> String {
-        self.mask.command_output(&self.without_given(output))
+        self.mask.command_output(&self.without_given(&without_colors(output)))
     }
 
     /// Masks all texts of a record.
@@ -90,6 +91,17 @@ impl Secrets {
     }
 }
 
+/// Removes terminal codes of the form `ESC [ 1;31 m`.
+fn without_colors(text: &str) -> String {
+    let mut parts = text.split("\u{1b}[");
+    let mut plain = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let rest = part.trim_start_matches(|c| matches!(c, ' '..='?'));
+        plain += rest.strip_prefix(|c| matches!(c, '@'..='~')).unwrap_or(rest);
+    }
+    plain
+}
+
 /// Returns the parts of `text` that are hidden in `masked`.
 fn hidden_parts<'a>(text: &'a str, masked: &str) -> Vec<&'a str> {
     let mut kept = masked.split(HIDDEN);
@@ -112,7 +124,8 @@ mod tests {
         let words = ["--token", "first-one", "DB=pg://me:second-one@db/x", "PASSWORD=out", "MODE=harmless"];
         let secrets = Secrets::among(&words.map(str::to_owned), Mask::default());
 
-        let masked = secrets.output("first-one, second-one, out, harmless\napi_key: third");
+        let masked =
+            secrets.output("first-one, second-one, out, harmless\n\u{1b}[1;31mapi_key\u{1b}[0m: third");
         assert_eq!(masked, "(hidden), (hidden), out, harmless\napi_key: (hidden)");
     }
 

@@ -80,7 +80,7 @@ fn other_commands_start_no_application() {
     for command in
         ["run", "run --seeds 1-2", "campaign", "shrink", "verify", "why", "inspect", "serve", "sql"]
     {
-        assert_refusals(&folder, &[(&format!("{command} app.toml"), "has an [[app]]")]);
+        assert_refusals(&folder, &[(&format!("{command} app.toml"), "[[app]]")]);
     }
     assert_refusals(
         &folder,
