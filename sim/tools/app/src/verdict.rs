@@ -98,7 +98,8 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
         }
     };
 
-    let mut checked = vec![format!("in {struck} tries with faults, {how}")];
+    let tries = if struck == 1 { "1 try".to_owned() } else { format!("{struck} tries") };
+    let mut checked = vec![format!("in {tries} with faults, {how}")];
     let fields = baseline.expected.as_ref().and_then(Expected::shape).unwrap_or_default().fields;
     if !fields.is_empty() && plan.promise == Promise::ExactlyOnce {
         checked.push(format!("that outputs have the same {} as without faults", listed(&fields, 6)));
