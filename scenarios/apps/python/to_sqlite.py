@@ -12,7 +12,7 @@ from pathlib import Path
 from confluent_kafka import Consumer, KafkaError, KafkaException, Message
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--mistake", choices=["commit-first", "unique-by-offset", "unique-in-memory"])
+parser.add_argument("--mistake", choices=["commit-first", "unique-by-offset", "unique-in-memory", "two-writes"])
 MISTAKE = parser.parse_args().mistake
 
 
@@ -23,6 +23,7 @@ def main() -> None:
     database = sqlite3.connect(Path(os.environ["TRIAL_DIR"], "payments.db"))
     database.execute("PRAGMA journal_mode = WAL")
     database.execute("CREATE TABLE IF NOT EXISTS payments (id INTEGER, amount INTEGER, unique_key TEXT UNIQUE)")
+    database.execute("CREATE TABLE IF NOT EXISTS done (id INTEGER PRIMARY KEY)")
 
     consumer = Consumer({
         "bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"],
@@ -74,10 +75,22 @@ def store(batch: list[Message], database: sqlite3.Connection, seen: set[int]) ->
             seen.add(payment["id"])
             unique_key = None
 
+        if MISTAKE == "two-writes":
+            store_in_two_steps(payment, database)
+            continue
+
         rows.append((payment["id"], payment["amount"], unique_key))
 
     with database:
         database.executemany("INSERT INTO payments VALUES (?, ?, ?) ON CONFLICT DO NOTHING", rows)
+
+
+def store_in_two_steps(payment: dict[str, int], database: sqlite3.Connection) -> None:
+    if not database.execute("SELECT 1 FROM done WHERE id = ?", [payment["id"]]).fetchall():
+        with database:
+            database.execute("INSERT INTO payments VALUES (?, ?, NULL)", [payment["id"], payment["amount"]])
+        with database:
+            database.execute("INSERT INTO done VALUES (?)", [payment["id"]])
 
 
 def commit(consumer: Consumer) -> None:

@@ -23,6 +23,10 @@ impl Secrets {
     pub fn of(plan: &TestPlan) -> Secrets {
         let mut words = plan.app.command.clone();
         words.extend(plan.app.env.iter().map(|(name, value)| format!("{name}={value}")));
+        // The application inherits the environment, which is how CI servers pass secrets.
+        words.extend(
+            std::env::vars_os().map(|(name, value)| format!("{}={}", name.display(), value.display())),
+        );
         words.extend(plan.app.reset.clone());
         if let Sink::Command(script) = &plan.sink {
             words.push(script.clone());

@@ -26,7 +26,10 @@ impl Contents {
         };
 
         let columns = names.into_iter().map(|name| (column(first, &name), name));
-        let stable = columns.filter(|(values, name)| *values == column(second, name));
+        // A field that is the same in all outputs may be a date or an hour, which would agree only for now.
+        let varies =
+            |values: &BTreeMap<String, Vec<String>>| BTreeSet::from_iter(values.values().flatten()).len() > 1;
+        let stable = columns.filter(|(values, name)| varies(values) && *values == column(second, name));
         Contents(stable.map(|(values, name)| (name, values)).collect())
     }
 

@@ -1,5 +1,6 @@
 //! A record or a row, and the id by which it is matched.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use bytes::Bytes;
@@ -47,6 +48,8 @@ pub struct Delivered {
     pub inputs: Vec<Entry>,
     /// The outputs.
     pub outputs: Vec<Entry>,
+    /// The ids of the inputs that the application had not committed past. It may still have been holding them back.
+    pub unsettled: BTreeSet<String>,
 }
 
 impl IdSource {

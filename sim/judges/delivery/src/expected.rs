@@ -28,9 +28,19 @@ pub struct Expected(Results);
 
 #[derive(Clone, Debug)]
 enum Results {
-    PerId { counts: BTreeMap<String, usize>, contents: Contents },
+    PerId(PerId),
     Outputs(Vec<Entry>),
     Table(Vec<Entry>),
+}
+
+#[derive(Clone, Debug)]
+struct PerId {
+    /// The topic of each output, sorted, by input id. Rows have no topic.
+    topics: BTreeMap<String, Vec<Option<String>>>,
+    contents: Contents,
+    /// See [`Delivered::unsettled`].
+    unsettled: BTreeSet<String>,
+    has_outputs_without_id: bool,
 }
 
 /// The relation of outputs to inputs without faults, which says what a verdict covers.
@@ -40,6 +50,8 @@ pub struct Shape {
     pub filtered: usize,
     /// The number of input ids with several outputs.
     pub multiplied: usize,
+    /// True if some outputs have no id, and so are not compared.
+    pub has_outputs_without_id: bool,
     /// The fields that are compared.
     pub fields: Vec<String>,
 }
@@ -70,13 +82,13 @@ impl Expected {
         second: &Delivered,
     ) -> Result<Expected, Unlearnable> {
         let mut expected = Expected::of_run(comparison, first)?;
-        if let Some(difference) = expected.differences(second, 0).into_iter().next() {
+        if let Some(difference) = expected.judge(second).into_iter().next() {
             return Err(Unlearnable::Differ(difference.what));
         }
 
         // A database may number its rows with gaps, so only records are compared by value.
         let are_records = first.outputs.iter().all(|output| output.place.is_some());
-        if let Results::PerId { contents, .. } = &mut expected.0
+        if let Results::PerId(PerId { contents, .. }) = &mut expected.0
             && comparison == Comparison::Values
             && are_records
         {
@@ -105,83 +117,110 @@ impl Expected {
                     return Err(Unlearnable::ForeignId(foreign[0].clone().into()));
                 }
 
-                let count = |id: &&str| ((*id).to_owned(), outputs.get(id).map_or(0, Vec::len));
-                Results::PerId { counts: inputs.keys().map(count).collect(), contents: Contents::default() }
+                let of_id =
+                    |id: &&str| ((*id).to_owned(), topics(outputs.get(id).map_or(&[], Vec::as_slice)));
+                Results::PerId(PerId {
+                    topics: inputs.keys().map(of_id).collect(),
+                    contents: Contents::default(),
+                    unsettled: run.unsettled.clone(),
+                    has_outputs_without_id: run.outputs.iter().any(|output| output.id.is_none()),
+                })
             }
         }))
     }
 
     /// Describes the expected outputs, if they are matched by id.
     pub fn shape(&self) -> Option<Shape> {
-        let Results::PerId { counts, contents } = &self.0 else { return None };
+        let Results::PerId(expected) = &self.0 else { return None };
         Some(Shape {
-            filtered: counts.values().filter(|count| **count == 0).count(),
-            multiplied: counts.values().filter(|count| **count > 1).count(),
-            fields: contents.names(),
+            filtered: expected.topics.values().filter(|topics| topics.is_empty()).count(),
+            multiplied: expected.topics.values().filter(|topics| topics.len() > 1).count(),
+            has_outputs_without_id: expected.has_outputs_without_id,
+            fields: expected.contents.names(),
         })
     }
 
     /// Lists all harm in a run, whatever the promise.
     pub fn judge(&self, run: &Delivered) -> Vec<Harm> {
-        // An input that seemed filtered may only have waited for a batch to fill, so one output for it is no harm.
-        self.differences(run, 1)
-    }
-
-    fn differences(&self, run: &Delivered, allowed_min: usize) -> Vec<Harm> {
         match &self.0 {
-            Results::PerId { counts, contents } => per_id(counts, contents, run, allowed_min),
+            Results::PerId(expected) => expected.judge(run),
             Results::Outputs(expected) => as_bags(expected, &run.outputs),
             Results::Table(expected) => as_tables(expected, &run.outputs),
         }
     }
 }
 
-/// Lists all harm to an application that only produces. Each of its `starts` processes may begin with the same ids.
-pub fn judge_acknowledged(acknowledged: &BTreeSet<String>, outputs: &[Entry], starts: usize) -> Vec<Harm> {
+/// Lists all harm to an application that only produces. An id may be there `copies_max` times.
+pub fn judge_acknowledged<'a>(
+    acknowledged: impl Iterator<Item = &'a String>,
+    outputs: &[Entry],
+    copies_max: usize,
+) -> Vec<Harm> {
     let found = by_id(outputs);
-    let missing = acknowledged.iter().filter(|id| !found.contains_key(id.as_str()));
+    let missing = acknowledged.filter(|id| !found.contains_key(id.as_str()));
     let lost =
         missing.map(|id| harm(HarmKind::Lost, format!("id {id} was acknowledged and is not there"), None));
 
-    let repeated = found.iter().filter(|(_, copies)| copies.len() > starts);
+    let repeated = found.iter().filter(|(_, copies)| copies.len() > copies_max);
     lost.chain(repeated.map(|(id, copies)| twice(&format!("id {id}"), copies))).collect()
 }
 
-fn per_id(
-    counts: &BTreeMap<String, usize>,
-    contents: &Contents,
-    run: &Delivered,
-    allowed_min: usize,
-) -> Vec<Harm> {
-    let mut outputs = by_id(&run.outputs);
-    let mut seen = BTreeSet::new();
-    let mut harms = Vec::new();
+impl PerId {
+    fn judge(&self, run: &Delivered) -> Vec<Harm> {
+        let outputs = by_id(&run.outputs);
+        let mut seen = BTreeSet::new();
+        let inputs = run.inputs.iter().filter_map(|input| Some((input, input.id.as_deref()?)));
+        let of_input = |(input, id)| self.judge_input(input, id, outputs.get(id).map_or(&[], Vec::as_slice));
+        let mut harms = Vec::from_iter(inputs.filter(|(_, id)| seen.insert(*id)).filter_map(of_input));
 
-    for input in &run.inputs {
-        let Some((id, &expected)) = input.id.as_ref().and_then(|id| counts.get_key_value(id)) else {
-            continue;
-        };
-        if !seen.insert(id) {
-            continue;
+        // An input that the cluster lost after the application had read it is not the application's invention.
+        for (id, found) in outputs.iter().filter(|(id, _)| !self.topics.contains_key(**id)) {
+            let what = format!("id {id}{} belongs to no committed input", places(found));
+            harms.push(harm(HarmKind::Invented, what, Some(found[0])));
         }
-
-        let found = outputs.remove(id.as_str()).unwrap_or_default();
-        if found.len() < expected {
-            let what = format!("id {id}{} has {} of {expected} outputs", places(&[input]), found.len());
-            harms.push(harm(HarmKind::Lost, what, Some(input)));
-        } else if found.len() > expected.max(allowed_min) {
-            harms.push(twice(&format!("id {id}"), &found));
-        } else if let Some(what) = contents.difference(id, &found) {
-            harms.push(harm(HarmKind::Changed, what, found.first().copied()));
+        for output in run.outputs.iter().filter(|output| output.id.is_none() && !self.has_outputs_without_id)
+        {
+            harms.push(harm(
+                HarmKind::Invented,
+                format!("{output}{} has no id", places(&[output])),
+                Some(output),
+            ));
         }
+        harms
     }
 
-    // An input that the cluster lost after the application had read it is not the application's invention.
-    for (id, found) in outputs.into_iter().filter(|(id, _)| !counts.contains_key(*id)) {
-        let what = format!("id {id}{} belongs to no committed input", places(&found));
-        harms.push(harm(HarmKind::Invented, what, Some(found[0])));
+    fn judge_input(&self, input: &Entry, id: &str, found: &[&Entry]) -> Option<Harm> {
+        let expected = self.topics.get(id)?;
+        let actual = topics(found);
+        let count = |topics: &[Option<String>], topic| topics.iter().filter(|it| *it == topic).count();
+        let is_short = expected.iter().any(|topic| count(&actual, topic) < count(expected, topic));
+        // It went where it goes in no run without faults: through a filter, or to a topic for failures.
+        let is_diverted = actual.iter().any(|topic| !expected.contains(topic));
+
+        if is_short && !is_diverted {
+            let what = format!(
+                "id {id}{} lacks outputs: it has {} and should have {}",
+                places(&[input]),
+                found.len(),
+                expected.len()
+            );
+            Some(harm(HarmKind::Lost, what, Some(input)))
+        } else if found.len() > expected.len().max(1) {
+            Some(twice(&format!("id {id}"), found))
+        } else if is_diverted {
+            let what = format!("id {id} has an output{} that it has not without faults", places(found));
+            (!self.unsettled.contains(id)).then(|| harm(HarmKind::Changed, what, Some(found[0])))
+        } else {
+            let what = self.contents.difference(id, found)?;
+            Some(harm(HarmKind::Changed, what, found.first().copied()))
+        }
     }
-    harms
+}
+
+fn topics(outputs: &[&Entry]) -> Vec<Option<String>> {
+    let mut topics = Vec::from_iter(outputs.iter().map(|output| topic(output).map(str::to_owned)));
+    topics.sort();
+    topics
 }
 
 fn as_bags(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {

@@ -17,7 +17,11 @@ fn records(topic: &str, words: &str) -> Vec<Entry> {
 }
 
 fn run(outputs: &str) -> Delivered {
-    Delivered { inputs: records("in", "a:1 b:2 a:3"), outputs: records("out", outputs) }
+    Delivered {
+        inputs: records("in", "a:1 b:2 a:3"),
+        outputs: records("out", outputs),
+        ..Delivered::default()
+    }
 }
 
 fn kinds(harms: Vec<Harm>) -> Vec<HarmKind> {
@@ -31,8 +35,8 @@ fn judged(comparison: Comparison, without_faults: &str, outputs: &str) -> Vec<Ha
 
 #[test]
 fn each_harm_is_found_with_its_record() {
-    let expected = Expected::learn(Comparison::Values, &run("a:1 b:2 a:3"), &run("b:2 a:1 a:3")).unwrap();
-    assert_eq!(expected.judge(&run("a:3 a:1 b:2")), []);
+    let expected = Expected::learn(Comparison::Values, &run("a:1:1 b:2 a:3"), &run("b:2 a:1:1 a:3")).unwrap();
+    assert_eq!(expected.judge(&run("a:3 a:1:1 b:2")), []);
 
     let harms = expected.judge(&run("a:1 a:1 a:3:5 c:9"));
     let found =
@@ -45,8 +49,26 @@ fn each_harm_is_found_with_its_record() {
 fn filters_and_several_outputs_per_input_are_learned() {
     assert_eq!(judged(Comparison::Ids, "a:1 a:1 a:3", "a:3 a:1 a:1"), []);
     assert_eq!(judged(Comparison::Ids, "a:1 a:1 a:3", "a:1 a:3 a:3"), [Lost, Twice]);
-    assert_eq!(judged(Comparison::Ids, "a:1 a:3", "a:1 b:2 a:3"), []);
+    assert_eq!(judged(Comparison::Ids, "a:1 a:3", "a:1 b:2 a:3"), [Changed]);
     assert_eq!(judged(Comparison::Ids, "a:1 a:3", "a:1 b:2 b:2 a:3"), [Twice]);
+}
+
+#[test]
+fn an_input_that_was_only_held_back_may_have_an_output() {
+    let first = Delivered { unsettled: ["3".to_owned()].into(), ..run("a:1 b:2") };
+    assert_eq!(Expected::of_run(Comparison::Ids, &first).unwrap().judge(&run("a:1 b:2 a:3")), []);
+}
+
+#[test]
+fn a_copy_in_one_topic_does_not_make_up_for_another() {
+    let both = Delivered { outputs: [records("x", "a:1"), records("y", "a:1")].concat(), ..run("") };
+    let one = Delivered { outputs: records("x", "a:1 a:1 a:null"), ..run("") };
+    assert_eq!(kinds(Expected::of_run(Comparison::Ids, &both).unwrap().judge(&one)), [Lost, Invented]);
+}
+
+#[test]
+fn a_field_that_is_the_same_in_all_outputs_is_not_compared() {
+    assert_eq!(judged(Comparison::Values, "a:1:5 b:2:5 a:3:5", "a:1:5 b:2:6 a:3:6"), []);
 }
 
 #[test]
@@ -86,10 +108,10 @@ fn order_counts_within_a_key_and_for_first_outputs() {
 
 #[test]
 fn a_producer_is_held_to_its_acknowledgements() {
-    let acknowledged = ["1", "2"].map(str::to_owned).into();
+    let acknowledged = ["1", "2"].map(str::to_owned);
     let outputs = records("out", "a:1 a:1 a:3");
-    assert_eq!(kinds(judge_acknowledged(&acknowledged, &outputs, 1)), [Lost, Twice]);
-    assert_eq!(kinds(judge_acknowledged(&acknowledged, &outputs, 2)), [Lost]);
+    assert_eq!(kinds(judge_acknowledged(acknowledged.iter(), &outputs, 1)), [Lost, Twice]);
+    assert_eq!(kinds(judge_acknowledged(acknowledged.iter(), &outputs, 2)), [Lost]);
 }
 
 #[test]

@@ -4,23 +4,26 @@ use std::path::Path;
 use std::time::Instant;
 
 use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
+use trial_node::Span;
 use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
 
 use crate::TestPlan;
 use crate::baseline::Baseline;
-use crate::catch_up::{Goal, Stall, catch_up, is_missing, is_passed_over};
+use crate::catch_up::{Goal, Stall, catch_up, finish_producer, is_missing, is_passed_over};
 use crate::conduct::Conduct;
 use crate::diagnosis::{Evidence, excuse_for_stall, usual_fix};
 use crate::feed::{Feed, committed};
 use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
-use crate::rig::{ClusterSetup, Oversight, Rig, Seen};
+use crate::rig::{ClusterSetup, Oversight, Rig, Seen, shares_state};
 use crate::script::{Player, Strike};
 use crate::tries::{Script, Try};
 use crate::words;
 
 /// The number of examples for each kind of harm.
 const EXAMPLES: usize = 5;
+/// A varied run has another date, hour and minute, so that no time in an output passes for a result.
+const VARIED_CLOCK: Span = Span::from_secs(26 * 3600 + 7 * 60);
 
 /// The things that all tries have in common.
 #[derive(Clone, Copy)]
@@ -47,6 +50,8 @@ pub(crate) struct Findings {
     /// The number of expected outputs that the application never got to.
     pub unreached: usize,
     pub stall: Option<Stall>,
+    /// See [`Caught::has_idled`](crate::catch_up::Caught::has_idled).
+    pub has_idled: bool,
     /// True if it ended with the offset of each partition's last record committed, and not the next one.
     pub commits_one_short: bool,
 }
@@ -59,8 +64,16 @@ pub(crate) fn attempt(
     session: Option<&Path>,
 ) -> Result<Attempt, Halt> {
     let began = Instant::now();
-    let setup = ClusterSetup { seed: it.seed, is_as_written: it.script == Script::AsWritten };
+    let is_varied = it.script == Script::Calm { is_varied: true };
+    let setup = ClusterSetup {
+        seed: it.seed,
+        is_as_written: it.script == Script::AsWritten,
+        clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
+    };
     let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
+    rig.seeks_peers = baseline.is_none();
+    rig.seen.has_other_peers =
+        shares_state(shared.plan) || baseline.is_some_and(|baseline| baseline.has_other_peers);
 
     let findings = match find(&mut rig, shared.input, &it.script, baseline) {
         Ok(findings) => findings,
@@ -134,16 +147,20 @@ fn find(
             commits: usual.commit().is_some(),
         })
     });
-    let caught = catch_up(rig, goal)?;
-
     let plan = rig.plan;
+    let caught = match plan.input_topic {
+        Some(_) => catch_up(rig, goal)?,
+        None => finish_producer(rig, known.is_some_and(|baseline| baseline.never_idles))?,
+    };
+
     let mut harms = match goal {
         Some(goal) => goal.expected.judge(&caught.delivered),
-        None => judge_acknowledged(&rig.seen.acknowledged, &caught.delivered.outputs, rig.seen.starts),
+        None if plan.input_topic.is_some() => Vec::new(),
+        None => {
+            let copies_max = if rig.seen.repeats_ids { rig.seen.starts } else { 1 };
+            judge_acknowledged(rig.seen.acknowledged.keys(), &caught.delivered.outputs, copies_max)
+        }
     };
-    if goal.is_none() && plan.input_topic.is_some() {
-        harms.clear();
-    }
     let is_unreached = |harm: &mut Harm| {
         goal.is_some_and(|it| is_missing(harm, plan.comparison) && !is_passed_over(rig, harm, it.commits))
     };
@@ -163,6 +180,7 @@ fn find(
         strike,
         harms,
         unreached,
+        has_idled: caught.has_idled,
         stall: caught.stall,
     })
 }
@@ -183,10 +201,12 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
             None => (TryOutcome::Stuck, Some(stall)),
         }
     } else if findings.strike.is_none() && !matches!(script, Script::Calm { .. }) {
-        (
-            TryOutcome::Missed,
-            Some("The fault never struck, because the request that it waited for did not come.".to_owned()),
-        )
+        let why = if evidence.seen.lacks_spare {
+            "One more instance did not come up beside the others; each needs ports and files of its own."
+        } else {
+            "The fault never struck, because the request that it waited for did not come."
+        };
+        (TryOutcome::Missed, Some(why.to_owned()))
     } else {
         (TryOutcome::Held, None)
     };

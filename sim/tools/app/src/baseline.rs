@@ -13,6 +13,10 @@ pub(crate) struct Baseline {
     pub conduct: Conduct,
     /// True if its clock cannot skip.
     pub is_slow: bool,
+    /// True if it talks to a database or another service.
+    pub has_other_peers: bool,
+    /// True if it has no input, and either ends by itself or keeps producing.
+    pub never_idles: bool,
     /// `None` for an application without input, which is held to its own acknowledgements.
     pub expected: Option<Expected>,
     pub inputs: Vec<Entry>,
@@ -57,6 +61,8 @@ impl Baseline {
             expected: expected.map_err(|why| refuse(explain(plan, &findings.conduct, &why)))?,
             conduct: findings.conduct.clone(),
             is_slow: seen.follows_clock != Some(true),
+            has_other_peers: seen.has_other_peers,
+            never_idles: !findings.has_idled,
             inputs: findings.delivered.inputs.clone(),
             commits_one_short: findings.commits_one_short,
         })
@@ -86,7 +92,7 @@ fn explain(plan: &TestPlan, conduct: &Conduct, why: &Unlearnable) -> String {
             let others = conduct.writes.iter().filter_map(|write| write.topic.as_deref());
             let others = Vec::from_iter(others.filter(|topic| !topics.iter().any(|own| own == topic)));
             let hint = match &others[..] {
-                [] => "if it needs other records than the generated ones, give them with --input FILE".to_owned(),
+                [] => "if it needs other records, give them with --input FILE; if it waits for a full batch, raise --records".to_owned(),
                 _ => format!("it writes to `{}`, so check --out", others.join("`, `")),
             };
             format!("the application committed nothing to `{}` in a run without faults; {hint}", topics.join("`, `"))
@@ -104,7 +110,8 @@ fn explain(plan: &TestPlan, conduct: &Conduct, why: &Unlearnable) -> String {
             let table = if plan.comparison == Comparison::Table { "" } else { "; for an aggregate, use --compare table" };
             format!(
                 "Trial cannot judge this application, because two runs without faults differ: {difference}. If it \
-                 keeps state between runs, remove that with --reset COMMAND or keep it in $TRIAL_DIR{table}"
+                 keeps state between runs, remove that with --reset COMMAND or keep it in $TRIAL_DIR; if it holds \
+                 a batch back until it is full, let it flush on SIGTERM{table}"
             )
         }
     }

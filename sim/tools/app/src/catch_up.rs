@@ -8,9 +8,9 @@ use std::time::{Duration, Instant};
 
 use trial_delivery::{Comparison, Delivered, Entry, Expected, Harm, HarmKind, Promise};
 use trial_node::Span;
-use trial_process::Exit;
 
 use crate::Sink;
+use crate::conduct::LONG_ABSENCE_MIN;
 use crate::feed::{committed, has_committed_all, has_fetched_all};
 use crate::obstacle::Halt;
 use crate::rig::{Mark, Patience, Reader, Rig};
@@ -26,6 +26,8 @@ const SHORT: Patience = Patience::of(2, 1, 20);
 const FLUSHED: Patience = Patience::of(35, 6, 400);
 /// The silence after which outputs that the application has moved past will not come.
 const GIVEN_UP: Patience = Patience::of(70, 15, 1_000);
+/// The time for the very first output, which may wait for a timer.
+const FIRST_OUTPUT: Patience = Patience::of(130, 40, 1_000);
 /// The time without progress after which it is stuck: twice the five minutes of Kafka's longest timeouts.
 const STUCK: Patience = Patience::of(620, 90, 5_000);
 /// The number of failures without progress after which it is stuck too.
@@ -38,6 +40,12 @@ enum Ending {
     /// The application is silent, but outputs are missing or harmed.
     Incomplete,
     Stalled(Stall),
+}
+
+impl Ending {
+    fn stall(self) -> Option<Stall> {
+        if let Ending::Stalled(stall) = self { Some(stall) } else { None }
+    }
 }
 
 /// The things that are known about the application before the try.
@@ -55,6 +63,8 @@ pub(crate) struct Caught {
     pub delivered: Delivered,
     /// Set if the application stopped making progress, even if a restart mended that.
     pub stall: Option<Stall>,
+    /// True if an application without input fell silent and kept running.
+    pub has_idled: bool,
 }
 
 /// The way in which an application stopped making progress.
@@ -68,36 +78,49 @@ pub(crate) enum Stall {
 
 /// Waits for the application, ends it and reads what is committed. Without a goal, it waits for silence.
 pub(crate) fn catch_up(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Caught, Halt> {
-    if rig.plan.input_topic.is_none() {
-        wait_for_producer(rig)?;
-        return Ok(Caught { delivered: read_all(rig)?, stall: None });
-    }
-
-    let first = settle(rig, goal)?;
-    let mut stall = if let Ending::Stalled(stall) = first { Some(stall) } else { None };
-    let mut last = first;
-
-    // With offsets of its own, only a new start shows where the application really stands.
-    if goal.is_some_and(|goal| stall.is_some() || (first == Ending::Incomplete && !goal.commits)) {
-        rig.event("outputs are missing, so Trial restarts the application".to_owned());
-        for (instance, number) in rig.live_instances() {
-            rig.discard(instance)?;
-            rig.start(instance, number)?;
+    let mut ending = settle(rig, goal)?;
+    let Some(goal) = goal else {
+        if !has_committed_all(rig) && ending == Ending::Complete {
+            rig.stop_all()?;
         }
+        return caught(rig, ending.stall());
+    };
 
-        last = settle(rig, goal)?;
-        stall = match last {
-            Ending::Complete => stall.or(Some(Stall::Silent)),
-            Ending::Incomplete => stall,
-            Ending::Stalled(again) => Some(again),
-        };
+    // A clean shutdown may flush a batch that was waiting to fill up.
+    let instances = rig.live_instances();
+    if matches!(ending, Ending::Incomplete | Ending::Stalled(Stall::Silent)) && flush(rig, goal)? {
+        ending = Ending::Complete;
+    }
+    // With offsets of its own, only a new start shows where the application really stands.
+    if ending == Ending::Complete || (ending == Ending::Incomplete && goal.commits) {
+        return caught(rig, None);
     }
 
-    // A clean shutdown may still flush what is missing.
-    if last == Ending::Incomplete {
-        rig.stop_all()?;
+    rig.event("outputs are missing, so Trial restarts the application".to_owned());
+    for (instance, number) in instances {
+        rig.discard(instance)?;
+        rig.start(instance, number)?;
     }
-    Ok(Caught { delivered: read_all(rig)?, stall })
+    let stall = match settle(rig, Some(goal))? {
+        Ending::Complete => ending.stall().or(Some(Stall::Silent)),
+        Ending::Incomplete => ending.stall(),
+        Ending::Stalled(again) => Some(again),
+    };
+    rig.stop_all()?;
+    caught(rig, stall)
+}
+
+fn caught(rig: &mut Rig<'_>, stall: Option<Stall>) -> Result<Caught, Halt> {
+    Ok(Caught { delivered: read_all(rig)?, stall, has_idled: false })
+}
+
+/// Stops the application with SIGTERM. Returns true if no output is missing then.
+fn flush(rig: &mut Rig<'_>, goal: Goal<'_>) -> Result<bool, Halt> {
+    rig.stop_all()?;
+    rig.wait(GIVEN_UP, |rig| rig.is_output_read())?;
+
+    let outputs = look_at_outputs(rig)?.unwrap_or_default();
+    Ok(!judge_so_far(goal, &outputs).iter().any(|harm| is_missing(harm, rig.plan.comparison)))
 }
 
 /// Returns true if the application has moved past the input of a missing output.
@@ -137,8 +160,9 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
     let mut outputs = Watched { value: Vec::new(), since: rig.mark() };
     let mut activity = Watched { value: (BTreeMap::new(), 0), since: rig.mark() };
     let mut progress = Watched { value: (BTreeMap::new(), 0), since: rig.mark() };
-    let mut crashes_before = crashes(rig);
+    let mut crashes_before = rig.seen.crashes();
     let mut harms = None;
+    let mut fewest_missing = usize::MAX;
 
     loop {
         let latest = look_at_outputs(rig)?;
@@ -149,14 +173,16 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
         }
         let harms = harms.as_deref().unwrap_or_default();
 
-        // Outputs that never end, such as those of a timer, are no progress.
+        // Outputs that never end, such as those of a timer or of a batch that is repeated, are no progress.
+        fewest_missing =
+            fewest_missing.min(harms.iter().filter(|harm| is_missing(harm, rig.plan.comparison)).count());
         let done = if goal.is_some() {
-            harms.len()
+            fewest_missing
         } else {
             outputs.value.len().min(10 * rig.clients.feeder.written)
         };
         if progress.set((committed(rig), done), rig.mark()) {
-            crashes_before = crashes(rig);
+            crashes_before = rig.seen.crashes();
         }
         activity.set((committed(rig), rig.conduct().writes_to(&rig.plan.sink)), rig.mark());
 
@@ -167,23 +193,33 @@ fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
         let ending = match goal {
             Some(goal) => ending_of(rig, goal, harms, is_steady, &is_silent),
             None => {
-                let may_commit_more = rig.conduct().commit().is_some() && !has_committed_all(rig);
-                let is_final =
-                    has_fetched_all(rig) && is_silent(if may_commit_more { GIVEN_UP } else { FLUSHED });
-                is_final.then_some(Ending::Complete)
+                let conduct = rig.conduct();
+                let may_commit = conduct.join.is_some() || conduct.commit().is_some();
+                let patience = match outputs.value.is_empty() {
+                    true if !has_committed_all(rig) => FIRST_OUTPUT,
+                    _ if may_commit && !has_committed_all(rig) => GIVEN_UP,
+                    _ => FLUSHED,
+                };
+                (has_fetched_all(rig) && is_silent(patience)).then_some(Ending::Complete)
             }
         };
 
         if let Some(ending) = ending {
             return Ok(ending);
         }
-        if crashes(rig) - crashes_before >= CRASHES_MAX {
+        if rig.seen.crashes() - crashes_before >= CRASHES_MAX {
             return Ok(Ending::Stalled(Stall::Crashing));
         }
         if rig.conduct().is_librdkafka_waiting() && rig.is_over(GIVEN_UP, progress.since) {
             return Ok(Ending::Stalled(Stall::InLibrdkafka));
         }
-        if rig.is_over(STUCK, progress.since) {
+        let is_decided = harms
+            .iter()
+            .any(|harm| !is_missing(harm, rig.plan.comparison) && harm.kind.breaks(rig.plan.promise));
+        if is_decided && rig.is_over(GIVEN_UP, progress.since) {
+            return Ok(Ending::Complete);
+        }
+        if rig.is_over(stuck(rig), progress.since) {
             let only_chatters = goal.is_none() && has_fetched_all(rig) && is_read;
             return Ok(if only_chatters { Ending::Complete } else { Ending::Stalled(Stall::Silent) });
         }
@@ -198,7 +234,7 @@ fn ending_of(
     is_silent: &dyn Fn(Patience) -> bool,
 ) -> Option<Ending> {
     let comparison = rig.plan.comparison;
-    let (missing, certain): (Vec<_>, Vec<_>) = harms.iter().partition(|harm| is_missing(harm, comparison));
+    let missing = Vec::from_iter(harms.iter().filter(|harm| is_missing(harm, comparison)));
     let is_at_end = if goal.commits { has_committed_all(rig) } else { has_fetched_all(rig) };
 
     if missing.is_empty() {
@@ -207,9 +243,8 @@ fn ending_of(
         return (is_final && has_fetched_all(rig)).then_some(Ending::Complete);
     }
 
-    let is_decided = certain.iter().any(|harm| harm.kind.breaks(rig.plan.promise));
     let may_lose = rig.plan.promise == Promise::AtMostOnce;
-    if (is_decided && is_silent(FLUSHED)) || (may_lose && is_at_end && is_silent(SHORT)) {
+    if may_lose && is_at_end && is_silent(SHORT) {
         return Some(Ending::Complete);
     }
     let is_lost = !may_lose && missing.iter().any(|harm| is_passed_over(rig, harm, goal.commits));
@@ -217,7 +252,11 @@ fn ending_of(
 }
 
 fn judge_so_far(goal: Goal<'_>, outputs: &[Entry]) -> Vec<Harm> {
-    goal.expected.judge(&Delivered { inputs: goal.inputs.to_vec(), outputs: outputs.to_vec() })
+    goal.expected.judge(&Delivered {
+        inputs: goal.inputs.to_vec(),
+        outputs: outputs.to_vec(),
+        ..Delivered::default()
+    })
 }
 
 /// Lets some time pass, and returns the outputs. A database may be locked while the application runs.
@@ -235,22 +274,30 @@ fn look_at_outputs(rig: &mut Rig<'_>) -> Result<Option<Vec<Entry>>, Halt> {
     Ok(rig.rows().ok())
 }
 
-fn crashes(rig: &Rig<'_>) -> usize {
-    rig.seen.exits.iter().filter(|(_, exit)| *exit != Exit::Code(0)).count()
+/// Adds the time by which the application's own timeouts are longer than the defaults.
+fn stuck(rig: &Rig<'_>) -> Patience {
+    let extra = rig.conduct().long_absence() - LONG_ABSENCE_MIN;
+    Patience { fast: STUCK.fast + extra, slow: STUCK.slow + extra, ..STUCK }
 }
 
-/// Lets an application without input end by itself, or stops it once it has acknowledged some more.
-fn wait_for_producer(rig: &mut Rig<'_>) -> Result<(), Halt> {
+/// Lets an application without input end by itself, or stops it once it has acknowledged some more. If it
+/// `never_idles` without faults, silence is a stall.
+pub(crate) fn finish_producer(rig: &mut Rig<'_>, never_idles: bool) -> Result<Caught, Halt> {
     const ENOUGH: usize = 200;
     let before = rig.seen.acknowledged.len();
-    let crashes_before = crashes(rig);
-    let is_over = |rig: &Rig<'_>| {
-        has_nothing_to_show(rig)
-            || rig.seen.acknowledged.len() >= before + ENOUGH
-            || crashes(rig) > crashes_before
-    };
-    rig.wait(GIVEN_UP, |rig| is_over(rig))?;
-    rig.stop_all()
+    let crashes_before = rig.seen.crashes();
+    let is_over = |rig: &Rig<'_>| has_nothing_to_show(rig) || rig.seen.crashes() > crashes_before;
+
+    let has_gone_on = rig.wait(if never_idles { STUCK } else { GIVEN_UP }, |rig| {
+        is_over(rig) || rig.seen.acknowledged.len() > before
+    })?;
+    rig.wait(GIVEN_UP, |rig| !has_gone_on || is_over(rig) || rig.seen.acknowledged.len() >= before + ENOUGH)?;
+    let count = rig.seen.acknowledged.len();
+    let has_idled = !has_gone_on
+        || (!never_idles && !rig.wait(FLUSHED, |rig| is_over(rig) || rig.seen.acknowledged.len() > count)?);
+
+    rig.stop_all()?;
+    Ok(Caught { has_idled, ..caught(rig, (never_idles && !has_gone_on).then_some(Stall::Silent))? })
 }
 
 /// Ends the application, and reads all topics from their start, so that what the cluster lost does not count.
@@ -272,5 +319,12 @@ fn read_all(rig: &mut Rig<'_>) -> Result<Delivered, Halt> {
         rig.clients.reader.entries.iter().cloned().partition(is_input);
 
     outputs.extend(rig.rows().map_err(Halt::Blocked)?);
-    Ok(Delivered { inputs, outputs })
+
+    let committed = committed(rig);
+    let is_unsettled = |input: &&Entry| {
+        let place = input.place.as_ref().filter(|_| rig.conduct().commit().is_some());
+        place.is_some_and(|place| committed.get(&place.partition) <= Some(&place.offset))
+    };
+    let unsettled = inputs.iter().filter(is_unsettled).filter_map(|input| input.id.clone()).collect();
+    Ok(Delivered { inputs, outputs, unsettled })
 }

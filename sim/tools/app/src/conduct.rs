@@ -1,13 +1,18 @@
-//! Collects what an application's requests show about it. That chooses the tries and explains harm, but never
-//! decides a verdict.
+//! Collects what an application's requests show about it. That chooses the tries and the waits, and explains
+//! harm and stalls. It never decides whether records were harmed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_node::Span;
 use trial_wire::message::request_api;
 use trial_wire::messages::{FetchRequest, ProduceRequest};
 use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
 
 use crate::Sink;
+
+const DEFAULT_SESSION: Span = Span::from_secs(45);
+/// The long absence with Kafka's default timeouts.
+pub(crate) const LONG_ABSENCE_MIN: Span = Span::from_secs(75);
 
 /// A kind of request that changes something in the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,6 +49,9 @@ pub(crate) struct Conduct {
     /// True if it sent offsets to a transaction without its generation in the group.
     pub has_unfenced_offsets: bool,
 
+    /// Its `session.timeout.ms`, which only the classic protocol tells.
+    session: Option<Span>,
+    transaction_timeout: Option<Span>,
     is_librdkafka: bool,
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
@@ -78,6 +86,18 @@ impl Conduct {
         self.writes.iter().filter(is_output).map(|write| write.count).sum()
     }
 
+    /// The time after which its group gives up on a silent member.
+    pub fn session(&self) -> Span {
+        self.session.unwrap_or(DEFAULT_SESSION)
+    }
+
+    /// An absence after which the brokers have given up on an instance and on its transaction.
+    pub fn long_absence(&self) -> Span {
+        // The coordinator looks for expired transactions every 10 s.
+        let longest = self.session().max(self.transaction_timeout.unwrap_or_default());
+        (longest + Span::from_secs(15)).max(LONG_ABSENCE_MIN)
+    }
+
     /// Returns true if librdkafka has announced offsets and not sent them. If that lasts, it is waiting for a
     /// coordinator that has left the cluster (confluentinc/librdkafka#5511).
     pub fn is_librdkafka_waiting(&self) -> bool {
@@ -106,7 +126,14 @@ impl Conduct {
                 let names = metadata.topics.iter().flatten().filter_map(|topic| topic.name.as_ref());
                 self.named_topics.extend(names.map(|name| name.to_string()));
             }
-            RequestKind::JoinGroup(_) | RequestKind::ConsumerGroupHeartbeat(_) => self.join = Some(api),
+            RequestKind::JoinGroup(join) => {
+                self.join = Some(api);
+                self.session = self.session.max(timeout(join.session_timeout_ms));
+            }
+            RequestKind::ConsumerGroupHeartbeat(_) => self.join = Some(api),
+            RequestKind::InitProducerId(init) if init.transactional_id.is_some() => {
+                self.transaction_timeout = self.transaction_timeout.max(timeout(init.transaction_timeout_ms));
+            }
 
             RequestKind::OffsetCommit(commit)
                 if commit.topics.iter().any(|it| self.is_input(&it.name, it.topic_id)) =>
@@ -115,7 +142,9 @@ impl Conduct {
                 self.wrote(api, None);
             }
             RequestKind::TxnOffsetCommit(commit) => {
-                self.group = Some(commit.group_id.to_string());
+                if commit.topics.iter().any(|topic| self.is_input(&topic.name, Uuid::nil())) {
+                    self.group = Some(commit.group_id.to_string());
+                }
                 self.has_unfenced_offsets |= commit.generation_id < 0;
                 self.wrote(api, None);
             }
@@ -204,4 +233,9 @@ impl Conduct {
     fn name<'a>(&'a self, name: &'a TopicName, id: Uuid) -> &'a str {
         if name.is_empty() { self.topic_names.get(&id).map_or("", String::as_str) } else { name }
     }
+}
+
+/// A broker refuses more than its own limits, which are half an hour at most by default.
+fn timeout(ms: i32) -> Option<Span> {
+    u64::try_from(ms).ok().filter(|ms| *ms <= 1_800_000).map(Span::from_millis)
 }

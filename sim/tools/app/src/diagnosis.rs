@@ -1,7 +1,6 @@
 //! Names the mistake behind a harm, where the requests show it. Saying nothing is better than a false cause.
 
 use trial_delivery::{Comparison, HarmKind};
-use trial_node::TopicPartition;
 use trial_wire::ApiKey;
 
 use crate::attempt::Findings;
@@ -83,8 +82,8 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
             "It commits offsets although the broker refused their outputs. Check every delivery before you commit."
         }
         _ if has_input && evidence.was_committed_before_kill() && conduct.sends(ApiKey::OffsetCommit) => {
-            "It commits offsets before their outputs are written. Turn enable.auto.commit off, and commit afterwards, \
-             or with the transaction if it has one."
+            "It commits offsets before their outputs are safe. Commit only after every delivery is confirmed, or \
+             with the transaction if it has one, and keep enable.auto.commit off."
         }
         Script::RefuseWrites(..) | Script::KillWhileRefused(..) if !has_input => {
             "It reports records as acknowledged that the broker refused. Wait for each delivery report, and check it."
@@ -139,11 +138,7 @@ impl Evidence<'_> {
         let Some(committed) = &self.seen.committed_at_kill else { return false };
         let lost = self.findings.harms.iter().filter(|harm| harm.kind == HarmKind::Lost);
 
-        lost.map(|harm| harm.place.as_ref()).all(|place| {
-            place.is_some_and(|place| {
-                let tp = TopicPartition::new(place.topic.clone(), place.partition);
-                committed.iter().any(|((_, of), offset)| *of == tp && offset.0 > place.offset)
-            })
-        })
+        lost.map(|harm| harm.place.as_ref())
+            .all(|place| place.is_some_and(|place| committed.get(&place.partition) > Some(&place.offset)))
     }
 }

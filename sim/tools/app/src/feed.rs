@@ -151,9 +151,10 @@ pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
     rig.clients.feeder.is_idle() && ends.all(|(partition, last)| committed.get(partition) >= Some(last))
 }
 
-/// Returns the offsets that are committed in the input, by partition.
+/// Returns the offsets that the application has committed in the input, by partition.
 pub(crate) fn committed(rig: &Rig<'_>) -> BTreeMap<i32, i64> {
-    let of_input = rig.run().committed_offsets().into_iter();
-    let of_input = of_input.filter(|((_, tp), _)| Some(tp.topic.as_str()) == rig.plan.input_topic.as_deref());
+    let all = rig.run().committed_offsets().into_iter();
+    let own = all.filter(|((group, _), _)| Some(group) == rig.conduct().group.as_ref());
+    let of_input = own.filter(|((_, tp), _)| Some(tp.topic.as_str()) == rig.plan.input_topic.as_deref());
     of_input.map(|((_, tp), offset)| (tp.partition, offset.0)).collect()
 }

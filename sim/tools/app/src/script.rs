@@ -1,7 +1,5 @@
 //! Carries out the script of a try: starts the application, feeds it and does the harm.
 
-use std::time::{Duration, Instant};
-
 use serde_json::{Value as Json, json};
 use trial_node::{Span, Time};
 use trial_scenarios::app_host;
@@ -12,12 +10,14 @@ use trial_wire::ApiKey;
 use crate::conduct::Conduct;
 use crate::feed::{self, CLUSTER_PATIENCE, Feed, has_committed_all, has_fetched_all};
 use crate::obstacle::Halt;
-use crate::rig::{LONG_ABSENCE, Patience, Rig};
+use crate::rig::{Patience, Rig};
 use crate::tries::{Aim, BrokerFault, Script};
 use crate::{input, start};
 
 /// The time for an application to commit or flush. Kafka Streams does so every 30 s.
 const COMMIT: Patience = Patience::of(35, 6, 100);
+/// The time in which it is taken to process a wave.
+const BATCH: Patience = Patience::of(3, 2, 100);
 /// The time for it to come back after a fault.
 const RECOVERY: Patience = Patience::of(80, 50, 1_000);
 /// The waves that are kept for the time during and after a fault.
@@ -26,9 +26,9 @@ const WAVES_RESERVED: usize = 4;
 const BROKER_OUTAGE: Span = Span::from_secs(20);
 /// The time for which a response is held up. A member hears of a rebalance within 3 s, or 5 s with KIP-848.
 const BATCH_DELAY: Span = Span::from_secs(7);
-/// The time after which a frozen instance's replacement starts. It must have work done between the end of the
-/// session, after 45 s, and that of the transaction, after 60 s.
-const REPLACEMENT_DELAY: Span = Span::from_secs(41);
+/// The time by which a frozen instance's replacement starts before the end of its session. It must have work done
+/// before the frozen one's transaction ends too, which by default is 15 s later.
+const HEAD_START: Span = Span::from_secs(4);
 /// The acknowledgements after which a producer has shown enough.
 const ACKNOWLEDGED_MAX: usize = 100_000;
 
@@ -55,16 +55,16 @@ impl Player<'_, '_> {
             Script::Calm { is_varied } => self.calm(*is_varied).map(|()| None),
             Script::AsWritten => self.as_written(),
             Script::Kill(aim) => self.kill(aim, json!({ "kill": "sender" })),
-            Script::KillWhileProcessing(delays) => self.kill_while_processing(delays),
+            Script::KillWhileProcessing(percents) => self.kill_while_processing(percents),
             Script::Restart(Some(aim)) => self.kill(aim, json!({ "restart": "sender" })),
             Script::Restart(None) => self.restart_when_idle(),
-            Script::Pause(aim) => self.outage(aim, json!({ "pause": "sender" }), LONG_ABSENCE),
+            Script::Pause(aim) => self.outage(aim, json!({ "pause": "sender" }), self.usual.long_absence()),
             Script::Zombie(aim) => self.zombie(aim),
             Script::Join(aim) => self.join(aim.as_ref()),
             Script::CloseAfter(aim) => self.strike(aim, json!({ "close_connection": true })),
             Script::LoseResponses(aim, lasts) => self.outage(aim, json!({ "drop_response": true }), *lasts),
             Script::Error(aim, error) => self.strike(aim, json!({ "answer_error": error })),
-            Script::RefuseWrites(aim, lasts) => self.outage(aim, refusal(), *lasts),
+            Script::RefuseWrites(aim, lasts) => self.outage(aim, refusal(self.usual), *lasts),
             Script::KillWhileRefused(aim, lasts) => self.kill_while_refused(aim, *lasts),
             Script::AbortedInput => self.aborted_input(),
             Script::Resend => self.resend(),
@@ -83,7 +83,7 @@ impl Player<'_, '_> {
     fn calm(&mut self, is_varied: bool) -> Result<(), Halt> {
         // Without a group, the number may decide which partitions an instance reads.
         let is_renumbered = is_varied && self.usual.join.is_some();
-        start::start_all(self.rig, if is_renumbered { self.rig.plan.app.instances } else { 0 })?;
+        start::start_all(self.rig, u32::from(is_renumbered))?;
         if is_varied { self.feed.wave_in_transaction(self.rig) } else { Ok(()) }
     }
 
@@ -172,10 +172,10 @@ impl Player<'_, '_> {
 
     fn kill(&mut self, aim: &Aim, fault: Json) -> Result<Option<Strike>, Halt> {
         if self.rig.plan.input_topic.is_some() {
-            return self.outage(aim, fault, LONG_ABSENCE);
+            return self.outage(aim, fault, self.usual.long_absence());
         }
         // A second start could write the ids that the first one lost.
-        let strike = self.strike(aim, lasting(fault, LONG_ABSENCE))?;
+        let strike = self.strike(aim, lasting(fault, self.usual.long_absence()))?;
         self.rig.stop_restarting();
         Ok(strike)
     }
@@ -183,11 +183,11 @@ impl Player<'_, '_> {
     /// Hits the first instance now. It is back after a long absence.
     fn take_down(&mut self, how: &str) -> Result<Strike, Halt> {
         let at = self.rig.now();
-        self.rig.inject(&lasting(json!({ how: app_host(0) }), LONG_ABSENCE))?;
+        self.rig.inject(&lasting(json!({ how: app_host(0) }), self.usual.long_absence()))?;
         if self.rig.plan.input_topic.is_none() {
             self.rig.stop_restarting();
         }
-        self.rig.pass(LONG_ABSENCE)?;
+        self.rig.pass(self.usual.long_absence())?;
         Ok(Strike { at, instance: 0 })
     }
 
@@ -196,22 +196,16 @@ impl Player<'_, '_> {
         self.take_down("restart").map(Some)
     }
 
-    fn kill_while_processing(&mut self, delays: &[Duration]) -> Result<Option<Strike>, Halt> {
+    /// An application may hold a batch back for any time, so the kills are placed by its work and not by the clock.
+    fn kill_while_processing(&mut self, percents: &[u64]) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
+        let Some(whole) = self.work_on_wave(u64::MAX)? else { return Ok(None) };
+
         let mut first = None;
-        for delay in delays {
-            let deliveries = self.rig.conduct().deliveries;
-            self.feed.send(self.rig);
-            if !self.rig.wait(COMMIT, |rig| rig.conduct().deliveries > deliveries)? {
+        for percent in percents {
+            if self.work_on_wave((whole * percent).div_ceil(100))?.is_none() {
                 break;
             }
-
-            self.rig.is_skipping_barred = true;
-            let delivered = Instant::now();
-            while delivered.elapsed() < *delay {
-                self.rig.tick()?;
-            }
-            self.rig.is_skipping_barred = false;
             first.get_or_insert(self.take_down("kill")?);
 
             // The next kill is timed for a fresh wave, not for what this one left.
@@ -221,9 +215,26 @@ impl Player<'_, '_> {
         Ok(first)
     }
 
+    /// Sends a wave, and waits until the application has committed it or was busy at `enough` looks. Returns the
+    /// number of those, or `None` if it does not fetch the wave.
+    fn work_on_wave(&mut self, enough: u64) -> Result<Option<u64>, Halt> {
+        let deliveries = self.rig.conduct().deliveries;
+        self.feed.send(self.rig);
+        if !self.rig.wait(COMMIT, |rig| rig.conduct().deliveries > deliveries)? {
+            return Ok(None);
+        }
+
+        let before = self.rig.seen.busy_looks;
+        let work = |rig: &Rig<'_>| rig.seen.busy_looks - before;
+        self.rig.is_watching_closely = true;
+        self.rig.wait(BATCH, |rig| work(rig) >= enough || has_committed_all(rig))?;
+        self.rig.is_watching_closely = false;
+        Ok(Some(work(self.rig)))
+    }
+
     /// Shows offsets that are committed while their outputs are still on the way.
     fn kill_while_refused(&mut self, aim: &Aim, lasts: Span) -> Result<Option<Strike>, Halt> {
-        if self.outage(aim, lasting(refusal(), lasts + BATCH_DELAY), lasts)?.is_none() {
+        if self.outage(aim, lasting(refusal(self.usual), lasts + BATCH_DELAY), lasts)?.is_none() {
             return Ok(None);
         }
         self.take_down("kill").map(Some)
@@ -231,13 +242,14 @@ impl Player<'_, '_> {
 
     fn zombie(&mut self, aim: &Aim) -> Result<Option<Strike>, Halt> {
         let Some(strike) = self.strike(aim, json!({ "pause": "sender" }))? else { return Ok(None) };
-        self.rig.pass(REPLACEMENT_DELAY)?;
+        self.rig.pass(Span(self.usual.session().0.saturating_sub(HEAD_START.0)))?;
 
         // Outside a group, only the same number makes it take over the same partitions.
         let is_member = self.usual.join.is_some();
         let spare = self.rig.plan.app.instances;
-        self.rig.start(spare, if is_member { spare } else { strike.instance })?;
-        start::wait_for_connection(self.rig, spare)?;
+        if !self.start_spare(if is_member { spare } else { strike.instance })? {
+            return Ok(None);
+        }
         self.feed.wave(self.rig)?;
         self.wait_for_commit(RECOVERY)?;
 
@@ -258,9 +270,12 @@ impl Player<'_, '_> {
         // A start takes too long to aim with, so the newcomer waits at its first request to join.
         let when = json!({ "before": format!("{api:?}"), "client": app_host(spare) });
         let gate = self.rig.inject(&json!({ "when": when, "pause": "sender" }))?;
-        self.rig.start(spare, spare)?;
-        start::wait_for_connection(self.rig, spare)?;
-        if !self.rig.wait(RECOVERY, |rig| rig.run().fired(gate.0).is_some())? {
+        let is_over = |rig: &Rig<'_>| rig.run().fired(gate.0).is_some() || !rig.is_running(spare);
+        if !self.start_spare(spare)?
+            || !self.rig.wait(RECOVERY, |rig| is_over(rig))?
+            || !self.rig.is_running(spare)
+        {
+            self.rig.seen.lacks_spare = true;
             return self.rig.discard(spare).map(|()| None);
         }
 
@@ -281,6 +296,19 @@ impl Player<'_, '_> {
         }
         self.rig.stop(&[spare])?;
         Ok(Some(strike))
+    }
+
+    /// Starts one more instance. Returns false if it does not connect, as when its port is taken.
+    fn start_spare(&mut self, number: u32) -> Result<bool, Halt> {
+        let spare = self.rig.plan.app.instances;
+        self.rig.start(spare, number)?;
+        match start::wait_for_connection(self.rig, spare) {
+            Err(Halt::Blocked(_)) => {
+                self.rig.seen.lacks_spare = true;
+                self.rig.discard(spare).map(|()| false)
+            }
+            other => other.map(|()| true),
+        }
     }
 
     fn aborted_input(&mut self) -> Result<Option<Strike>, Halt> {
@@ -335,8 +363,9 @@ fn lasting(mut fault: Json, lasts: Span) -> Json {
     fault
 }
 
-fn refusal() -> Json {
-    json!({ "answer_error": "NOT_ENOUGH_REPLICAS" })
+fn refusal(usual: &Conduct) -> Json {
+    // A leader counts its replicas only for acks=all.
+    json!({ "answer_error": if usual.has_weak_acks { "KAFKA_STORAGE_ERROR" } else { "NOT_ENOUGH_REPLICAS" } })
 }
 
 fn broker_fault(fault: &BrokerFault) -> Json {

@@ -40,13 +40,14 @@ pub(crate) fn wait_for_connection(rig: &mut Rig<'_>, instance: u32) -> Result<()
         return Ok(());
     }
 
+    let number = rig.number_of(instance);
     let what = match exit(rig) {
         Some(exit) => format!("{exit} before it connected to Kafka"),
         None if floods(rig) => "floods its output and has not connected to Kafka".to_owned(),
         None => "did not connect to Kafka".to_owned(),
     };
     Err(Halt::because(format!(
-        "the application {what}; it must take the brokers' address from KAFKA_BOOTSTRAP_SERVERS, or from \
+        "the application, as INSTANCE {number}, {what}; it must take the brokers' address from KAFKA_BOOTSTRAP_SERVERS, or from \
          {{bootstrap}} in its arguments or in --env"
     )))
 }

@@ -33,6 +33,8 @@ struct Sweep<'a> {
     numbered: usize,
     total: Option<usize>,
     oddities: BTreeSet<Oddity>,
+    /// The reason why the first unfinished try broke off.
+    blocked: Option<String>,
 }
 
 pub(crate) fn run(
@@ -51,6 +53,7 @@ pub(crate) fn run(
         records: Vec::new(),
         numbered: 0,
         total: None,
+        blocked: None,
         oddities: BTreeSet::new(),
     };
 
@@ -69,6 +72,7 @@ pub(crate) fn run(
         baseline: &baseline,
         left_out: all.len() - selected.len(),
         oddities: &sweep.oddities,
+        blocked: sweep.blocked,
         is_whole,
     };
     Ok(verdict::of(plan, sweep.records, Some(coverage)))
@@ -102,6 +106,9 @@ impl Sweep<'_> {
                 drop(pair.insert(index, result))
             });
             if let (Some(Ok(second)), Some(Ok(third))) = (pair.remove(&0), pair.remove(&1))
+                && [&second, &third]
+                    .iter()
+                    .all(|run| run.findings.stall.is_none() && run.seen.crashes() <= first.seen.crashes())
                 && baseline.confirmed(self.plan, &first, &third).is_ok()
                 && let Ok(confirmed) = baseline.confirmed(self.plan, &first, &second)
             {
@@ -130,21 +137,42 @@ impl Sweep<'_> {
 
     fn try_all(&mut self, tries: &[Try], baseline: &Baseline, jobs: usize) {
         let known = self.records.len();
-        let mut indexes = Vec::new();
-        self.make(tries, Some(baseline), jobs, |sweep, index, result| {
-            sweep.keep(match result {
-                Ok(attempt) => attempt.record,
-                Err(Halt::Stopped) => return,
-                Err(Halt::Blocked(Obstacle { what, output })) => {
-                    let why = Some(format!("The try could not be made: {what}."));
-                    TryRecord { outcome: TryOutcome::Missed, why, output, ..blank_record(&tries[index]) }
-                }
-            });
-            indexes.push(index);
+        let mut made = BTreeMap::new();
+        let mut doubtful = Vec::new();
+        self.make(tries, Some(baseline), jobs, |sweep, index, result| match result {
+            Ok(attempt) if attempt.record.outcome != TryOutcome::Stuck || jobs == 1 => {
+                sweep.keep(attempt.record.clone());
+                made.insert(index, attempt.record);
+            }
+            Err(Halt::Stopped) => {}
+            result => doubtful.push((index, result)),
         });
 
-        let by_index = BTreeMap::from_iter(indexes.into_iter().zip(self.records.drain(known..)));
-        self.records.extend(by_index.into_values());
+        // Tries beside it may have been to blame, so it is made again alone, unless the verdict is red anyway.
+        for (index, mut result) in doubtful {
+            if self.blocked.is_none() && !made.values().any(|record| record.outcome.is_failure()) {
+                result = self.alone(&tries[index], Some(baseline));
+            }
+            let record = match result {
+                Ok(attempt) => attempt.record,
+                Err(Halt::Stopped) => continue,
+                Err(Halt::Blocked(Obstacle { what, output })) => {
+                    let why = format!("The try {} could not be finished: {what}.", tries[index].name);
+                    self.blocked.get_or_insert(why.clone());
+                    TryRecord {
+                        outcome: TryOutcome::Missed,
+                        why: Some(why),
+                        output,
+                        ..blank_record(&tries[index])
+                    }
+                }
+            };
+            self.keep(record.clone());
+            made.insert(index, record);
+        }
+
+        self.records.truncate(known);
+        self.records.extend(made.into_values());
     }
 
     /// Makes tries, and hands each result to `take` with its index.

@@ -1,7 +1,5 @@
 //! Chooses the tries from the requests that an application sends without faults.
 
-use std::time::Duration;
-
 use serde_json::{Value as Json, json};
 use trial_node::Span;
 use trial_wire::ApiKey;
@@ -31,8 +29,8 @@ pub(crate) enum Script {
         is_varied: bool,
     },
     Kill(Aim),
-    /// Kills it after each of these real times from the arrival of input.
-    KillWhileProcessing(Vec<Duration>),
+    /// Kills it at each of these percentages of its work on a wave.
+    KillWhileProcessing(Vec<u64>),
     /// SIGTERM, at a request or while it is idle.
     Restart(Option<Aim>),
     Pause(Aim),
@@ -230,23 +228,34 @@ impl<'a> Menu<'a> {
 
         // Long enough for a commit on a timer: after 5 s in a consumer, and after 30 s in Kafka Streams.
         let refused = Span::from_secs(if self.is_fast { 40 } else { 12 });
-        scripts.extend(self.before(ApiKey::Produce).map(|aim| Script::KillWhileRefused(aim, refused)));
+        scripts
+            .extend(self.before_each_output().into_iter().map(|aim| Script::KillWhileRefused(aim, refused)));
         if self.input.is_some() {
-            scripts.extend(self.processing_delays().into_iter().map(Script::KillWhileProcessing));
+            scripts.extend(self.processing_percents().into_iter().map(Script::KillWhileProcessing));
         }
         scripts
     }
 
-    /// No request marks the writes to a database, so the kills are spread over every likely length of a batch.
-    fn processing_delays(&self) -> Vec<Vec<Duration>> {
-        const TRIES: i32 = 4;
-        const KILLS: i32 = 6;
+    /// No request marks the writes to a database, so the kills are spread over the whole of a batch.
+    fn processing_percents(&self) -> Vec<Vec<u64>> {
+        const TRIES: u64 = 4;
+        const KILLS: u64 = 6;
         if matches!(self.plan.sink, Sink::Topics(_)) {
-            return vec![[2, 8].map(Duration::from_millis).into()];
+            return vec![vec![35, 70]];
         }
 
-        let delay = |step: i32| Duration::from_micros(700).mul_f64(1.25_f64.powi(step));
-        (0..TRIES).map(|first| (0..KILLS).map(|kill| delay(first + kill * TRIES)).collect()).collect()
+        let percent = |step: u64| 100 * (step + 1) / (TRIES * KILLS);
+        (0..TRIES).map(|first| (0..KILLS).map(|kill| percent(first + kill * TRIES)).collect()).collect()
+    }
+
+    /// Aims before the writes to each output topic.
+    fn before_each_output(&self) -> Vec<Aim> {
+        let is_output = |write: &&Write| {
+            write.topic.as_ref().is_some_and(|topic| self.plan.sink.topics().contains(topic))
+        };
+        let outputs =
+            self.conduct.writes.iter().filter(|write| is_output(write) || Some(*write) == self.output);
+        outputs.map(|write| self.midway(Aim::before(write), write)).collect()
     }
 
     fn absences(&self) -> Vec<Script> {
@@ -274,18 +283,25 @@ impl<'a> Menu<'a> {
         // `delivery.timeout.ms` is 120 s in Java and 300 s in librdkafka. Kafka Streams gives up after 300 s.
         let past_delivery_timeout = self.outage(if self.conduct.is_java { 150 } else { 330 });
         let is_transactional = self.conduct.sends(ApiKey::EndTxn);
+        // Only errors that a broker could give to this client.
+        let is_classic = self.conduct.join == Some(ApiKey::JoinGroup);
         let error = |api, name| self.before(api).map(|aim| Script::Error(aim, name));
 
         let scripts = [
             self.after(ApiKey::Produce).map(Script::CloseAfter),
             // Past Java's `max.block.ms` of 60 s, and past one more attempt.
             self.after(ApiKey::EndTxn).map(|aim| Script::LoseResponses(aim, self.outage(130))),
-            error(ApiKey::TxnOffsetCommit, "ILLEGAL_GENERATION"),
+            error(ApiKey::TxnOffsetCommit, "ILLEGAL_GENERATION")
+                .filter(|_| !self.conduct.has_unfenced_offsets),
             error(ApiKey::Produce, "INVALID_RECORD").filter(|_| is_transactional),
-            error(ApiKey::OffsetCommit, "REBALANCE_IN_PROGRESS"),
-            self.before(ApiKey::Produce).map(|aim| Script::RefuseWrites(aim, past_delivery_timeout)),
+            error(
+                ApiKey::OffsetCommit,
+                if is_classic { "REBALANCE_IN_PROGRESS" } else { "COORDINATOR_NOT_AVAILABLE" },
+            ),
         ];
-        scripts.into_iter().flatten().collect()
+        let refusals =
+            self.before_each_output().into_iter().map(|aim| Script::RefuseWrites(aim, past_delivery_timeout));
+        scripts.into_iter().flatten().chain(refusals).collect()
     }
 
     fn inputs(&self) -> Vec<Script> {

@@ -11,6 +11,7 @@ use crate::TestPlan;
 use crate::baseline::Baseline;
 use crate::rig::Oddity;
 use crate::tries::OUTAGE_MAX_SLOW;
+use crate::words::seconds;
 
 /// The extent of a sweep.
 pub(crate) struct Coverage<'a> {
@@ -18,6 +19,8 @@ pub(crate) struct Coverage<'a> {
     /// The number of tries that the user left out.
     pub left_out: usize,
     pub oddities: &'a BTreeSet<Oddity>,
+    /// The reason why a try broke off. It may hide harm, so it rules out green.
+    pub blocked: Option<String>,
     /// False if the user stopped it.
     pub is_whole: bool,
 }
@@ -42,6 +45,8 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
         record.fix.clone_from(&it.fix);
     } else if coverage.as_ref().is_none_or(|coverage| !coverage.is_whole) {
         record.why = Some("The test was stopped before all tries were made.".to_owned());
+    } else if let Some(why) = coverage.as_ref().and_then(|coverage| coverage.blocked.clone()) {
+        record.why = Some(why);
     } else if struck == 0 || missed.len() > struck {
         let reason =
             missed.first().and_then(|it| it.why.as_deref()).unwrap_or("No try with a fault was selected.");
@@ -86,7 +91,7 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
         Promise::AtLeastOnce => "lost",
         Promise::AtMostOnce => "written twice",
     };
-    let inputs = counted(baseline.inputs.len() as u64, "input");
+    let inputs = counted((baseline.inputs.len() - without_ids(plan, baseline)) as u64, "input");
     let how = match plan.comparison {
         _ if plan.input_topic.is_none() => format!("whether an acknowledged record is {harms}"),
         Comparison::Values | Comparison::Ids => {
@@ -123,6 +128,14 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
         }
     }
 
+    let without_ids = without_ids(plan, baseline);
+    if without_ids > 0 {
+        limits.push(format!("{} without an id", counted(without_ids as u64, "input")));
+    }
+    if shape.has_outputs_without_id {
+        limits.push("the outputs without an id".to_owned());
+    }
+
     let written = baseline.conduct.writes.iter().filter(|write| write.api == ApiKey::Produce);
     let others = Vec::from_iter(
         written.filter_map(|write| write.topic.clone()).filter(|topic| !plan.sink.topics().contains(topic)),
@@ -140,10 +153,17 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
     }
     if baseline.is_slow {
         limits.push(format!(
-            "timeouts of more than {OUTAGE_MAX_SLOW}, because the application runs on the real clock"
+            "timeouts of more than {}, because the application runs on the real clock",
+            seconds(OUTAGE_MAX_SLOW)
         ));
     }
     limits
+}
+
+/// Counts the inputs that cannot be matched.
+fn without_ids(plan: &TestPlan, baseline: &Baseline) -> usize {
+    let needs_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
+    baseline.inputs.iter().filter(|input| needs_ids && input.id.is_none()).count()
 }
 
 /// Lists what these tries did not show.

@@ -1,6 +1,7 @@
 //! Puts faults and harm into words.
 
 use trial_delivery::{Comparison, Harm, HarmKind};
+use trial_node::Span;
 use trial_scenarios::app_host;
 use trial_text::format::counted;
 use trial_wire::ApiKey;
@@ -19,8 +20,8 @@ pub(crate) fn fault(script: &Script, who: &str) -> String {
             "there were no faults, and the input came in other batches".to_owned()
         }
         Script::Kill(aim) => format!("{who} was killed {}", at(aim)),
-        Script::KillWhileProcessing(delays) => {
-            format!("{who} was killed {} times, each shortly after it had fetched input", delays.len())
+        Script::KillWhileProcessing(kills) => {
+            format!("{who} was killed {} times, each while it processed input", kills.len())
         }
         Script::Restart(Some(aim)) => format!("{who} got SIGTERM {}, and was started again", at(aim)),
         Script::Restart(None) => format!("{who} got SIGTERM while idle, and was started again"),
@@ -31,9 +32,11 @@ pub(crate) fn fault(script: &Script, who: &str) -> String {
         }
         Script::Join(None) => format!("{who} joined the group under load"),
         Script::CloseAfter(aim) => format!("a connection closed between a {:?} and its response", aim.api),
-        Script::LoseResponses(aim, lasts) => format!("the responses to {:?} were lost for {lasts}", aim.api),
+        Script::LoseResponses(aim, lasts) => {
+            format!("the responses to {:?} were lost for {}", aim.api, seconds(*lasts))
+        }
         Script::Error(aim, error) => format!("one {:?} was answered with {error}", aim.api),
-        Script::RefuseWrites(aim, lasts) => format!("{} refused writes for {lasts}", topic(aim)),
+        Script::RefuseWrites(aim, lasts) => format!("{} refused writes for {}", topic(aim), seconds(*lasts)),
         Script::KillWhileRefused(aim, _) => format!("{who} was killed while {} refused writes", topic(aim)),
         Script::AbortedInput => "a transaction in the input was aborted".to_owned(),
         Script::Resend => "some inputs were sent twice".to_owned(),
@@ -73,6 +76,10 @@ fn at(aim: &Aim) -> String {
     }
 }
 
+pub(crate) fn seconds(span: Span) -> String {
+    format!("{} s", span.as_millis() / 1000)
+}
+
 fn topic(aim: &Aim) -> String {
     format!("`{}`", aim.topic.as_deref().unwrap_or_default())
 }
@@ -96,7 +103,7 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
             HarmKind::Changed if plan.comparison == Comparison::Table => {
                 ("key", false, "ended with a wrong value")
             }
-            HarmKind::Changed => ("output", false, "had other values than without faults"),
+            HarmKind::Changed => ("output", false, "differed from a run without faults"),
             HarmKind::OutOfOrder => ("output", true, "out of order"),
         };
 
@@ -108,6 +115,10 @@ pub(crate) fn harm(plan: &TestPlan, harms: &[Harm]) -> String {
 
 /// Describes an application that stopped making progress.
 pub(crate) fn stall(findings: &Findings, moment: &str) -> String {
+    if findings.has_idled {
+        return format!("The application acknowledged nothing more {moment}.");
+    }
+
     let how =
         if findings.stall == Some(Stall::Crashing) { "kept failing" } else { "stopped making progress" };
     let cure = match findings.unreached {

@@ -24,6 +24,7 @@ mod launch;
 mod output;
 mod process;
 mod protocol;
+mod sockets;
 mod tree;
 
 pub use capture::{Captured, RunError, run_to_end};

@@ -19,6 +19,8 @@ pub struct Line {
     pub is_error: bool,
     /// Invalid UTF-8 is replaced. A line is cut after 8 KiB, and then ends in `…`.
     pub text: String,
+    /// False if the process ended before the line did.
+    pub is_whole: bool,
 }
 
 /// The reading ends of a command's stdout and stderr.
@@ -117,7 +119,7 @@ impl Backlog {
             partial.extend_from_slice(&kept[..kept.len().min(room)]);
 
             if text.is_some() {
-                self.end_line(is_error);
+                self.end_line(is_error, true);
             }
         }
     }
@@ -126,7 +128,7 @@ impl Backlog {
     pub(crate) fn finish(&mut self) {
         for is_error in [false, true] {
             if !self.partial[usize::from(is_error)].is_empty() {
-                self.end_line(is_error);
+                self.end_line(is_error, false);
             }
         }
     }
@@ -134,14 +136,18 @@ impl Backlog {
     pub(crate) fn take(&mut self) -> Vec<Line> {
         let dropped = mem::take(&mut self.dropped);
         if dropped > 0 {
-            self.lines.push_front(Line { is_error: true, text: format!("[Trial dropped {dropped} lines]") });
+            self.lines.push_front(Line {
+                is_error: true,
+                text: format!("[Trial dropped {dropped} lines]"),
+                is_whole: true,
+            });
         }
 
         self.size_bytes = 0;
         mem::take(&mut self.lines).into()
     }
 
-    fn end_line(&mut self, is_error: bool) {
+    fn end_line(&mut self, is_error: bool, is_whole: bool) {
         let partial = &mut self.partial[usize::from(is_error)];
         let text = if partial.len() > LINE_BYTES_MAX {
             format!("{}…", String::from_utf8_lossy(&partial[..LINE_BYTES_MAX]))
@@ -151,7 +157,7 @@ impl Backlog {
         partial.clear();
 
         let size = |line: &Line| line.text.len() + 2 * size_of::<Line>();
-        let line = Line { is_error, text };
+        let line = Line { is_error, text, is_whole };
         self.size_bytes += size(&line);
         self.lines.push_back(line);
 

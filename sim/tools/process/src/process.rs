@@ -1,5 +1,6 @@
 //! A running command, with all the processes that it starts.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -13,6 +14,7 @@ use crate::clock::{self, Waits};
 use crate::kept::Kept;
 use crate::output::{Backlog, Pipes};
 use crate::protocol::Input;
+use crate::sockets::{sockets_of, tcp_sockets};
 use crate::tree::Tree;
 use crate::{Exit, Keeper, Launch, Line, SharedClock, StartError};
 
@@ -27,6 +29,7 @@ pub struct Process {
     reader: Option<JoinHandle<()>>,
     is_paused: bool,
     cpu_time: Duration,
+    known_sockets: BTreeSet<u64>,
 }
 
 impl Process {
@@ -52,6 +55,7 @@ impl Process {
             output,
             reader: Some(reader.map_err(StartError::Keeper)?),
             is_paused: false,
+            known_sockets: BTreeSet::new(),
             cpu_time: Duration::ZERO,
         })
     }
@@ -111,6 +115,16 @@ impl Process {
     pub fn follows_clock(&mut self) -> bool {
         self.exit().is_none()
             && self.waits.as_ref().is_some_and(|waits| clock::is_followed(&mut self.tree, waits))
+    }
+
+    /// Lists the ports to which the tree has opened TCP connections since the last call. Always empty without `/proc`.
+    pub fn new_peer_ports(&mut self) -> Vec<u16> {
+        let inodes = self.tree.members().into_iter().flat_map(sockets_of);
+        let new = Vec::from_iter(inodes.filter(|inode| self.known_sockets.insert(*inode)));
+
+        // The machine's table is slow to read.
+        let sockets = if new.is_empty() { Default::default() } else { tcp_sockets() };
+        new.iter().filter_map(|inode| sockets.get(inode).copied()).filter(|port| *port != 0).collect()
     }
 
     /// Tells whether a thread runs, waits for a CPU or a disk, or has yet to notice that its timeout has passed.

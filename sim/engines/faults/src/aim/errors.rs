@@ -94,7 +94,7 @@ fn refusals(api: ApiKey) -> Vec<ErrorCode> {
     let group = [GroupAuthorizationFailed, UnknownMemberId];
     let generation = [IllegalGeneration, FencedInstanceId];
     let topic = [UnknownTopicOrPartition, TopicAuthorizationFailed];
-    let offsets = [OffsetMetadataTooLarge, InvalidCommitOffsetSize, RequestTimedOut];
+    let offsets = [OffsetMetadataTooLarge, InvalidCommitOffsetSize];
     let producer = [InvalidProducerEpoch, TransactionalIdAuthorizationFailed];
     let transaction = [InvalidTxnState, InvalidProducerIdMapping];
     let state = [ProducerFenced, ConcurrentTransactions];
@@ -151,10 +151,9 @@ fn ambiguous(api: ApiKey) -> &'static [ErrorCode] {
     use ErrorCode::*;
     match api {
         ApiKey::Produce => &[RequestTimedOut, NotEnoughReplicasAfterAppend, NotLeaderOrFollower],
-        ApiKey::OffsetCommit | ApiKey::TxnOffsetCommit => {
-            &[RequestTimedOut, CoordinatorNotAvailable, NotCoordinator]
-        }
-        ApiKey::JoinGroup
+        ApiKey::OffsetCommit
+        | ApiKey::TxnOffsetCommit
+        | ApiKey::JoinGroup
         | ApiKey::SyncGroup
         | ApiKey::LeaveGroup
         | ApiKey::ConsumerGroupHeartbeat

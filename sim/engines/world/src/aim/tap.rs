@@ -233,6 +233,8 @@ impl Sim {
         self.trace.event(self.now, host, HashedKind::Fault, conn.0, u64::from(request.correlation_id as u32));
         let expects_response = exchange.call.expects_response();
         let error = match hit.fault {
+            // A broker that hears nothing gives no error either.
+            RequestFault::AnswerError(_) if !self.is_peer_listening(host, conn) => return true,
             RequestFault::AnswerError(error) if expects_response => error,
             // Kafka has no other way to tell a producer with acks=0 of an error.
             RequestFault::AnswerError(_) | RequestFault::CloseConnection => {
@@ -344,6 +346,13 @@ impl Sim {
         let Some(pipe) = self.machines[host as usize].conns.get(conn) else { return self.now };
         let (client, broker) = self.net.hosts(pipe);
         self.now + self.latency(client, broker) + self.latency(broker, client)
+    }
+
+    fn is_peer_listening(&mut self, host: u32, conn: ConnId) -> bool {
+        let Some(pipe) = self.machines[host as usize].conns.get(conn) else { return false };
+        let (client, broker) = self.net.hosts(pipe);
+        let is_cut = self.net.is_cut(client, broker) || self.net.is_cut(broker, client);
+        !is_cut && self.machines[broker as usize].core.state == crate::HostState::Running
     }
 
     fn tap(&mut self, host: u32) -> &mut Tap {

@@ -12,18 +12,17 @@ use trial_server::ControlCommand;
 
 use super::pace::{Activity, Mark, Patience};
 use super::{Oddity, Rig};
+use crate::feed::committed;
 use crate::obstacle::Halt;
 
 /// The time that a process gets after SIGTERM: 30 s, as in Kubernetes, where that can be skipped.
 const SHUTDOWN: Patience = Patience::of(30, 10, 3_000);
 /// The delay before the first restart after an exit.
 const RESTART_SOON: Span = Span::from_secs(1);
-/// An absence after which the brokers have given up on a member and on its transaction. It costs no real time.
-pub(crate) const LONG_ABSENCE: Span = Span::from_secs(75);
 /// The idle time after which a process that has not connected is taken to sleep.
 const START_IDLE_MAX: Duration = Duration::from_secs(2);
-/// The time between two readings of CPU time.
-const CPU_INTERVAL: Duration = Duration::from_millis(20);
+/// The time between two readings of CPU time or of sockets.
+const READ_INTERVAL: Duration = Duration::from_millis(20);
 /// The output of one process that counts as a flood, in bytes.
 const FLOOD: u64 = 32 << 20;
 /// The number of output lines that a try keeps.
@@ -38,6 +37,8 @@ pub(super) struct Instance {
     /// True if it should run whenever its host does.
     pub is_wanted: bool,
     pub running: Option<Running>,
+    /// The count of all starts when its latest process began.
+    pub start: usize,
     pub restart_at: Option<Time>,
 }
 
@@ -51,6 +52,7 @@ pub(super) struct Running {
     terminated: Option<Mark>,
     cpu: Duration,
     cpu_read: Instant,
+    peers_read: Instant,
 }
 
 impl Rig<'_> {
@@ -104,6 +106,10 @@ impl Rig<'_> {
             .collect()
     }
 
+    pub fn number_of(&self, instance: u32) -> u32 {
+        self.instances[instance as usize].number
+    }
+
     pub fn is_running(&self, instance: u32) -> bool {
         self.instances[instance as usize].running.is_some()
     }
@@ -127,7 +133,9 @@ impl Rig<'_> {
         let what = match action {
             ProcessAction::Kill | ProcessAction::Start => {
                 self.reap(instance);
-                self.seen.committed_at_kill.get_or_insert_with(|| self.cluster.run().committed_offsets());
+                if self.seen.committed_at_kill.is_none() {
+                    self.seen.committed_at_kill = Some(committed(self));
+                }
                 "was killed"
             }
             ProcessAction::Terminate => {
@@ -164,6 +172,11 @@ impl Rig<'_> {
             let exit = running.process.exit();
             let lines = running.process.take_lines();
             let is_flood = running.process.output_bytes() > FLOOD;
+            if self.seeks_peers && running.peers_read.elapsed() >= READ_INTERVAL {
+                running.peers_read = Instant::now();
+                self.seen.has_other_peers |=
+                    running.process.new_peer_ports().iter().any(|port| !self.ports.contains(port));
+            }
             let terminated = running.terminated.filter(|_| !running.is_paused);
             self.keep_lines(instance, lines);
 
@@ -229,9 +242,11 @@ impl Rig<'_> {
             terminated: None,
             cpu: Duration::ZERO,
             cpu_read: Instant::now(),
+            peers_read: Instant::now(),
         };
         self.instances[instance as usize].running = Some(running);
         self.seen.starts += 1;
+        self.instances[instance as usize].start = self.seen.starts;
         self.event(format!("{} started", app_host(instance)));
         Ok(())
     }
@@ -267,14 +282,20 @@ impl Rig<'_> {
 
         // Each start costs real time, so an instance that keeps failing waits longer, as under any supervisor.
         let is_soon = self.is_fast() && self.seen.exits.len() <= 1;
-        let delay = if is_soon { RESTART_SOON } else { LONG_ABSENCE };
+        let delay = if is_soon { RESTART_SOON } else { self.conduct().long_absence() };
         self.instances[instance as usize].restart_at = Some(self.now() + delay);
         self.command(&ControlCommand::AppExited(instance)).map(drop)
     }
 
     fn keep_lines(&mut self, instance: u32, lines: Vec<Line>) {
         if self.plan.input_topic.is_none() {
-            self.seen.acknowledged.extend(lines.iter().filter_map(|line| acknowledged_id(&line.text)));
+            // A kill may cut an id in two.
+            for id in lines.iter().filter(|line| line.is_whole).filter_map(|line| acknowledged_id(&line.text))
+            {
+                let start = self.instances[instance as usize].start;
+                self.seen.repeats_ids |=
+                    self.seen.acknowledged.insert(id, start).is_some_and(|earlier| earlier != start);
+            }
         }
 
         let at_ns = self.now().0;
@@ -292,7 +313,7 @@ impl Rig<'_> {
 
 impl Running {
     fn new_cpu(&mut self) -> Duration {
-        if self.cpu_read.elapsed() < CPU_INTERVAL {
+        if self.cpu_read.elapsed() < READ_INTERVAL {
             return Duration::ZERO;
         }
         self.cpu_read = Instant::now();

@@ -17,7 +17,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use tempfile::TempDir;
 use trial_delivery::Entry;
-use trial_node::{Offset, Span, Time, TopicPartition};
+use trial_node::{Span, Time};
 use trial_process::{Exit, SharedClock};
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, TryEvent};
@@ -28,7 +28,6 @@ use trial_server::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Serv
 use trial_world::{Engine, HostState};
 
 pub(crate) use clients::{OwnClients, Reader};
-pub(crate) use instances::LONG_ABSENCE;
 pub(crate) use launch::shares_state;
 pub(crate) use pace::{Mark, Patience};
 pub(crate) use setup::{ClusterSetup, partitions};
@@ -74,11 +73,26 @@ pub(crate) struct Seen {
     pub connected: BTreeSet<u32>,
     /// Known once an instance has sent a request.
     pub follows_clock: Option<bool>,
-    /// The ids that an application without input has reported.
-    pub acknowledged: BTreeSet<String>,
+    /// The ids that an application without input has reported, each with the start that did so last.
+    pub acknowledged: BTreeMap<String, usize>,
+    /// True if it reported an id again after another start, so that each start may write the same ids.
+    pub repeats_ids: bool,
     /// The committed offsets when a fault first killed an instance.
-    pub committed_at_kill: Option<BTreeMap<(String, TopicPartition), Offset>>,
+    pub committed_at_kill: Option<BTreeMap<i32, i64>>,
+    /// True if a try needed one more instance, which did not come up.
+    pub lacks_spare: bool,
+    /// True if a process was seen with a TCP connection to anything but the cluster.
+    pub has_other_peers: bool,
+    /// The number of looks at which an instance was computing.
+    pub busy_looks: u64,
     pub oddities: BTreeSet<Oddity>,
+}
+
+impl Seen {
+    /// Counts the exits with an error.
+    pub fn crashes(&self) -> usize {
+        self.exits.iter().filter(|(_, exit)| *exit != Exit::Code(0)).count()
+    }
 }
 
 /// See the [module](self).
@@ -86,9 +100,13 @@ pub(crate) struct Rig<'a> {
     pub plan: &'a TestPlan,
     pub clients: OwnClients,
     pub seen: Seen,
-    /// Keeps the clock from skipping, whatever the application does.
-    pub is_skipping_barred: bool,
+    /// Looks at the processes at every tick, even on the real clock.
+    pub is_watching_closely: bool,
+    /// Looks for connections to anything but the cluster, which is too slow for every try.
+    pub seeks_peers: bool,
     oversight: Oversight<'a>,
+    /// The cluster's ports.
+    ports: Vec<u16>,
     cluster: Tap,
     server: Server,
     // Processes must end before their clock and their folder go, so the order of these fields matters.
@@ -116,17 +134,23 @@ impl<'a> Rig<'a> {
         };
 
         let unkept = scratch.path().join("session.trial");
-        let (recorded, wall_start_ms) =
-            setup::cluster(plan, setup, session.unwrap_or(&unkept), wall_clock_ms())?;
+        let (recorded, wall_start_ms) = setup::cluster(
+            plan,
+            setup,
+            session.unwrap_or(&unkept),
+            wall_clock_ms() + setup.clock_shift.as_millis().cast_signed(),
+        )?;
         let cluster = Tap::new(recorded, Conduct::new(plan.input_topic.clone()));
         let run = cluster.run();
 
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let mut server = Server::bind(any_port, BrokerListeners::of(run)).map_err(Obstacle::new)?;
         let mut instances = Vec::new();
+        let mut ports = Vec::new();
         for (number, host) in (0..).zip(run.scenario.app_hosts()) {
             let addresses = server.bind_for(OutsideHost::App(number)).map_err(Obstacle::new)?;
             let bootstrap = Vec::from_iter(addresses.iter().map(SocketAddr::to_string)).join(",");
+            ports.extend(addresses.iter().map(SocketAddr::port));
             let tmp = folder(&host)?;
             instances.push(Instance {
                 number,
@@ -134,6 +158,7 @@ impl<'a> Rig<'a> {
                 tmp,
                 is_wanted: false,
                 running: None,
+                start: 0,
                 restart_at: None,
             });
         }
@@ -145,12 +170,14 @@ impl<'a> Rig<'a> {
 
         let shared =
             if plan.speed > 1 { SharedClock::create(&folder("clock")?).map_err(no_folder)? } else { None };
-        let rig = Rig {
+        let mut rig = Rig {
             plan,
             clients,
             seen: Seen::default(),
-            is_skipping_barred: false,
+            is_watching_closely: false,
+            seeks_peers: false,
             oversight,
+            ports,
             pace: Pace::new(shared, plan.speed, cluster.now()),
             cluster,
             server,
@@ -158,6 +185,7 @@ impl<'a> Rig<'a> {
             dir: folder("dir")?,
             _scratch: scratch,
         };
+        rig.pace.shift_application(setup.clock_shift);
         rig.surroundings(0).reset()?;
         Ok(rig)
     }
@@ -256,7 +284,7 @@ impl<'a> Rig<'a> {
 
         let wait = if is_absent {
             Duration::ZERO
-        } else if self.seen.follows_clock == Some(false) && !self.is_skipping_barred {
+        } else if self.seen.follows_clock == Some(false) && !self.is_watching_closely {
             let next_event = self.cluster.next_event().map_or(Span::ZERO, |at| at.since(self.pace.now()));
             Duration::from_nanos(next_event.0).clamp(TICK, SLEEP_MAX)
         } else {
@@ -284,14 +312,18 @@ impl<'a> Rig<'a> {
     /// Looks after the processes if that is due, and skips what time it can. Returns true if none runs.
     fn look(&mut self) -> Result<bool, Halt> {
         let is_absent = (0..self.instances.len() as u32).all(|instance| !self.is_awake(instance));
-        let interval = if self.is_fast() { TICK } else { SLEEP_MAX };
+        let interval = if self.is_fast() || self.is_watching_closely { TICK } else { SLEEP_MAX };
         if !is_absent && self.pace.since_look() < interval {
             return Ok(false);
         }
 
         self.supervise()?;
         let (activity, may_skip) = self.activity();
-        self.pace.look(activity, may_skip && !self.is_skipping_barred);
+        self.seen.busy_looks += u64::from(matches!(activity, Activity::Busy(_)));
+        if self.seen.has_other_peers {
+            self.pace.slow_down();
+        }
+        self.pace.look(activity, may_skip);
         Ok(activity == Activity::Absent)
     }
 

@@ -18,6 +18,9 @@ const SPIN_AFTER: Duration = Duration::from_secs(2);
 /// The share of a process's CPU time that counts as waiting, and the speed of a spinning one's clock.
 const SPIN_RATIO: u32 = 10;
 
+/// See [`Pace::slow_down`].
+const SPEED_WITH_PEERS: u32 = 10;
+
 /// The state of all instances together.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Activity {
@@ -101,6 +104,19 @@ impl Pace {
         (self.base, self.began) = (at, Instant::now());
     }
 
+    /// Lowers the speed for an application that talks to a database or another service. While it waits for one it
+    /// looks idle, and at full speed each call would use up its timeouts.
+    pub fn slow_down(&mut self) {
+        self.speed = self.speed.min(SPEED_WITH_PEERS);
+    }
+
+    /// Moves the application's clock ahead of the real one, before it starts.
+    pub fn shift_application(&mut self, by: Span) {
+        if let Some(shared) = &mut self.shared {
+            shared.skip(Duration::from_nanos(by.0));
+        }
+    }
+
     pub fn since_look(&self) -> Duration {
         self.looked.elapsed()
     }
@@ -141,9 +157,7 @@ impl Pace {
 
     fn skip(&mut self, by: Span) {
         self.base += by;
-        if let Some(shared) = &mut self.shared {
-            shared.skip(Duration::from_nanos(by.0));
-        }
+        self.shift_application(by);
     }
 }
 

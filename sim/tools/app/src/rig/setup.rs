@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use toml::{Table, Value, toml};
+use trial_node::Span;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
@@ -39,6 +40,8 @@ pub(crate) struct ClusterSetup {
     pub seed: u64,
     /// Keeps the scenario's faults, nemesis, admin steps and other clients if true.
     pub is_as_written: bool,
+    /// The time by which its clock and the application's are ahead of the real one.
+    pub clock_shift: Span,
 }
 
 /// Returns the number of partitions that a topic has in every try.

@@ -1,17 +1,17 @@
 //! Finds out whether a command obeys the shared clock.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 
 use super::Waits;
+use crate::sockets::{sockets_of, tcp_sockets};
 use crate::tree::{Tree, procfs};
 
 /// Judges only the processes that do the work, since wrappers and helpers may be built differently.
 pub(crate) fn is_followed(tree: &mut Tree, waits: &Waits) -> bool {
     let sockets = tcp_sockets();
     let mut workers = tree.members();
-    workers.retain(|&pid| has_any(pid, &sockets));
+    workers.retain(|&pid| sockets_of(pid).any(|inode| sockets.contains_key(&inode)));
     if workers.is_empty() {
         workers = tree.leaves();
     }
@@ -32,20 +32,6 @@ fn follows(pid: i32, waits: &Waits) -> Option<bool> {
         sections.split(|&byte| byte == 0).any(|name| name == b".go.buildinfo" || name == b".gopclntab");
 
     procfs::status(pid).filter(|status| status.state != b'Z').map(|_| has_library && !is_go)
-}
-
-/// Returns the TCP sockets of the machine, spelled as the targets of links in `/proc/PID/fd`.
-fn tcp_sockets() -> BTreeSet<String> {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default());
-    let inodes =
-        tables.iter().flat_map(|table| table.lines()).filter_map(|row| row.split_whitespace().nth(9));
-    inodes.map(|inode| format!("socket:[{inode}]")).collect()
-}
-
-fn has_any(pid: i32, sockets: &BTreeSet<String>) -> bool {
-    let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
-    let mut targets = descriptors.filter_map(|entry| fs::read_link(entry.path()).ok());
-    targets.any(|target| target.to_str().is_some_and(|target| sockets.contains(target)))
 }
 
 /// Reads the table of section names from a process's executable, a little-endian ELF64 file.

@@ -9,7 +9,7 @@ fn lines_are_marked_repaired_and_cut() {
     let (errors, lines): (Vec<Line>, _) = process.take_lines().into_iter().partition(|line| line.is_error);
     let lines: Vec<String> = lines.into_iter().map(|line| line.text).collect();
 
-    assert_eq!(errors, [Line { is_error: true, text: "oops".into() }]);
+    assert_eq!(errors, [Line { is_error: true, text: "oops".into(), is_whole: true }]);
     assert_eq!(lines, ["a", "\u{fffd}", &format!("{}…", "0".repeat(8192)), "last"]);
     assert_eq!(process.output_bytes(), 9015);
 }

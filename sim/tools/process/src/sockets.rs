@@ -1,0 +1,24 @@
+//! Finds the TCP sockets of a process, through `/proc`.
+
+use std::collections::BTreeMap;
+use std::fs;
+
+/// Returns the TCP sockets of the machine by inode, each with the port that it is connected to, or 0.
+pub(crate) fn tcp_sockets() -> BTreeMap<u64, u16> {
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default());
+    let socket = |row: &str| {
+        let fields = Vec::from_iter(row.split_whitespace());
+        let (_, port) = fields.get(2)?.rsplit_once(':')?;
+        Some((fields.get(9)?.parse().ok()?, u16::from_str_radix(port, 16).ok()?))
+    };
+    tables.iter().flat_map(|table| table.lines()).filter_map(socket).collect()
+}
+
+/// Lists the inodes of a process's sockets, of any kind.
+pub(crate) fn sockets_of(pid: i32) -> impl Iterator<Item = u64> {
+    let descriptors = fs::read_dir(format!("/proc/{pid}/fd")).into_iter().flatten().flatten();
+    descriptors.filter_map(|entry| {
+        let target = fs::read_link(entry.path()).ok()?;
+        target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+    })
+}
