@@ -10,6 +10,7 @@ import time
 from confluent_kafka import Consumer, Producer
 
 QUIRK = sys.argv[1]
+SEEN = set()
 SERVERS = {"bootstrap.servers": os.environ["KAFKA_BOOTSTRAP_SERVERS"]}
 
 
@@ -21,6 +22,10 @@ def outputs(record):
             return [record] * (record["id"] % 3)
         case "random":
             return [record] * (os.urandom(1)[0] % 2)
+        case "first-per-key":
+            is_new = record["id"] % 12 not in SEEN
+            SEEN.add(record["id"] % 12)
+            return [record] * is_new
         case "crashes":
             raise ValueError("no such column")
         case _:

@@ -65,6 +65,13 @@ def test_a_filter_is_held_to_its_own_results_and_its_promise(promise, code):
     assert any("40 inputs should have no output" in line for line in result["not_checked"])
 
 
+def test_a_filter_that_forgets_in_a_restart_is_red():
+    result = verdict([*QUIRKY, "first-per-key"], only="kill-after:OffsetCommit,restart-when-idle", promise="exactly-once")
+
+    assert result["code"] == 1
+    assert "12 outputs differed from a run without faults" in result["why"]
+
+
 def test_times_and_instance_numbers_in_outputs_are_no_harm():
     result = verdict([*QUIRKY, "none"], only="kill-after:OffsetCommit", promise="exactly-once")
 
