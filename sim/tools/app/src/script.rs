@@ -76,6 +76,7 @@ impl Player<'_, '_> {
         if strike.is_none() && *script != Script::AsWritten {
             self.rig.heal_all()?;
         }
+        self.rig.wait_for_shutdowns()?;
         self.feed.finish(self.rig)?;
         Ok(strike)
     }

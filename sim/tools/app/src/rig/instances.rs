@@ -73,7 +73,13 @@ impl Rig<'_> {
             self.instances[instance as usize].is_wanted = false;
             self.follow(AppOrder { at: self.now(), instance, action: ProcessAction::Terminate })?;
         }
-        while instances.iter().any(|instance| self.is_running(*instance)) {
+        self.wait_for_shutdowns()
+    }
+
+    /// Waits until every process that got SIGTERM has ended, by itself or by a kill.
+    pub fn wait_for_shutdowns(&mut self) -> Result<(), Halt> {
+        let is_ending = |running: &Running| running.terminated.is_some() && !running.is_paused;
+        while self.instances.iter().any(|instance| instance.running.as_ref().is_some_and(is_ending)) {
             self.tick()?;
         }
         Ok(())
