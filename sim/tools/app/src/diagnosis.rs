@@ -120,7 +120,7 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
         }
         _ if has_input && writes_topics && !is_transactional => {
             "It writes without transactions, which gives at-least-once at best. Write outputs and offsets in one \
-             transaction (in Kafka Streams: processing.guarantee=exactly_once_v2), or test with --promise at-least-once."
+             transaction (in Kafka Streams: processing.guarantee=exactly_once_v2)."
         }
         _ => return None,
     })
