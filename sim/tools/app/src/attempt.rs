@@ -6,6 +6,7 @@ use std::time::Instant;
 use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
 use trial_node::Span;
 use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
+use trial_text::format::listed;
 
 use crate::TestPlan;
 use crate::baseline::Baseline;
@@ -45,6 +46,8 @@ pub(crate) struct Findings {
     pub delivered: Delivered,
     pub conduct: Conduct,
     pub strike: Option<Strike>,
+    /// The faults that found nothing to strike, in words.
+    pub idle_faults: Vec<String>,
     /// The harm that breaks the promise, the gravest first.
     pub harms: Vec<Harm>,
     /// The number of expected outputs that the application never got to.
@@ -172,12 +175,14 @@ fn find(
     harms.retain(|harm| harm.kind.breaks(plan.promise));
     harms.sort_by_key(|harm| harm.kind);
 
+    let idle_faults = rig.run().spans.iter().filter(|span| span.had_no_effect).map(|span| span.what.clone());
     let last_offsets = &rig.clients.feeder.last_offsets;
     Ok(Findings {
         commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
         delivered: caught.delivered,
         conduct: rig.conduct().clone(),
         strike,
+        idle_faults: idle_faults.collect(),
         harms,
         unreached,
         has_idled: caught.has_idled,
@@ -207,6 +212,8 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
             "The fault never struck, because the request that it waited for did not come."
         };
         (TryOutcome::Missed, Some(why.to_owned()))
+    } else if *script == Script::AsWritten && !findings.idle_faults.is_empty() {
+        (TryOutcome::Held, Some(format!("Not every fault struck: {}.", listed(&findings.idle_faults, 3))))
     } else {
         (TryOutcome::Held, None)
     };

@@ -78,6 +78,12 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
             "After it aborted a transaction, it committed later offsets without writing the aborted inputs again. \
              Seek back to the committed offsets after an abort."
         }
+        Script::Error(aim, _)
+            if aim.api == ApiKey::Produce && conduct.aborts == 0 && !evidence.has_restarted() =>
+        {
+            "It committed a transaction although one of its writes had failed. Check every delivery, and abort if one \
+             fails."
+        }
         Script::RefuseWrites(..) if has_input && !is_transactional => {
             "It commits offsets although the broker refused their outputs. Check every delivery before you commit."
         }
@@ -98,7 +104,7 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
     let is_transactional = conduct.sends(ApiKey::EndTxn);
     let has_own_offsets = conduct.sends(ApiKey::TxnOffsetCommit);
     let writes_topics = matches!(evidence.plan.sink, Sink::Topics(_));
-    let has_restarted = evidence.seen.starts > evidence.plan.app.instances as usize;
+    let has_restarted = evidence.has_restarted();
 
     Some(match evidence.script {
         Script::CloseAfter(_) if conduct.has_writes_without_idempotence && !has_restarted => {
@@ -116,7 +122,8 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
         }
         Script::Zombie(_) | Script::Join(_) if conduct.has_unfenced_offsets && conduct.join.is_some() => {
             "It sends offsets without its generation in the group, so nothing fences an old member. Pass the \
-             consumer's group metadata with the offsets."
+             consumer's group metadata with the offsets. If the client cannot, use one transactional.id for each \
+             input partition."
         }
         _ if has_input && writes_topics && !is_transactional => {
             "It writes without transactions, which gives at-least-once at best. Write outputs and offsets in one \
@@ -130,7 +137,11 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
 impl Evidence<'_> {
     /// Returns true if one and the same process aborted a transaction and wrote more.
     fn went_on_after_abort(&self) -> bool {
-        self.findings.conduct.aborts > 0 && self.seen.starts == self.plan.app.instances as usize
+        self.findings.conduct.aborts > 0 && !self.has_restarted()
+    }
+
+    fn has_restarted(&self) -> bool {
+        self.seen.starts > self.plan.app.instances as usize
     }
 
     /// Returns true if the offsets of all lost inputs were committed when the process died.

@@ -13,6 +13,8 @@ use crate::rig::Oddity;
 use crate::tries::OUTAGE_MAX_SLOW;
 use crate::words::seconds;
 
+const STOPPED: &str = "The test was stopped before all tries were made.";
+
 /// The extent of a sweep.
 pub(crate) struct Coverage<'a> {
     pub baseline: &'a Baseline,
@@ -34,6 +36,7 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
     };
     let struck = tries.iter().filter(|it| it.outcome == TryOutcome::Held && it.fault_ns.is_some()).count();
     let missed = Vec::from_iter(tries.iter().filter(|it| it.outcome == TryOutcome::Missed));
+    let is_stopped = coverage.as_ref().is_none_or(|coverage| !coverage.is_whole);
 
     let failed = tries.iter().enumerate().filter(|(_, it)| it.outcome.is_failure());
     let leading = failed
@@ -43,8 +46,11 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
         record.leading = Some(index);
         record.why.clone_from(&it.why);
         record.fix.clone_from(&it.fix);
-    } else if coverage.as_ref().is_none_or(|coverage| !coverage.is_whole) {
-        record.why = Some("The test was stopped before all tries were made.".to_owned());
+        if let Some(why) = record.why.as_mut().filter(|_| is_stopped) {
+            *why += &format!(" {STOPPED}");
+        }
+    } else if is_stopped {
+        record.why = Some(STOPPED.to_owned());
     } else if let Some(why) = coverage.as_ref().and_then(|coverage| coverage.blocked.clone()) {
         record.why = Some(why);
     } else if struck == 0 || missed.len() > struck {

@@ -15,8 +15,9 @@ QUIRKY = [sys.executable, str(Path(__file__).with_name("quirky.py"))]
 TEST = [os.environ["TRIAL"], "test", "--in", "in", "--out", "out", "--json"]
 
 
-def run(command, only="kill-after:Produce", promise="at-least-once"):
-    return subprocess.run([*TEST, "--promise", promise, "--only", only, "--", *command], capture_output=True, text=True, check=False)
+def run(command, only="kill-after:Produce", promise="at-least-once", scenario=()):
+    arguments = [*TEST, *scenario, "--promise", promise, "--only", only, "--", *command]
+    return subprocess.run(arguments, capture_output=True, text=True, check=False)
 
 
 def verdict(command, **options):
@@ -83,6 +84,19 @@ def test_an_application_that_does_not_come_back_is_stuck():
     result = verdict([*QUIRKY, "hangs-after-restart"])
 
     assert (result["code"], result["tries"][-1]["outcome"]) == (1, "stuck")
+
+
+def test_a_written_fault_that_never_fires_is_named(tmp_path):
+    scenario = tmp_path / "two-faults.toml"
+    scenario.write_text("""
+        duration = "20s"
+        cluster.nodes = 3
+        fault = [{ when.after = "EndTxn", kill = "sender", for = "1s" }, { at = "10s", kill = "app-0", for = "1s" }]
+    """)
+    result = verdict([*QUIRKY, "none"], only="scenario", scenario=[scenario])
+
+    assert result["verdict"] == "pass"
+    assert any("after EndTxn" in line and "never fired" in line for line in result["not_checked"])
 
 
 def test_ignoring_sigterm_is_told_once():
