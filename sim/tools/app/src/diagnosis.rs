@@ -23,7 +23,7 @@ pub(crate) struct Evidence<'a> {
 /// Returns the mistake and its usual fix.
 pub(crate) fn usual_fix(evidence: &Evidence<'_>) -> Option<&'static str> {
     let Evidence { script, findings, .. } = *evidence;
-    let gravest = findings.harms.first().filter(|_| findings.strike.is_some())?.kind;
+    let gravest = findings.strike.as_ref().and(evidence.gravest())?;
 
     match script {
         Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(
@@ -135,6 +135,20 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
 }
 
 impl Evidence<'_> {
+    /// Returns the kind of harm that needs a cause, if there is one such kind.
+    fn gravest(&self) -> Option<HarmKind> {
+        let harms = &self.findings.harms;
+        let count = |kind| harms.iter().filter(|harm| harm.kind == kind).count();
+
+        // Without ids, an output with another value shows as one that is lost and one that is invented.
+        match (count(HarmKind::Lost), count(HarmKind::Invented)) {
+            (lost @ 1.., invented @ 1..) if self.plan.comparison == Comparison::Outputs => {
+                (lost == invented || *self.script == Script::AbortedInput).then_some(HarmKind::Changed)
+            }
+            _ => harms.first().map(|harm| harm.kind),
+        }
+    }
+
     /// Returns true if one and the same process aborted a transaction and wrote more.
     fn went_on_after_abort(&self) -> bool {
         self.findings.conduct.aborts > 0 && !self.has_restarted()
