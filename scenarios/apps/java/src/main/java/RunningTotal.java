@@ -107,6 +107,10 @@ public final class RunningTotal implements ConsumerRebalanceListener {
             }
         }
 
+        // If a write fails while the offsets wait to be sent, Kafka's producer (4.1.1) keeps them through the abort, and
+        // commits them with the next transaction. After a flush, the failure comes first.
+        producer.flush();
+
         // With the member's id and generation, the group refuses the offsets if the partitions have moved to another member.
         var membership = mistake.equals("no-fencing") ? new ConsumerGroupMetadata(GROUP) : consumer.groupMetadata();
         producer.sendOffsetsToTransaction(offsets, membership);
