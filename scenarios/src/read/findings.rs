@@ -1,6 +1,7 @@
 //! Collects a file's problems, and keeps one mistake from being reported as several.
 
 use std::collections::BTreeSet;
+use std::path::PathBuf;
 
 use trial_service::Manifest;
 
@@ -24,6 +25,8 @@ const STAND_INS: [(&str, &str); 6] = [
 pub(super) struct Findings {
     /// The text of the file.
     pub source: String,
+    /// The folder from which the paths in the file start.
+    pub folder: PathBuf,
     /// Each problem's byte offset and message.
     pub problems: Vec<(usize, String)>,
     /// Each note's byte offset and text.

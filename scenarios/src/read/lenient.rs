@@ -4,7 +4,7 @@
 //! and names match in any case. Serde stops at the first error, so the node at fault is reported and rejected,
 //! and the caller reads again.
 
-use serde::de::value::{MapAccessDeserializer, StrDeserializer};
+use serde::de::value::{MapAccessDeserializer, MapDeserializer, StrDeserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_spanned::de::{SpannedDeserializer, is_spanned};
 use toml::Value;
@@ -13,6 +13,7 @@ use trial_text::quantity::parse_count;
 
 use super::client_set;
 use super::fields::{self, spelled};
+use super::files;
 use super::findings::Findings;
 use super::tree::{Content, Node};
 
@@ -132,6 +133,12 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         if is_spanned(name) {
             let at = self.node.at;
             return visitor.visit_map(SpannedDeserializer::new(self, at..at));
+        }
+        if name == "NamedFile" {
+            files::take_in(self.node, &self.findings.folder)?;
+            if let Some(text) = self.node.text() {
+                return visitor.visit_map(MapDeserializer::new([("text", text)].into_iter()));
+            }
         }
         let Content::Table(entries) = &mut self.node.content else {
             return Err(ReadError::custom("expected a table"));

@@ -5,6 +5,7 @@ mod client_set;
 mod configs;
 mod doubts;
 mod fields;
+mod files;
 mod findings;
 mod lenient;
 mod services;
@@ -193,7 +194,8 @@ fn read_tree(
     }
 
     let services = options.services.manifests().collect();
-    let mut findings = Findings { source: text.to_owned(), services, ..Findings::default() };
+    let folder = Path::new(file).with_file_name("");
+    let mut findings = Findings { source: text.to_owned(), folder, services, ..Findings::default() };
     let Some((mut scenario, services)) = deserialize(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
     };

@@ -62,7 +62,10 @@ fn mask_entry(entry: &mut Table, mask: &Mask) {
                     rewrite(password, |text| mask.config("password", text));
                 }
             }
-            "sql" => rewrite(value, |script| mask.sql(script)),
+            "sql" => {
+                let script = if value.get("text").is_some() { &mut value["text"] } else { value };
+                rewrite(script, |script| mask.sql(script));
+            }
             "exec" | "heal" | "command" | "result" | "reset" => mask_command(value, mask),
             _ => {}
         }

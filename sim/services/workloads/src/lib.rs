@@ -10,6 +10,7 @@ mod disabled;
 mod drain;
 mod kind;
 mod lists;
+mod named_file;
 mod namespace;
 mod node;
 mod operator;
@@ -39,6 +40,7 @@ pub use kind::{
     ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, Workload, topic_name,
 };
 pub use lists::{ListsEntry, ListsWorkload};
+pub use named_file::NamedFile;
 pub use namespace::Namespace;
 pub use node::{ClientNode, conn_of};
 pub use operator::{OperateWorkload, Operation, ScheduledCall};

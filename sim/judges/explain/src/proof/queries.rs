@@ -13,7 +13,11 @@ const LONGER_GRACE: [&str; 2] = ["1 MINUTE", "1 DAY"];
 pub(super) fn suspects(scenario: &Scenario) -> Vec<Suspect> {
     let file = scenario.file();
     let scripts = tables(&file, "query").zip(1..);
-    scripts.filter_map(|(entry, number)| short_grace(entry.get("sql")?.as_str()?, number)).collect()
+    let remedies = scripts.filter_map(|(entry, number)| {
+        let sql = entry.get("sql")?;
+        short_grace(sql.get("text").unwrap_or(sql).as_str()?, number)
+    });
+    remedies.collect()
 }
 
 fn short_grace(sql: &str, number: usize) -> Option<Suspect> {
