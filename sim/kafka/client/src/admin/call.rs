@@ -20,7 +20,7 @@ use trial_wire::messages::{
     DescribeConfigsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest, MetadataRequest,
     UnregisterBrokerRequest,
 };
-use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid, message};
 
 use super::reset::{self, OffsetCall};
 
@@ -119,6 +119,33 @@ pub enum AdminCall {
     ListTopics(Option<NodeId>),
     /// A call that reads or moves offsets.
     Offsets(OffsetCall),
+    /// A request that the caller has built.
+    Raw(Box<RawCall>),
+}
+
+/// A request for an API, or with options, that no other [`AdminCall`] has.
+#[derive(Clone, Debug, PartialEq)]
+pub struct RawCall {
+    /// The broker that gets it.
+    pub to: Recipient,
+    /// The message, in the shape of the newest version.
+    pub request: RequestKind,
+}
+
+// Only the requests for quotas have floats, and those have a call of their own.
+impl Eq for RawCall {}
+
+/// The broker that gets a [`RawCall`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Recipient {
+    /// The least loaded one. It forwards what only a controller can do.
+    AnyBroker,
+    /// The one with this id.
+    Broker(NodeId),
+    /// A partition's leader.
+    LeaderOf(TopicPartition),
+    /// A group's coordinator.
+    CoordinatorOf(StrBytes),
 }
 
 /// The broker that Kafka's client sends a call to.
@@ -147,6 +174,7 @@ impl AdminCall {
             AdminCall::DescribeCluster => ApiKey::DescribeCluster,
             AdminCall::ListTopics(_) => ApiKey::Metadata,
             AdminCall::Offsets(call) => call.api(),
+            AdminCall::Raw(call) => message::request_api(&call.request),
         }
     }
 
@@ -166,6 +194,12 @@ impl AdminCall {
             | AdminCall::DescribeCluster => Destination::AnyBroker,
             AdminCall::ListTopics(broker) => broker.map_or(Destination::AnyBroker, Destination::Broker),
             AdminCall::Offsets(call) => call.destination(),
+            AdminCall::Raw(call) => match &call.to {
+                Recipient::AnyBroker => Destination::AnyBroker,
+                Recipient::Broker(node) => Destination::Broker(*node),
+                Recipient::LeaderOf(tp) => Destination::LeaderOf(tp),
+                Recipient::CoordinatorOf(group) => Destination::CoordinatorOf(group),
+            },
         }
     }
 
@@ -289,6 +323,7 @@ impl AdminCall {
             AdminCall::DescribeCluster => RequestKind::DescribeCluster(DescribeClusterRequest::default()),
             AdminCall::ListTopics(_) => MetadataRequest::default().with_topics(None).into(),
             AdminCall::Offsets(call) => call.request(),
+            AdminCall::Raw(call) => call.request.clone(),
         }
     }
 }
@@ -362,6 +397,8 @@ pub(super) fn must_retry(response: &ResponseKind) -> bool {
         })
     };
 
+    let is_retriable = |code: i16| ErrorCode::try_from_code(code).is_some_and(|error| error.is_retriable());
+
     match response {
         ResponseKind::CreateTopics(r) => r.topics.iter().any(|topic| away(topic.error_code)),
         ResponseKind::DeleteTopics(r) => r.responses.iter().any(|topic| away(topic.error_code)),
@@ -381,6 +418,12 @@ pub(super) fn must_retry(response: &ResponseKind) -> bool {
         }
         ResponseKind::UnregisterBroker(r) => away(r.error_code),
         ResponseKind::DescribeCluster(r) => away(r.error_code),
+        ResponseKind::CreateAcls(r) => r.results.iter().any(|acl| away(acl.error_code)),
+        ResponseKind::DeleteAcls(r) => r.filter_results.iter().any(|filter| away(filter.error_code)),
+        ResponseKind::ListPartitionReassignments(r) => away(r.error_code),
+        ResponseKind::ListGroups(r) => is_retriable(r.error_code),
+        ResponseKind::DescribeGroups(r) => r.groups.iter().any(|group| is_retriable(group.error_code)),
+        ResponseKind::ConsumerGroupDescribe(r) => r.groups.iter().any(|group| is_retriable(group.error_code)),
         other => reset::error(other).is_some_and(|error| error.is_retriable()),
     }
 }

@@ -14,7 +14,9 @@ use crate::properties::Properties;
 
 use call::Destination;
 
-pub use call::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType, NewTopic};
+pub use call::{
+    AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType, NewTopic, RawCall, Recipient,
+};
 pub use reset::{OffsetCall, OffsetReset, ResetTarget};
 pub use reset::{ResetError, Resetter};
 

@@ -27,7 +27,7 @@ use records::Fetched;
 use session::FetchSessions;
 
 pub use config::{ConsumerConfig, ResetPolicy};
-pub use group::{Assignor, CommitId, GroupMetadata, GroupProtocol, MembershipConfig};
+pub use group::{Assignor, CommitId, GroupMetadata, GroupProtocol, MembershipConfig, decode_assignment};
 pub use partition::FetchPosition;
 pub use records::FetchedBatch;
 

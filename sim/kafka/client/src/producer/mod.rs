@@ -168,6 +168,12 @@ impl Producer {
         self.network.metadata_mut().add_topic(name)
     }
 
+    /// Has the metadata fetched again, for a caller who knows that a topic has changed.
+    pub fn refresh_metadata(&mut self) {
+        self.settled = false;
+        self.network.metadata_mut().request_update();
+    }
+
     /// Buffers a record. Nothing is sent until the next [`Producer::poll`]. A transactional producer must be
     /// in a transaction.
     ///

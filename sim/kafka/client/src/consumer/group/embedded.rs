@@ -76,11 +76,11 @@ pub(super) fn assignment_user_data(bytes: &Bytes) -> Option<Bytes> {
     nullable_bytes(&mut reader).ok()?
 }
 
-/// Decodes an assignment.
+/// Decodes the partitions that a classic group has assigned to a member.
 ///
 /// # Errors
 /// [`ReadError`] if the bytes are malformed.
-pub(super) fn decode_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, ReadError> {
+pub fn decode_assignment(bytes: &Bytes) -> Result<Vec<TopicPartition>, ReadError> {
     // A member that the leader omitted gets an empty assignment.
     if bytes.is_empty() {
         return Ok(Vec::new());

@@ -41,6 +41,7 @@ use revocation::{AfterRevocation, Revocation};
 pub use assignor::Assignor;
 pub use commit::CommitId;
 pub use config::{GroupProtocol, MembershipConfig};
+pub use embedded::decode_assignment;
 
 /// The time limit for [`Consumer::close`], matching the default of `KafkaConsumer.close`.
 const CLOSE_TIMEOUT: Span = Span::from_secs(30);
