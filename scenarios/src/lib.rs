@@ -38,7 +38,7 @@ pub use machines::Machine;
 pub use plan::OUTSIDE;
 pub use read::{ReadOptions, ScenarioError};
 pub use scenario::Scenario;
-pub use services::{DeployedService, Services};
+pub use services::{DeployedService, HttpService, Services};
 pub use tables::admin::{self, AdminEntry};
 pub use tables::app::{AppComparison, AppEntry, AppPromise, app_host};
 pub use tables::cluster::{Cluster, Supervisor};

@@ -1,5 +1,6 @@
 //! The list of services, and the ones that a scenario deploys.
 
+mod http;
 mod view;
 
 use std::fmt;
@@ -11,6 +12,7 @@ use trial_node::Endpoint;
 use trial_registry::Registry;
 use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost};
 
+pub use self::http::HttpService;
 use crate::read::{ReadError, ServiceTables};
 use crate::{Scenario, Topic};
 

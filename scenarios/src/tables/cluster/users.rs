@@ -30,7 +30,8 @@ impl Scenario {
         self.cluster.config.get("sasl.enabled.mechanisms").map(Value::text).unwrap_or_default()
     }
 
-    pub(crate) fn has_sasl(&self) -> bool {
+    /// Returns true if the brokers ask for a login.
+    pub fn has_sasl(&self) -> bool {
         !self.mechanisms().trim().is_empty()
     }
 

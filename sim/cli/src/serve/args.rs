@@ -1,10 +1,11 @@
 //! The arguments of `trial serve`.
 
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use trial_scenarios::HttpService;
 use trial_server::{AdvertisedAddress, TimeScale};
 
 use crate::flags::{self, LabelArgs, VariantArgs};
@@ -21,9 +22,10 @@ Examples:
   trial serve --exit-when-idle 5s                end 5 s after the last client has left
   trial serve --listen 0.0.0.0:9092 --advertise kafka    in a container that clients know as `kafka`
   trial serve --registry 127.0.0.1:8081          with a schema registry
-  trial serve --control 127.0.0.1:8088           enable the control API:
-  curl 127.0.0.1:8088/state                      show the cluster's state
-  curl 127.0.0.1:8088/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
+  trial serve --all                              also with a REST proxy, ksqlDB's API and the live page
+  trial serve --control 127.0.0.1:9021           enable the control API:
+  curl 127.0.0.1:9021/state                      show the cluster's state
+  curl 127.0.0.1:9021/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
 
 Ctrl-C disconnects clients, finishes the scenario, runs the checks and writes the report. Press it again to quit immediately.
 Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
@@ -50,11 +52,21 @@ pub struct ServeArgs {
     /// Serve the live page and the HTTP/JSON control API at this loopback address: GET /state, POST /fault,
     /// DELETE /fault/ID, POST /heal, POST /stop. Port 0 picks a free port.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
-    pub control: Option<SocketAddr>,
+    control: Option<SocketAddr>,
     /// Run a schema registry at this address; more instances use the following ports. Port 0 picks a free port for
     /// each. A scenario with [registry] has one at 127.0.0.1:8081 by default.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
-    pub registry: Option<SocketAddr>,
+    registry: Option<SocketAddr>,
+    /// Run a REST proxy at this address, in the same way. A scenario with [rest] has one at 127.0.0.1:8082 by default.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    rest: Option<SocketAddr>,
+    /// Serve ksqlDB's REST API at this address. A scenario with [ksql] has it at 127.0.0.1:8088 by default.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    ksql: Option<SocketAddr>,
+    /// Start everything on the usual ports: the registry (8081), the REST proxy (8082) and ksqlDB's API (8088) at the
+    /// address of --listen, and the live page at 127.0.0.1:9021. With port 0 in --listen, all ports are free ones.
+    #[arg(long)]
+    all: bool,
     /// Answer Prometheus: as kafka_exporter at this address, and as each broker's JMX exporter on the following
     /// ports. Port 0 picks a free port for each.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
@@ -89,6 +101,38 @@ pub struct ServeArgs {
     /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
+}
+
+impl ServeArgs {
+    /// Returns the address of the control API, if it is wanted.
+    pub(super) fn control(&self) -> Option<SocketAddr> {
+        self.control.or(self.all.then(|| self.usual(Ipv4Addr::LOCALHOST.into(), 9021)))
+    }
+
+    pub(super) fn asks_for(&self, service: HttpService) -> bool {
+        self.all || self.flag_and_port(service).0.is_some()
+    }
+
+    /// Returns the address of a service's first instance.
+    pub(super) fn address_of(&self, service: HttpService) -> SocketAddr {
+        let (flag, port) = self.flag_and_port(service);
+        // These ports have no login, so a scenario alone never opens them to other machines.
+        let ip = if self.all { self.listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
+        flag.unwrap_or(self.usual(ip, port))
+    }
+
+    fn flag_and_port(&self, service: HttpService) -> (Option<SocketAddr>, u16) {
+        match service {
+            HttpService::Registry => (self.registry, 8081),
+            HttpService::Rest => (self.rest, 8082),
+            HttpService::Ksql => (self.ksql, 8088),
+        }
+    }
+
+    /// A caller that leaves the brokers' ports to chance wants no fixed port at all.
+    fn usual(&self, ip: IpAddr, port: u16) -> SocketAddr {
+        SocketAddr::new(ip, if self.listen.port() == 0 { 0 } else { port })
+    }
 }
 
 fn address(text: &str) -> Result<SocketAddr, String> {

@@ -2,10 +2,9 @@
 
 mod args;
 mod data_dir;
+mod ports;
 
 use std::collections::BTreeMap;
-use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -14,26 +13,23 @@ use trial_monitoring::prometheus::Monitoring;
 use trial_node::Span;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, OutsideHost, Preloaded, PreparedRun, Run, RunSpec};
+use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{RemovedFaults, Scenario};
+use trial_scenarios::{HttpService, RemovedFaults, Scenario};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{
-    BrokerListeners, Lifetime, ListenError, ServedCluster, ServedRun, Server, ServerStats, Stop, Tls,
-};
+use trial_server::{ServedCluster, ServedRun, Server, ServerStats};
 
 pub use self::args::ServeArgs;
-use crate::out::{complain, repeat, report, say};
+use self::ports::Ports;
+use crate::out::{repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
 
 /// The time between the readings behind lag in seconds and other metrics that compare two moments.
 const SAMPLING: Span = Span::from_secs(5);
-/// The port of a scenario's registry if `--registry` names none.
-const REGISTRY_PORT: u16 = 8081;
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 
@@ -113,8 +109,15 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
 
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let mut text = written.masked_text(&mask);
-    if args.registry.is_some() && written.registry_ports().is_empty() {
-        text.push_str("\n[[registry]]\ninstances = 1\n");
+    for service in HttpService::ALL {
+        if args.asks_for(service) && written.ports_of(service).is_empty() {
+            let name = service.name();
+            ensure!(
+                !written.has_sasl(),
+                "{path}: the cluster asks for a login, so --{name} is not enough; add [{name}] with a `user` to the scenario"
+            );
+            text.push_str(&format!("\n[[{name}]]\ninstances = 1\n"));
+        }
     }
     let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };
     Ok((RunSpec { variant: args.variant.variant(), ..RunSpec::new(source, args.seed) }, written))
@@ -131,7 +134,7 @@ fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {
     );
     let monitoring = labels.monitoring(&prepared.scenario, args.labels.exporter.clone())?;
     // The live page reads the metrics too.
-    if args.metrics.is_some() || args.control.is_some() {
+    if args.metrics.is_some() || args.control().is_some() {
         prepared.options.monitoring = Some(Monitoring { interval: Some(SAMPLING), ..monitoring });
     }
 
@@ -147,85 +150,6 @@ fn wall_clock_ms() -> Result<i64> {
 fn default_folder(args: &ServeArgs, scenario: &Scenario) -> PathBuf {
     let name = input::report_name(args.scenario.as_deref().unwrap_or_default(), &scenario.name);
     format!("trial-report/{name}-served-{}", args.seed).into()
-}
-
-/// The server, and the addresses that it has besides the brokers'.
-struct Ports {
-    server: Server,
-    control: Option<SocketAddr>,
-    metrics: Vec<SocketAddr>,
-    registry: Vec<SocketAddr>,
-}
-
-impl Ports {
-    fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
-        let bound = Server::bind_as(args.listen, args.advertise.clone(), BrokerListeners::of(run));
-        let is_advertised = matches!(bound, Err(ListenError::AdvertisedPorts { .. }));
-        let mut server = bound.context(if is_advertised { "--advertise" } else { "--listen" })?;
-        if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
-            server.enable_tls(Tls::open(cert, key, args.tls_client_ca.as_deref()).context("TLS")?);
-        }
-
-        server.stop_on_signals().context("cannot install the signal handler")?;
-        server.limit_lifetime(Lifetime { total: args.exit_after, idle: args.exit_when_idle });
-        if args.exit_with_stdin {
-            stop_with_stdin(server.stop()).context("--exit-with-stdin")?;
-        }
-
-        let control = args.control.map(|address| server.control(address).context("--control")).transpose()?;
-        let targets = run.scrape_targets().iter().map(|target| target.labels.clone()).collect();
-        let metrics =
-            args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
-
-        // A caller that leaves the brokers' ports to chance wants no fixed port at all.
-        let port = if args.listen.port() == 0 { 0 } else { REGISTRY_PORT };
-        let first = args.registry.unwrap_or((Ipv4Addr::LOCALHOST, port).into());
-        let registry = server
-            .bind_service(OutsideHost::Shared, first, run.scenario.registry_ports())
-            .context("--registry")?;
-        Ok(Ports { server, control, metrics: metrics.unwrap_or_default(), registry })
-    }
-
-    /// Prints the addresses, and the notes on the scenario as it was `written`.
-    fn announce(&self, run: &Run, scenario: &Scenario, written: &Scenario) {
-        let advertised = self.server.bootstrap_servers();
-        say!("bootstrap.servers={advertised}");
-        if let Some(control) = self.control {
-            say!("control=http://{control}");
-        }
-        if !self.registry.is_empty() {
-            say!("schema.registry.url={}", self.server.urls(&self.registry));
-        }
-
-        input::print_notes(&scenario.name, written);
-        if !scenario.expect.alerts.is_empty() || !scenario.expect.alerts_silent.is_empty() {
-            complain!("note: the alerts in [expect] are not checked here; use `trial run --alerts FILE`");
-        }
-        for (target, address) in run.scrape_targets().iter().zip(&self.metrics) {
-            say!("metrics.{}=http://{address}/metrics", target.name);
-        }
-
-        let addresses =
-            self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
-        if addresses != advertised {
-            say!("listeners={addresses}");
-        }
-
-        say!("{}: {}", scenario.name, scenario.about);
-        if let Some(control) = self.control {
-            say!("Open http://{control} in a browser to watch the cluster and break it.");
-        }
-        say!("Ctrl-C stops the cluster and writes the report.");
-    }
-}
-
-/// Stops the server once standard input is closed or cannot be read.
-fn stop_with_stdin(server: Stop) -> io::Result<()> {
-    let wait = move || {
-        io::copy(&mut io::stdin().lock(), &mut io::sink()).ok();
-        server.stop();
-    };
-    std::thread::Builder::new().name("stdin".to_owned()).spawn(wait).map(drop)
 }
 
 /// Serves clients until the server is stopped.

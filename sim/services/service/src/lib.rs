@@ -12,6 +12,7 @@
 mod deployment;
 mod process;
 mod scenario;
+pub mod stream;
 mod watcher;
 
 use serde::de::DeserializeOwned;

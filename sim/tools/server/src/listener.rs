@@ -17,7 +17,7 @@ use trial_runner::OutsideHost;
 
 use crate::limits::{ConnectionLimiter, ConnectionPermit, Limits};
 use crate::server::ACCEPT_BACKOFF;
-use crate::service_port;
+use crate::service_port::{self, Route};
 use crate::socket::{Event, ListenerOptions, PeerId, notify, serve_socket};
 
 /// The number of connections that may wait to be accepted.
@@ -38,19 +38,6 @@ pub enum ListenerState {
 pub(crate) enum Behind {
     Broker { index: usize, options: ListenerOptions },
     Service { from: OutsideHost, to: Endpoint },
-}
-
-impl Behind {
-    fn serve(&self, stream: TcpStream, peer: PeerId, permit: ConnectionPermit, events: Sender<Event>) {
-        match self {
-            Behind::Broker { index, options } => {
-                serve_socket(stream, (peer, *index, permit), options.clone(), events)
-            }
-            Behind::Service { from, to } => {
-                drop(tokio::spawn(service_port::serve(stream, peer, *from, to.clone(), events)))
-            }
-        }
-    }
 }
 
 /// The task that owns one port.
@@ -100,11 +87,13 @@ impl Listener {
             };
         };
 
-        let socket = match &self.socket {
-            Some(socket) => socket,
-            None => self.socket.insert(bind(self.address)?.listen(BACKLOG)?),
-        };
+        if self.socket.is_none() {
+            self.socket = Some(bind(self.address)?.listen(BACKLOG)?);
+        }
+        let socket = self.socket.as_ref().expect("it was just bound");
 
+        let limits =
+            if matches!(self.behind, Behind::Service { .. }) { &service_port::LIMITS } else { limits };
         loop {
             self.limiter.room(limits).await;
             let Ok((stream, from)) = socket.accept().await else {
@@ -113,11 +102,22 @@ impl Listener {
             };
 
             match self.limiter.take(limits, from.ip()) {
-                Ok(permit) => {
-                    let peer = PeerId(self.last_peer.fetch_add(1, Ordering::Relaxed));
-                    self.behind.serve(stream, peer, permit, self.events.clone());
-                }
+                Ok(permit) => self.serve(stream, permit),
                 Err(why) => notify(&self.events, Event::Refused { why }),
+            }
+        }
+    }
+
+    fn serve(&self, stream: TcpStream, permit: ConnectionPermit) {
+        let events = self.events.clone();
+        match &self.behind {
+            Behind::Broker { index, options } => {
+                let peer = PeerId(self.last_peer.fetch_add(1, Ordering::Relaxed));
+                serve_socket(stream, (peer, *index, permit), options.clone(), events);
+            }
+            Behind::Service { from, to } => {
+                let route = Route { from: *from, to: to.clone(), last_peer: self.last_peer.clone(), events };
+                tokio::spawn(service_port::serve(stream, route, permit));
             }
         }
     }

@@ -71,7 +71,7 @@ pub enum ListenError {
         error: io::Error,
     },
     /// The control API must be on loopback, because anyone who can reach it can break the cluster.
-    #[error("{0}: the control API must listen on a loopback address such as 127.0.0.1:8088")]
+    #[error("{0}: the control API must listen on a loopback address such as 127.0.0.1:9021")]
     NotLocal(SocketAddr),
     /// The async runtime or a listener could not be set up.
     #[error("cannot start: {0}")]

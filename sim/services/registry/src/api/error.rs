@@ -86,6 +86,8 @@ pub(crate) enum ApiError {
     Store(&'static str),
     #[error("The write to _schemas timed out; it may still succeed")]
     Timeout,
+    #[error("Too many writes are waiting; try again")]
+    Busy,
     #[error("Cannot forward the request to the leader {0}; it may still succeed")]
     Forwarding(String),
     #[error("The leader is not known; try again")]
@@ -131,7 +133,7 @@ impl ApiError {
             InvalidSubject(_) => 42208,
             TooLarge => 42209,
             Store(_) => 50001,
-            Timeout => 50002,
+            Timeout | Busy => 50002,
             Forwarding(_) => 50003,
             NoLeader => 50004,
         }

@@ -21,7 +21,7 @@ use trial_workloads::conn_of;
 pub(crate) use self::election::{Election, Leader};
 pub(crate) use self::store::Store;
 use self::writes::Writes;
-use crate::api::{self, Outcome, Registration};
+use crate::api::{self, ApiError, Outcome, Registration};
 use crate::settings::Level;
 
 /// The time that a stopping instance waits to leave its group.
@@ -135,6 +135,9 @@ impl Instance {
                 let is_in_turn = self.store.is_loaded() && !self.writes.has_request_of(conn);
                 match is_in_turn.then(|| api::answer(&self.store.state, &request)).flatten() {
                     Some(outcome) => self.respond(conn, outcome, io),
+                    None if self.writes.is_full() && !self.writes.has_request_of(conn) => {
+                        self.respond(conn, ApiError::Busy.into(), io);
+                    }
                     None => self.writes.push(conn, *request),
                 }
             }

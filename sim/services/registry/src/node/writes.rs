@@ -13,6 +13,8 @@ use crate::record::Record;
 const FORWARD_TIMEOUT: Span = Span::from_secs(60);
 /// `kafkastore.init.timeout.ms`. Until then, requests wait for the start and the first election.
 const START_TIMEOUT: Span = Span::from_secs(60);
+/// The most requests that wait. One stays in the queue even if its client has left.
+const WAITING_MAX: usize = 200;
 
 #[derive(Clone, Debug)]
 pub(super) struct Writes {
@@ -45,6 +47,10 @@ impl Writes {
 
     pub fn push(&mut self, conn: ConnId, request: HttpRequest) {
         self.queue.push_back((conn, request));
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.queue.len() >= WAITING_MAX
     }
 
     /// Returns true if a response on `conn` would overtake an earlier one.

@@ -1,0 +1,97 @@
+//! Opens the ports of `trial serve`, and prints their addresses.
+
+use std::io;
+use std::net::SocketAddr;
+
+use anyhow::{Context, Result};
+use trial_runner::{OutsideHost, Run};
+use trial_scenarios::{HttpService, Scenario};
+use trial_server::{BrokerListeners, Lifetime, ListenError, Server, Stop, Tls};
+
+use super::ServeArgs;
+use crate::input;
+use crate::out::{complain, say};
+
+/// The server, and the addresses that it has besides the brokers'.
+pub(super) struct Ports {
+    pub server: Server,
+    control: Option<SocketAddr>,
+    metrics: Vec<SocketAddr>,
+    services: Vec<(HttpService, Vec<SocketAddr>)>,
+}
+
+impl Ports {
+    pub fn bind(args: &ServeArgs, run: &Run) -> Result<Ports> {
+        let bound = Server::bind_as(args.listen, args.advertise.clone(), BrokerListeners::of(run));
+        let is_advertised = matches!(bound, Err(ListenError::AdvertisedPorts { .. }));
+        let mut server = bound.context(if is_advertised { "--advertise" } else { "--listen" })?;
+        if let (Some(cert), Some(key)) = (&args.tls_cert, &args.tls_key) {
+            server.enable_tls(Tls::open(cert, key, args.tls_client_ca.as_deref()).context("TLS")?);
+        }
+
+        server.stop_on_signals().context("cannot install the signal handler")?;
+        server.limit_lifetime(Lifetime { total: args.exit_after, idle: args.exit_when_idle });
+        if args.exit_with_stdin {
+            stop_with_stdin(server.stop()).context("--exit-with-stdin")?;
+        }
+
+        let control =
+            args.control().map(|address| server.control(address).context("--control")).transpose()?;
+        let targets = run.scrape_targets().iter().map(|target| target.labels.clone()).collect();
+        let metrics =
+            args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
+
+        let mut services = Vec::new();
+        for service in HttpService::ALL {
+            let bound = server.bind_service(
+                OutsideHost::Shared,
+                args.address_of(service),
+                run.scenario.ports_of(service),
+            );
+            services.push((service, bound.with_context(|| format!("--{}", service.name()))?));
+        }
+        Ok(Ports { server, control, metrics: metrics.unwrap_or_default(), services })
+    }
+
+    /// Prints the addresses, and the notes on the scenario as it was `written`.
+    pub fn announce(&self, run: &Run, scenario: &Scenario, written: &Scenario) {
+        let advertised = self.server.bootstrap_servers();
+        say!("bootstrap.servers={advertised}");
+        if let Some(control) = self.control {
+            say!("control=http://{control}");
+        }
+        for (service, addresses) in self.services.iter().filter(|(_, addresses)| !addresses.is_empty()) {
+            let name = if *service == HttpService::Registry { "schema.registry" } else { service.name() };
+            say!("{name}.url={}", self.server.urls(addresses));
+        }
+
+        input::print_notes(&scenario.name, written);
+        if !scenario.expect.alerts.is_empty() || !scenario.expect.alerts_silent.is_empty() {
+            complain!("note: the alerts in [expect] are not checked here; use `trial run --alerts FILE`");
+        }
+        for (target, address) in run.scrape_targets().iter().zip(&self.metrics) {
+            say!("metrics.{}=http://{address}/metrics", target.name);
+        }
+
+        let addresses =
+            self.server.addresses().iter().map(SocketAddr::to_string).collect::<Vec<_>>().join(",");
+        if addresses != advertised {
+            say!("listeners={addresses}");
+        }
+
+        say!("{}: {}", scenario.name, scenario.about);
+        if let Some(control) = self.control {
+            say!("Open http://{control} in a browser to watch the cluster and break it.");
+        }
+        say!("Ctrl-C stops the cluster and writes the report.");
+    }
+}
+
+/// Stops the server once standard input is closed or cannot be read.
+fn stop_with_stdin(server: Stop) -> io::Result<()> {
+    let wait = move || {
+        io::copy(&mut io::stdin().lock(), &mut io::sink()).ok();
+        server.stop();
+    };
+    std::thread::Builder::new().name("stdin".to_owned()).spawn(wait).map(drop)
+}
