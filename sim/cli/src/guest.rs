@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use trial_guest::{GuestOptions, GuestProgress, run_on_cluster};
@@ -14,7 +14,7 @@ use trial_node::{RunMark, Time};
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 
-use crate::remote::{self, RemoteArgs};
+use crate::remote::{self, RegistryArgs, RemoteArgs};
 use crate::run::RunArgs;
 
 /// The flags that only a simulated cluster obeys.
@@ -31,9 +31,12 @@ const SIMULATED_ONLY: [&str; 6] =
     ),
     |config| config.help_heading("A real cluster").conflicts_with_all(SIMULATED_ONLY),
 ))]
+#[command(mut_arg("registry", |registry| registry.help_heading("A real cluster")))]
 pub struct GuestArgs {
     #[command(flatten)]
     pub remote: RemoteArgs,
+    #[command(flatten)]
+    pub registry: RegistryArgs,
     /// Use the cluster's existing topic instead of creating this scenario topic. The records written to it
     /// are not deleted. Can be repeated.
     #[arg(long, value_name = "TOPIC", value_delimiter = ',', help_heading = "A real cluster")]
@@ -54,7 +57,16 @@ pub fn execute(
     corpus: Option<(String, bytes::Bytes)>,
 ) -> Result<Finished> {
     let began = Instant::now();
-    let mut cluster = run.guest.remote.connect()?;
+    let url = run.guest.registry.url.as_deref();
+    let mut cluster = if scenario.registry_ports().is_empty() {
+        ensure!(
+            url.is_none(),
+            "--registry: the scenario uses no schemas; remove the flag, or add [registry]"
+        );
+        run.guest.remote.connect()?
+    } else {
+        run.guest.remote.connect_with(|file| remote::checked_registry(url, file))?
+    };
     let options = GuestOptions {
         existing: run.guest.topic.iter().cloned().collect(),
         // Zero means unmarked.

@@ -8,10 +8,11 @@ use anyhow::{Context, Result, anyhow};
 use clap::{Arg, Args};
 use trial_campaign::command::path_word;
 use trial_remote::{
-    CLEANUP_PATIENCE, Cleanup, ClientProperties, ClusterAddress, Leftover, RemoteCluster, bootstrap,
+    CLEANUP_PATIENCE, Cleanup, ClientProperties, ClusterAddress, Leftover, RegistrySettings, RemoteCluster,
+    RemoteRegistry, bootstrap,
 };
 
-use crate::out::try_complaint;
+use crate::out::{complain, try_complaint};
 
 /// The exit code a shell reports for a process killed by SIGINT.
 pub const INTERRUPTED: i32 = 128 + 2;
@@ -36,6 +37,14 @@ pub struct RemoteArgs {
     pub command_config: Option<PathBuf>,
 }
 
+#[derive(Debug, Args)]
+pub struct RegistryArgs {
+    /// The real cluster's schema registry, in place of schema.registry.url in --command-config. That file also has
+    /// its login and certificates.
+    #[arg(id = "registry", long, alias = "schema-registry", value_name = "URL,...", requires = RemoteArgs::GROUP)]
+    pub url: Option<String>,
+}
+
 impl RemoteArgs {
     /// The id by which another flag requires one of the two.
     pub const GROUP: &str = "remote";
@@ -54,16 +63,26 @@ impl RemoteArgs {
         self.bootstrap.is_some() || self.command_config.is_some()
     }
 
-    /// Connects to the cluster.
+    /// Connects to the cluster, for a command that uses no schema registry.
     pub fn connect(&self) -> Result<RemoteCluster> {
-        let cluster = RemoteCluster::connect(self.address()?, interrupt())?;
+        self.connect_with(|_| Ok(None))
+    }
+
+    /// Connects to the cluster, with the schema registry that `registry` makes of the file's settings.
+    pub fn connect_with(
+        &self,
+        registry: impl FnOnce(&RegistrySettings) -> Result<Option<RemoteRegistry>>,
+    ) -> Result<RemoteCluster> {
+        let file =
+            self.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
+        let registry = registry(&file.registry)?;
+
+        let cluster = RemoteCluster::connect(self.address(file, registry)?, interrupt())?;
         duties().cleanup = Some(cluster.shared_cleanup());
         Ok(cluster)
     }
 
-    fn address(&self) -> Result<ClusterAddress> {
-        let file =
-            self.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
+    fn address(&self, file: ClientProperties, registry: Option<RemoteRegistry>) -> Result<ClusterAddress> {
         let bootstrap = match &self.bootstrap {
             Some(list) => bootstrap(list).map_err(|what| anyhow!("--bootstrap: {what}"))?,
             None => file
@@ -76,8 +95,30 @@ impl RemoteArgs {
             security: file.security,
             client_configs: file.rest.into_iter().map(|(name, property)| (name, property.value)).collect(),
             command_config: self.command_config.as_deref().map(path_word),
+            registry,
         })
     }
+}
+
+impl RegistryArgs {
+    /// Returns the registry for a command that may never use it. The file's is not asked until then, since one file
+    /// serves many tools and may hold a placeholder.
+    pub fn optional(&self, settings: &RegistrySettings) -> Result<Option<RemoteRegistry>> {
+        if self.url.is_some() {
+            return checked_registry(self.url.as_deref(), settings);
+        }
+        Ok(settings.open(None).unwrap_or_else(|error| {
+            complain!("warning: going on without a schema registry: {error}");
+            None
+        }))
+    }
+}
+
+/// Returns the registry that the flag or else the file names, once it has answered.
+pub fn checked_registry(url: Option<&str>, settings: &RegistrySettings) -> Result<Option<RemoteRegistry>> {
+    let registry = settings.open(url)?;
+    registry.as_ref().map(RemoteRegistry::check).transpose()?;
+    Ok(registry)
 }
 
 /// Returns the flag that a handler of Ctrl-C sets. It ends the waits for a cluster's quota.
@@ -114,7 +155,7 @@ pub fn leave() {
     warn_of(&deleting.ok().and_then(|thread| thread.join().ok()).unwrap_or(pending));
 }
 
-/// Names topics and groups that stay on the cluster.
+/// Names topics, groups and subjects that stay on the cluster.
 pub fn warn_of(left: &[Leftover]) {
     for leftover in left {
         try_complaint(&format!("warning: left behind on the cluster: {leftover}"));

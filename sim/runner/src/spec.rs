@@ -95,6 +95,9 @@ pub struct RealCluster {
     pub bootstrap: Option<String>,
     /// A properties file with connection settings.
     pub command_config: Option<PathBuf>,
+    /// The URLs of its schema registry, with their logins hidden.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub registry: Option<String>,
     /// The scenario's topics that it already has.
     pub existing_topics: Vec<String>,
 }

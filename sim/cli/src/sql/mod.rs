@@ -20,7 +20,7 @@ use trial_text::quantity::parse_span;
 
 use crate::input;
 use crate::out::{self, complain};
-use crate::remote::{self, INTERRUPTED, RemoteArgs};
+use crate::remote::{self, INTERRUPTED, RegistryArgs, RemoteArgs};
 use lines::{Lines, Typed};
 
 /// The time between two looks at the input and the interrupt flag.
@@ -73,6 +73,8 @@ pub struct Sql {
     seed: u64,
     #[command(flatten)]
     remote: RemoteArgs,
+    #[command(flatten)]
+    registry: RegistryArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -168,7 +170,7 @@ fn open(
         );
     }
     let options = PromptOptions { seed: RandomState::new().build_hasher().finish(), ..options };
-    Ok(trial_shell::connect(args.remote.connect()?, options)?)
+    Ok(trial_shell::connect(args.remote.connect_with(|file| args.registry.optional(file))?, options)?)
 }
 
 fn converse(args: &Sql, session: &mut SqlSession, interrupt: &AtomicBool) -> Result<()> {

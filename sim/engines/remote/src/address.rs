@@ -9,6 +9,7 @@ use trial_wire::ErrorCode;
 
 use crate::admin::ClusterAdmin;
 use crate::error::ClusterError;
+use crate::registry::RemoteRegistry;
 use crate::security::Security;
 
 /// The delay between retries.
@@ -25,6 +26,8 @@ pub struct ClusterAddress {
     pub client_configs: BTreeMap<String, String>,
     /// The properties file that holds these settings, quoted for a shell.
     pub command_config: Option<String>,
+    /// Its schema registry, if the command uses one.
+    pub registry: Option<RemoteRegistry>,
 }
 
 impl ClusterAddress {
@@ -35,6 +38,11 @@ impl ClusterAddress {
             host => format!("{host}:{}", at.port),
         };
         self.bootstrap.iter().map(written).collect::<Vec<_>>().join(",")
+    }
+
+    /// Lists the endpoints at which nodes find the schema registry. It is empty if there is none.
+    pub fn registry_ports(&self) -> Vec<Endpoint> {
+        self.registry.iter().map(|_| RemoteRegistry::stand_in()).collect()
     }
 
     /// Runs `ask` on a new connection, and again after each transient error until `timeout` expires.

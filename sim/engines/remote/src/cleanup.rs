@@ -1,4 +1,4 @@
-//! Deletes the topics and groups that a command has created, and names those that stay.
+//! Deletes the topics, groups and subjects that a command has created, and names those that stay.
 
 use std::fmt;
 use std::sync::atomic::AtomicBool;
@@ -9,8 +9,8 @@ use crate::address::{ClusterAddress, is_transient};
 use crate::admin::ClusterAdmin;
 use crate::error::ClusterError;
 
-/// The list of a command's topics and groups. Clones share it, so that another thread can clean up if the process
-/// has to end at once.
+/// The list of a command's topics, groups and subjects. Clones share it, so that another thread can clean up if the
+/// process has to end at once.
 #[derive(Clone, Debug)]
 pub struct Cleanup {
     /// The address that the user gave.
@@ -25,22 +25,25 @@ pub struct Cleanup {
 struct Owned {
     topics: Vec<String>,
     groups: Vec<String>,
+    /// The subjects of those topics. Most were never written to.
+    subjects: Vec<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resource {
     Groups,
     Topics,
+    Subjects,
 }
 
-/// Topics or groups that are still on the cluster.
+/// Topics, groups or subjects that are still on the cluster.
 #[derive(Clone, Debug)]
 pub struct Leftover {
     resource: Resource,
     names: Vec<String>,
     /// The failure to delete them, if that was tried.
     error: Option<ClusterError>,
-    /// The command of Kafka's tools that deletes them.
+    /// The command that deletes them.
     command: String,
 }
 
@@ -49,6 +52,7 @@ impl Owned {
         match resource {
             Resource::Groups => &mut self.groups,
             Resource::Topics => &mut self.topics,
+            Resource::Subjects => &mut self.subjects,
         }
     }
 }
@@ -72,7 +76,7 @@ impl Cleanup {
 
     /// Lists everything that has yet to be deleted, without asking the cluster.
     pub fn pending(&self) -> Vec<Leftover> {
-        let resources = [Resource::Groups, Resource::Topics].into_iter();
+        let resources = [Resource::Groups, Resource::Topics, Resource::Subjects].into_iter();
         resources.filter_map(|resource| self.leftover(resource, None)).collect()
     }
 
@@ -102,6 +106,9 @@ impl Cleanup {
             left.extend(deleted.err().and_then(|error| self.leftover(resource, Some(error))));
         }
 
+        let refused = self.delete_subjects().err();
+        left.extend(refused.and_then(|error| self.leftover(Resource::Subjects, Some(error))));
+
         // Until now, another thread may have had to name them.
         *self.owned() = Owned::default();
         left
@@ -109,8 +116,9 @@ impl Cleanup {
 
     /// Tries once, and strikes off the list what is gone.
     fn delete(&self, resource: Resource, admin: &mut ClusterAdmin) -> Result<(), ClusterError> {
-        let names = self.owned().names(resource).clone();
+        let names = self.names(resource);
         match resource {
+            Resource::Subjects => self.delete_subjects(),
             Resource::Groups => {
                 let deleted = admin.delete_groups(&names);
                 let existing = if deleted.is_ok() { Ok(Vec::new()) } else { admin.groups() };
@@ -127,8 +135,27 @@ impl Cleanup {
         }
     }
 
+    fn delete_subjects(&self) -> Result<(), ClusterError> {
+        let Some(registry) = &self.given.registry else { return Ok(()) };
+        for subject in self.names(Resource::Subjects) {
+            registry.delete_subject(&subject)?;
+            self.retain(Resource::Subjects, |name| *name != subject);
+        }
+        Ok(())
+    }
+
+    fn names(&self, resource: Resource) -> Vec<String> {
+        let mut names = self.owned().names(resource).clone();
+        if resource == Resource::Subjects {
+            names.retain(|name| {
+                self.given.registry.as_ref().is_some_and(|registry| registry.has_changed(name))
+            });
+        }
+        names
+    }
+
     fn leftover(&self, resource: Resource, error: Option<ClusterError>) -> Option<Leftover> {
-        let names = self.owned().names(resource).clone();
+        let names = self.names(resource);
         let command = deletion_command(&self.given, resource, &names);
         (!names.is_empty()).then_some(Leftover { resource, names, error, command })
     }
@@ -153,6 +180,13 @@ fn deletion_command(address: &ClusterAddress, resource: Resource, names: &[Strin
         Resource::Topics => {
             format!("kafka-topics.sh {flags} --topic {}", quoted(&names.join("|").replace('.', r"\.")))
         }
+        Resource::Subjects => {
+            let urls =
+                address.registry.iter().flat_map(|registry| names.iter().map(|name| registry.url_of(name)));
+            let steps =
+                urls.map(|url| format!(" {} {}", quoted(&url), quoted(&format!("{url}?permanent=true"))));
+            format!("curl -X DELETE{}", String::from_iter(steps))
+        }
     }
 }
 
@@ -161,6 +195,7 @@ impl fmt::Display for Leftover {
         let noun = match self.resource {
             Resource::Groups => "groups",
             Resource::Topics => "topics",
+            Resource::Subjects => "subjects",
         };
         write!(f, "{noun} {}", self.names.join(", "))?;
 
@@ -182,6 +217,7 @@ mod tests {
             security: Default::default(),
             client_configs: Default::default(),
             command_config: Some("client.properties".to_owned()),
+            registry: None,
         };
         let names = ["t.1".to_owned(), "t-2".to_owned()];
         let flags = "--bootstrap-server 'a:1,[::1]:2' --command-config client.properties --delete";

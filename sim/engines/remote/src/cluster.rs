@@ -81,7 +81,8 @@ impl RemoteCluster {
     #[allow(clippy::disallowed_methods, reason = "the cluster and the clock are real")]
     pub fn engine<N: Node>(&self, seed: u64) -> Result<(Driver<N, Remote>, WorldConfig), ClusterError> {
         let fabric = Remote::new(&self.address.security)
-            .map_err(|error| ClusterError::Io(format!("cannot set up sockets: {error}")))?;
+            .map_err(|error| ClusterError::Io(format!("cannot set up sockets: {error}")))?
+            .with_registry(self.address.registry.clone());
         let wall_start_ms = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .ok()
@@ -92,7 +93,8 @@ impl RemoteCluster {
         Ok((Driver::new(&config, fabric), config))
     }
 
-    /// Creates topics that the clean-up deletes again, as [`ClusterAdmin::create_topics_as_allowed`] does.
+    /// Creates topics as [`ClusterAdmin::create_topics_as_allowed`] does. The clean-up deletes them again, with
+    /// their subjects.
     ///
     /// # Errors
     /// [`ClusterError`]. Topics that may exist all the same are still cleaned up.
@@ -102,6 +104,11 @@ impl RemoteCluster {
         let notes = self.admin.create_topics_as_allowed(topics);
 
         self.cleanup.retain(Resource::Topics, |name| self.admin.created_topics().contains(name));
+
+        let created = topics.iter().filter(|topic| self.admin.created_topics().contains(&topic.name));
+        let subjects =
+            created.flat_map(|topic| ["key", "value"].map(|part| format!("{}-{part}", topic.name)));
+        self.cleanup.add(Resource::Subjects, subjects);
         notes
     }
 
@@ -110,7 +117,7 @@ impl RemoteCluster {
         self.cleanup.add(Resource::Groups, groups);
     }
 
-    /// Deletes the temporary groups and topics, and returns those that stay. Transient errors are retried for
+    /// Deletes the temporary groups, topics and subjects, and returns those that stay. Transient errors are retried for
     /// `patience`.
     pub fn clean_up(&mut self, patience: Duration) -> Vec<Leftover> {
         self.cleanup.run_on(Some(&mut self.admin), patience)

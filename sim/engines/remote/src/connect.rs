@@ -48,7 +48,7 @@ pub enum Stream {
     Plain(TcpStream),
     /// TLS over TCP.
     Tls(Box<TlsStream<TcpStream>>),
-    /// A pipe to the task that owns the socket and renews its login.
+    /// A pipe to a task that owns the socket and logs in.
     Relayed(DuplexStream),
 }
 

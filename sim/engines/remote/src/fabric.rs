@@ -18,6 +18,7 @@ use crate::channel::Channel;
 use crate::connect::{Reactor, Stream, connect};
 use crate::error::{ConnectError, ConnectFailure, classify_tls_error};
 use crate::login::relay::hand_over;
+use crate::registry::RemoteRegistry;
 use crate::security::Security;
 use trial_net::engine::fabric::{Fabric, ToDriver};
 use trial_net::engine::kernel::{Call, Kernel, KernelEvent, Stack};
@@ -39,6 +40,7 @@ pub struct Remote {
     runtime: Reactor,
     began: Instant,
     security: Security,
+    registry: Option<RemoteRegistry>,
     errors: Errors,
     /// Each host's kernel; `None` while powered off.
     kernels: Vec<Option<UnboundedSender<Call>>>,
@@ -58,11 +60,15 @@ fn note(errors: &Errors, to: Endpoint, cause: ConnectFailure) {
 /// The sockets of one host.
 pub struct RemoteSockets {
     security: Security,
+    registry: Option<RemoteRegistry>,
     errors: Errors,
 }
 
 impl RemoteSockets {
     async fn open(&self, to: &Endpoint) -> Result<Stream, ConnectFailure> {
+        if let Some(registry) = self.registry.as_ref().filter(|_| self.is_http_peer(to)) {
+            return Ok(registry.relay());
+        }
         if !self.security.fabric_logs_in() {
             return connect(to, self.security.tls.as_ref(), SETUP_MAX).await;
         }
@@ -104,6 +110,10 @@ impl Stack for RemoteSockets {
             note(&self.errors, to.clone(), cause);
         }
     }
+
+    fn is_http_peer(&self, to: &Endpoint) -> bool {
+        *to == RemoteRegistry::stand_in()
+    }
 }
 
 impl Remote {
@@ -123,9 +133,16 @@ impl Remote {
             runtime,
             began: Instant::now(),
             security: security.clone(),
+            registry: None,
             errors: Errors::default(),
             kernels: Vec::new(),
         })
+    }
+
+    /// Carries connections to [`RemoteRegistry::stand_in`] to this registry.
+    #[must_use]
+    pub fn with_registry(self, registry: Option<RemoteRegistry>) -> Remote {
+        Remote { registry, ..self }
     }
 
     /// The connection errors since the last [`Remote::take_errors`], up to the latest 100.
@@ -140,7 +157,11 @@ impl Remote {
 
     fn start(&self, host: u32, to_driver: ToDriver) -> UnboundedSender<Call> {
         let (calls, taken) = unbounded_channel();
-        let stack = RemoteSockets { security: self.security.clone(), errors: self.errors.clone() };
+        let stack = RemoteSockets {
+            security: self.security.clone(),
+            registry: self.registry.clone(),
+            errors: self.errors.clone(),
+        };
         let kernel = Kernel { host, stack, events: to_driver.events, ids: to_driver.ids };
         self.tasks.spawn_local(kernel.run(taken));
         calls

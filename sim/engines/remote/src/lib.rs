@@ -3,6 +3,7 @@
 //! - [`RemoteCluster`] is a command's way to a cluster: its temporary topics and groups, and their [`Cleanup`].
 //! - [`Remote`] is the fabric on which a [`Driver`](trial_net::engine::Driver) runs Trial's clients against it.
 //! - [`bootstrap`] and [`ClientProperties`] parse standard Kafka connection settings.
+//! - [`RemoteRegistry`] carries the requests of nodes and commands to the cluster's schema registry.
 //! - [`inspect`] quickly checks that the cluster is reachable and describes it.
 //! - [`ClusterAdmin`] sends blocking admin requests.
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
@@ -30,6 +31,7 @@ mod login;
 mod needs;
 mod offsets;
 mod policy;
+mod registry;
 mod security;
 mod software;
 mod space;
@@ -48,7 +50,8 @@ pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use extents::{LogExtent, LogExtents};
 pub use fabric::Remote;
 pub use needs::Needs;
-pub use security::{ClientProperties, ClientProperty, PropertiesError, Security};
+pub use registry::{RegistryError, RemoteRegistry, without_logins};
+pub use security::{ClientProperties, ClientProperty, PropertiesError, RegistrySettings, Security};
 pub use software::Software;
 pub use space::{BrokerSpace, FreeSpace};
 pub use survey::{GroupInfo, QuotaInfo, Survey};

@@ -191,7 +191,7 @@ fn random() -> Result<u128, ConnectFailure> {
 }
 
 /// Makes one short line of a peer's text, without the secrets that it may echo.
-fn redacted(text: &str, secrets: &[&str]) -> String {
+pub(super) fn redacted(text: &str, secrets: &[&str]) -> String {
     let mut text = text.to_owned();
     for secret in secrets.iter().filter(|secret| !secret.is_empty()) {
         text = text.replace(secret, "[hidden]").replace(&http::encoded(secret), "[hidden]");
@@ -208,4 +208,4 @@ fn broker_says(why: &str, secrets: &[&str]) -> String {
 }
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;

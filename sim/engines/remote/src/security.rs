@@ -2,6 +2,7 @@
 //! librdkafka property names.
 
 mod oauth;
+mod registry;
 mod sasl;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use trial_security::SaslMechanism;
 use trial_text::nearest;
 use trial_text::properties::{self, Entry, Malformed};
 
+pub use self::registry::RegistrySettings;
 use crate::bootstrap::bootstrap;
 use crate::certificates::{IdentitySettings, Trust, read};
 use crate::login::environment::Environment;
@@ -75,6 +77,8 @@ pub struct ClientProperties {
     pub security: Security,
     /// `bootstrap.servers`, if set.
     pub bootstrap: Option<Vec<Endpoint>>,
+    /// The settings for a schema registry.
+    pub registry: RegistrySettings,
     /// All other properties, to be passed to producers and consumers.
     pub rest: BTreeMap<String, ClientProperty>,
 }
@@ -97,6 +101,12 @@ pub struct PropertiesError {
     pub line: Option<usize>,
     /// The problem and a suggested fix.
     pub what: String,
+}
+
+impl PropertiesError {
+    fn new(file: &Path, Malformed { line, what }: Malformed) -> PropertiesError {
+        PropertiesError { file: file.to_owned(), line: (line > 0).then_some(line), what }
+    }
 }
 
 impl std::error::Error for PropertiesError {}
@@ -134,13 +144,9 @@ impl ClientProperties {
         file: &Path,
         bytes: &[u8],
     ) -> Result<ClientProperties, PropertiesError> {
-        Reader::parse(bytes).and_then(|reader| reader.finish(environment)).map_err(
-            |Malformed { line, what }| PropertiesError {
-                file: file.to_owned(),
-                line: (line > 0).then_some(line),
-                what,
-            },
-        )
+        Reader::parse(bytes)
+            .and_then(|reader| reader.finish(environment, file))
+            .map_err(|error| PropertiesError::new(file, error))
     }
 }
 
@@ -205,7 +211,7 @@ const IGNORED_PREFIXES: [&str; 18] = [
 ];
 
 /// The properties that have not been consumed yet.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Reader(BTreeMap<String, Entry>);
 
 impl FromIterator<Entry> for Reader {
@@ -239,7 +245,7 @@ impl Reader {
         // As in Java, the last duplicate wins.
         let entries = properties::parse(bytes)?.into_iter();
         let entries =
-            entries.map(|entry| match entry.key.starts_with("ssl.") && entry.key.ends_with(".password") {
+            entries.map(|entry| match entry.key.contains("ssl.") && entry.key.ends_with(".password") {
                 // As in Java, trailing whitespace is part of these passwords.
                 true => entry,
                 false => Entry { value: entry.value.trim_end().to_owned(), ..entry },
@@ -257,7 +263,7 @@ impl Reader {
         taken.into_iter().find(|entry| !entry.value.is_empty())
     }
 
-    fn finish(mut self, environment: &Environment) -> Result<ClientProperties, Malformed> {
+    fn finish(mut self, environment: &Environment, file: &Path) -> Result<ClientProperties, Malformed> {
         let (secured, logs_in) = self.protocol()?;
         let tls = self.tls(secured)?;
         let login = self.login(logs_in, environment)?;
@@ -265,6 +271,7 @@ impl Reader {
             None => None,
             Some(entry) => Some(bootstrap(&entry.value).map_err(|error| at(&entry, error))?),
         };
+        let registry = RegistrySettings::take(&mut self, file, login.clone());
         self.0.values().try_for_each(check_literal)?;
         let is_ours = |name: &str| SECURITY_PREFIXES.iter().any(|begin| name.starts_with(begin));
         let mut rest = BTreeMap::new();
@@ -277,7 +284,7 @@ impl Reader {
             }
             rest.insert(name, ClientProperty { value: entry.value, line: entry.line });
         }
-        Ok(ClientProperties { security: Security { tls, login }, bootstrap, rest })
+        Ok(ClientProperties { security: Security { tls, login }, bootstrap, registry, rest })
     }
 
     /// Parses `security.protocol` into (uses TLS, uses SASL).

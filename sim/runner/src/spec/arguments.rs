@@ -43,9 +43,12 @@ impl RunSpec {
         words.edits(&self.changes, mask);
 
         words.0.extend(self.alerts.located(locate).arguments());
-        if let EngineKind::Real(RealCluster { bootstrap, command_config, existing_topics }) = &self.engine {
+        if let EngineKind::Real(RealCluster { bootstrap, command_config, registry, existing_topics }) =
+            &self.engine
+        {
             words.each("--bootstrap", bootstrap);
             words.each("--command-config", command_config.as_deref().map(locate));
+            words.each("--registry", registry);
             words.each("--topic", existing_topics);
         }
         words.each("--wire", (self.wire == Wire::Bytes).then_some("bytes"));

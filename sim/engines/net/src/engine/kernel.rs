@@ -48,6 +48,10 @@ pub trait Stack: 'static {
     async fn connect(&self, to: &Endpoint) -> io::Result<Self::Stream>;
     /// Called when a read fails on an outbound connection.
     fn lost(&self, _to: &Endpoint, _error: &io::Error) {}
+    /// Returns true for a peer that speaks HTTP although the others do not.
+    fn is_http_peer(&self, _to: &Endpoint) -> bool {
+        false
+    }
 }
 
 /// Identifies one end of a connection. Unique within a run.
@@ -298,9 +302,10 @@ impl<S: Stack> Running<S> {
         window: &Semaphore,
         to: Option<Endpoint>,
     ) -> Result<CloseReason, String> {
+        let may_be_http = S::CARRIES_HTTP || to.as_ref().is_some_and(|to| self.kernel.stack.is_http_peer(to));
         let mut received = BytesMut::with_capacity(READ);
         loop {
-            while let Some(frame) = ReceivedFrame::split(&mut received, S::CARRIES_HTTP)? {
+            while let Some(frame) = ReceivedFrame::split(&mut received, may_be_http)? {
                 let permits =
                     window.acquire_many(cost(frame.size())).await.map_err(|error| error.to_string())?;
                 permits.forget();

@@ -1,23 +1,25 @@
-//! HTTP requests to providers of credentials. HTTPS follows the same rules of trust as a broker's port.
-//! Redirects are not followed, since requests carry secrets.
+//! HTTP requests to providers of credentials and to schema registries. HTTPS follows the same rules of trust as a
+//! broker's port. Redirects are not followed, since requests carry secrets.
 
+use std::error::Error;
 use std::fmt;
+use std::iter::successors;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
-use hyper::{Method, Request, StatusCode, Uri};
+use hyper::{Method, Request, Response, StatusCode, Uri};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 use trial_node::Endpoint;
 
 use crate::connect::connect;
-use crate::error::ConnectFailure;
+use crate::error::{ConnectFailure, classify_tls_error};
 use crate::tls::ClientTls;
 
-/// Size limit for a response.
+/// Size limit for a response with credentials.
 const BODY_MAX: usize = 1 << 20;
 /// All but RFC 3986's unreserved characters.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -55,6 +57,11 @@ impl Url {
 
     pub(super) fn authority(&self) -> &str {
         self.0.authority().map_or("", |authority| authority.as_str())
+    }
+
+    /// Returns the target of a request for `rest`, which is below this URL's path.
+    pub fn target_below(&self, rest: &str) -> String {
+        format!("{}{rest}", self.0.path().trim_end_matches('/'))
     }
 
     fn target(&self) -> String {
@@ -111,18 +118,15 @@ impl Http {
         headers: &[(&str, &str)],
         body: &str,
     ) -> Result<Reply, String> {
-        let mut request = Request::builder().method(method).uri(self.url.target());
-        let own = [("host", self.url.authority()), ("user-agent", super::aws::USER_AGENT)];
-        for (name, value) in own.iter().chain(headers) {
-            request = request.header(*name, *value);
-        }
-        let request = request.body(Full::new(Bytes::from(body.to_owned())));
-        let request = request.map_err(|_| format!("{}: a header has an invalid character", self.url))?;
+        let request = self.request(method, &self.url.target(), headers, body.to_owned().into())?;
 
         let began = Instant::now();
         let mut pause = self.patience.backoff.max(Duration::from_millis(1));
         loop {
-            let outcome = self.attempt(request.clone()).await;
+            let outcome = self.attempt(request.clone(), BODY_MAX).await.map(|response| Reply {
+                status: response.status(),
+                body: String::from_utf8_lossy(response.body()).into_owned(),
+            });
             if !may_pass(&outcome) || began.elapsed() + pause > self.patience.retry_for {
                 return outcome.map_err(|cause| self.explain(cause));
             }
@@ -131,7 +135,28 @@ impl Http {
         }
     }
 
-    async fn attempt(&self, request: Request<Full<Bytes>>) -> Result<Reply, ConnectFailure> {
+    /// Builds a request to this URL's host.
+    pub fn request(
+        &self,
+        method: Method,
+        target: &str,
+        headers: &[(&str, &str)],
+        body: Bytes,
+    ) -> Result<Request<Full<Bytes>>, String> {
+        let mut request = Request::builder().method(method).uri(target);
+        let own = [("host", self.url.authority()), ("user-agent", super::aws::USER_AGENT)];
+        for (name, value) in own.iter().chain(headers) {
+            request = request.header(*name, *value);
+        }
+        request.body(Full::new(body)).map_err(|_| format!("{}: a header has an invalid character", self.url))
+    }
+
+    /// Sends a request once, on a connection of its own.
+    pub async fn attempt(
+        &self,
+        request: Request<Full<Bytes>>,
+        body_max: usize,
+    ) -> Result<Response<Bytes>, ConnectFailure> {
         let to = self.url.endpoint();
         #[cfg(test)]
         assert_eq!(to.host.as_str(), "127.0.0.1", "a test talks only to its own servers");
@@ -142,20 +167,26 @@ impl Http {
             // It ends when the sender and the response are dropped.
             tokio::spawn(connection);
             let (head, body) = sender.send_request(request).await?.into_parts();
-            let body = Limited::new(body, BODY_MAX).collect().await?.to_bytes();
-            let body = String::from_utf8_lossy(&body).into_owned();
-            Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Reply { status: head.status, body })
+            let body = Limited::new(body, body_max).collect().await?.to_bytes();
+            Ok::<_, Box<dyn Error + Send + Sync>>(Response::from_parts(head, body))
         };
         match timeout(self.patience.read, exchange).await {
-            Ok(reply) => {
-                reply.map_err(|error| ConnectFailure::Io(format!("no valid HTTP response: {error}")))
-            }
+            Ok(reply) => reply.map_err(|error| self.broken(&*error)),
             Err(_) => Err(ConnectFailure::TimedOut(self.patience.read)),
         }
     }
 
+    /// In TLS 1.3, a rejected client certificate only shows up on the first read.
+    fn broken(&self, error: &(dyn Error + 'static)) -> ConnectFailure {
+        let io = successors(Some(error), |error| (*error).source()).find_map(|error| error.downcast_ref());
+        match io.zip(self.tls.as_ref()).and_then(|(io, tls)| classify_tls_error(io, tls.has_certificate())) {
+            Some(rejected @ ConnectFailure::ClientCertificate(_)) => rejected,
+            _ => ConnectFailure::Io(format!("no valid HTTP response: {error}")),
+        }
+    }
+
     /// Rewords the failures whose usual text speaks of a broker.
-    fn explain(&self, cause: ConnectFailure) -> String {
+    pub fn explain(&self, cause: ConnectFailure) -> String {
         let Http { url, trust_hint, .. } = self;
         match cause {
             ConnectFailure::Refused => format!("{url}: connection refused; check the URL"),
@@ -179,7 +210,7 @@ fn may_pass(outcome: &Result<Reply, ConnectFailure>) -> bool {
 }
 
 /// Percent-encodes a value.
-pub(super) fn encoded(value: &str) -> String {
+pub(crate) fn encoded(value: &str) -> String {
     utf8_percent_encode(value, RESERVED).to_string()
 }
 

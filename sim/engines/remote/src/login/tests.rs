@@ -13,7 +13,7 @@ use trial_wire::ApiKey;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::messages::MetadataRequest;
 
-pub(super) use self::fakes::{FakeBroker, FakeWeb};
+pub(crate) use self::fakes::{FakeBroker, FakeWeb};
 use super::environment::Environment;
 use super::renewed::{Lease, Renewed, Schedule};
 use super::token::Token;
@@ -29,7 +29,7 @@ const ENDPOINT: &str = "sasl.oauthbearer.token.endpoint.url";
 const CLIENT: &str = "sasl.oauthbearer.client.id=me\nsasl.oauthbearer.client.secret=hunter/2\n";
 const TOKEN: &str = r#"{"access_token":"t0ken","expires_in":"3600"}"#;
 
-pub(super) fn run(test: impl Future<Output = ()>) {
+pub(crate) fn run(test: impl Future<Output = ()>) {
     LocalSet::new().block_on(&Reactor::new().unwrap(), test);
 }
 

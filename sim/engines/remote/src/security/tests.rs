@@ -41,7 +41,7 @@ fn kafkas_and_librdkafkas_spellings_mean_the_same() {
 #[test]
 fn other_properties_are_returned_with_line_numbers() {
     let text = "# mine\nacks: all\nlinger.ms 5 \nbootstrap.servers=a:1, b\nssl.provider=SunJSSE\nacks=1\n";
-    let ClientProperties { security, bootstrap, rest } = read(text).expect("the data is complete");
+    let ClientProperties { security, bootstrap, rest, .. } = read(text).expect("the data is complete");
     assert_eq!((security.protocol(), security.client_configs().len()), ("PLAINTEXT", 0));
     assert_eq!(bootstrap, Some(vec![Endpoint::new("a", 1), Endpoint::new("b", 9092)]));
     let property = |value: &str, line| ClientProperty { value: value.to_owned(), line };
