@@ -17,6 +17,7 @@ use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use bytes::Bytes;
+use trial_wire::RecordRef;
 
 pub use decoder::Decoder;
 pub use text::Optional;
@@ -59,6 +60,9 @@ pub enum DumpError {
         what: String,
     },
 }
+
+/// Returns the texts of a record's key and value. `None` leaves that part to the [`Decoder`].
+pub type OwnDecoder<'a> = dyn FnMut(&RecordRef<'_>) -> [Option<String>; 2] + 'a;
 
 /// Prints log files.
 #[derive(Debug, Default)]
@@ -116,6 +120,20 @@ impl Dump {
         load: &mut dyn FnMut(&str) -> io::Result<Bytes>,
         out: &mut dyn Write,
     ) -> Result<(), DumpError> {
+        self.file_with(path, load, &mut |_| [None, None], out)
+    }
+
+    /// Like [`Dump::file`], but asks `decode` first for each key and value that is printed.
+    ///
+    /// # Errors
+    /// See [`DumpError`].
+    pub fn file_with(
+        &mut self,
+        path: &str,
+        load: &mut dyn FnMut(&str) -> io::Result<Bytes>,
+        decode: &mut OwnDecoder<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), DumpError> {
         writeln!(out, "Dumping {path}")?;
 
         let name = path.rsplit_once('/').map_or(path, |(_, name)| name);
@@ -140,7 +158,7 @@ impl Dump {
             "txnindex" => index::transactions(&file, out),
             "snapshot" => index::producers(&file, out),
             crate::leader_epoch::FILE => index::leader_epochs(&file, out),
-            _ => self.log(&file, out),
+            _ => self.log(&file, decode, out),
         }
     }
 

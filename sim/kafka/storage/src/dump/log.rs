@@ -7,7 +7,7 @@ use trial_wire::batch::{HEADER_LEN, RECORDS_MAX};
 use trial_wire::{Batch, ControlError, ControlRecord, Header, RecordRef};
 
 use super::text::{self, Optional};
-use super::{Dump, DumpError, DumpOptions, InputFile};
+use super::{Dump, DumpError, DumpOptions, InputFile, OwnDecoder};
 
 /// Parses the batch at `position`. Returns `None` if it is missing or incomplete, and an error message if it
 /// is malformed.
@@ -31,7 +31,12 @@ fn timestamp_type(header: &Header) -> &'static str {
 }
 
 impl Dump {
-    pub(super) fn log(&mut self, file: &InputFile<'_>, out: &mut dyn Write) -> Result<(), DumpError> {
+    pub(super) fn log(
+        &mut self,
+        file: &InputFile<'_>,
+        decode: &mut OwnDecoder<'_>,
+        out: &mut dyn Write,
+    ) -> Result<(), DumpError> {
         match file.name.strip_suffix(".checkpoint") {
             None => writeln!(out, "Log starting offset: {}", file.base_offset()?)?,
             Some("bootstrap") => writeln!(out, "KRaft bootstrap snapshot")?,
@@ -66,7 +71,7 @@ impl Dump {
             }
 
             if self.options.deep || self.options.print_data {
-                self.records(file, &batch, &mut last_offset, out)?;
+                self.records(file, &batch, &mut last_offset, decode, out)?;
             }
             position += batch.header().size;
         }
@@ -87,6 +92,7 @@ impl Dump {
         file: &InputFile<'_>,
         batch: &Batch,
         last_offset: &mut Option<i64>,
+        decode: &mut OwnDecoder<'_>,
         out: &mut dyn Write,
     ) -> Result<(), DumpError> {
         let records = batch.open(RECORDS_MAX).map_err(|error| file.invalid(error))?;
@@ -97,7 +103,7 @@ impl Dump {
                 let line = format!("  {before} is followed by {}", record.offset);
                 self.problem(format!("Non-consecutive offsets in {}", file.path), line);
             }
-            record_line(batch.header(), &record, self.options, out)?;
+            record_line(batch.header(), &record, self.options, decode, out)?;
         }
         Ok(())
     }
@@ -134,12 +140,18 @@ fn record_line(
     header: &Header,
     record: &RecordRef<'_>,
     options: DumpOptions,
+    decode: &mut OwnDecoder<'_>,
     out: &mut dyn Write,
 ) -> Result<(), DumpError> {
     let size = |bytes: Option<&[u8]>| bytes.map_or(-1, |bytes| bytes.len() as i64);
     let shown = options.print_data && !header.is_control();
-    let [key, payload] =
-        if shown { options.decoder.decode(record.offset, record.key, record.value) } else { [None, None] };
+    let [key, payload] = if shown {
+        let [own_key, own_payload] = decode(record);
+        let [key, payload] = options.decoder.decode(record.offset, record.key, record.value);
+        [own_key.or(key), own_payload.or(payload)]
+    } else {
+        [None, None]
+    };
 
     // Match Kafka's tool: with metadata skipped, a record without a key has no leading `|`.
     if !options.skip_record_metadata || key.is_some() {
