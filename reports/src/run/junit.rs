@@ -30,11 +30,14 @@ pub(crate) enum CaseResult {
     Skipped { class: String, wall_ns: u64, reason: String },
 }
 
-/// The violations and unmet expectations, with their evidence and the last trace lines.
+/// The reason why a case is red.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct CaseFailure {
+pub struct CaseFailure {
+    /// A name for its kind.
     pub kind: String,
+    /// One line.
     pub message: String,
+    /// The evidence.
     pub text: String,
 }
 
@@ -83,6 +86,18 @@ impl JunitCase {
             failure: (record.verdict == Verdict::Fail).then(|| failure(record)),
         };
         JunitCase { suite: suite_name(&record.scenario, &record.variant), name, result }
+    }
+
+    /// Describes a test that has a verdict of its own.
+    pub fn judged(
+        suite: String,
+        name: String,
+        wall_ns: u64,
+        output: String,
+        failure: Option<CaseFailure>,
+    ) -> JunitCase {
+        let class = format!("trial.{suite}");
+        JunitCase { suite, name, result: CaseResult::Ended { class, wall_ns, output, failure } }
     }
 
     /// Describes a run that aborted or never started. `variant` may be empty.

@@ -2,6 +2,7 @@
 
 mod interrupt;
 mod lines;
+mod test;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -34,8 +35,9 @@ Examples:
   trial sql streams-top-tags -e 'SHOW TABLES;'      after a scenario's load, faults and queries
   trial sql --file tags.sql --format json           a script; standard input works too
   trial sql --bootstrap broker:9092                 a real cluster, or `trial serve`
+  trial sql --test tests --partitions 3 --faults    files with inserts and ASSERT statements
 
-Exit codes: 0 every statement succeeded, 1 a running query failed, 2 a statement or other input is wrong.")]
+Exit codes: 0 every statement succeeded, 1 a running query or a test failed, 2 a statement or other input is wrong.")]
 #[command(mut_args = RemoteArgs::adapt(
     |bootstrap| bootstrap.conflicts_with_all(["at", "seed"]).help("Use the running cluster at these addresses"),
     |config| config.conflicts_with_all(["at", "seed"]),
@@ -68,13 +70,15 @@ pub struct Sql {
     /// The simulated time of the first statement. [default: the end of the scenario's load and faults]
     #[arg(long, value_name = "TIME", value_parser = parse_span)]
     at: Option<Span>,
-    /// Seed of the simulation.
-    #[arg(long, default_value_t = 1, value_name = "N", value_parser = crate::flags::seed, allow_negative_numbers = true)]
-    seed: u64,
+    /// Seed of the simulation. [default: 1]
+    #[arg(long, value_name = "N", value_parser = crate::flags::seed, allow_negative_numbers = true)]
+    seed: Option<u64>,
     #[command(flatten)]
     remote: RemoteArgs,
     #[command(flatten)]
     registry: RegistryArgs,
+    #[command(flatten)]
+    tests: test::SqlTestArgs,
 }
 
 #[derive(Clone, Copy, Debug, ValueEnum)]
@@ -104,6 +108,10 @@ impl Sql {
 
 /// Runs a session. A failure is reported before the cleanup, which may be slow, and then ends the process.
 pub fn sql(args: &Sql) -> Result<bool> {
+    if !args.tests.test.is_empty() {
+        return test::run(&args.tests, args.seed);
+    }
+
     let interrupt = remote::interrupt();
     let output_error = Arc::new(OnceLock::new());
     let mut session = open(args, &interrupt, &output_error)?;
@@ -154,7 +162,7 @@ fn open(
         is_attended: args.has_prompt(),
         idle: args.idle,
         duration: args.duration,
-        seed: args.seed,
+        seed: args.seed.unwrap_or(1),
     };
     let named = args.scenario.as_ref().filter(|_| args.script().is_none());
     if !args.remote.is_given() {

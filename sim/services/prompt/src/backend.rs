@@ -1,5 +1,6 @@
 //! The interface between a session and the engine that runs its node.
 
+use std::any::Any;
 use std::collections::BTreeMap;
 
 use trial_node::{Now, Time};
@@ -9,7 +10,7 @@ use crate::PromptError;
 use crate::console::Console;
 
 /// A cluster with the session's node attached. A method fails if the cluster or its engine does.
-pub trait Backend {
+pub trait Backend: Any {
     /// The node's clocks.
     fn now(&self) -> Now;
 

@@ -35,6 +35,8 @@ pub enum PromptError {
         "query {id} does not commit within {PATIENCE}, so its results cannot be read; lower its commit.interval.ms"
     )]
     RareCommits { id: String },
+    #[error("the queries never come to rest; look for one that feeds itself")]
+    Restless,
     #[error("query {id} has failed: {why}")]
     QueryFailed { id: String, why: String },
     #[error("query {id} belongs to the scenario; change or stop it in its [[query]]")]

@@ -16,4 +16,4 @@ pub use backend::{Backend, InternalTopic, Uses};
 pub use console::{Access, CLIENT_ID, Console};
 pub use error::PromptError;
 pub use output::{OutputFormat, Terminal};
-pub use session::{AfterScript, PromptOptions, SqlSession, is_complete};
+pub use session::{AfterScript, PromptOptions, ReadOffsets, SqlSession, is_complete};

@@ -151,6 +151,16 @@ impl Link {
         Ok(ends.collect())
     }
 
+    /// Sets the offsets of a group that has no members.
+    pub fn commit_offsets(
+        &mut self,
+        group: &str,
+        offsets: BTreeMap<TopicPartition, Offset>,
+    ) -> Result<(), PromptError> {
+        let call = OffsetCall::Commit(group.to_owned().into(), offsets.into_iter().collect());
+        self.call("commit offsets", vec![AdminCall::Offsets(call)], PATIENCE).map(drop)
+    }
+
     pub fn insert(&mut self, insert: Insert) -> Result<(), PromptError> {
         let action = format!("write to `{}`", insert.topic);
         self.work().writer.send(insert);
@@ -232,6 +242,9 @@ fn refusal(action: &str, response: &ResponseKind) -> Option<PromptError> {
         }
         ResponseKind::DeleteTopics(r) => {
             r.responses.iter().find_map(|t| refused(t.error_code, t.error_message.as_deref()))
+        }
+        ResponseKind::OffsetCommit(r) => {
+            r.topics.iter().flat_map(|t| &t.partitions).find_map(|p| refused(p.error_code, None))
         }
         ResponseKind::ListOffsets(r) => refused(r.topics.first()?.partitions.first()?.error_code, None),
         _ => None,

@@ -21,14 +21,16 @@ mod expr;
 mod functions;
 mod planner;
 mod record_text;
+mod row;
 mod script;
 mod statement;
 mod syntax;
 
-pub use catalog::Catalog;
+pub use catalog::{Assertion, Catalog, ExpectedRow};
 pub use error::SqlError;
 pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, value_text};
+pub use row::{Row, unmatched};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{
     Caveat, Insert, Listing, Print, PushQuery, Query, Source, SourceKind, Statement, StatementTopic,

@@ -22,6 +22,11 @@ impl<'a> StatementText<'a> {
         &self.script[self.start..self.end]
     }
 
+    /// Returns the offset of the text in its script.
+    pub fn start(&self) -> usize {
+        self.start
+    }
+
     /// Returns the line on which the statement starts, from 1.
     pub fn line(&self) -> usize {
         self.script[..self.start].matches('\n').count() + 1

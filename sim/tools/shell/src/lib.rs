@@ -8,7 +8,7 @@ mod tests;
 use trial_prompt::PromptError;
 
 pub use real::connect;
-pub use simulated::simulate;
+pub use simulated::{Simulated, simulate};
 
 fn check_memory() -> Result<(), PromptError> {
     trial_memory::spent().map_or(Ok(()), |reason| Err(PromptError::OutOfMemory(reason.into())))

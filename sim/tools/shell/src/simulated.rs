@@ -38,7 +38,8 @@ fn failed(error: RunError) -> PromptError {
     }
 }
 
-struct Simulated {
+/// A simulated cluster with a session's node attached.
+pub struct Simulated {
     run: Run,
     host: HostCore,
     console: Console,
@@ -53,7 +54,11 @@ struct Connection {
 }
 
 impl Simulated {
-    fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, PromptError> {
+    /// Simulates `scenario` until its cluster has formed.
+    ///
+    /// # Errors
+    /// If the scenario cannot run.
+    pub fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, PromptError> {
         if scenario.nemesis.is_some() {
             return Err(PromptError::Nemesis);
         }
@@ -72,6 +77,11 @@ impl Simulated {
             connections: Vec::new(),
             inputs: VecDeque::new(),
         })
+    }
+
+    /// Gives access to the run, for example to inject faults.
+    pub fn run_mut(&mut self) -> &mut Run {
+        &mut self.run
     }
 
     fn handle(&mut self, input: Input) {

@@ -104,6 +104,11 @@ impl Console {
         })
     }
 
+    /// Replaces the instances with new ones, after a fault has closed their connections.
+    pub fn restart_instances(&mut self) {
+        self.instances.values_mut().for_each(|instance| *instance = instance.restarted());
+    }
+
     pub(crate) fn retire_reader(&mut self) {
         self.retired = self.reader.take();
     }

@@ -7,6 +7,7 @@ mod scan;
 mod select;
 mod settings;
 mod settle;
+mod testing;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use crate::output::ResultWriter;
 use crate::{OutputFormat, PromptError, Terminal};
 pub use directive::is_complete;
 use directive::{Directive, HELP};
+pub use testing::ReadOffsets;
 
 /// The settings of a [`SqlSession`].
 pub struct PromptOptions {
@@ -71,6 +73,8 @@ pub struct SqlSession {
     is_attended: bool,
     idle: Option<Span>,
     duration: Option<Span>,
+    /// Set in the session of a test.
+    test: Option<testing::TestMode>,
 }
 
 impl SqlSession {
@@ -118,6 +122,7 @@ impl SqlSession {
             is_attended,
             idle,
             duration,
+            test: None,
         }
     }
 
@@ -199,6 +204,7 @@ impl SqlSession {
             self.catalog.set_topics(self.link.topics.clone());
         }
         self.catalog.set_clock(self.link.cluster.now().wall_ms);
+        self.prepare_test_catalog();
 
         let before = self.catalog.clone();
         let statement = self.catalog.execute(text)?;
@@ -214,6 +220,7 @@ impl SqlSession {
     fn apply(&mut self, statement: Statement, inserted_into: Option<String>) -> Result<(), PromptError> {
         match statement {
             Statement::CreateSource { source, create_topic } => {
+                let create_topic = create_topic.map(|topic| self.topic_under_test(topic));
                 create_topic.map_or(Ok(()), |topic| self.create_topic(topic))?;
                 self.output
                     .say(&format!("Created {} {} on the topic {}", source.kind, source.name, source.topic));
@@ -257,6 +264,7 @@ impl SqlSession {
             Vec::from_iter(joins).iter().try_for_each(|id| self.settle_unless_failed(id))?;
         }
         self.inserting_into = Some(insert.topic.clone());
+        let insert = self.insert_under_test(insert);
         self.link.insert(insert)
     }
 }

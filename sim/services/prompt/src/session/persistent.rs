@@ -29,6 +29,7 @@ impl SqlSession {
         replaces: Option<String>,
     ) -> Result<(), PromptError> {
         let plan = Plan::clone(&query.plan);
+        let sink = sink.map(|topic| self.topic_under_test(topic));
         let new = |name: &str| sink.as_ref().filter(|topic| topic.name == name).map(|topic| topic.partitions);
         let counts = plan.partition_counts(|name| self.link.topics.get(name).copied().or(new(name)))?;
         let needs = self.needs(&plan)?;
@@ -46,6 +47,7 @@ impl SqlSession {
             self.warn_if_written(&query.sink)?;
         }
 
+        let is_new = replaces.is_none();
         match replaces {
             // The successor takes over the offsets and the changelogs.
             Some(id) if id == query.id && self.owns(&id) => {
@@ -57,6 +59,7 @@ impl SqlSession {
 
         sink.map_or(Ok(()), |topic| self.create_topic(topic))?;
         self.create_internal_topics(&plan, &counts)?;
+        self.start_under_test(&plan, is_new)?;
         self.link.work().instances.insert(plan.application_id().to_owned(), instance);
         self.plans.insert(query.id.clone(), plan);
         if let Err(error) = self.await_start(&query.id) {

@@ -134,7 +134,7 @@ pub(super) fn sized<'a>(
     topics.map(|topic| (plan.topic(*topic).name.clone(), counts.topics[topic.0])).collect()
 }
 
-fn positions(views: &[InstanceView]) -> Offsets {
+pub(super) fn positions(views: &[InstanceView]) -> Offsets {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
     active
         .flat_map(|task| &task.inputs)

@@ -32,6 +32,11 @@ impl Instance {
         }
     }
 
+    /// Returns the instance that its process would have after a restart.
+    pub fn restarted(&self) -> Instance {
+        Instance::new(self.config.clone()).expect(super::ACCEPTED)
+    }
+
     /// Returns the plan that it runs.
     pub fn plan(&self) -> &Plan {
         &self.config.plan

@@ -45,6 +45,11 @@ fn check_expected(queries: &QueryDeployment, add: &mut dyn FnMut(&str, String)) 
             add("queries", format!("there is no query {name:?}{}", meant.unwrap_or_default()));
         }
 
+        let query = queries.entries().find(|query| query.name == expected.name);
+        if let Some(Err((key, what))) = query.map(|query| expected.expected_rows(query)) {
+            add(key, format!("{key}: {what}"));
+        }
+
         let has_no_pull = |query: &QueryEntry| query.name == expected.name && query.program.pulls.is_empty();
         if expected.unanswered_max.is_some() && queries.entries().any(has_no_pull) {
             add("unanswered_max", "unanswered_max: add a pull query such as SELECT * FROM counts".to_owned());

@@ -63,7 +63,7 @@ impl Compiler<'_> {
             })?;
         }
 
-        for text in trial_sql::split(&self.entry.sql.clone()) {
+        for text in trial_sql::split(&self.entry.sql.text.clone()) {
             let statement = self.catalog.execute(&text);
             let statement = statement
                 .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
@@ -193,9 +193,14 @@ impl Compiler<'_> {
 
     /// Places an error on a line of the script, by finding its lines in the file one after the other.
     fn at_line(&self, line: usize, what: &str) -> Problem {
+        if let Some(path) = &self.entry.sql.path {
+            let line = if line > 0 { format!(":{line}") } else { String::new() };
+            return Problem::new(self.from, "sql", format!("{path}{line}: {what}"));
+        }
+
         let mut from = self.from;
         let mut end = self.from;
-        for text in self.entry.sql.lines().take(line).map(str::trim) {
+        for text in self.entry.sql.text.lines().take(line).map(str::trim) {
             if let Some(found) = self.scenario.source().get(end..).and_then(|rest| rest.find(text)) {
                 from = end + found;
                 end = from + text.len();

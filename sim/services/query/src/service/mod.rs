@@ -2,6 +2,7 @@
 
 mod check;
 mod compile;
+mod expected_rows;
 mod random_faults;
 mod table;
 
@@ -18,6 +19,7 @@ use trial_sql::Catalog;
 use trial_streams::{Plan, TopicKind};
 use trial_workloads::WorkloadConfig;
 
+pub(crate) use expected_rows::ExpectedRows;
 pub(crate) use table::Application;
 pub use table::{ExpectedQuery, QueryEntry};
 

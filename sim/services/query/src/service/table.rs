@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{Span, Time};
-use trial_service::{Process, ScenarioView};
+use trial_service::{NamedFile, Process, ScenarioView};
 use trial_sql::{Catalog, PullQuery, Source};
 use trial_streams::Plan;
 use trial_text::quantity;
@@ -20,9 +20,9 @@ pub struct QueryEntry {
     /// The name, in lower case. The hosts are `<name>-0`, `<name>-1`, and so on. Defaults to `query`.
     #[serde(default = "default_name")]
     pub name: String,
-    /// The statements, separated by semicolons.
+    /// The statements, separated by semicolons, or the name of a `.sql` file in the scenario's folder.
     #[serde(default)]
-    pub sql: String,
+    pub sql: NamedFile,
     /// The number of instances, 1 to 100. Defaults to 1.
     #[serde(default = "one")]
     pub instances: u32,
@@ -97,6 +97,12 @@ pub struct ExpectedQuery {
     pub unanswered_max: Option<Span>,
     /// The name of a query whose last persistent query must end with the same rows.
     pub same_as: Option<String>,
+    /// All the rows that its result must end with, in any order. Each is a table of columns and values.
+    pub rows: Option<Vec<toml::Table>>,
+    /// Some of the rows that its result must end with.
+    pub rows_include: Option<Vec<toml::Table>>,
+    /// The stream or table that has those rows. Defaults to the one that its last persistent query writes.
+    pub rows_of: Option<String>,
 }
 
 fn default_name() -> String {

@@ -1,5 +1,6 @@
 //! Follows the queries of a run: waits for them to catch up, audits them, and reports.
 
+mod expected_rows;
 mod figures;
 mod mishandled;
 mod pending;

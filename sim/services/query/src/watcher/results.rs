@@ -56,6 +56,11 @@ impl QueryWatcher {
                     list.push(suspects.annotate(Miss::Unanswered, bound));
                 }
 
+                for rows in expected.expected_rows(query).expect("the scenario was checked") {
+                    let expectation = super::expected_rows::judge(query, &rows, &self.audit);
+                    list.push(suspects.annotate(Miss::OtherRows, expectation));
+                }
+
                 let other =
                     self.queries.entries().find(|other| Some(&other.name) == expected.same_as.as_ref());
                 list.extend(

@@ -99,7 +99,7 @@ impl Catalog {
         Ok(given)
     }
 
-    fn evaluate(&self, node: &ExprNode, column: &RowColumn) -> Result<Value> {
+    pub(super) fn evaluate(&self, node: &ExprNode, column: &RowColumn) -> Result<Value> {
         let expr = Binder::default().scalar(node, "VALUES")?;
         ensure!(
             is_assignable(&expr.ty, &column.ty),

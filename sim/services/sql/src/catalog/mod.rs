@@ -1,5 +1,6 @@
 //! The streams, tables and queries that statements have defined.
 
+mod assertion;
 mod caveats;
 mod formats;
 mod insert;
@@ -18,6 +19,7 @@ use crate::expr::{Expr, Op};
 use crate::functions::AggregateKind;
 use crate::syntax::{self, Name, ParsedStatement};
 use crate::{Query, Source, SqlError, Statement, StatementText, split};
+pub use assertion::{Assertion, ExpectedRow};
 pub use formats::internal_key_codec;
 pub use properties::TimestampColumn;
 
@@ -33,6 +35,7 @@ pub struct Catalog {
     fixed_properties: BTreeMap<String, String>,
     variables: BTreeMap<String, String>,
     service_id: Option<String>,
+    default_partitions: Option<u32>,
     clock_ms: i64,
     queries_created: u64,
     statements_executed: i64,
@@ -47,6 +50,11 @@ impl Catalog {
     /// Sets ksqlDB's `ksql.service.id`, which is part of each application id. The default is `default_`.
     pub fn set_service_id(&mut self, id: impl Into<String>) {
         self.service_id = Some(id.into());
+    }
+
+    /// Lets a declaration without `PARTITIONS` create its topic.
+    pub fn set_default_partitions(&mut self, count: u32) {
+        self.default_partitions = Some(count);
     }
 
     /// Sets the time that `UNIX_TIMESTAMP()` has in `INSERT ... VALUES`.

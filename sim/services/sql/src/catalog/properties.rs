@@ -155,6 +155,13 @@ pub struct TimestampColumn {
     format: Option<String>,
 }
 
+impl std::fmt::Display for TimestampColumn {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&self.name)?;
+        self.format.iter().try_for_each(|format| write!(f, " in the format '{format}'"))
+    }
+}
+
 impl TimestampColumn {
     /// Returns a record's event time. A tombstone has no value columns, and keeps its own timestamp.
     pub fn read(&self, record: &Record) -> std::result::Result<i64, String> {

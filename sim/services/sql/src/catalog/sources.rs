@@ -54,7 +54,7 @@ impl Catalog {
             kind: create.kind,
             topic: topic.text.clone(),
             timestamp: with.timestamp(&schema)?,
-            partitions: self.choose_partitions(&topic.text, &with, None)?,
+            partitions: self.choose_partitions(&topic.text, &with, self.default_partitions)?,
             schema,
             key_codec,
             value_codec,

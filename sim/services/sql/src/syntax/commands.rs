@@ -47,7 +47,7 @@ impl Cursor<'_, '_> {
         Ok(ParsedStatement::CreateType { name, ty: self.data_type()?, if_not_exists })
     }
 
-    fn create(&mut self) -> Result<ParsedStatement> {
+    pub(super) fn create(&mut self) -> Result<ParsedStatement> {
         let or_replace = self.eat("OR REPLACE");
         let read_only = self.eat("SOURCE");
         let kind = self.source_kind()?;
@@ -81,7 +81,7 @@ impl Cursor<'_, '_> {
         Ok(ColumnDefinition { column: RowColumn::new(name.text, ty), is_key: self.eat(marker), at: name.at })
     }
 
-    fn properties(&mut self) -> Result<Vec<WithProperty>> {
+    pub(super) fn properties(&mut self) -> Result<Vec<WithProperty>> {
         if !self.eat("WITH") {
             return Ok(Vec::new());
         }
@@ -189,7 +189,7 @@ impl Cursor<'_, '_> {
     }
 
     /// Reads a name that keeps its case, and may have dots and dashes without quotes.
-    fn verbatim(&mut self, what: &str) -> Result<Name> {
+    pub(super) fn verbatim(&mut self, what: &str) -> Result<Name> {
         let at = self.at();
         let text = self.dialect.text[at..]
             .split(|c: char| !c.is_alphanumeric() && !"._-".contains(c))

@@ -23,7 +23,7 @@ const UNSUPPORTED: &[(&[&str], &str)] = &[
     (&["HEADER", "HEADERS"], "queries do not see record headers; put the data into the key or value"),
     (&["CONNECTOR", "CONNECTORS", "SINK CONNECTOR"], "Trial has no Kafka Connect"),
     (&["PAUSE", "RESUME"], "use TERMINATE"),
-    (&["ASSERT"], "use SHOW or SELECT"),
+    (&["ASSERT"], "put it in a test for `trial sql --test`, or use SHOW or SELECT"),
 ];
 
 const LIST_ITEMS_MAX: usize = 10_000;

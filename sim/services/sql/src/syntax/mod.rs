@@ -1,6 +1,7 @@
 //! Parses a statement. `sqlparser` supplies tokens, operators, `CASE` and scalar types; ksqlDB's own forms and
 //! the statements are parsed here.
 
+mod assertion;
 mod commands;
 mod cursor;
 mod dialect;
@@ -17,6 +18,7 @@ use trial_streams::Type;
 
 use crate::error::{Mistake, Result, ensure};
 use crate::script::STATEMENT_BYTES_MAX;
+pub use assertion::ParsedAssertion;
 use cursor::Cursor;
 use dialect::Ksql;
 pub use operands::number;
@@ -29,17 +31,26 @@ const NESTING_MAX: usize = 40;
 
 /// Parses one statement. `types` holds the results of `CREATE TYPE`.
 pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<ParsedStatement> {
+    parse_with(text, types, |cursor| cursor.command())
+}
+
+/// Parses all of `text` with `read`.
+pub fn parse_with<T>(
+    text: &str,
+    types: &BTreeMap<String, Type>,
+    read: fn(&mut Cursor) -> Result<T>,
+) -> Result<T> {
     ensure!(text.len() <= STATEMENT_BYTES_MAX, 0, "the statement is longer than 1 MiB; split it");
     let dialect = Ksql::new(text, types);
     let tokens = tokenize(&dialect, text)?;
     let mut parser =
         Parser::new(&dialect).with_recursion_limit(NESTING_MAX).with_tokens_with_locations(tokens);
     let mut cursor = Cursor::new(&mut parser, &dialect);
-    let command = cursor.command()?;
+    let parsed = read(&mut cursor)?;
     if *cursor.peek(0) != Token::EOF {
         cursor.expect_token(Token::SemiColon)?;
     }
-    Ok(command)
+    Ok(parsed)
 }
 
 /// Lists the tokens without white space. The column of each is its byte offset.

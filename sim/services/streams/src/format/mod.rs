@@ -136,6 +136,11 @@ impl Codec {
         self.format
     }
 
+    /// Returns true if it writes a row's only column without the row.
+    pub fn is_unwrapped(&self) -> bool {
+        self.unwrapped
+    }
+
     /// Returns the type of the values.
     pub fn ty(&self) -> &Type {
         &self.ty
