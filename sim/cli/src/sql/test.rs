@@ -19,7 +19,7 @@ use crate::out::{self, masked, say};
 
 const SUITE: &str = "trial sql --test";
 /// The flags of a session, which a test has no use for.
-const OF_SESSIONS: [&str; 11] = [
+const OF_SESSIONS: [&str; 12] = [
     "scenario",
     "execute",
     "file",
@@ -31,6 +31,7 @@ const OF_SESSIONS: [&str; 11] = [
     "at",
     "bootstrap",
     "command_config",
+    "registry",
 ];
 
 /// The flags of `trial sql --test`.
@@ -226,7 +227,7 @@ fn junit_case(path: &Path, test: &Test, outcome: &Outcome, wall_ns: u64) -> Juni
 /// Counts the tests, and says what was and was not tried.
 fn summarize(outcomes: &[Outcome], plan: &Plan) {
     let tests = |holds: fn(&Outcome) -> bool| outcomes.iter().filter(|outcome| holds(outcome)).count() as u64;
-    let sum = |part: fn(&Outcome) -> u64| outcomes.iter().map(part).sum();
+    let sum = |part: fn(&Outcome) -> u64| outcomes.iter().map(part).sum::<u64>();
     say!(
         "\n{}: {} passed, {} failed",
         counted(outcomes.len() as u64, "test"),

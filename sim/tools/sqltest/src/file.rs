@@ -167,7 +167,7 @@ impl Loader<'_> {
         let name = directive[..end].to_lowercase();
         if !DIRECTIVES.contains(&name.as_str()) {
             // As in ksqlDB, people can have directives of their own.
-            let meant = nearest(&name, DIRECTIVES.into_iter());
+            let meant = nearest(&name, DIRECTIVES);
             return meant.map_or(Ok(()), |meant| {
                 Err(place.error(format!("unknown directive `--@{name}`; did you mean `--@{meant}`?")))
             });
