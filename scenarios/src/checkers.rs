@@ -49,9 +49,14 @@ impl Scenario {
         })
     }
 
-    /// Lists the properties that `expect.checkers` selects. A checked scenario names no unknown one.
+    /// Lists the properties that `expect.checkers` selects, without those of services that it does not use. A checked scenario names no unknown one.
     pub fn checked_properties(&self) -> Vec<Property> {
         let mut all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
+        let is_absent = |table| self.services.iter().all(|service| service.manifest.table != table);
+        for absent in self.read_with.services.manifests().filter(|service| is_absent(service.table)) {
+            all.retain(|property| absent.properties.iter().all(|info| info.property != *property));
+        }
+
         // The contracts know only today's behavior.
         let has_contracts = self.has_probe() && !self.legacy;
         all.retain(|property| has_contracts || !trial_checkers::needs_probe(*property));

@@ -93,6 +93,9 @@ pub struct RunRecord {
     /// The records that services dropped, failed on or made too many of.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub mishandled: Vec<crate::Mishandled>,
+    /// The services' accounts of their violations.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub accounts: Vec<crate::Account>,
     /// The periods in which a producer's `send()` blocked, so that later records were overdue.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_sends: Vec<crate::ClientPeriod>,

@@ -120,6 +120,21 @@ pub struct SuspectSetting {
     pub effect: String,
 }
 
+/// The way in which one of its violations came about, as a service tells it. `trial why` starts from it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Account {
+    /// The property that was violated.
+    pub property: String,
+    /// The time of the violation, in ns of simulated time.
+    pub at_ns: u64,
+    /// The events that led to it, as clauses.
+    pub steps: Vec<crate::ChainStep>,
+    /// The service's settings that may be to blame.
+    pub settings: Vec<SuspectSetting>,
+    /// The processes whose faults may be to blame, each with the period that counts.
+    pub hindered: Vec<crate::ClientPeriod>,
+}
+
 impl Mishandled {
     /// Creates an entry that has no suspects yet.
     pub fn new(how: Mishandling, by: String, count: u64, first_ns: u64) -> Mishandled {

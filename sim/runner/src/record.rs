@@ -41,6 +41,7 @@ impl<E: Engine<Member>> Run<E> {
             expectations.extend(findings.expectations);
             remarks.extend(findings.remarks);
             record.mishandled.extend(findings.mishandled);
+            record.accounts.extend(findings.accounts);
             record.services.0.extend(findings.record);
             record.compression.partial |= findings.has_written && self.stopped.is_none();
         }

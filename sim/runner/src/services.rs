@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use trial_node::{Offset, Time, TopicPartition};
-use trial_service::{LogEnds, RunView, RunningProcess, ServiceNode, Watcher};
+use trial_service::{CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher};
+use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Engine, Role};
 
 use crate::member::Member;
@@ -57,8 +58,14 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn check_services(&mut self, cluster: ClusterId, is_drained: bool) {
         let found = self.ask_services(cluster, |watcher, run| watcher.violations(run, is_drained));
         let checkers = &mut self.watch.of_mut(cluster).checkers;
-        for violation in found.into_iter().flatten() {
-            checkers.service_violated(violation.at, violation.property, violation.evidence);
+        for ServiceViolation { property, at, evidence, causes } in found.into_iter().flatten() {
+            match causes {
+                CauseScope::Cluster => checkers.service_violated(at, property, evidence),
+                CauseScope::Partition(tp) => {
+                    checkers.service_violated_through(Some(&tp), at, property, evidence)
+                }
+                CauseScope::Nowhere => checkers.service_violated_through(None, at, property, evidence),
+            }
         }
     }
 }
@@ -76,6 +83,15 @@ impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
             Some(RunningProcess { host: &row.name, node, is_struck: run.is_struck(host) })
         });
         processes.collect()
+    }
+
+    fn healthy_clients(&self) -> Vec<(&str, &ClientNode)> {
+        let run = self.cluster.run;
+        let clients = self.cluster.hosts().filter_map(|(host, row)| match run.world.node(host)? {
+            Member::Client(client) if !run.is_struck(host) => Some((row.name.as_str(), &**client)),
+            _ => None,
+        });
+        clients.collect()
     }
 
     fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {

@@ -592,6 +592,19 @@ impl Checkers {
         self.findings.report(at, evidence);
     }
 
+    /// Like [`Checkers::service_violated`], for a violation that only a cause in the partition `origin` or in the
+    /// coordinators' topics can explain. Without a partition, none can.
+    pub fn service_violated_through(
+        &mut self,
+        origin: Option<&TopicPartition>,
+        at: Time,
+        property: Property,
+        evidence: Vec<String>,
+    ) {
+        self.findings.of(property);
+        self.findings.report_in(origin.map_or(cause::Scope::Processes, cause::Scope::Clients), at, evidence);
+    }
+
     /// Returns true if retention, compaction or a request may have removed the record.
     pub fn may_be_removed(&self, tp: &TopicPartition, offset: Offset) -> bool {
         self.history.partitions().any(|(_, name, known)| name == tp && known.removable.has(offset))

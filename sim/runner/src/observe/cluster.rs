@@ -195,6 +195,9 @@ impl ClusterWatch {
         match (node, row.role) {
             (Member::Broker(broker), _) => self.broker_stepped(step, broker, disk)?,
             (Member::Service(node), Role::Service(index)) => self.services[index].node_stepped(step.at, node),
+            (Member::Client(node), Role::Workload(_)) => {
+                self.services.iter_mut().for_each(|service| service.client_stepped(step.at, &row.name, node))
+            }
             _ => {}
         }
         if let Some(coverage) = &mut self.coverage {

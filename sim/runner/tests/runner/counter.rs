@@ -11,8 +11,8 @@ use trial_node::{
 use trial_reports::layout::{Block, Section, Summary};
 use trial_reports::{Expectation, Presentation, RunRecord, ServiceRecord, Subject, draw::TimeAxis};
 use trial_service::{
-    Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
-    ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
+    CauseScope, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
+    ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
 };
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
 
@@ -206,7 +206,12 @@ impl Watcher for CounterWatcher {
             && !self.seen.insert((server.host.to_string(), *number))
         {
             let evidence = vec![format!("{} gave {number} again", server.host)];
-            self.repeated.push(ServiceViolation { property: UNIQUE, at, evidence });
+            self.repeated.push(ServiceViolation {
+                property: UNIQUE,
+                at,
+                evidence,
+                causes: CauseScope::Cluster,
+            });
         }
     }
 

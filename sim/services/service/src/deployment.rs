@@ -10,7 +10,7 @@ use trial_node::Endpoint;
 use trial_node::config::Value;
 use trial_workloads::WorkloadConfig;
 
-use crate::{Problem, Process, ScenarioView, WatchOptions, Watcher};
+use crate::{Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
 
 /// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
 pub trait Deployment: Any + fmt::Debug + Send + Sync {
@@ -40,6 +40,11 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
 
     /// Creates the watcher for one run.
     fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher>;
+
+    /// Lists its settings that can cause a harm, for `trial why` to test.
+    fn suspects(&self) -> Vec<ServiceSuspect> {
+        Vec::new()
+    }
 
     /// Copies the expectations that must hold under any faults from the file as `written` to the one that a
     /// campaign `runs`, which has none of them. Names what it left out or changed, or returns `None` to have

@@ -13,6 +13,7 @@ mod deployment;
 mod process;
 mod scenario;
 pub mod stream;
+mod suspect;
 mod watcher;
 
 use serde::de::DeserializeOwned;
@@ -24,7 +25,10 @@ pub use trial_workloads::NamedFile;
 pub use deployment::{Deployment, Inventory, ScenarioTopic, ServiceHost};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
-pub use watcher::{Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher};
+pub use suspect::{Remedy, ServiceSuspect};
+pub use watcher::{
+    CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher,
+};
 
 /// Something that scenarios can run beside their cluster.
 pub trait Service: Send + Sync + 'static {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
-use trial_reports::{Expectation, Mishandled, ServiceRecord};
+use trial_reports::{Account, Expectation, Mishandled, ServiceRecord};
+use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
 
@@ -14,6 +15,9 @@ use crate::ServiceNode;
 pub trait Watcher: Send {
     /// Sees one of the service's nodes after each of its steps.
     fn node_stepped(&mut self, _at: Time, _node: &ServiceNode) {}
+
+    /// Sees the process of a workload's client after each of its steps.
+    fn client_stepped(&mut self, _at: Time, _host: &str, _node: &ClientNode) {}
 
     /// Sees a broker after each of its steps.
     ///
@@ -59,6 +63,8 @@ pub trait RunView {
     fn now(&self) -> Time;
     /// The service's processes that exist, running or paused, in the order of their hosts.
     fn processes(&self) -> Vec<RunningProcess<'_>>;
+    /// The processes of workloads that exist and that no fault is aimed at, with the names of their hosts.
+    fn healthy_clients(&self) -> Vec<(&str, &ClientNode)>;
     /// The ends of every partition that has a running leader.
     fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds>;
     /// Returns true if retention, compaction or a request may have removed the record.
@@ -104,6 +110,19 @@ pub struct ServiceViolation {
     pub at: Time,
     /// The facts, one line each.
     pub evidence: Vec<String>,
+    /// The known causes that can account for it.
+    pub causes: CauseScope,
+}
+
+/// The place in which a known cause, such as an unclean election, must have struck to be blamed for a violation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CauseScope {
+    /// Anywhere in the cluster.
+    Cluster,
+    /// In this partition, or in the topics of the coordinators.
+    Partition(TopicPartition),
+    /// Nowhere: it would happen on a flawless cluster too.
+    Nowhere,
 }
 
 /// A service's part of a run's results.
@@ -115,6 +134,8 @@ pub struct Findings {
     pub remarks: Vec<String>,
     /// The records that it dropped, failed on or made too many of. `trial why` starts from these.
     pub mishandled: Vec<Mishandled>,
+    /// The ways in which its violations came about. `trial why` starts from these too.
+    pub accounts: Vec<Account>,
     /// Its figures, for `record.json`, the printed summary and the report's page.
     pub record: Option<ServiceRecord>,
     /// True if it wrote records. The run then has no compression ratio, which counts only those of workloads.

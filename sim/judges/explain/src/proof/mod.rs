@@ -17,6 +17,7 @@ mod luck;
 mod queries;
 mod remedies;
 mod safety;
+mod services;
 mod settings;
 mod suspect;
 #[cfg(test)]
@@ -117,6 +118,7 @@ impl ChainProver<'_> {
 
     fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
         let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
+        suspects.extend(services::suspects(self.scenario, chain));
         suspects.extend(settings::suspects(self.scenario, chain, harm));
         suspects.extend(clients::suspects(self.scenario, chain, harm));
         suspects.extend(queries::suspects(self.scenario));

@@ -1,13 +1,15 @@
 //! Explains the records that a service mishandled, from the suspects that the service itself names.
 
 use trial_node::{Offset, Time};
-use trial_reports::{ClientPeriod, Mishandled, Mishandling, SuspectInput, SuspectRecord, Trouble};
+use trial_reports::{
+    ClientPeriod, Mishandled, Mishandling, SuspectInput, SuspectRecord, Trouble, ViolationRecord,
+};
 use trial_text::format::counted;
 
 use super::facts::pick;
 use super::inquiry::Inquiry;
-use crate::Fact;
 use crate::describe::when;
+use crate::{Fact, Injection};
 
 impl Inquiry<'_> {
     /// Explains one entry of the run record, and returns the harm as a clause.
@@ -47,6 +49,28 @@ impl Inquiry<'_> {
             Mishandling::Surplus => format!("{by} wrote {}", counted(entry.count, "surplus record")),
             Mishandling::Failed => format!("{by} failed on {}", counted(entry.count, "record")),
         }
+    }
+
+    /// Tells a service's own account of a violation, if it has one. Returns the harm as a clause.
+    pub(super) fn account_of(&mut self, violation: &ViolationRecord) -> Option<String> {
+        let facts = self.facts;
+        let mut accounts = facts.record.accounts.iter();
+        let account = accounts.find(|it| it.property == violation.property && it.at_ns == violation.at_ns)?;
+
+        for step in &account.steps {
+            self.say(Time(step.at_ns), &step.what);
+        }
+        for suspect in &account.settings {
+            self.blame(suspect.setting.clone(), &suspect.effect);
+        }
+        for period in &account.hindered {
+            let Some(host) = facts.host_named(&period.host) else { continue };
+            let touches = |it: &Injection| {
+                it.hosts.contains(&host) || it.links.iter().any(|(a, b)| [*a, *b].contains(&host))
+            };
+            self.tell_faults(&|it| touches(it) && it.overlaps(Time(period.from_ns), Time(period.to_ns)));
+        }
+        Some(violation.facts.harm.clone())
     }
 
     /// Blames an input that a service had processed by `until`, with its producer's id if a workload sent it.

@@ -40,7 +40,7 @@ impl<'a> Inquiry<'a> {
         if let Some(harm) = self.harm_behind(violation, place) {
             return harm;
         }
-        if let Some(harm) = self.failed_service(violation) {
+        if let Some(harm) = self.failed_service(violation).or_else(|| self.account_of(violation)) {
             return harm;
         }
 

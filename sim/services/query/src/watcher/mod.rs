@@ -14,7 +14,8 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
 use trial_reports::ServiceRecord;
 use trial_service::{
-    Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions, Watcher,
+    CauseScope, Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions,
+    Watcher,
 };
 
 use crate::audit::{Audit, Ending};
@@ -85,6 +86,7 @@ impl Watcher for QueryWatcher {
         let mut violations = Vec::new();
         for outcome in self.audit.outcomes() {
             violations.extend(outcome.violations.iter().map(|(property, what)| ServiceViolation {
+                causes: CauseScope::Cluster,
                 property: (*property).into(),
                 at: run.now(),
                 evidence: vec![format!("query {}: {what}", outcome.application)],
@@ -100,6 +102,7 @@ impl Watcher for QueryWatcher {
             expectations: self.expectations(run),
             remarks: self.remarks(run),
             mishandled: self.mishandled(run.now()),
+            accounts: Vec::new(),
             record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
             has_written: true,
         }

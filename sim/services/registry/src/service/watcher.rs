@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time, TopicPartition};
 use trial_reports::layout::{Block, Section, Summary};
 use trial_reports::{Expectation, Presentation, RunRecord, ServiceRecord, Subject, draw::TimeAxis};
-use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
 use super::Registry;
@@ -100,6 +100,7 @@ impl RegistryWatcher {
             property: SCHEMA_ID,
             at: new.at,
             evidence: vec![old.told(), new.told()],
+            causes: CauseScope::Partition(TopicPartition::new(TOPIC, 0)),
         });
         promises.push(new);
         self.clash = self.clash.take().or(clash);
@@ -120,7 +121,12 @@ impl RegistryWatcher {
             instance.host,
             counted(lost.len() as u64, "acknowledged schema")
         );
-        Some(ServiceViolation { property: LOST_SCHEMA, at: first.at, evidence: vec![first.told(), total] })
+        Some(ServiceViolation {
+            property: LOST_SCHEMA,
+            at: first.at,
+            evidence: vec![first.told(), total],
+            causes: CauseScope::Partition(TopicPartition::new(TOPIC, 0)),
+        })
     }
 }
 

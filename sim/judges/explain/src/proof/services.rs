@@ -1,0 +1,25 @@
+//! Proposes the settings that a scenario's services suspect.
+
+use trial_reports::{Chain, RunEdit, SuspectKind};
+use trial_scenarios::Scenario;
+
+use super::suspect::{Change, Standing, Suspect};
+
+pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
+    let offered = scenario.services.iter().flat_map(|service| service.deployment.suspects());
+    let suspects = offered.filter_map(|offered| {
+        let blame = super::blame_of(chain, &offered.setting);
+        let is_relevant =
+            offered.properties.iter().any(|it| chain.explains.iter().any(|name| name == it.name()));
+        let standing =
+            if blame.is_some() { Standing::Linked } else { is_relevant.then_some(Standing::Noted)? };
+
+        let changes = offered.remedies.iter().map(|remedy| {
+            let edit = RunEdit { set: vec![remedy.setting.clone()], ..RunEdit::default() };
+            Change::new(edit, format!("with {}", remedy.setting)).costing(remedy.price)
+        });
+        let clause = blame.unwrap_or_else(|| format!("{} {}", offered.setting, offered.effect));
+        Some(Suspect::new(SuspectKind::Setting, &offered.setting, clause, standing, changes.collect()))
+    });
+    suspects.collect()
+}
