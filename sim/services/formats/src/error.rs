@@ -60,6 +60,15 @@ impl SchemaError {
     }
 }
 
+/// Checks a name by the rule that Avro and Protobuf share.
+pub(crate) fn check_identifier(name: &str) -> Result<(), String> {
+    let starts_well = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
+    if starts_well && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
+        return Ok(());
+    }
+    Err(format!("`{name}` is not a valid name; use A to Z, digits and `_`, and no digit first"))
+}
+
 pub(crate) fn place(path: &str) -> String {
     if path.is_empty() { String::new() } else { format!("`{path}`: ") }
 }

@@ -7,7 +7,7 @@ use std::fmt;
 
 use indexmap::IndexMap;
 
-use crate::{Limit, SchemaError};
+use crate::{Limit, RecordError, SchemaError};
 
 pub(crate) type Object = IndexMap<String, Json>;
 
@@ -24,13 +24,32 @@ pub(crate) enum Json {
 impl Json {
     /// Reads one value. Comments are skipped, as in Avro's Java parser, and of two equal keys the later wins.
     pub fn parse(text: &str) -> Result<Json, SchemaError> {
-        let mut reader = Reader { text, at: 0 };
-        let value = reader.value(0)?;
+        Reader { text, at: 0, is_schema: true }.whole()
+    }
 
-        match reader.peek() {
-            None => Ok(value),
-            Some(_) => Err(reader.error("expected the end of the schema")),
+    /// Reads the value of a record, which cannot have comments.
+    pub fn parse_record(bytes: &[u8]) -> Result<Json, RecordError> {
+        let text = str::from_utf8(bytes).map_err(|_| RecordError::damaged("the text is not UTF-8"))?;
+        Reader { text, at: 0, is_schema: false }.whole().map_err(|error| match error {
+            SchemaError::Limit(limit) => RecordError::damaged(format!("the JSON {limit}")),
+            error => RecordError::damaged(error),
+        })
+    }
+
+    pub fn object<const N: usize>(members: [(&str, Json); N]) -> Json {
+        Json::Object(members.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
+    }
+
+    pub fn number(number: impl ToString) -> Json {
+        Json::Number(number.to_string())
+    }
+
+    /// Adds a member to an object.
+    pub fn with(mut self, key: &str, value: impl Into<Json>) -> Json {
+        if let Json::Object(object) = &mut self {
+            object.insert(key.to_owned(), value.into());
         }
+        self
     }
 
     pub fn as_str(&self) -> Option<&str> {
@@ -138,9 +157,19 @@ fn write_string(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
 struct Reader<'a> {
     text: &'a str,
     at: usize,
+    is_schema: bool,
 }
 
 impl<'a> Reader<'a> {
+    fn whole(mut self) -> Result<Json, SchemaError> {
+        let value = self.value(0)?;
+        match self.peek() {
+            None => Ok(value),
+            Some(_) if self.is_schema => Err(self.error("expected the end of the schema")),
+            Some(_) => Err(self.error("expected the end of the record")),
+        }
+    }
+
     fn value(&mut self, depth: usize) -> Result<Json, SchemaError> {
         match self.peek() {
             Some(b'"') => self.string().map(Json::String),
@@ -222,8 +251,10 @@ impl<'a> Reader<'a> {
             let rest = self.rest();
             self.at += match rest.as_bytes() {
                 [b' ' | b'\t' | b'\r' | b'\n', ..] => 1,
-                [b'/', b'/', ..] => rest.find('\n').unwrap_or(rest.len()),
-                [b'/', b'*', ..] => rest[2..].find("*/").map_or(rest.len(), |length| length + 4),
+                [b'/', b'/', ..] if self.is_schema => rest.find('\n').unwrap_or(rest.len()),
+                [b'/', b'*', ..] if self.is_schema => {
+                    rest[2..].find("*/").map_or(rest.len(), |length| length + 4)
+                }
                 bytes => return bytes.first().copied(),
             };
         }

@@ -1,7 +1,10 @@
-//! Avro, JSON Schema and Protobuf as a schema registry treats them.
+//! Avro, JSON Schema and Protobuf: their schemas as a registry treats them, and their records.
 //!
 //! [`Schema::parse`] checks a text, [`Schema::canonical`] gives the form that a registry stores, and
 //! [`Schema::can_read`] says why one schema cannot read the records of another.
+//!
+//! A [`Codec`] writes records and makes up random values, and a [`Frame`] reads records. A [`Datum`] is a value in any
+//! of the formats, and a [`Shape`] is its type.
 //!
 //! # Rules
 //!
@@ -19,6 +22,8 @@
 //! - A Protobuf file has at most 50,000 fields and enum values, and a type at most 500 reserved or extension ranges.
 //! - A comparison lists at most 100 problems. After 2 million steps or 250 levels it ends with
 //!   [`Problem::TooComplex`], so the schemas count as incompatible.
+//! - A record has at most 250 levels and about a million values. A decimal has at most 1,000 digits on either side
+//!   of the point.
 //! - No file or URL is read. Protobuf's well-known files, `google/type` and Confluent's own are built in.
 //!
 //! # Differences from Confluent's registry
@@ -33,9 +38,15 @@
 //!   keep only Google's and Confluent's options.
 //!
 //! Avro is not read with the `apache-avro` crate, which loses the order of keys that a registry's text depends on.
+//! JSON is not validated with the `jsonschema` crate, which changes how `serde_json` reads numbers in the whole binary.
+//! [`Schema::validate`] lists the keywords that it skips.
 
 mod avro;
+mod calendar;
 mod comparison;
+mod datum;
+mod decimal;
+mod dice;
 mod error;
 mod infer;
 mod json;
@@ -43,11 +54,14 @@ mod json_schema;
 mod protobuf;
 mod record;
 mod schema;
+mod shape;
 
 pub use avro::AvroProblem;
 pub use comparison::{Incompatibility, Problem};
+pub use datum::Datum;
 pub use error::{Limit, SchemaError};
 pub use json_schema::{JsonProblem, Member};
-pub use protobuf::ProtobufProblem;
-pub use record::{Codec, RecordError};
+pub use protobuf::{Nullable, ProtobufProblem};
+pub use record::{Codec, Frame, KEY_SCHEMA_HEADER, RecordError, SchemaId, VALUE_SCHEMA_HEADER};
 pub use schema::{Schema, SchemaType};
+pub use shape::{Field, Shape, TimeUnit};

@@ -143,7 +143,7 @@ impl Resolution<'_> {
 
 impl Node {
     /// Tells whether the names allow this type to read `writer`. Namespaces count only in aliases.
-    fn answers_to(&self, writer: &Node) -> bool {
+    pub(super) fn answers_to(&self, writer: &Node) -> bool {
         match (&self.naming, writer.name()) {
             (Some(ours), Some(theirs)) => {
                 // Java's checker never matches an alias such as `.Name` that leads out of a namespace.

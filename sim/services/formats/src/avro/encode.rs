@@ -1,92 +1,103 @@
-//! Writes a JSON value in Avro's binary encoding.
+//! Writes a value in Avro's binary encoding.
 
 use indexmap::IndexMap;
-use serde_json::{Map, Value};
 
-use super::{AvroSchema, Field, Kind, NodeId, Primitive};
-use crate::RecordError;
+use super::logical::Logical;
+use super::{AvroSchema, Field, Kind, Node, NodeId, Primitive};
 use crate::comparison::Effort;
-use crate::json::Json;
-use crate::record::{as_double, put_zigzag};
+use crate::record::put_zigzag;
+use crate::{Datum, RecordError};
 
 impl AvroSchema {
-    pub fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<(), RecordError> {
-        Encoder { schema: self, out, effort: Effort::default() }.value(self.root, value)
+    pub fn encode(&self, datum: &Datum, out: &mut Vec<u8>) -> Result<(), RecordError> {
+        Encoder { schema: self, out, effort: &mut Effort::default() }.value(self.root, datum)
     }
 }
 
 pub(super) struct Encoder<'a> {
     pub schema: &'a AvroSchema,
     pub out: &'a mut Vec<u8>,
-    pub effort: Effort,
+    pub effort: &'a mut Effort,
+}
+
+/// The quality of a type's fit for a value. A union takes its best branch.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Fit {
+    Exact,
+    Converted,
+    Rounded,
+    RoundedMore,
 }
 
 impl Encoder<'_> {
-    fn value(&mut self, id: NodeId, value: &Value) -> Result<(), RecordError> {
-        let node = &self.schema[id];
-        if !node.kind.may_hold(value) {
-            return Err(RecordError::expected(&node.branch_name(), value));
-        }
-
+    fn value(&mut self, id: NodeId, datum: &Datum) -> Result<(), RecordError> {
         self.effort.descend()?;
-        let written = self.checked_value(&node.kind, value);
+        let written = match &self.schema[id].kind {
+            Kind::Union(branches) => self.union(branches, datum),
+            _ => self.single(id, datum.untagged()),
+        };
         self.effort.ascend();
         written
     }
 
-    /// Writes a value that has passed [`Kind::may_hold`].
-    fn checked_value(&mut self, kind: &Kind, value: &Value) -> Result<(), RecordError> {
-        match (kind, value) {
-            (Kind::Union(branches), _) => self.union(branches, value)?,
-            (Kind::Record { fields, .. }, Value::Object(object)) => self.record(fields, object)?,
-            (Kind::Array(id), Value::Array(items)) => {
+    fn single(&mut self, id: NodeId, given: &Datum) -> Result<(), RecordError> {
+        let node = &self.schema[id];
+        let lowered = self.schema.lower(id, given);
+        let datum = lowered.as_ref().unwrap_or(given);
+        if node.kind.fit(datum).is_none() {
+            return Err(RecordError::expected(&node.description(), given));
+        }
+
+        match (&node.kind, datum) {
+            (Kind::Record { fields, .. }, _) => self.record(fields, datum)?,
+            (Kind::Array(id), Datum::List(items)) => {
                 self.blocks(items.iter(), |e, item| e.value(*id, item))?
             }
-            (Kind::Map(id), Value::Object(map)) => self.blocks(map.iter(), |e, (key, item)| {
-                e.string(key);
-                e.value(*id, item).map_err(|error| error.inside(key))
-            })?,
-            (Kind::Enum { symbols, .. }, Value::String(symbol)) => {
+            (Kind::Map(id), _) => {
+                self.blocks(datum.members().unwrap_or_default().into_iter(), |e, (key, item)| {
+                    e.sized(key.as_bytes());
+                    e.value(*id, item).map_err(|error| error.inside(&key))
+                })?
+            }
+            (Kind::Enum { symbols, .. }, Datum::Text(symbol)) => {
                 self.count(symbols.get_index_of(symbol).unwrap_or_default());
             }
-            (Kind::Fixed(_), Value::String(text)) => self.out.extend(text.chars().map(|c| c as u8)),
-            (Kind::Primitive(primitive), _) => self.primitive(*primitive, value),
+            (Kind::Fixed(_), Datum::Bytes(bytes)) => self.out.extend(bytes),
+            (Kind::Fixed(_), Datum::Text(text)) => self.out.extend(text.chars().map(|c| c as u8)),
+            (Kind::Primitive(primitive), _) => self.primitive(*primitive, datum),
             _ => {}
         }
         Ok(())
     }
 
-    fn primitive(&mut self, primitive: Primitive, value: &Value) {
-        let text = value.as_str().unwrap_or_default();
-        match primitive {
-            Primitive::Null => {}
-            Primitive::Boolean => self.out.push(u8::from(value == true)),
-            Primitive::Int | Primitive::Long => put_zigzag(value.as_i64().unwrap_or_default(), self.out),
-            Primitive::Float => self.out.extend((as_double(value).unwrap_or_default() as f32).to_le_bytes()),
-            Primitive::Double => self.out.extend(as_double(value).unwrap_or_default().to_le_bytes()),
-            Primitive::String => self.string(text),
-            Primitive::Bytes => {
-                self.count(text.chars().count());
-                self.out.extend(text.chars().map(|c| c as u8));
+    /// Writes a value that has passed [`Kind::fit`].
+    fn primitive(&mut self, primitive: Primitive, datum: &Datum) {
+        match (primitive, datum) {
+            (Primitive::Float, _) => {
+                self.out.extend((datum.as_double().unwrap_or_default() as f32).to_le_bytes())
             }
+            (Primitive::Double, _) => self.out.extend(datum.as_double().unwrap_or_default().to_le_bytes()),
+            (Primitive::Int | Primitive::Long, _) => {
+                put_zigzag(datum.as_integer().unwrap_or_default(), self.out)
+            }
+            (Primitive::Bytes, Datum::Text(text)) => {
+                self.sized(&Vec::from_iter(text.chars().map(|c| c as u8)))
+            }
+            (_, Datum::Text(text)) => self.sized(text.as_bytes()),
+            (_, Datum::Bytes(bytes)) => self.sized(bytes),
+            (_, Datum::Bool(flag)) => self.out.push(u8::from(*flag)),
+            _ => {}
         }
     }
 
-    /// Takes the first branch that fits, and prefers those that keep the value exact.
-    fn union(&mut self, branches: &[NodeId], value: &Value) -> Result<(), RecordError> {
-        let schema = self.schema;
+    fn union(&mut self, branches: &[NodeId], datum: &Datum) -> Result<(), RecordError> {
         let start = self.out.len();
         let mut first_error = None;
         self.effort.spend(branches.len() / 8)?;
 
-        let fitting = branches.iter().copied().enumerate().filter(|&(_, id)| schema[id].kind.may_hold(value));
-        let ranked =
-            (0..3).flat_map(|rank| fitting.clone().filter(move |&(_, id)| schema[id].kind.rank() == rank));
-        let named = std::iter::once(()).filter_map(|()| schema.named_branch(branches, value));
-
-        for (index, id, value) in ranked.map(|(index, id)| (index, id, value)).chain(named) {
+        for (index, datum) in self.schema.candidates(branches, datum) {
             self.count(index);
-            match self.value(id, value) {
+            match self.value(branches[index], datum) {
                 Err(error @ RecordError::Mismatch { .. }) => first_error.get_or_insert(error),
                 done => return done,
             };
@@ -94,48 +105,49 @@ impl Encoder<'_> {
         }
 
         Err(first_error.unwrap_or_else(|| {
-            let names: Vec<_> = branches.iter().take(8).map(|&id| schema[id].branch_name()).collect();
-            RecordError::expected(&names.join("` or `"), value)
+            let names: Vec<_> = branches.iter().take(8).map(|&id| self.schema[id].description()).collect();
+            RecordError::expected(&names.join("` or `"), datum)
         }))
     }
 
-    fn record(
-        &mut self,
-        fields: &IndexMap<String, Field>,
-        object: &Map<String, Value>,
-    ) -> Result<(), RecordError> {
-        let mut used = 0;
-        for (name, field) in fields {
-            let value = [name].into_iter().chain(&field.aliases).find_map(|name| object.get(name));
-            used += usize::from(value.is_some());
+    fn record(&mut self, fields: &IndexMap<String, Field>, datum: &Datum) -> Result<(), RecordError> {
+        self.effort.spend(fields.len() / 8)?;
+        let mut values = vec![None; fields.len()];
+        let mut unknown = None;
+        for (name, value) in datum.members().unwrap_or_default() {
+            if let Some(index) = fields.get_index_of(&*name) {
+                values[index] = Some(value);
+                continue;
+            }
+
+            self.effort.spend(fields.len() / 8)?;
+            match fields.values().position(|field| field.aliases.contains(&*name)) {
+                Some(index) => values[index] = values[index].or(Some(value)),
+                None => unknown = unknown.or(Some(name)),
+            }
+        }
+
+        if let Some(name) = unknown {
+            return Err(RecordError::unknown_field(&name));
+        }
+        for (field, value) in fields.values().zip(values) {
             match value {
                 Some(value) => self.value(field.node, value),
                 None => self.default(field),
             }
-            .map_err(|error| error.inside(name))?;
-        }
-
-        if used < object.len() {
-            self.effort.spend(fields.len() * (object.len() - used) / 8)?;
-            let is_known =
-                |key: &String| fields.contains_key(key) || fields.values().any(|f| f.aliases.contains(key));
-            if let Some(key) = object.keys().find(|key| !is_known(key)) {
-                return Err(RecordError::mismatch("the schema has no such field").inside(key));
-            }
+            .map_err(|error| error.inside(&field.name))?;
         }
         Ok(())
     }
 
     pub fn default(&mut self, field: &Field) -> Result<(), RecordError> {
-        match &field.default {
-            None => Err(RecordError::mismatch("the field is missing, and has no default")),
-            Some(Json::Null) => self.value(field.node, &Value::Null),
-            Some(default) => {
-                let text = default.to_string();
-                self.effort.spend(text.len() / 16)?;
-                self.value(field.node, &serde_json::from_str(&text).map_err(|_| RecordError::TooComplex)?)
-            }
-        }
+        let default = field.default.as_ref();
+        let default =
+            default.ok_or_else(|| RecordError::mismatch("the field is missing, and has no default"))?;
+
+        let start = self.out.len();
+        self.value(field.node, &Datum::untyped(default))?;
+        Ok(self.effort.spend((self.out.len() - start) / 16)?)
     }
 
     fn blocks<T>(
@@ -151,9 +163,9 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    fn string(&mut self, text: &str) {
-        self.count(text.len());
-        self.out.extend(text.as_bytes());
+    fn sized(&mut self, bytes: &[u8]) {
+        self.count(bytes.len());
+        self.out.extend(bytes);
     }
 
     fn count(&mut self, count: usize) {
@@ -162,41 +174,81 @@ impl Encoder<'_> {
 }
 
 impl AvroSchema {
-    /// Reads Avro's own JSON form of a union, such as `{"string": "a"}`.
-    fn named_branch<'a>(&self, branches: &[NodeId], value: &'a Value) -> Option<(usize, NodeId, &'a Value)> {
-        let (name, inner) = value.as_object().filter(|object| object.len() == 1)?.iter().next()?;
-        let index = branches.iter().position(|&id| self[id].branch_name() == *name)?;
-        Some((index, branches[index], inner))
+    /// Converts a value of a logical type, or one of Connect's maps, to what is stored.
+    fn lower(&self, id: NodeId, datum: &Datum) -> Option<Datum> {
+        match &self[id].kind {
+            Kind::Array(items) if self.is_map_entry(*items) => datum.to_entries(),
+            kind => self[id].logical()?.lower(kind, datum),
+        }
+    }
+
+    /// Lists the branches to try, each with the value for it. A tag comes first, and then the best fit.
+    fn candidates<'a>(&self, branches: &[NodeId], datum: &'a Datum) -> Vec<(usize, &'a Datum)> {
+        let tag = match datum {
+            Datum::Union(name, inner) => Some((name, &**inner)),
+            // Avro's own JSON, such as `{"string": "a"}`.
+            Datum::Record(fields) if fields.len() == 1 => Some((&fields[0].0, &fields[0].1)),
+            _ => None,
+        };
+        let tagged = tag.and_then(|(name, inner)| {
+            let by_full_name = branches.iter().position(|&id| self[id].branch_name() == **name);
+            let by_simple_name =
+                || branches.iter().position(|&id| self[id].name().is_some_and(|own| own.simple == **name));
+            Some((by_full_name.or_else(by_simple_name)?, inner))
+        });
+
+        let datum = datum.untagged();
+        let fit = |id: NodeId| match self.lower(id, datum) {
+            Some(_) if matches!(datum, Datum::Decimal { .. } | Datum::Map(_)) => Some(Fit::Exact),
+            Some(_) => Some(Fit::Converted),
+            None => self[id].kind.fit(datum),
+        };
+        let mut fitting: Vec<_> =
+            branches.iter().enumerate().filter_map(|(index, &id)| Some((fit(id)?, index))).collect();
+        fitting.sort_unstable();
+        tagged.into_iter().chain(fitting.into_iter().map(|(_, index)| (index, datum))).collect()
+    }
+}
+
+impl Node {
+    /// Names the type in an error.
+    fn description(&self) -> String {
+        match self.logical() {
+            Some(Logical::Decimal { precision, scale }) => format!("decimal({precision}, {scale})"),
+            Some(_) => self.attribute("logicalType").unwrap_or_default().to_owned(),
+            None => self.branch_name(),
+        }
     }
 }
 
 impl Kind {
     /// Checks a value without looking inside it.
-    fn may_hold(&self, value: &Value) -> bool {
+    fn fit(&self, datum: &Datum) -> Option<Fit> {
         let is_bytes = |text: &str| text.chars().all(|c| c <= '\u{ff}');
-        match (self, value) {
-            (Kind::Primitive(Primitive::Int), _) => value.as_i64().is_some_and(|n| i32::try_from(n).is_ok()),
-            (Kind::Primitive(Primitive::Long), _) => value.is_i64(),
-            (Kind::Primitive(Primitive::Float | Primitive::Double), _) => as_double(value).is_some(),
-            (Kind::Primitive(Primitive::Bytes), Value::String(text)) => is_bytes(text),
-            (Kind::Fixed(size), Value::String(text)) => is_bytes(text) && text.chars().count() == *size,
-            (Kind::Enum { symbols, .. }, Value::String(symbol)) => symbols.contains(symbol),
-            (Kind::Primitive(Primitive::Null), Value::Null)
-            | (Kind::Primitive(Primitive::Boolean), Value::Bool(_))
-            | (Kind::Primitive(Primitive::String), Value::String(_))
-            | (Kind::Array(_), Value::Array(_))
-            | (Kind::Map(_) | Kind::Record { .. }, Value::Object(_))
-            | (Kind::Union(_), _) => true,
-            _ => false,
-        }
-    }
-
-    /// Orders the branches of a union by how much of a number they may round away.
-    fn rank(&self) -> u8 {
-        match self {
-            Kind::Primitive(Primitive::Float) => 2,
-            Kind::Primitive(Primitive::Double) => 1,
-            _ => 0,
+        match (self, datum) {
+            (Kind::Primitive(Primitive::Null), Datum::Null)
+            | (Kind::Primitive(Primitive::Boolean), Datum::Bool(_))
+            | (Kind::Primitive(Primitive::Float), Datum::Float(_))
+            | (Kind::Primitive(Primitive::Double), Datum::Double(_))
+            | (Kind::Primitive(Primitive::String), Datum::Text(_))
+            | (Kind::Primitive(Primitive::Bytes), Datum::Bytes(_))
+            | (Kind::Array(_), Datum::List(_))
+            | (Kind::Map(_), Datum::Map(_))
+            | (Kind::Record { .. }, Datum::Record(_)) => Some(Fit::Exact),
+            (Kind::Map(_), Datum::Record(_)) | (Kind::Record { .. }, Datum::Map(_)) => Some(Fit::Converted),
+            (Kind::Primitive(Primitive::Int), _) => datum.as_integer::<i32>().map(|_| Fit::Exact),
+            (Kind::Primitive(Primitive::Long), _) => datum.as_integer::<i64>().map(|_| Fit::Exact),
+            (Kind::Primitive(Primitive::Double), _) => datum.as_double().map(|_| Fit::Rounded),
+            (Kind::Primitive(Primitive::Float), _) => datum.as_double().map(|_| Fit::RoundedMore),
+            (Kind::Primitive(Primitive::Bytes), Datum::Text(text)) => is_bytes(text).then_some(Fit::Rounded),
+            (Kind::Fixed(size), Datum::Bytes(bytes)) => (bytes.len() == *size).then_some(Fit::Exact),
+            (Kind::Fixed(size), Datum::Text(text)) => {
+                (is_bytes(text) && text.chars().count() == *size).then_some(Fit::Rounded)
+            }
+            (Kind::Enum { symbols, .. }, Datum::Text(symbol)) => {
+                symbols.contains(symbol).then_some(Fit::Exact)
+            }
+            _ => None,
         }
     }
 }

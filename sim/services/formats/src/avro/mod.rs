@@ -3,10 +3,15 @@
 //! The types of a schema and of its references lie in one list, and point at each other by index.
 
 mod compatibility;
+mod connect;
+mod decode;
 mod defaults;
 mod encode;
+mod logical;
 mod parse;
 mod print;
+mod random;
+mod shape;
 
 use std::fmt;
 use std::ops::Index;
@@ -15,6 +20,7 @@ use std::sync::Arc;
 use indexmap::{IndexMap, IndexSet};
 
 pub use compatibility::AvroProblem;
+pub(crate) use connect::schema_of;
 
 use crate::json::{Json, Object};
 
@@ -91,6 +97,8 @@ struct Name {
 
 #[derive(PartialEq)]
 struct Field {
+    /// Shared by all decoded records.
+    name: Arc<str>,
     node: NodeId,
     doc: Option<String>,
     default: Option<Json>,

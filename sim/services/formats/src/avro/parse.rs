@@ -6,6 +6,7 @@ use std::sync::Arc;
 use indexmap::{IndexMap, IndexSet};
 
 use super::{AvroSchema, Field, Kind, Name, Naming, Node, NodeId, Primitive};
+use crate::error::check_identifier;
 use crate::json::{Json, Object};
 use crate::{Limit, SchemaError};
 
@@ -156,12 +157,7 @@ impl Parser {
 
     fn check_name(&self, name: &str) -> Result<(), SchemaError> {
         Limit::Name.check(name.len())?;
-        let starts_well = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
-        if starts_well && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_') {
-            return Ok(());
-        }
-        Err(self
-            .error(format!("`{name}` is not a valid name; use A to Z, digits and `_`, and no digit first")))
+        check_identifier(name).map_err(|reason| self.error(reason))
     }
 
     fn aliases(&self, object: &Object) -> Result<IndexSet<String>, SchemaError> {
@@ -196,6 +192,7 @@ impl Parser {
         }
 
         Ok(Field {
+            name: self.text(object, "name")?.into(),
             node,
             doc: optional_text(object, "doc"),
             default: object.get("default").map(|default| self.default_of(node, default)).transpose()?,

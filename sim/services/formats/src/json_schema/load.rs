@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use indexmap::IndexMap;
 
+use super::notes::Notes;
 use super::place::Place;
 use super::resources::Resources;
 use super::{
@@ -121,7 +122,12 @@ impl<'a> Loader<'a> {
             parts.pop().unwrap_or_default()
         };
         let is_connect_bytes = object.get("connect.type").and_then(Json::as_str) == Some("bytes");
-        Ok(Node { has_default: object.contains_key("default"), is_connect_bytes, ..node })
+        Ok(Node {
+            has_default: object.contains_key("default"),
+            is_connect_bytes,
+            notes: Notes::of(place),
+            ..node
+        })
     }
 
     fn reference(&mut self, place: &Place<'a>) -> Result<Kind, SchemaError> {
@@ -146,13 +152,10 @@ impl<'a> Loader<'a> {
         kinds.extend(place.get("not").map(|inner| Kind::Not(self.enqueue(inner))));
         kinds.extend(object.get("const").map(|value| Kind::Const(sorted_text(value))));
 
-        let conditions: Vec<_> =
-            ["if", "then", "else"].iter().filter_map(|keyword| place.get(keyword)).collect();
-        if !conditions.is_empty() {
-            kinds.push(Kind::Conditional);
-        }
-        for condition in conditions {
-            self.enqueue(condition);
+        let conditions =
+            ["if", "then", "else"].map(|keyword| place.get(keyword).map(|part| self.enqueue(part)));
+        if conditions.iter().any(Option::is_some) {
+            kinds.push(Kind::Conditional(conditions));
         }
         Ok(kinds)
     }
@@ -181,7 +184,7 @@ impl<'a> Loader<'a> {
             let implies =
                 |keyword: &&str| place.has(keyword) && !(place.scope.is_modern && *keyword == "format");
             if !is_named && keywords.iter().chain(bounds).any(implies) {
-                parts.push(self.typed(family, place)?);
+                parts.push(Node { is_implied: true, ..self.typed(family, place)? });
             }
         }
         Ok(parts)
@@ -207,7 +210,8 @@ impl<'a> Loader<'a> {
                 return Err(SchemaError::invalid(format!("{}/type", place.path), reason));
             }
         };
-        Ok(Node { bounds: place.bounds(if name == "integer" { "number" } else { name })?, ..kind.into() })
+        let bounds = place.bounds(if name == "integer" { "number" } else { name })?;
+        Ok(Node { bounds, notes: Notes::of(place), ..kind.into() })
     }
 
     fn object(&mut self, place: &Place<'a>) -> Result<ObjectRules, SchemaError> {
@@ -233,6 +237,7 @@ impl<'a> Loader<'a> {
             },
             dependent_names,
             dependent_schemas,
+            names: place.get("propertyNames").map(|names| self.enqueue(names)),
         })
     }
 
@@ -256,6 +261,7 @@ impl<'a> Loader<'a> {
                 unevaluated: self.content(place.get_modern("unevaluatedItems")),
             },
             is_unique: place.get("uniqueItems").is_some_and(|flag| *flag.json == Json::Bool(true)),
+            contains: place.get("contains").map(|item| self.enqueue(item)),
         })
     }
 

@@ -5,19 +5,32 @@
 
 mod combinations;
 mod compatibility;
+mod connect;
 mod containers;
 mod load;
+mod notes;
+mod pattern;
 mod place;
 mod problem;
+mod random;
+mod random_scalars;
 mod resources;
+mod validate;
+mod values;
+mod view;
 
 use std::collections::BTreeSet;
 use std::ops::Index;
+use std::sync::OnceLock;
 
 use indexmap::{IndexMap, IndexSet};
 
+pub(crate) use connect::schema_of;
 pub use problem::{JsonProblem, Member};
 
+use self::notes::Notes;
+use self::pattern::Pattern;
+use self::view::View;
 use crate::SchemaError;
 use crate::json::Json;
 
@@ -84,6 +97,12 @@ pub(crate) struct Node {
     has_default: bool,
     /// Kafka Connect has written bytes with several types, which count as one.
     is_connect_bytes: bool,
+    /// True if only its keywords suggest the type. Values of other types then pass.
+    is_implied: bool,
+    notes: Option<Box<Notes>>,
+    /// Found when a record first needs them.
+    view: OnceLock<Box<View>>,
+    patterns: OnceLock<Vec<Pattern>>,
 }
 
 impl Node {
@@ -112,7 +131,7 @@ enum Kind {
     Enum(IndexSet<String>),
     Not(NodeId),
     /// `if`, `then` and `else`, which are not compared.
-    Conditional,
+    Conditional([Option<NodeId>; 3]),
     Combination(Combination),
     Object(Box<ObjectRules>),
     Array(Box<ArrayRules>),
@@ -137,6 +156,8 @@ struct ObjectRules {
     others: Others,
     dependent_names: IndexMap<String, BTreeSet<String>>,
     dependent_schemas: IndexMap<String, NodeId>,
+    /// The schema of the keys, which is not compared.
+    names: Option<NodeId>,
 }
 
 struct ArrayRules {
@@ -146,6 +167,8 @@ struct ArrayRules {
     prefix: Vec<NodeId>,
     others: Others,
     is_unique: bool,
+    /// The schema that some items must fit, which is not compared.
+    contains: Option<NodeId>,
 }
 
 /// The rules for properties or items that a schema does not list.
@@ -183,7 +206,7 @@ impl Kind {
             Kind::Const(_) => "const",
             Kind::Enum(_) => "enum",
             Kind::Not(_) => "not",
-            Kind::Conditional => "if",
+            Kind::Conditional(_) => "if",
             Kind::Combination(combination) => combination.combinator.keyword(),
             Kind::Object(_) => "object",
             Kind::Array(_) => "array",

@@ -1,55 +1,27 @@
-//! Writes a JSON value as a Protobuf message.
+//! Writes a value as a Protobuf message.
 //!
 //! The library's own encoder writes maps in hash order, which would make a run differ from its repetition.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use base64::Engine;
-use base64::engine::general_purpose::STANDARD_PAD_INDIFFERENT;
+use base64::engine::general_purpose::{STANDARD_PAD_INDIFFERENT, URL_SAFE_PAD_INDIFFERENT};
 use prost_reflect::prost::encoding::{WireType, encode_key, encode_varint};
 use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor};
-use serde_json::{Map, Value};
 
-use super::ProtobufSchema;
+use super::messages::is_map_like;
+use super::well_known::WellKnown;
 use crate::comparison::Effort;
-use crate::record::{as_double, put_zigzag};
-use crate::{RecordError, SchemaError};
-
-impl ProtobufSchema {
-    /// Finds a message of this file, or its first one.
-    pub fn message(&self, name: Option<&str>) -> Result<MessageDescriptor, SchemaError> {
-        let Some(name) = name else {
-            return self
-                .linked
-                .messages()
-                .next()
-                .ok_or_else(|| SchemaError::invalid("", "the file has no message"));
-        };
-
-        let find = |name: &str| self.linked.parent_pool().get_message_by_name(name);
-        let found = find(&format!("{}.{name}", self.linked.package_name())).or_else(|| find(name));
-        let own = found.filter(|message| message.parent_file() == self.linked);
-        own.ok_or_else(|| SchemaError::invalid(name, "the file has no such message"))
-    }
-}
-
-/// Appends the number of indexes and the indexes that lead to `message`. A lone 0 stands for the first message.
-pub(crate) fn put_indexes(message: &MessageDescriptor, out: &mut Vec<u8>) {
-    let indexes: Vec<i32> = message.path().iter().copied().skip(1).step_by(2).collect();
-    if indexes != [0] {
-        put_zigzag(indexes.len() as i64, out);
-    }
-    for index in indexes {
-        put_zigzag(index.into(), out);
-    }
-}
+use crate::record::put_zigzag;
+use crate::{Datum, RecordError};
 
 pub(crate) fn encode(
     message: &MessageDescriptor,
-    value: &Value,
+    value: &Datum,
     out: &mut Vec<u8>,
 ) -> Result<(), RecordError> {
-    Encoder { out, effort: Effort::default() }.message(message, value)
+    Encoder { out, effort: Effort::default() }.message(message, value.untagged(), None)
 }
 
 struct Encoder<'a> {
@@ -58,14 +30,19 @@ struct Encoder<'a> {
 }
 
 impl Encoder<'_> {
-    fn message(&mut self, message: &MessageDescriptor, value: &Value) -> Result<(), RecordError> {
-        let object = value.as_object().ok_or_else(|| RecordError::expected(message.full_name(), value))?;
-        check_members(message, object)?;
+    fn message(
+        &mut self,
+        message: &MessageDescriptor,
+        value: &Datum,
+        holder: Option<&FieldDescriptor>,
+    ) -> Result<(), RecordError> {
+        let lowered = WellKnown::of(message).and_then(|known| known.lower(value, holder));
+        let values = by_number(message, lowered.as_ref().unwrap_or(value))?;
         self.effort.spend(message.fields().len() / 8)?;
 
         self.effort.descend()?;
         for field in message.fields() {
-            let written = match member(message, object, &field) {
+            let written = match values.get(&field.number()) {
                 Some(value) => self.field(&field, value),
                 None if field.cardinality() == Cardinality::Required => {
                     Err(RecordError::mismatch("the field is required"))
@@ -78,20 +55,25 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    fn field(&mut self, field: &FieldDescriptor, value: &Value) -> Result<(), RecordError> {
+    fn field(&mut self, field: &FieldDescriptor, value: &Datum) -> Result<(), RecordError> {
         match (field.kind(), value) {
-            (Kind::Message(entry), Value::Object(map)) if field.is_map() => {
-                map.iter().try_for_each(|(key, value)| self.entry(field, &entry, key, value))
+            (Kind::Message(entry), Datum::Map(entries)) if is_map_like(field) => {
+                entries.iter().try_for_each(|(key, value)| self.entry(field, &entry, key, value))
             }
-            (kind, Value::Array(items)) if field.is_packed() && !items.is_empty() => {
+            (Kind::Message(entry), Datum::Record(members)) if is_map_like(field) => members
+                .iter()
+                .try_for_each(|(key, value)| self.entry(field, &entry, &Datum::Text(key.to_string()), value)),
+            (kind, Datum::List(items)) if field.is_packed() && !items.is_empty() => {
                 encode_key(field.number(), WireType::LengthDelimited, self.out);
-                self.delimited(|e| items.iter().try_for_each(|item| e.scalar(&kind, item)))
+                self.delimited(|e| items.iter().try_for_each(|item| e.scalar(&kind, item.untagged())))
             }
-            (_, Value::Array(items)) if field.is_list() => {
-                items.iter().try_for_each(|item| self.single(field, item))
+            (_, Datum::List(items)) if field.is_list() => {
+                items.iter().try_for_each(|item| self.single(field, item.untagged()))
             }
             _ if field.is_map() => Err(RecordError::expected("map", value)),
             _ if field.is_list() => Err(RecordError::expected("repeated", value)),
+            // Both parts of a map's entry are always written.
+            _ if field.parent_message().is_map_entry() => self.single(field, value),
             _ => self.unless_default(field, value),
         }
     }
@@ -100,25 +82,27 @@ impl Encoder<'_> {
         &mut self,
         field: &FieldDescriptor,
         entry: &MessageDescriptor,
-        key: &str,
-        value: &Value,
+        key: &Datum,
+        value: &Datum,
     ) -> Result<(), RecordError> {
-        let key_field = entry.map_entry_key_field();
-        let typed_key = match key.parse::<bool>() {
-            Ok(flag) if key_field.kind() == Kind::Bool => flag.into(),
-            _ => key.into(),
-        };
+        let is_flag = entry.get_field_by_name("key").is_some_and(|key| key.kind() == Kind::Bool);
+        let flag = key.as_text().filter(|_| is_flag).and_then(|text| text.parse().ok()).map(Datum::Bool);
+        let parts = [("key", flag.as_ref().unwrap_or(key)), ("value", value.untagged())];
 
         encode_key(field.number(), WireType::LengthDelimited, self.out);
+        self.effort.descend()?;
         let written = self.delimited(|e| {
-            e.single(&key_field, &typed_key)?;
-            e.single(&entry.map_entry_value_field(), value)
+            parts.into_iter().try_for_each(|(name, value)| match entry.get_field_by_name(name) {
+                Some(part) if is_set(&part, value) => e.field(&part, value),
+                _ => Ok(()),
+            })
         });
-        written.map_err(|error| error.inside(key))
+        self.effort.ascend();
+        written.map_err(|error| error.inside(&key.as_key()))
     }
 
     /// Leaves out a field of proto3 that is zero or empty. Exactly those values are encoded as zero bytes.
-    fn unless_default(&mut self, field: &FieldDescriptor, value: &Value) -> Result<(), RecordError> {
+    fn unless_default(&mut self, field: &FieldDescriptor, value: &Datum) -> Result<(), RecordError> {
         let start = self.out.len();
         self.single(field, value)?;
 
@@ -129,7 +113,7 @@ impl Encoder<'_> {
         Ok(())
     }
 
-    fn single(&mut self, field: &FieldDescriptor, value: &Value) -> Result<(), RecordError> {
+    fn single(&mut self, field: &FieldDescriptor, value: &Datum) -> Result<(), RecordError> {
         let kind = field.kind();
         encode_key(
             field.number(),
@@ -139,16 +123,16 @@ impl Encoder<'_> {
 
         match &kind {
             Kind::Message(group) if field.is_group() => {
-                self.message(group, value)?;
+                self.message(group, value, None)?;
                 encode_key(field.number(), WireType::EndGroup, self.out);
                 Ok(())
             }
-            Kind::Message(message) => self.delimited(|e| e.message(message, value)),
+            Kind::Message(message) => self.delimited(|e| e.message(message, value, Some(field))),
             _ => self.scalar(&kind, value),
         }
     }
 
-    fn scalar(&mut self, kind: &Kind, value: &Value) -> Result<(), RecordError> {
+    fn scalar(&mut self, kind: &Kind, value: &Datum) -> Result<(), RecordError> {
         put_scalar(kind, value, self.out).ok_or_else(|| RecordError::expected(&format!("{kind:?}"), value))
     }
 
@@ -167,47 +151,59 @@ impl Encoder<'_> {
     }
 }
 
-/// Returns the value for `field`, which may stand under its name or its JSON name. A null counts as missing.
-fn member<'a>(
+/// Finds the field of each member, which may have its JSON name or its name.
+fn by_number<'a>(
     message: &MessageDescriptor,
-    object: &'a Map<String, Value>,
-    field: &FieldDescriptor,
-) -> Option<&'a Value> {
-    let by_name =
-        || object.get(field.name()).filter(|_| message.get_field_by_json_name(field.name()).is_none());
-    object.get(field.json_name()).or_else(by_name).filter(|value| !value.is_null())
-}
+    value: &'a Datum,
+) -> Result<BTreeMap<u32, &'a Datum>, RecordError> {
+    let members = value.members().ok_or_else(|| RecordError::expected(message.full_name(), value))?;
+    let mut values = BTreeMap::new();
+    let mut oneofs = BTreeSet::new();
 
-fn check_members(message: &MessageDescriptor, object: &Map<String, Value>) -> Result<(), RecordError> {
-    let is_known =
-        |key: &str| message.get_field_by_json_name(key).or_else(|| message.get_field_by_name(key)).is_some();
-    if let Some(key) = object.keys().find(|key| !is_known(key)) {
-        return Err(RecordError::mismatch("the schema has no such field").inside(key));
-    }
-
-    match message
-        .oneofs()
-        .find(|oneof| oneof.fields().filter_map(|field| member(message, object, &field)).count() > 1)
-    {
-        Some(oneof) => {
-            Err(RecordError::mismatch("only one field of a oneof can have a value").inside(oneof.name()))
+    for (name, value) in members {
+        let field = message.get_field_by_json_name(&name).or_else(|| message.get_field_by_name(&name));
+        let field = field.ok_or_else(|| RecordError::unknown_field(&name))?;
+        let value = value.untagged();
+        if !is_set(&field, value) {
+            continue;
         }
-        None => Ok(()),
+
+        values.insert(field.number(), value);
+        if let Some(oneof) = field.containing_oneof()
+            && !oneofs.insert(field.field_descriptor_proto().oneof_index)
+        {
+            return Err(
+                RecordError::mismatch("only one field of a oneof can have a value").inside(oneof.name())
+            );
+        }
     }
+    Ok(values)
 }
 
-fn put_scalar(kind: &Kind, value: &Value, out: &mut Vec<u8>) -> Option<()> {
+/// A null counts as missing, except as a `Value` in a map.
+fn is_set(field: &FieldDescriptor, value: &Datum) -> bool {
+    let holds_null = || field.kind().as_message().and_then(WellKnown::of) == Some(WellKnown::Value);
+    *value != Datum::Null || (field.parent_message().is_map_entry() && holds_null())
+}
+
+fn put_scalar(kind: &Kind, value: &Datum, out: &mut Vec<u8>) -> Option<()> {
     let mut put_bytes = |bytes: &[u8]| {
         encode_varint(bytes.len() as u64, out);
         out.extend(bytes);
     };
 
     match kind {
-        Kind::String => put_bytes(value.as_str()?.as_bytes()),
-        Kind::Bytes => put_bytes(&STANDARD_PAD_INDIFFERENT.decode(value.as_str()?).ok()?),
-        Kind::Bool => out.push(value.as_bool()?.into()),
-        Kind::Double => out.extend(as_double(value)?.to_le_bytes()),
-        Kind::Float => out.extend((as_double(value)? as f32).to_le_bytes()),
+        Kind::String => put_bytes(value.as_text()?.as_bytes()),
+        Kind::Bytes => match value {
+            Datum::Bytes(bytes) => put_bytes(bytes),
+            _ => put_bytes(&from_base64(value.as_text()?)?),
+        },
+        Kind::Bool => {
+            let Datum::Bool(flag) = value else { return None };
+            out.push((*flag).into());
+        }
+        Kind::Double => out.extend(double(value)?.to_le_bytes()),
+        Kind::Float => out.extend((double(value)? as f32).to_le_bytes()),
         Kind::Int32 => encode_varint(integer::<i32>(value)? as u64, out),
         Kind::Int64 => encode_varint(integer::<i64>(value)? as u64, out),
         Kind::Uint32 => encode_varint(integer::<u32>(value)?.into(), out),
@@ -219,7 +215,7 @@ fn put_scalar(kind: &Kind, value: &Value, out: &mut Vec<u8>) -> Option<()> {
         Kind::Sfixed32 => out.extend(integer::<i32>(value)?.to_le_bytes()),
         Kind::Sfixed64 => out.extend(integer::<i64>(value)?.to_le_bytes()),
         Kind::Enum(enumeration) => {
-            let named = value.as_str().and_then(|name| enumeration.get_value_by_name(name));
+            let named = value.as_text().and_then(|name| enumeration.get_value_by_name(name));
             encode_varint(named.map(|named| named.number()).or_else(|| integer(value))? as u64, out);
         }
         Kind::Message(_) => return None,
@@ -227,10 +223,19 @@ fn put_scalar(kind: &Kind, value: &Value, out: &mut Vec<u8>) -> Option<()> {
     Some(())
 }
 
-/// Reads an integer, which Protobuf's JSON form may put in quotes.
-fn integer<T: TryFrom<i128> + FromStr>(value: &Value) -> Option<T> {
+fn from_base64(text: &str) -> Option<Vec<u8>> {
+    STANDARD_PAD_INDIFFERENT.decode(text).or_else(|_| URL_SAFE_PAD_INDIFFERENT.decode(text)).ok()
+}
+
+/// Reads an integer, which Protobuf's JSON form may put in quotes or write as `1.0`.
+fn integer<T: TryFrom<i128> + FromStr>(value: &Datum) -> Option<T> {
     match value {
-        Value::Number(number) => number.as_i128()?.try_into().ok(),
-        _ => value.as_str()?.parse().ok(),
+        Datum::Text(text) => text.parse().ok(),
+        Datum::Double(number) if number.fract() == 0.0 => (*number as i128).try_into().ok(),
+        _ => value.as_integer(),
     }
+}
+
+fn double(value: &Datum) -> Option<f64> {
+    value.as_double().or_else(|| value.as_text()?.parse().ok().filter(|number: &f64| number.is_finite()))
 }

@@ -2,11 +2,18 @@
 
 mod built_in;
 mod compatibility;
+mod connect;
+mod decode;
 mod descriptor;
 mod encode;
 mod link;
+mod messages;
 mod normalize;
 mod print;
+mod random;
+mod shape;
+mod well_known;
+mod wire;
 
 use std::sync::OnceLock;
 
@@ -14,8 +21,14 @@ use prost_reflect::FileDescriptor;
 use prost_reflect::prost_types::FileDescriptorProto;
 
 pub use compatibility::ProtobufProblem;
-pub(crate) use encode::{encode, put_indexes};
+pub use connect::Nullable;
+pub(crate) use connect::file_of;
+pub(crate) use decode::decode;
+pub(crate) use encode::encode;
+pub(crate) use messages::put_indexes;
 pub(crate) use print::quoted;
+pub(crate) use random::random;
+pub(crate) use shape::shape;
 
 use crate::SchemaError;
 

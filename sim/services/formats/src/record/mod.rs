@@ -2,27 +2,40 @@
 //!
 //! Protobuf has the position of the message in its file before the value.
 
+mod error;
+mod frame;
+mod input;
+
 use prost_reflect::MessageDescriptor;
 use serde_json::Value;
 
-use crate::comparison::{MAX_DEPTH, MAX_STEPS, TooComplex};
-use crate::error::place;
+pub use self::error::RecordError;
+pub use self::frame::{Frame, KEY_SCHEMA_HEADER, SchemaId, VALUE_SCHEMA_HEADER};
+pub(crate) use self::input::Input;
+use crate::dice::Dice;
 use crate::schema::Model;
-use crate::{Schema, SchemaError, protobuf};
+use crate::{Datum, Schema, SchemaError, Shape, protobuf};
 
 const MAGIC: u8 = 0;
 
-/// Converts between JSON values and the records of one schema.
-///
-/// Avro's `bytes` and `fixed` are strings of the characters U+0000 to U+00FF, and Protobuf's `bytes` are base64.
-/// Logical and well-known types have the form of what they are made of. `NaN`, `Infinity` and `-Infinity` are strings.
+/// Writes the records of one schema.
 #[derive(Clone, Debug)]
 pub struct Codec {
     schema: Schema,
+    id: u32,
     /// The message to use, for Protobuf.
     message: Option<MessageDescriptor>,
     /// The bytes before each value.
     header: Vec<u8>,
+}
+
+/// The form in which a record is decoded.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Style {
+    /// As its [`Shape`] says.
+    Typed,
+    /// As a value whose plain JSON is the format's own JSON encoding.
+    Native,
 }
 
 impl Codec {
@@ -37,70 +50,98 @@ impl Codec {
         if let Some(message) = &message {
             protobuf::put_indexes(message, &mut header);
         }
-        Ok(Codec { schema: schema.clone(), message, header })
+        Ok(Codec { schema: schema.clone(), id, message, header })
     }
 
-    /// Appends the record for `value` to `out`. After an error, `out` is as it was.
+    /// Returns the schema.
+    pub fn schema(&self) -> &Schema {
+        &self.schema
+    }
+
+    /// Returns the id that its records carry.
+    pub fn id(&self) -> u32 {
+        self.id
+    }
+
+    /// Describes its values.
+    pub fn shape(&self) -> Result<Shape, SchemaError> {
+        match &self.message {
+            Some(message) => Ok(protobuf::shape(message)?),
+            None => self.schema.shape(None),
+        }
+    }
+
+    /// Appends the record for a JSON value to `out`. After an error, `out` is as it was.
     ///
-    /// The value of an Avro union is either plain, or an object whose only key names the branch.
+    /// - Avro: the value of a union is plain, or an object whose only key names the branch. `bytes` and `fixed` are
+    ///   strings of the characters U+0000 to U+00FF. A decimal is a number, or such a string of its bytes. A date or
+    ///   time is a number, or ISO 8601.
+    /// - Protobuf: its canonical JSON, with either name of a field. `Any`, and all that Google's or Confluent's types
+    ///   other than `Struct`, `Value` and `ListValue` hold, can be an object of their fields.
+    /// - JSON Schema: the value is written as it is, if it passes [`Schema::validate`].
+    ///
+    /// `NaN`, `Infinity` and `-Infinity` are strings.
     pub fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<(), RecordError> {
+        let datum = Datum::from_json(value);
+        let Model::Json(schema) = self.schema.model() else { return self.encode_datum(&datum, out) };
+
+        schema.validate(&datum.plain())?;
+        out.extend(&self.header);
+        out.extend(value.to_string().bytes());
+        Ok(())
+    }
+
+    /// Appends the record for `datum` to `out`. After an error, `out` is as it was.
+    ///
+    /// Fields can have any order. A missing one gets its default, and an unknown one is an error. A union needs no tag.
+    /// Integers widen, decimals change their scale if no digit is lost, and times are cut to the schema's unit.
+    /// JSON Schema is not validated, as by default in Confluent's serializers.
+    pub fn encode_datum(&self, datum: &Datum, out: &mut Vec<u8>) -> Result<(), RecordError> {
         let start = out.len();
         out.extend(&self.header);
 
-        let written = match (self.schema.model(), &self.message) {
-            (Model::Avro(schema), _) => schema.encode(value, out),
-            (_, Some(message)) => protobuf::encode(message, value, out),
-            _ => {
-                out.extend(value.to_string().bytes());
-                Ok(())
-            }
+        let written = match self.schema.model() {
+            Model::Avro(schema) => schema.encode(datum, out),
+            Model::Json(schema) => schema.to_json(datum).map(|json| out.extend(json.to_string().bytes())),
+            Model::Protobuf(_) => protobuf::encode(self.message(), datum, out),
         };
         written.inspect_err(|_| out.truncate(start))
     }
-}
 
-/// Reason why a record cannot be written or read.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum RecordError {
-    /// The value does not fit the schema.
-    #[error("{}{reason}", place(path))]
-    Mismatch {
-        /// The field at fault; empty for the value as a whole.
-        path: String,
-        /// For people.
-        reason: String,
-    },
-    /// The record is past Trial's limits.
-    #[error("the record takes more than {MAX_STEPS} steps or {MAX_DEPTH} levels")]
-    TooComplex,
-}
-
-impl RecordError {
-    pub(crate) fn mismatch(reason: impl ToString) -> RecordError {
-        RecordError::Mismatch { path: String::new(), reason: reason.to_string() }
-    }
-
-    pub(crate) fn expected(type_name: &str, found: &Value) -> RecordError {
-        let found = match found {
-            Value::Array(_) => "an array".to_owned(),
-            Value::Object(_) => "an object".to_owned(),
-            _ => found.to_string().chars().take(40).collect(),
+    /// Makes up a value that fits the schema, exactly as a reader will decode it. `next` gives uniform random numbers.
+    ///
+    /// Lists are short, and after six levels or 300 values only required parts are added. For JSON Schema it tries
+    /// several values, so it can fail where few fit, as with `not` or a pattern that looks ahead.
+    pub fn random(&self, next: &mut dyn FnMut() -> u64) -> Result<Datum, RecordError> {
+        let dice = Dice::new(next);
+        let rough = match self.schema.model() {
+            Model::Avro(schema) => schema.random(dice)?,
+            Model::Json(schema) => return schema.random(dice),
+            Model::Protobuf(_) => protobuf::random(self.message(), dice)?,
         };
-        RecordError::mismatch(format!("expected `{type_name}`, found {found}"))
+
+        let mut record = Vec::new();
+        self.encode_datum(&rough, &mut record)?;
+        Frame::read(&record, None)?.decode(&self.schema)
     }
 
-    /// Puts the enclosing field in front of the path.
-    pub(crate) fn inside(mut self, field: &str) -> RecordError {
-        if let RecordError::Mismatch { path, .. } = &mut self {
-            *path = if path.is_empty() { field.to_owned() } else { format!("{field}.{path}") };
-        }
-        self
+    fn message(&self) -> &MessageDescriptor {
+        self.message.as_ref().expect("a codec for Protobuf has a message")
     }
 }
 
-impl From<TooComplex> for RecordError {
-    fn from(_: TooComplex) -> RecordError {
-        RecordError::TooComplex
+impl Schema {
+    /// Checks that [`Codec::encode`] accepts `value`. For Protobuf it takes the first message.
+    ///
+    /// In JSON Schema, `format` and the `content` keywords are comments. `unevaluatedProperties` and `unevaluatedItems`
+    /// are skipped beside `$ref`, `allOf`, `anyOf`, `oneOf`, `if`, `contains` or `dependentSchemas`.
+    pub fn validate(&self, value: &Value) -> Result<(), RecordError> {
+        Codec::new(self, 0, None).map_err(RecordError::mismatch)?.encode(value, &mut Vec::new())
+    }
+
+    /// Lists the full names of a Protobuf file's outermost messages. Other formats have none.
+    pub fn message_names(&self) -> Vec<String> {
+        self.protobuf().map(|file| file.message_names()).unwrap_or_default()
     }
 }
 
@@ -109,10 +150,6 @@ pub(crate) fn put_zigzag(number: i64, out: &mut Vec<u8>) {
     prost_reflect::prost::encoding::encode_varint(((number << 1) ^ (number >> 63)) as u64, out);
 }
 
-/// Reads a number, or the name of one that JSON lacks.
-pub(crate) fn as_double(value: &Value) -> Option<f64> {
-    match value.as_str() {
-        Some(name @ ("NaN" | "Infinity" | "-Infinity")) => name.parse().ok(),
-        _ => value.as_f64(),
-    }
+pub(crate) fn from_zigzag(number: u64) -> i64 {
+    (number >> 1) as i64 ^ -((number & 1) as i64)
 }
