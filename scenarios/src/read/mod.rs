@@ -304,7 +304,7 @@ fn deserialize(
 
 /// Checks every variant, the default one last so that it stays selected.
 fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose<'_>) -> Vec<CheckError> {
-    if let Err(error) = services.into_iter().try_for_each(|service| scenario.deploy(service)) {
+    if let Err(error) = scenario.deploy_all(services) {
         // The rest of the file may refer to the topics and hosts that the service would have had.
         return vec![error.into()];
     }

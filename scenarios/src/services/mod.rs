@@ -71,7 +71,12 @@ pub struct DeployedService {
 }
 
 /// A service's entries that have been read. Deploying them takes the rest of the scenario.
-pub(crate) type Undeployed = Box<dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>>;
+pub(crate) struct Undeployed {
+    table: &'static str,
+    deploy: Box<Deploy>,
+}
+
+type Deploy = dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>;
 
 /// A [`Service`] without the types of its entries.
 trait AnyService: Send + Sync {
@@ -94,10 +99,11 @@ impl<S: Service> AnyService for S {
             return Ok(None);
         }
 
-        Ok(Some(Box::new(move |scenario| {
+        let deploy = Box::new(move |scenario: &dyn ScenarioView| {
             let deployment: Arc<dyn Deployment> = self.deploy(entries, expected, scenario)?.into();
             Ok(DeployedService { manifest, inventory: deployment.inventory(), deployment })
-        })))
+        });
+        Ok(Some(Undeployed { table: manifest.table, deploy }))
     }
 }
 
@@ -114,9 +120,21 @@ impl Scenario {
         registry.map(|service| service.deployment.open_ports()).unwrap_or_default()
     }
 
+    /// Deploys the registry first, so that the other services find it. The list keeps its order, which is that of the hosts.
+    pub(crate) fn deploy_all(&mut self, mut services: Vec<Undeployed>) -> Result<(), Problem> {
+        let registry = services.iter().position(|service| service.table == Registry::MANIFEST.table);
+        let up_to_registry = ..registry.map_or(0, |index| index + 1);
+        let turn = usize::from(registry.is_some());
+
+        services[up_to_registry].rotate_right(turn);
+        services.into_iter().try_for_each(|service| self.deploy(service))?;
+        self.services[up_to_registry].rotate_left(turn);
+        Ok(())
+    }
+
     /// Deploys a service, and adds the topics that it asks for.
-    pub(crate) fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
-        let service = service(self)?;
+    fn deploy(&mut self, service: Undeployed) -> Result<(), Problem> {
+        let service = (service.deploy)(self)?;
         for topic in &service.inventory.topics {
             let trial_service::ScenarioTopic { name, partitions, replication_factor, config } =
                 topic.get_ref().clone();

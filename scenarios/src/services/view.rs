@@ -52,6 +52,10 @@ impl ScenarioView for Scenario {
         self.limit(name)
     }
 
+    fn schema_registry(&self) -> Vec<Endpoint> {
+        self.registry_ports()
+    }
+
     fn topics(&self) -> Vec<ScenarioTopic> {
         let topics = self.topics.iter().map(|topic| topic.get_ref());
         let topics = topics.map(|topic| ScenarioTopic {

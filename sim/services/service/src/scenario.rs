@@ -31,6 +31,9 @@ pub trait ScenarioView {
     /// A numeric broker config, or else its default.
     fn broker_limit(&self, name: &str) -> u64;
 
+    /// The instances of the schema registry; none without `[registry]`. It is deployed before all other services.
+    fn schema_registry(&self) -> Vec<Endpoint>;
+
     /// The topics of the file and of the services that are deployed so far.
     fn topics(&self) -> Vec<ScenarioTopic>;
     /// Returns a message for each invalid topic config, by name.
