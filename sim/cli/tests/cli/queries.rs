@@ -216,3 +216,31 @@ fn mistakes_are_reported_at_their_line() {
         count.toml:5: name "produce": there is another host produce-0; give each [[query]] a name of its own
         count.toml:5: instances = 0: must be from 1 to 100"#]].assert_eq(&messages.join("\n"));
 }
+
+/// Passes the clicks and one more row through Avro.
+const THROUGH_AVRO: &str = "
+CREATE STREAM counted WITH (FORMAT='AVRO') AS SELECT * FROM clicks;
+CREATE STREAM again WITH (KAFKA_TOPIC='COUNTED', FORMAT='AVRO');
+INSERT INTO again VALUES ('z', 0);
+CREATE STREAM copy WITH (KEY_FORMAT='JSON', VALUE_FORMAT='JSON') AS SELECT * FROM again;";
+
+#[test]
+fn a_registry_that_is_down_delays_a_query_and_loses_nothing() {
+    let rest = r#"[registry]
+[[fault]]
+at = "8s"
+kill = "registry-0"
+for = "4s"
+[[fault]]
+at = "9s"
+kill = "query-0"
+for = "500ms"
+[[expect.queries]]
+outputs_min = 101
+outputs_max = 101
+"#;
+    green(run(&count(THROUGH_AVRO, rest), &[]));
+
+    let error = Scenario::from_toml("count.toml", &COUNT.replace("-- more", THROUGH_AVRO)).unwrap_err();
+    assert!(error.to_string().contains("need a schema registry; add [registry] to the scenario"), "{error}");
+}

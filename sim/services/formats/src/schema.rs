@@ -116,6 +116,11 @@ impl Schema {
         &self.canonical
     }
 
+    /// Lists the direct and indirect references by name, each after those that it needs.
+    pub fn references(&self) -> &[(String, Schema)] {
+        &self.references
+    }
+
     /// Returns the schema as `normalize=true` registers it: its canonical text no longer depends on orders and
     /// spellings that have no meaning.
     pub fn normalized(&self) -> Schema {

@@ -36,6 +36,11 @@ pub trait Backend: Any {
         false
     }
 
+    /// Returns false if no record can name a schema, because there is no registry or it has never been used.
+    fn has_schemas(&self) -> bool {
+        !self.console().access.registry.is_empty()
+    }
+
     /// Lists the running instances of an application.
     fn instances(&self, application: &str) -> Vec<&Instance> {
         Vec::from_iter(self.console().instance(application))

@@ -68,6 +68,14 @@ impl PromptError {
         PromptError::At { context, error: Box::new(self) }
     }
 
+    /// Reports a lack of progress, with the schema registry's `trouble` if that is the cause.
+    pub(crate) fn stuck(action: String, trouble: Option<&str>) -> PromptError {
+        match trouble {
+            Some(why) => PromptError::Refused { action, why: why.to_owned() },
+            None => PromptError::Stuck { action },
+        }
+    }
+
     pub(crate) fn refused(action: &str, code: ErrorCode, message: Option<&str>) -> PromptError {
         let name = trial_client::errors::name(code);
         let why = message

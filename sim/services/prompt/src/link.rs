@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use trial_client::NewTopic;
 use trial_client::admin::{AdminCall, CallError, OffsetCall};
 use trial_node::{Offset, Span, Time, TopicPartition};
-use trial_sql::Insert;
+use trial_sql::{Insert, SchemaAnswer, SchemaRequest};
 use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
 
@@ -17,6 +17,8 @@ use crate::console::Console;
 
 /// The time without progress after which a statement fails.
 pub(crate) const PATIENCE: Span = Span::from_secs(60);
+/// The same for a statement's question to the schema registry.
+const REGISTRY_PATIENCE: Span = Span::from_secs(20);
 /// The longest time between two looks at the interrupt flag.
 const TICK: Span = Span::from_millis(20);
 /// The time that brokers get to learn of a new or deleted topic. One that takes longer is probably down.
@@ -159,6 +161,26 @@ impl Link {
     ) -> Result<(), PromptError> {
         let call = OffsetCall::Commit(group.to_owned().into(), offsets.into_iter().collect());
         self.call("commit offsets", vec![AdminCall::Offsets(call)], PATIENCE).map(drop)
+    }
+
+    /// Returns the registry's answer, or a refusal if it gives none in time.
+    pub fn ask_registry(&mut self, request: &SchemaRequest) -> Result<SchemaAnswer, PromptError> {
+        self.work().registry.ask(request.clone());
+        let answer = self.await_registry(request);
+        self.cluster.console_mut().registry.cancel(request);
+        answer
+    }
+
+    fn await_registry(&mut self, request: &SchemaRequest) -> Result<SchemaAnswer, PromptError> {
+        let deadline = self.now() + REGISTRY_PATIENCE;
+        while self.now() < deadline {
+            match self.cluster.console_mut().registry.take_answer(request) {
+                Some(answer) => return Ok(answer),
+                None => self.step(deadline)?,
+            }
+        }
+        let trouble = self.cluster.console().registry.trouble();
+        Ok(SchemaAnswer::Refused(trouble.unwrap_or("the schema registry answered too late").to_owned()))
     }
 
     pub fn insert(&mut self, insert: Insert) -> Result<(), PromptError> {

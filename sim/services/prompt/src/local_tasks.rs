@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use trial_client::producer::partition_for_key;
 use trial_streams::{
-    Emitted, PartitionCounts, Plan, Position, RecordError, Route, SourceRecord, Task, TopicKind,
+    Emitted, KnownSchemas, PartitionCounts, Plan, Position, RecordError, Route, SourceRecord, Task, TopicKind,
 };
 
 use crate::console::Fetched;
@@ -15,6 +15,7 @@ pub(crate) struct LocalTasks {
     counts: PartitionCounts,
     /// By sub-topology, then partition.
     tasks: Vec<Vec<Task>>,
+    schemas: KnownSchemas,
     /// The records that tasks have written and nobody has read.
     emitted: Vec<Emitted>,
     repartitioned: VecDeque<Emitted>,
@@ -28,8 +29,24 @@ impl LocalTasks {
     pub fn new(plan: &Plan, counts: PartitionCounts) -> LocalTasks {
         let parts = counts.tasks.iter().enumerate();
         let tasks = parts.map(|(part, count)| vec![Task::new(plan, part, 0); *count as usize]).collect();
-        let (emitted, repartitioned, results) = Default::default();
-        LocalTasks { plan: plan.clone(), counts, tasks, emitted, repartitioned, results, first_failure: None }
+        let (schemas, emitted, repartitioned, results) = Default::default();
+        LocalTasks {
+            plan: plan.clone(),
+            counts,
+            tasks,
+            schemas,
+            emitted,
+            repartitioned,
+            results,
+            first_failure: None,
+        }
+    }
+
+    pub fn set_schemas(&mut self, schemas: &KnownSchemas) {
+        if !self.schemas.is_same(schemas) {
+            self.schemas = schemas.clone();
+            self.tasks.iter_mut().flatten().for_each(|task| task.set_schemas(schemas));
+        }
     }
 
     pub fn event_time(&self, fetched: &Fetched) -> i64 {
@@ -55,6 +72,7 @@ impl LocalTasks {
                     key: next.key.as_deref(),
                     value: next.value.as_deref(),
                     timestamp: next.timestamp,
+                    headers: &[],
                 },
                 wall_ms,
             ));
@@ -74,6 +92,7 @@ impl LocalTasks {
             key: fetched.key.as_deref(),
             value: fetched.value.as_deref(),
             timestamp: fetched.timestamp,
+            headers: &fetched.headers,
         }
     }
 

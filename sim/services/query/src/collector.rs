@@ -6,7 +6,7 @@ use trial_client::network::TopicSlot;
 use trial_client::producer::{
     DeliveryReport, Producer, ProducerRecord, ProducerTransactionState, SendError, partition_for_key,
 };
-use trial_node::{Io, Now};
+use trial_node::{Io, Now, RecordId};
 use trial_streams::{Emitted, Plan, Route, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
@@ -84,12 +84,18 @@ impl Collector {
                 Route::Partition(partition) => Some(partition),
                 Route::Any => None,
             };
+            // A result is another record, so the checkers must not find its input's id in it.
+            let headers =
+                emitted.headers.iter().flat_map(|all| all.iter()).filter(|it| *it.name != *RecordId::HEADER);
+            let headers = Vec::from_iter(
+                headers.map(|it| (it.name.as_bytes(), it.value.as_deref().unwrap_or_default())),
+            );
             let record = ProducerRecord {
                 timestamp: emitted.timestamp,
                 key: emitted.key.as_deref(),
                 value: emitted.value.as_deref(),
                 partition,
-                headers: &[],
+                headers: &headers,
                 token: self.sent,
             };
 

@@ -5,8 +5,10 @@ use std::collections::VecDeque;
 use bytes::{Bytes, BytesMut};
 use trial_client::consumer::Consumer;
 use trial_node::{Offset, Span, Time};
-use trial_streams::{Position, SourceRecord, TopicId};
+use trial_streams::{Framing, Header, Position, SourceRecord, Task, TopicId};
 use trial_wire::RecordRef;
+
+use crate::SchemaLink;
 
 /// A record of a partition.
 #[derive(Clone, Debug)]
@@ -19,6 +21,8 @@ pub struct PartitionRecord {
     pub key: Option<Bytes>,
     /// Its value, or `None` for a tombstone.
     pub value: Option<Bytes>,
+    /// Those of its headers that a plan reads.
+    pub headers: Box<[Header]>,
 }
 
 impl PartitionRecord {
@@ -29,6 +33,7 @@ impl PartitionRecord {
             key: self.key.as_deref(),
             value: self.value.as_deref(),
             timestamp: self.timestamp,
+            headers: &self.headers,
         }
     }
 }
@@ -52,7 +57,13 @@ impl Arena {
     pub fn record(&mut self, record: &RecordRef<'_>) -> PartitionRecord {
         let key = self.copy(record.key);
         let value = self.copy(record.value);
-        PartitionRecord { offset: Offset(record.offset), timestamp: record.timestamp, key, value }
+        PartitionRecord {
+            offset: Offset(record.offset),
+            timestamp: record.timestamp,
+            key,
+            value,
+            headers: Box::default(),
+        }
     }
 }
 
@@ -64,6 +75,9 @@ pub(crate) struct InputQueue {
     pub index: usize,
     /// The records, each with its event time.
     pub records: VecDeque<(i64, PartitionRecord)>,
+    /// The records behind those, whose schemas may have to be looked up. Each has the time at which it was fetched.
+    unresolved: VecDeque<(Time, PartitionRecord)>,
+    framing: Framing,
     /// The end of the log at the task's start, for use until a fetch reports one.
     pub listed_end: Option<Offset>,
     /// The end of the wait for producers, once the queue has run dry.
@@ -72,20 +86,55 @@ pub(crate) struct InputQueue {
 }
 
 impl InputQueue {
-    pub fn new(topic: TopicId, index: usize) -> InputQueue {
+    pub fn new(topic: TopicId, index: usize, framing: Framing) -> InputQueue {
         InputQueue {
             topic,
             index,
             records: VecDeque::new(),
+            unresolved: VecDeque::new(),
+            framing,
             listed_end: None,
             idle_until: None,
             paused: false,
         }
     }
 
+    /// Adds a fetched record. `task` gives its event time, if the task has other inputs to choose from.
+    pub fn push(
+        &mut self,
+        now: Time,
+        arena: &mut Arena,
+        fetched: &RecordRef<'_>,
+        task: Option<(&Task, i32)>,
+    ) {
+        let record = PartitionRecord { headers: self.framing.keep(fetched.headers), ..arena.record(fetched) };
+        if self.framing.key || self.framing.value {
+            self.unresolved.push_back((now, record));
+        } else {
+            self.push_ready(record, task);
+        }
+    }
+
+    /// Lets the records through whose schemas are settled, up to the first that must wait for the registry.
+    pub fn resolve(&mut self, link: &mut SchemaLink, task: Option<(&Task, i32)>) {
+        while let Some((fetched_at, PartitionRecord { key, value, headers, .. })) = self.unresolved.front()
+            && link.resolve(self.framing.schema_ids(key.as_deref(), value.as_deref(), headers), *fetched_at)
+            && let Some((_, record)) = self.unresolved.pop_front()
+        {
+            self.push_ready(record, task);
+        }
+    }
+
+    fn push_ready(&mut self, record: PartitionRecord, task: Option<(&Task, i32)>) {
+        let time = task.map(|(task, partition)| task.timestamp_of(&record.source(self.topic, partition)));
+        self.records.push_back((time.unwrap_or(record.timestamp), record));
+    }
+
     /// Returns the next offset to process.
     pub fn position(&self, consumer: &Consumer) -> Option<Offset> {
-        self.records.front().map(|(_, record)| record.offset).or(consumer.position(self.index))
+        let ready = self.records.front().map(|(_, record)| record);
+        let first = ready.or(self.unresolved.front().map(|(_, record)| record));
+        first.map(|record| record.offset).or(consumer.position(self.index))
     }
 
     pub fn end(&self, consumer: &Consumer) -> Option<Offset> {
@@ -94,7 +143,7 @@ impl InputQueue {
 
     /// Fetches only while the queue has at most `limit` records.
     pub fn throttle(&mut self, consumer: &mut Consumer, limit: usize) {
-        let full = self.records.len() > limit;
+        let full = self.records.len() + self.unresolved.len() > limit;
         match (std::mem::replace(&mut self.paused, full), full) {
             (false, true) => consumer.pause(self.index),
             (true, false) => consumer.resume(self.index),

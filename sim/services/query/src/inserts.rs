@@ -5,9 +5,12 @@ use std::collections::VecDeque;
 use bytes::Bytes;
 use trial_client::errors;
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
-use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
+use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Now, OpenError, Time};
+use trial_streams::Subject;
 use trial_wire::{ErrorCode, TopicName};
 use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig};
+
+use crate::{SchemaLink, client_conn};
 
 /// A record to insert.
 #[derive(Clone, Debug)]
@@ -20,11 +23,18 @@ pub struct InsertedRow {
     pub value: Option<Bytes>,
     /// The timestamp, if not the time of writing.
     pub timestamp: Option<i64>,
+    /// The schemas of the key and the value, if their ids are still to be filled in.
+    pub unregistered: [Option<Subject>; 2],
 }
 
 /// Writes rows one after the other, each as soon as its topic exists.
 #[derive(Clone, Debug)]
-pub struct InsertWorkload(pub Vec<InsertedRow>);
+pub struct InsertWorkload {
+    /// The rows.
+    pub rows: Vec<InsertedRow>,
+    /// The instances of the schema registry, if there is one.
+    pub registry: Vec<Endpoint>,
+}
 
 impl WorkloadConfig for InsertWorkload {
     fn check(&self) -> Result<(), OpenError> {
@@ -40,23 +50,47 @@ impl WorkloadConfig for InsertWorkload {
     ) -> Result<Box<dyn App>, OpenError> {
         let producer =
             Producer::new(ProducerConfig::default(), process.client_id.clone(), process.bootstrap.clone())?;
-        Ok(Box::new(Inserter { producer, rows: self.0.clone().into() }))
+        Ok(Box::new(Inserter {
+            producer,
+            link: SchemaLink::new(self.registry.clone()),
+            rows: self.rows.clone().into(),
+        }))
     }
 }
 
 #[derive(Clone, Debug)]
 struct Inserter {
     producer: Producer,
+    link: SchemaLink,
     rows: VecDeque<InsertedRow>,
 }
 
 impl Inserter {
+    /// Fills in the ids of the next row's schemas, as soon as they are registered.
+    fn register_next(&mut self) -> Result<(), String> {
+        let Some(row) = self.rows.front_mut() else { return Ok(()) };
+        if !self.link.register(row.unregistered.iter().flatten())? {
+            return Ok(());
+        }
+        for (bytes, subject) in [&mut row.key, &mut row.value].into_iter().zip(&mut row.unregistered) {
+            let id = subject.take().and_then(|subject| self.link.schemas().id_of(&subject));
+            if let Some((bytes, id)) = bytes.as_mut().zip(id) {
+                let mut record = bytes.to_vec();
+                Subject::set_id(&mut record, id);
+                *bytes = record.into();
+            }
+        }
+        Ok(())
+    }
+
     fn send_next(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), ErrorCode> {
         self.producer
             .deliveries()
             .try_for_each(|delivery| delivery.outcome.map(drop))
             .map_err(|it| it.error)?;
-        let Some(row) = self.rows.front().filter(|_| self.producer.is_idle()) else { return Ok(()) };
+        let is_ready =
+            |row: &&InsertedRow| self.producer.is_idle() && row.unregistered.iter().all(Option::is_none);
+        let Some(row) = self.rows.front().filter(is_ready) else { return Ok(()) };
         let key = row.key.as_deref();
         let value = row.value.as_deref();
         let timestamp = row.timestamp.unwrap_or(now.wall_ms);
@@ -74,16 +108,21 @@ impl Inserter {
 
 impl App for Inserter {
     fn owns(&self, conn: ConnId) -> bool {
-        self.producer.owns(conn)
+        self.producer.owns(conn) || self.link.owns(conn)
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        self.producer.poll_timeout()
+        self.producer.poll_timeout().into_iter().chain(self.link.poll_timeout()).min()
     }
 
-    fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+    fn step(&mut self, now: Now, mut input: Option<Input>, io: &mut Io<'_>) {
+        let own = input.take_if(|input| client_conn(input).is_some_and(|conn| self.link.owns(conn)));
+        self.link.step(now, own, io);
         self.producer.handle(now, input.unwrap_or(Input::Timeout), io);
-        if let Err(error) = self.send_next(now, io) {
+
+        if let Err(why) = self.register_next() {
+            io.halt(HaltReason::Fatal(format!("an INSERT failed: {why}")));
+        } else if let Err(error) = self.send_next(now, io) {
             io.halt(HaltReason::Fatal(format!("an INSERT failed with {}", errors::name(error))));
         }
     }

@@ -1,9 +1,10 @@
-//! An instance's account of the order in which it worked. It holds no records: the audit takes those from the logs.
+//! An instance's account of the order in which it worked. The audit takes the keys and values from the logs.
 
 use trial_node::{Offset, ProducerId, Span};
-use trial_streams::{Task, TopicId};
+use trial_streams::{Header, Task, TopicId};
 
 use crate::TaskId;
+use crate::inputs::PartitionRecord;
 
 /// Identifies the time for which a task is active on one instance without interruption.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,6 +23,8 @@ pub(crate) enum Entry {
         took: Span,
     },
     Step(TenureId, Step),
+    /// The instance has learned of a schema.
+    Schemas,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -41,9 +44,39 @@ pub(crate) enum Step {
 pub(crate) struct Journal {
     pub enabled: bool,
     pub entries: Vec<Entry>,
+    /// The headers that tasks have read, since a broker's view of its log has none.
+    pub headers: Vec<InputHeaders>,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct InputHeaders {
+    pub topic: TopicId,
+    pub partition: i32,
+    pub offset: Offset,
+    pub headers: Box<[Header]>,
 }
 
 impl Journal {
+    pub fn new(enabled: bool) -> Journal {
+        Journal { enabled, entries: Vec::new(), headers: Vec::new() }
+    }
+
+    pub fn clear(&mut self) {
+        self.entries.clear();
+        self.headers.clear();
+    }
+
+    pub fn push_headers(&mut self, topic: TopicId, partition: i32, record: PartitionRecord) {
+        if self.enabled && !record.headers.is_empty() {
+            self.headers.push(InputHeaders {
+                topic,
+                partition,
+                offset: record.offset,
+                headers: record.headers,
+            });
+        }
+    }
+
     /// Notes a step that `task` has taken at `wall_ms`.
     pub fn push_step(&mut self, tenure: TenureId, step: Step, task: &Task, wall_ms: i64) {
         if task.has_read_clock() {

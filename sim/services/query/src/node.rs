@@ -2,10 +2,9 @@
 
 use trial_node::{DiskError, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 use trial_workloads::App;
-use trial_workloads::conn_of;
 
 use crate::pull::{self, PullClient};
-use crate::{Instance, InstanceConfig, PullConfig, PullStats, state_directory};
+use crate::{Instance, InstanceConfig, PullConfig, PullStats, client_conn, state_directory};
 
 /// The port on which servers answer pull queries.
 pub const QUERY_PORT: u16 = 8088;
@@ -115,7 +114,7 @@ impl Server {
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        self.instances.iter_mut().for_each(|instance| instance.journal.entries.clear());
+        self.instances.iter_mut().for_each(|instance| instance.journal.clear());
         match input {
             Input::Signal(Signal::Terminate) => {
                 (self.terminating, self.start_at, self.stop_at) = (true, Time::ZERO, Some(now.mono));
@@ -128,7 +127,7 @@ impl Server {
             Input::Request { conn, .. } => io.close(conn),
             input => {
                 let owner =
-                    conn_of(&input).and_then(|conn| self.instances.iter_mut().find(|it| it.owns(conn)));
+                    client_conn(&input).and_then(|conn| self.instances.iter_mut().find(|it| it.owns(conn)));
                 if let Some(instance) = owner {
                     instance.step(now, Some(input), io);
                 }

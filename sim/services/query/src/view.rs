@@ -20,6 +20,8 @@ pub struct InstanceView {
     pub tasks: Vec<TaskView>,
     /// The first record that it could not decode or encode.
     pub first_error: Option<String>,
+    /// The reason why it is waiting for the schema registry, if it is.
+    pub registry_trouble: Option<String>,
     /// A result that a function of its present tasks could not compute.
     pub first_failure: Option<String>,
 }

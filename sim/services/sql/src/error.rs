@@ -1,5 +1,7 @@
 //! Errors that point at a place in the text.
 
+use crate::SchemaRequest;
+
 /// A mistake in a statement. It displays as the place, the message, and the line with a caret under it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}, column {column}: {message}\n{}", self.excerpt())]
@@ -14,6 +16,9 @@ pub struct SqlError {
     pub offset: usize,
     /// The text of that line.
     pub source_line: String,
+    /// A question for the schema registry. If there is one, the statement need not be wrong: give the catalog the
+    /// [`answer`](crate::Catalog::answer) and execute it again.
+    pub request: Option<Box<SchemaRequest>>,
 }
 
 impl SqlError {
@@ -24,7 +29,7 @@ impl SqlError {
             script[start..].lines().next().unwrap_or_default().trim_start_matches('\u{feff}').into();
         let line = script[..start].matches('\n').count() + 1;
         let column = script[start..offset].trim_start_matches('\u{feff}').chars().count() + 1;
-        SqlError { message, line, column, offset, source_line }
+        SqlError { message, line, column, offset, source_line, request: None }
     }
 
     /// Returns the line, cut to a readable length, and a second line with the caret.
@@ -40,11 +45,16 @@ impl SqlError {
 pub(crate) struct Mistake {
     pub at: usize,
     pub message: String,
+    pub request: Option<Box<SchemaRequest>>,
 }
 
 pub(crate) type Result<T> = std::result::Result<T, Mistake>;
 
 impl Mistake {
+    pub fn new(at: usize, message: String) -> Mistake {
+        Mistake { at, message, request: None }
+    }
+
     /// Reports an unknown name, with the nearest known one or else a list.
     pub fn unknown(at: usize, what: &str, name: &str, known: &[&str]) -> Mistake {
         let fix = match (suggestion(name, known), known.len()) {
@@ -56,7 +66,7 @@ impl Mistake {
             (None, 1..=24) => format!("; use one of {}", known.join(", ")),
             (None, _) => String::new(),
         };
-        Mistake { at, message: format!("unknown {what} `{name}`{fix}") }
+        Mistake::new(at, format!("unknown {what} `{name}`{fix}"))
     }
 }
 
@@ -72,7 +82,7 @@ pub(crate) fn suggestion<'a>(name: &str, known: &[&'a str]) -> Option<&'a str> {
 /// Returns a [`Mistake`] at an offset.
 macro_rules! bail {
     ($at:expr, $($message:tt)+) => {
-        return Err($crate::error::Mistake { at: $at, message: format!($($message)+) })
+        return Err($crate::error::Mistake::new($at, format!($($message)+)))
     };
 }
 

@@ -21,15 +21,17 @@ mod expr;
 mod functions;
 mod planner;
 mod record_text;
+mod registry;
 mod row;
 mod script;
 mod statement;
 mod syntax;
 
-pub use catalog::{Assertion, Catalog, ExpectedRow};
+pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn};
 pub use error::SqlError;
 pub use planner::{FinalResults, PullQuery, Ranking};
-pub use record_text::{key_text, value_text};
+pub use record_text::{key_text, text_framing, value_text};
+pub use registry::{SchemaAnswer, SchemaRequest, StoredSchema, mentions_registry};
 pub use row::{Row, unmatched};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use trial_streams::{RowColumn, Type, Value};
+use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_streams::{Codec, Framing, Header, KnownSchemas, Record, RowColumn, Type, Value};
 
-use crate::{Source, SourceKind};
+use crate::{HeaderColumn, Source, SourceKind};
 
 const ROWTIME: &str = "ROWTIME";
 const WINDOW_BOUNDS: [&str; 2] = ["WINDOWSTART", "WINDOWEND"];
@@ -79,8 +80,27 @@ impl Source {
         self.window.into_iter().flat_map(|_| WINDOW_BOUNDS.map(|name| RowColumn::new(name, Type::BigInt)))
     }
 
+    /// Returns what [`row`](Self::row) needs besides a record's key and value.
+    pub fn framing(&self) -> Framing {
+        Framing {
+            key: self.key_codec.format().uses_registry() && !self.schema.key.is_empty(),
+            value: self.value_codec.format().uses_registry(),
+            headers: !self.headers.is_empty(),
+        }
+    }
+
     /// Decodes one of its records. An error gives the cause.
-    pub fn row(&self, mut key: Option<&[u8]>, value: Option<&[u8]>, timestamp: i64) -> Result<Row, String> {
+    pub fn row(
+        &self,
+        mut key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        timestamp: i64,
+        headers: &[Header],
+        schemas: &KnownSchemas,
+    ) -> Result<Row, String> {
+        let read = |codec: &Codec, bytes, id_header| {
+            codec.read(bytes, Header::last(headers, id_header), schemas).map_err(|error| error.to_string())
+        };
         let mut cells = BTreeMap::from([(ROWTIME.to_owned(), Value::BigInt(timestamp))]);
         if let (Some(kind), Some(bytes)) = (self.window, key) {
             let (bare, window) = kind.split(bytes).ok_or("its key is too short to end with a window")?;
@@ -91,10 +111,12 @@ impl Source {
         }
 
         let key = key.filter(|_| !self.schema.key.is_empty());
-        let key = self.key_codec.decode(key).map_err(|error| error.to_string())?;
+        let key = read(&self.key_codec, key, KEY_SCHEMA_HEADER)?;
         let key = if self.schema.key.len() == 1 { Value::row([key]) } else { key };
-        let decoded = self.value_codec.decode(value).map_err(|error| error.to_string())?;
-        for (columns, row) in [(&self.schema.key, &key), (&self.schema.value, &decoded)] {
+        let mut record =
+            Record { value: read(&self.value_codec, value, VALUE_SCHEMA_HEADER)?, ..Record::default() };
+        HeaderColumn::append(&self.headers, &mut record, headers);
+        for (columns, row) in [(&self.schema.key, &key), (&self.schema.value, &record.value)] {
             cells.extend(
                 columns.iter().enumerate().map(|(index, it)| (it.name.clone(), row.field(index).clone())),
             );

@@ -49,7 +49,11 @@ impl<'a> StatementText<'a> {
     pub(crate) fn locate(&self, expanded: &str, mistake: Mistake) -> SqlError {
         let script = [&self.script[..self.start], expanded, &self.script[self.end..]].concat();
         let error = SqlError::new(&script, self.start + mistake.at, mistake.message);
-        SqlError { offset: self.script.floor_char_boundary(error.offset.min(self.end)), ..error }
+        SqlError {
+            offset: self.script.floor_char_boundary(error.offset.min(self.end)),
+            request: mistake.request,
+            ..error
+        }
     }
 }
 

@@ -4,12 +4,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_streams::{Codec, Plan, RowColumn, Schema, WindowKind};
+use trial_streams::{Codec, Plan, RowColumn, Schema, Subject, WindowKind};
 use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;
 use crate::planner::{StateLayout, TableView};
-use crate::{FinalResults, PullQuery, Ranking};
+use crate::{FinalResults, HeaderColumn, PullQuery, Ranking};
 
 /// The result of a statement. The catalog already reflects it.
 #[derive(Clone, Debug)]
@@ -105,6 +105,8 @@ pub struct Source {
     pub partitions: u32,
     /// The columns.
     pub schema: Schema,
+    /// The content of the header columns, which are the last of the schema's value columns.
+    pub headers: Vec<HeaderColumn>,
     /// The encoding of keys, without their window.
     pub key_codec: Codec,
     /// The encoding of values.
@@ -115,6 +117,8 @@ pub struct Source {
     pub sql: String,
     pub(crate) timestamp: Option<TimestampColumn>,
     pub(crate) read_only: bool,
+    pub(crate) has_key_schema_id: bool,
+    pub(crate) has_value_schema_id: bool,
 }
 
 /// A topic to create.
@@ -219,7 +223,7 @@ impl PushQuery {
 }
 
 /// A record to produce.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct Insert {
     /// The destination.
     pub topic: String,
@@ -229,6 +233,9 @@ pub struct Insert {
     pub value: Option<Bytes>,
     /// The `ROWTIME`, if the statement gives one.
     pub timestamp: Option<i64>,
+    /// The key's and the value's schema, if its registration was left for [`Later`](crate::SchemaAnswer::Later). The
+    /// bytes then have the id 0; see [`Subject::set_id`].
+    pub unregistered: [Option<Subject>; 2],
 }
 
 /// A request to show a topic's records.

@@ -2,7 +2,9 @@
 
 use std::collections::VecDeque;
 
-use crate::{Emitted, Plan, Position, Record, RecordError, SourceRecord, Task, TopicId};
+use crate::{
+    Emitted, Header, KnownSchemas, Plan, Position, Record, RecordError, SourceRecord, Task, TopicId,
+};
 
 /// Stops a plan that feeds itself forever.
 const FOLLOW_UPS_MAX: usize = 1_000_000;
@@ -44,6 +46,11 @@ impl TopologyDriver {
         Self { plan: plan.clone(), tasks, topics, ready: ReadyTopics::default(), output: Vec::new() }
     }
 
+    /// Sets the schemas for formats that use a registry.
+    pub fn set_schemas(&mut self, schemas: &KnownSchemas) {
+        self.tasks.iter_mut().for_each(|task| task.set_schemas(schemas));
+    }
+
     /// Processes a record and everything that follows from it. An error reports the first thing that was skipped.
     pub fn pipe(
         &mut self,
@@ -52,12 +59,24 @@ impl TopologyDriver {
         value: Option<&[u8]>,
         timestamp: i64,
     ) -> Result<(), RecordError> {
+        self.pipe_with_headers(topic, key, value, timestamp, &[])
+    }
+
+    /// Like [`pipe`](Self::pipe), for a record with headers.
+    pub fn pipe_with_headers(
+        &mut self,
+        topic: &str,
+        key: Option<&[u8]>,
+        value: Option<&[u8]>,
+        timestamp: i64,
+        headers: &[Header],
+    ) -> Result<(), RecordError> {
         let source = self.plan.topic_id(topic).filter(|id| !self.topics[id.0].readers.is_empty());
         let source = source.ok_or_else(|| RecordError::NotASource { topic: topic.into() })?;
         for task in &mut self.tasks {
             task.set_clock(timestamp);
         }
-        let mut result = self.deliver(source, key, value, timestamp);
+        let mut result = self.deliver(source, key, value, timestamp, headers);
         for _ in 0..=FOLLOW_UPS_MAX {
             let Some(next) = self.next_unread() else { return result };
             result = result.and(self.deliver(
@@ -65,6 +84,7 @@ impl TopologyDriver {
                 next.key.as_deref(),
                 next.value.as_deref(),
                 next.timestamp,
+                next.headers.as_deref().unwrap_or_default(),
             ));
         }
         while self.next_unread().is_some() {}
@@ -106,10 +126,11 @@ impl TopologyDriver {
         key: Option<&[u8]>,
         value: Option<&[u8]>,
         timestamp: i64,
+        headers: &[Header],
     ) -> Result<(), RecordError> {
         let state = &mut self.topics[topic.0];
         let position = Position { partition: 0, offset: state.next_offset };
-        let record = SourceRecord { topic, position, key, value, timestamp };
+        let record = SourceRecord { topic, position, key, value, timestamp, headers };
         state.next_offset += 1;
         let first_new = self.output.len();
         let mut result = Ok(());

@@ -25,6 +25,7 @@ mod builder;
 mod context;
 mod driver;
 pub mod format;
+mod framing;
 mod plan;
 mod record;
 pub mod serdes;
@@ -40,7 +41,8 @@ pub use builder::{
 };
 pub use context::Context;
 pub use driver::TopologyDriver;
-pub use format::{Codec, DecodeError, Format};
+pub use format::{Codec, DecodeError, Format, Subject};
+pub use framing::{Framing, Header, KnownSchemas};
 pub use plan::{
     NodeDescription, PartitionCounts, PartitionError, Plan, PlanTopic, StoreId, StoreSpec, SubTopology,
     TopicId, TopicKind,

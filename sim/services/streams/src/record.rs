@@ -1,8 +1,10 @@
 //! Records as they enter a task, pass between its operators, and leave it.
 
+use std::sync::Arc;
+
 use bytes::Bytes;
 
-use crate::{Context, TopicId, Value, Window};
+use crate::{Context, Header, TopicId, Value, Window};
 
 /// A decoded record, as the functions of a plan see it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,6 +66,8 @@ pub struct SourceRecord<'a> {
     pub value: Option<&'a [u8]>,
     /// Kafka's timestamp, in milliseconds.
     pub timestamp: i64,
+    /// The headers that [`Plan::framing`](crate::Plan::framing) asks for.
+    pub headers: &'a [Header],
 }
 
 /// A record to produce to a sink, repartition or changelog topic.
@@ -77,6 +81,8 @@ pub struct Emitted {
     pub value: Option<Bytes>,
     /// The timestamp to produce it with. Restoring depends on it.
     pub timestamp: i64,
+    /// The headers of the record that led to it, if the plan reads headers.
+    pub headers: Option<Arc<[Header]>>,
     pub(crate) partitioner: Partitioner,
 }
 

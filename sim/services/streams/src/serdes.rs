@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use smallvec::SmallVec;
 
-use crate::{Record, Value, Window, WindowKind};
+use crate::{Codec, KnownSchemas, Record, Value, Window, WindowKind};
 
 /// Encodes and decodes keys or values. Null never reaches it. Errors are sentences for the user.
 pub trait Serializer: Debug + Send + Sync {
@@ -16,6 +16,24 @@ pub trait Serializer: Debug + Send + Sync {
     /// Tells whether a sink writes `value` as null, because the format has no bytes for it.
     fn writes_null(&self, _value: &Value) -> bool {
         false
+    }
+    /// Returns the codec for the user's topics, if their bytes depend on a schema. The other methods then serve only
+    /// stores and internal topics.
+    fn with_schema(&self) -> Option<&Codec> {
+        None
+    }
+}
+
+/// Encodes a value. `schemas` is given for the user's topics only.
+pub(crate) fn encode(
+    serde: &Serde,
+    value: &Value,
+    schemas: Option<&KnownSchemas>,
+    out: &mut Vec<u8>,
+) -> Result<(), String> {
+    match schemas.and_then(|schemas| Some((serde.with_schema()?, schemas))) {
+        Some((codec, schemas)) => codec.encode_external(value, schemas, out),
+        None => serde.encode(value, out),
     }
 }
 
@@ -100,8 +118,13 @@ impl KeyFormat {
         self.window.map_or(0, WindowKind::suffix_bytes)
     }
 
-    pub fn encode(&self, record: &Record, out: &mut Vec<u8>) -> Result<(), String> {
-        self.serde.encode(&record.key, out)?;
+    pub fn encode(
+        &self,
+        record: &Record,
+        schemas: Option<&KnownSchemas>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), String> {
+        encode(&self.serde, &record.key, schemas, out)?;
         if let Some(kind) = self.window {
             kind.encode(record.window.ok_or("the key has no window")?, out);
         }
@@ -109,8 +132,13 @@ impl KeyFormat {
     }
 
     pub fn decode(&self, bytes: &[u8]) -> Result<(Value, Option<Window>), String> {
-        let Some(kind) = self.window else { return Ok((self.serde.decode(bytes)?, None)) };
+        let (key, window) = self.split(bytes)?;
+        Ok((self.serde.decode(key)?, window))
+    }
+
+    pub fn split<'a>(&self, bytes: &'a [u8]) -> Result<(&'a [u8], Option<Window>), String> {
+        let Some(kind) = self.window else { return Ok((bytes, None)) };
         let (key, window) = kind.split(bytes).ok_or("it is too short to end with a window")?;
-        Ok((self.serde.decode(key)?, Some(window)))
+        Ok((key, Some(window)))
     }
 }

@@ -38,6 +38,7 @@ impl Real {
             profile: MachineProfile::default(),
             config: Console::new(Access {
                 bootstrap: address.bootstrap.clone(),
+                registry: Vec::new(),
                 login: address.security.client_configs(),
             })?,
         });

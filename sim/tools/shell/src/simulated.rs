@@ -1,14 +1,17 @@
 //! A scenario in virtual time. The session's node is an external client of its run.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
-use trial_node::{CloseReason, ConnId, Effect, Input, Io, Message, Node, Now, Span, Time};
+use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Node, Now, Span, Time};
 use trial_prompt::{Access, Backend, CLIENT_ID, Console, PromptError, PromptOptions, SqlSession};
 use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
+use trial_service::{ServiceConfig, ServiceNode};
 use trial_sql::Catalog;
 use trial_world::{HostCore, WorldConfig};
+
+const VALID: &str = "our clients send valid requests";
 
 /// Opens a session on `scenario` after simulating it up to `at`, by default the end of its load and faults.
 ///
@@ -43,12 +46,32 @@ pub struct Simulated {
     run: Run,
     host: HostCore,
     console: Console,
+    /// `None` if the scenario has a registry.
+    registry: Option<OwnRegistry>,
     connections: Vec<Connection>,
-    inputs: VecDeque<Input>,
+    inputs: VecDeque<(Party, Input)>,
+}
+
+/// A schema registry on the session's host. It starts with its first connection, so a session that needs none runs
+/// as if it were not there.
+struct OwnRegistry {
+    address: Endpoint,
+    config: ServiceConfig,
+    node: Option<ServiceNode>,
+    /// Those of the console. Both ends know them by the same id.
+    connections: BTreeSet<ConnId>,
+}
+
+/// A node on the session's host.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Party {
+    Console,
+    Registry,
 }
 
 /// The two names of an open connection.
 struct Connection {
+    party: Party,
     in_node: ConnId,
     in_run: ConnId,
 }
@@ -65,6 +88,13 @@ impl Simulated {
         // A session gives no verdict. Like the operator, it uses the listener that needs no login.
         scenario.expect.checkers = CheckerSelection::Named(Vec::new());
         let bootstrap = plan::endpoints(&scenario, trial_broker::BROKER_PORT);
+        let mut endpoints = scenario.registry_ports();
+        let registry = endpoints.is_empty().then(|| {
+            let (address, config) = trial_registry::lone_instance(&scenario, bootstrap.clone());
+            endpoints.push(address.clone());
+            OwnRegistry { address, config, node: None, connections: BTreeSet::new() }
+        });
+
         let wall_ms = WorldConfig::new(seed).wall_start_ms;
         let options =
             RunOptions { seed, outside: Some(wall_ms), detail: Detail::Off, ..RunOptions::default() };
@@ -73,7 +103,8 @@ impl Simulated {
         Ok(Simulated {
             run,
             host: HostCore::new(seed, CLIENT_ID.to_owned(), Vec::new(), wall_ms),
-            console: Console::new(Access { bootstrap, login: Default::default() })?,
+            console: Console::new(Access { bootstrap, registry: endpoints, login: Default::default() })?,
+            registry,
             connections: Vec::new(),
             inputs: VecDeque::new(),
         })
@@ -84,23 +115,36 @@ impl Simulated {
         &mut self.run
     }
 
-    fn handle(&mut self, input: Input) {
+    fn handle(&mut self, party: Party, input: Input) -> Result<(), PromptError> {
         let (now, mut effects) = (self.now(), Vec::new());
         let HostCore { disk, node_rng, last_conn, .. } = &mut self.host;
         let io = &mut Io { disk, rng: node_rng, effects: &mut effects, last_conn };
-        self.console.handle(now, input, io);
-        effects.into_iter().for_each(|effect| self.carry_out(effect));
+        match (party, &mut self.registry) {
+            (Party::Registry, Some(OwnRegistry { node: Some(node), .. })) => node.handle(now, input, io),
+            (Party::Registry, Some(OwnRegistry { node, config, .. })) => {
+                node.insert(ServiceNode::open(config.clone(), io, now)?).handle(now, input, io);
+            }
+            _ => self.console.handle(now, input, io),
+        }
+        effects.into_iter().for_each(|effect| self.carry_out(party, effect));
+        Ok(())
     }
 
-    fn carry_out(&mut self, effect: Effect) {
+    fn carry_out(&mut self, party: Party, effect: Effect) {
+        let Some(effect) = self.carry_out_locally(party, effect) else { return };
         match effect {
             Effect::Connect { conn, to } => match self.run.connect(trial_runner::OutsideHost::Shared, &to) {
-                Some(in_run) => self.connections.push(Connection { in_node: conn, in_run }),
-                None => self.inputs.push_back(Input::Closed { conn, reason: CloseReason::Refused }),
+                Some(in_run) => self.connections.push(Connection { party, in_node: conn, in_run }),
+                None => self.inputs.push_back((party, Input::Closed { conn, reason: CloseReason::Refused })),
             },
-            Effect::Send { conn, message: Message::Request(request) } => {
-                if let Some(open) = self.connections.iter().find(|open| open.in_node == conn) {
-                    self.run.request(open.in_run, request).expect("our clients send valid requests");
+            Effect::Send { conn, message } => {
+                let Some(open) = self.connections.iter().find(|open| open.in_node == conn) else { return };
+                match message {
+                    Message::Request(request) => self.run.request(open.in_run, request).expect(VALID),
+                    Message::HttpRequest(request) => {
+                        self.run.http_request(open.in_run, *request).expect(VALID)
+                    }
+                    Message::Response(_) | Message::HttpResponse(_) => {}
                 }
             }
             Effect::Close { conn } => {
@@ -111,17 +155,54 @@ impl Simulated {
         }
     }
 
+    /// Carries out an effect between the console and the session's own registry, and returns any other.
+    fn carry_out_locally(&mut self, party: Party, effect: Effect) -> Option<Effect> {
+        let Some(OwnRegistry { address, connections, .. }) = &mut self.registry else { return Some(effect) };
+        let peer = if party == Party::Console { Party::Registry } else { Party::Console };
+        let input = match effect {
+            Effect::Connect { conn, to } if to == *address && party == Party::Console => {
+                connections.insert(conn);
+                self.inputs.push_back((party, Input::Connected { conn }));
+                Input::Accepted { conn, port: to.port }
+            }
+            Effect::Send { conn, message: Message::HttpRequest(request) } if connections.contains(&conn) => {
+                Input::HttpRequest { conn, request }
+            }
+            Effect::Send { conn, message: Message::HttpResponse(response) }
+                if connections.contains(&conn) =>
+            {
+                Input::HttpResponse { conn, response }
+            }
+            Effect::Close { conn } if connections.remove(&conn) => {
+                Input::Closed { conn, reason: CloseReason::PeerClosed }
+            }
+            other => return Some(other),
+        };
+        self.inputs.push_back((peer, input));
+        None
+    }
+
     fn receive(&mut self, mut input: Input) {
-        if let Input::Connected { conn } | Input::Response { conn, .. } | Input::Closed { conn, .. } =
-            &mut input
+        if let Input::Connected { conn }
+        | Input::Response { conn, .. }
+        | Input::HttpResponse { conn, .. }
+        | Input::Closed { conn, .. } = &mut input
             && let Some(index) = self.connections.iter().position(|open| open.in_run == *conn)
         {
-            *conn = self.connections[index].in_node;
+            let Connection { party, in_node, .. } = self.connections[index];
+            *conn = in_node;
             if matches!(input, Input::Closed { .. }) {
                 self.connections.swap_remove(index);
             }
-            self.inputs.push_back(input);
+            self.inputs.push_back((party, input));
         }
+    }
+
+    /// Returns the next timeout, and whose it is.
+    fn next_wake(&self) -> (Time, Party) {
+        let registry = self.registry.as_ref().and_then(|own| own.node.as_ref()?.poll_timeout());
+        let wake = |at: Option<Time>, party| (at.unwrap_or(Time::MAX), party);
+        wake(self.console.poll_timeout(), Party::Console).min(wake(registry, Party::Registry))
     }
 }
 
@@ -139,7 +220,7 @@ impl Backend for Simulated {
     }
 
     fn step(&mut self, until: Time) -> Result<(), PromptError> {
-        let wake = self.console.poll_timeout().unwrap_or(Time::MAX);
+        let (wake, waking) = self.next_wake();
         let until = until.min(wake);
         while self.inputs.is_empty() && self.run.now() < until {
             // A run only handles the events of this instant on its way to the next.
@@ -147,10 +228,8 @@ impl Backend for Simulated {
             self.run.run_until(next).map_err(failed)?;
             self.run.arrivals().into_iter().for_each(|input| self.receive(input));
         }
-        if let Some(input) = self.inputs.pop_front().or((wake <= self.run.now()).then_some(Input::Timeout)) {
-            self.handle(input);
-        }
-        Ok(())
+        let next = self.inputs.pop_front().or((wake <= self.run.now()).then_some((waking, Input::Timeout)));
+        next.map_or(Ok(()), |(party, input)| self.handle(party, input))
     }
 
     fn check_memory(&self) -> Result<(), PromptError> {
@@ -163,6 +242,10 @@ impl Backend for Simulated {
 
     fn is_load_over(&self) -> bool {
         self.run.is_load_over()
+    }
+
+    fn has_schemas(&self) -> bool {
+        self.registry.as_ref().is_none_or(|own| own.node.is_some())
     }
 
     fn instances(&self, application: &str) -> Vec<&Instance> {

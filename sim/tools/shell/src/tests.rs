@@ -251,3 +251,27 @@ fn the_hints_lead_to_the_right_ranking_on_three_partitions() {
     "#]]
     .assert_eq(&prompt.enter("SELECT * FROM best; SELECT who, n FROM tally ORDER BY n DESC LIMIT 5;"));
 }
+
+#[test]
+fn a_registry_starts_when_a_statement_needs_it() {
+    let mut prompt = Prompt::new(OutputFormat::Csv);
+    prompt.given(&format!("{NOTES} INSERT INTO notes VALUES ('ida', 'a'); PRINT notes FROM BEGINNING;"));
+    assert!(!prompt.enter("SHOW TOPICS;").contains("_schemas"));
+
+    prompt.given(
+        "CREATE STREAM sales (who STRING KEY, n INT) WITH (KAFKA_TOPIC='sales', FORMAT='AVRO', PARTITIONS=3);
+        CREATE TABLE sums WITH (VALUE_FORMAT='PROTOBUF') AS SELECT who, SUM(n) AS n FROM sales GROUP BY who;
+        CREATE STREAM raw (bytes BYTES) WITH (KAFKA_TOPIC='sales', VALUE_FORMAT='KAFKA');
+        INSERT INTO sales VALUES ('ida', 1); INSERT INTO sales VALUES ('jo', 2);
+        INSERT INTO raw VALUES (TO_BYTES('000000006302', 'hex'));
+        CREATE STREAM wider (who STRING KEY, colour STRING, n INT) WITH (KAFKA_TOPIC='sales', FORMAT='AVRO');
+        INSERT INTO wider VALUES ('ida', 'red', 4); INSERT INTO wider VALUES ('kim', 'red', 8);
+        CREATE TABLE inferred WITH (KAFKA_TOPIC='SUMS', KEY_FORMAT='AVRO', VALUE_FORMAT='PROTOBUF');",
+    );
+    let script = "SELECT * FROM sums WHERE who IN ('ida', 'jo', 'kim'); SELECT * FROM inferred; PRINT SUMS FROM BEGINNING LIMIT 1;
+        CREATE STREAM clash WITH (KAFKA_TOPIC='sales') AS SELECT who, 'text' AS n FROM wider;";
+    expect![[r#""#]].assert_eq(&prompt.enter(script));
+
+    // A deleted subject takes any schema.
+    prompt.given("DROP TABLE inferred; DROP TABLE sums DELETE TOPIC; CREATE STREAM sums AS SELECT who, 'text' AS n FROM sales;");
+}

@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 
 use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Time};
-use trial_query::Instance;
+use trial_query::{Instance, SchemaLink, client_conn};
+use trial_streams::KnownSchemas;
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::App;
 
@@ -22,6 +23,8 @@ pub const CLIENT_ID: &str = "trial-sql";
 pub struct Access {
     /// Its addresses.
     pub bootstrap: Vec<Endpoint>,
+    /// The instances of its schema registry, if it has one.
+    pub registry: Vec<Endpoint>,
     /// The SASL properties of every client.
     pub login: BTreeMap<String, String>,
 }
@@ -41,6 +44,7 @@ pub struct Console {
     pub(crate) admin: Admin,
     pub(crate) answers: BTreeMap<CallId, Result<ResponseKind, CallError>>,
     pub(crate) writer: Writer,
+    pub(crate) registry: SchemaLink,
     /// The consumer of the running SELECT or PRINT.
     pub(crate) reader: Option<Reader>,
     /// A reader to close in the next step.
@@ -59,11 +63,12 @@ impl Node for Console {
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        match input {
-            Input::Connected { conn } | Input::Response { conn, .. } | Input::Closed { conn, .. } => {
-                self.route(now, conn, input, io);
-            }
-            _ => self.wake(now, io),
+        match client_conn(&input) {
+            Some(conn) => self.route(now, conn, input, io),
+            None => self.wake(now, io),
+        }
+        if let Some(reader) = &mut self.reader {
+            reader.resolve(&mut self.registry);
         }
         self.answers.extend(self.admin.answers());
     }
@@ -74,6 +79,7 @@ impl Node for Console {
             self.has_work.then_some(Time::ZERO),
             self.admin.poll_timeout(),
             self.writer.poll_timeout(),
+            self.registry.poll_timeout(),
             reader,
         ];
         self.instances.values().map(App::poll_timeout).chain(own).flatten().min()
@@ -86,6 +92,11 @@ impl Console {
         self.instances.get(application)
     }
 
+    /// Returns the schemas of the records that its reader has handed out.
+    pub fn schemas(&self) -> &KnownSchemas {
+        self.registry.schemas()
+    }
+
     /// Creates the clients.
     ///
     /// # Errors
@@ -96,6 +107,7 @@ impl Console {
             admin: Admin::new(config, client_id(), access.bootstrap.clone())?,
             answers: BTreeMap::new(),
             writer: Writer::new(&access)?,
+            registry: SchemaLink::new(access.registry.clone()),
             reader: None,
             retired: None,
             instances: BTreeMap::new(),
@@ -118,6 +130,8 @@ impl Console {
             self.admin.handle(now, input, io);
         } else if self.writer.owns(conn) {
             self.writer.step(now, Some(input), io);
+        } else if self.registry.owns(conn) {
+            self.registry.step(now, Some(input), io);
         } else if let Some(reader) = self.reader.as_mut().filter(|reader| reader.owns(conn)) {
             reader.step(now, Some(input), io);
         } else if let Some(instance) = self.instances.values_mut().find(|instance| instance.owns(conn)) {
@@ -135,6 +149,7 @@ impl Console {
 
         self.admin.poll(now, io);
         self.writer.step(now, None, io);
+        self.registry.step(now, None, io);
         if let Some(reader) = &mut self.reader {
             reader.step(now, None, io);
         }

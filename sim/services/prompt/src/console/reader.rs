@@ -5,6 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 use bytes::{Bytes, BytesMut};
 use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
+use trial_query::SchemaLink;
+use trial_streams::{Framing, Header};
 use trial_wire::ErrorCode;
 
 use super::{Access, client_id};
@@ -22,6 +24,7 @@ pub(crate) struct Fetched {
     pub timestamp: i64,
     pub key: Option<Bytes>,
     pub value: Option<Bytes>,
+    pub headers: Box<[Header]>,
 }
 
 #[derive(Clone, Debug)]
@@ -41,7 +44,10 @@ struct Partition {
     tp: TopicPartition,
     /// The end of the log when the session last asked.
     end: Offset,
+    framing: Framing,
     unread: VecDeque<Fetched>,
+    /// The records behind those, whose schemas may have to be looked up. Each has the time at which it was fetched.
+    unresolved: VecDeque<(Time, Fetched)>,
     /// The event time of the first unread record.
     head_time: Option<i64>,
     is_paused: bool,
@@ -53,6 +59,7 @@ impl Reader {
         access: &Access,
         ends: &BTreeMap<TopicPartition, Offset>,
         from_start: bool,
+        framing_of: impl Fn(&str) -> Framing,
     ) -> Result<Reader, OpenError> {
         let properties = access.properties(&[
             ("auto.offset.reset", "earliest"),
@@ -75,7 +82,9 @@ impl Reader {
             partitions.push(Partition {
                 tp: tp.clone(),
                 end,
+                framing: framing_of(&tp.topic),
                 unread: VecDeque::new(),
+                unresolved: VecDeque::new(),
                 head_time: None,
                 is_paused: false,
             });
@@ -86,9 +95,22 @@ impl Reader {
     /// Ignores all records from these offsets on.
     pub fn stop_at(&mut self, ends: &BTreeMap<TopicPartition, Offset>) {
         self.is_bounded = true;
-        for Partition { tp, end, unread, .. } in &mut self.partitions {
+        for Partition { tp, end, unread, unresolved, .. } in &mut self.partitions {
             *end = ends.get(tp).copied().unwrap_or(*end);
             unread.retain(|record| record.offset < end.0);
+            unresolved.retain(|(_, record)| record.offset < end.0);
+        }
+    }
+
+    /// Lets the records through whose schemas are settled, up to each partition's first that must wait.
+    pub fn resolve(&mut self, registry: &mut SchemaLink) {
+        for Partition { framing, unread, unresolved, .. } in &mut self.partitions {
+            while let Some((fetched_at, Fetched { key, value, headers, .. })) = unresolved.front()
+                && registry
+                    .resolve(framing.schema_ids(key.as_deref(), value.as_deref(), headers), *fetched_at)
+            {
+                unread.extend(unresolved.pop_front().map(|(_, record)| record));
+            }
         }
     }
 
@@ -176,28 +198,36 @@ impl Reader {
             self.arena.split().freeze()
         };
         self.consumer.take(now, &mut |index, record| {
-            let Partition { tp, end, unread, .. } = &mut self.partitions[index];
+            let Partition { tp, end, framing, unread, unresolved, .. } = &mut self.partitions[index];
             if !self.is_bounded || record.offset < end.0 {
                 let key = record.key.map(&mut copy);
                 let value = record.value.map(&mut copy);
-                unread.push_back(Fetched {
+                let fetched = Fetched {
                     tp: tp.clone(),
                     offset: record.offset,
                     timestamp: record.timestamp,
                     key,
                     value,
-                });
+                    headers: framing.keep(record.headers),
+                };
+                if framing.key || framing.value {
+                    unresolved.push_back((now.mono, fetched));
+                } else {
+                    unread.push_back(fetched);
+                }
             }
         })
     }
 
     fn has_enough(&self, index: usize) -> bool {
-        self.partitions[index].unread.len() > BUFFERED_MAX || (self.is_bounded && !self.is_behind(index))
+        let Partition { unread, unresolved, .. } = &self.partitions[index];
+        unread.len() + unresolved.len() > BUFFERED_MAX || (self.is_bounded && !self.is_behind(index))
     }
 
     fn awaits_records(&self) -> bool {
-        (0..self.partitions.len())
-            .any(|index| self.partitions[index].unread.is_empty() && self.is_behind(index))
+        self.partitions.iter().enumerate().any(|(index, Partition { unread, unresolved, .. })| {
+            unread.is_empty() && (!unresolved.is_empty() || self.is_behind(index))
+        })
     }
 
     fn is_behind(&self, index: usize) -> bool {

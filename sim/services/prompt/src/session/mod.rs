@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use trial_node::{Span, Time};
-use trial_sql::{Catalog, Insert, Statement, StatementText};
+use trial_sql::{Catalog, Insert, SqlError, Statement, StatementText};
 use trial_streams::Plan;
 
 use crate::Backend;
@@ -207,8 +207,21 @@ impl SqlSession {
         self.prepare_test_catalog();
 
         let before = self.catalog.clone();
-        let statement = self.catalog.execute(text)?;
-        self.apply(statement, previous).inspect_err(|_| self.roll_back(before))
+        let result = self.compile(text).and_then(|statement| self.apply(statement, previous));
+        result.inspect_err(|_| self.roll_back(before))
+    }
+
+    /// Executes a statement in the catalog, with the registry's answers to its requests.
+    fn compile(&mut self, text: &StatementText<'_>) -> Result<Statement, PromptError> {
+        loop {
+            match self.catalog.execute(text) {
+                Err(SqlError { request: Some(request), .. }) => {
+                    let answer = self.link.ask_registry(&request)?;
+                    self.catalog.answer(*request, answer);
+                }
+                result => return Ok(result?),
+            }
+        }
     }
 
     /// Restores the catalog after a failed statement, except for the queries that it has already stopped.

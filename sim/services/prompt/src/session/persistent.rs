@@ -40,6 +40,7 @@ impl SqlSession {
             settings: self.settings()?,
             name: CLIENT_ID.to_owned(),
             bootstrap: self.link.cluster.console().access.bootstrap.clone(),
+            registry: self.link.cluster.console().access.registry.clone(),
             behavior: Behavior::default(),
             audited: false,
         })?;

@@ -1,7 +1,7 @@
 //! PRINT: a topic's records, whatever their format.
 
 use trial_sql::{Print, Source};
-use trial_streams::{PartitionError, RowColumn, Type, Value};
+use trial_streams::{Framing, KnownSchemas, PartitionError, RowColumn, Type, Value};
 
 use super::SqlSession;
 use super::scan::{RecordSink, Scan};
@@ -27,7 +27,15 @@ impl SqlSession {
         self.output.begin(COLUMNS.map(|(name, ty)| RowColumn::new(name, ty)).into());
         let scan =
             Scan { topics: vec![(topic, partitions)], from_start: from_beginning, follows: true, limit };
-        self.scan(&scan, &mut Printer { source, interval, seen: 0 })?;
+        let framing = if self.link.cluster.has_schemas() {
+            trial_sql::text_framing(source.as_ref())
+        } else {
+            Framing::default()
+        };
+        self.scan(
+            &scan,
+            &mut Printer { source, framing, schemas: KnownSchemas::default(), interval, seen: 0 },
+        )?;
         self.output.end();
         Ok(())
     }
@@ -36,11 +44,21 @@ impl SqlSession {
 struct Printer {
     /// A stream or table on the topic, which knows the types of binary keys and values.
     source: Option<Source>,
+    framing: Framing,
+    schemas: KnownSchemas,
     interval: u64,
     seen: u64,
 }
 
 impl RecordSink for Printer {
+    fn framing(&self, _topic: &str) -> Framing {
+        self.framing
+    }
+
+    fn set_schemas(&mut self, schemas: &KnownSchemas) {
+        self.schemas = schemas.clone();
+    }
+
     fn accept(
         &mut self,
         record: &Fetched,
@@ -53,8 +71,16 @@ impl RecordSink for Printer {
                 Value::Timestamp(record.timestamp),
                 record.tp.partition.into(),
                 record.offset.into(),
-                record.key.as_deref().map(|key| trial_sql::key_text(source, key)).into(),
-                record.value.as_deref().map(|value| trial_sql::value_text(source, value)).into(),
+                record
+                    .key
+                    .as_deref()
+                    .map(|key| trial_sql::key_text(source, key, &record.headers, &self.schemas))
+                    .into(),
+                record
+                    .value
+                    .as_deref()
+                    .map(|value| trial_sql::value_text(source, value, &record.headers, &self.schemas))
+                    .into(),
             ]);
         }
         self.seen += 1;

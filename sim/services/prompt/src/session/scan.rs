@@ -2,6 +2,7 @@
 
 use crate::Uses;
 use trial_node::{Span, Time};
+use trial_streams::{Framing, KnownSchemas};
 
 use super::SqlSession;
 use crate::PromptError;
@@ -27,6 +28,12 @@ pub(super) struct Scan {
 
 /// Turns the records of a scan into rows.
 pub(super) trait RecordSink {
+    /// Returns what it needs to read a topic's records.
+    fn framing(&self, topic: &str) -> Framing;
+
+    /// Takes the schemas of the records that follow.
+    fn set_schemas(&mut self, _schemas: &KnownSchemas) {}
+
     /// Returns the time by which partitions are merged.
     fn time_of(&self, record: &Fetched) -> i64 {
         record.timestamp
@@ -49,7 +56,9 @@ impl SqlSession {
         self.settle_writers(scan)?;
         let ends = self.link.end_offsets(&scan.topics)?;
         let console = self.link.work();
-        let reader = console.reader.insert(Reader::new(&console.access, &ends, scan.from_start)?);
+        let reader = console
+            .reader
+            .insert(Reader::new(&console.access, &ends, scan.from_start, |topic| sink.framing(topic))?);
         if !scan.follows {
             reader.stop_at(&ends);
         }
@@ -88,6 +97,7 @@ impl SqlSession {
         let mut last_progress = began;
         while scan.limit.is_none_or(|limit| self.output.rows < limit) {
             let now = self.link.now();
+            sink.set_schemas(self.link.cluster.console().schemas());
             if let Some(record) = self.reader().take(|record| sink.time_of(record)) {
                 sink.accept(&record, self.link.cluster.now().wall_ms, &mut self.output)?;
                 self.link.check_interrupt()?;
@@ -108,7 +118,8 @@ impl SqlSession {
                 self.output.flush();
                 last_progress = now;
             } else if last_progress + PATIENCE < now {
-                return Err(PromptError::Stuck { action: reading(&scan.topics) });
+                let trouble = self.link.cluster.console().registry.trouble();
+                return Err(PromptError::stuck(reading(&scan.topics), trouble));
             } else if last_progress + TRANSACTION_WAIT < now
                 && let Some(tp) = self.reader().skip_open_transactions()
             {

@@ -6,7 +6,7 @@ use trial_client::consumer::ResetPolicy;
 use trial_client::producer::partition_for_key;
 use trial_query::Instance;
 use trial_sql::{Caveat, PullQuery, PushQuery, Ranking, SourceKind};
-use trial_streams::{Codec, Context, Record, RecordError, TopicKind, Value};
+use trial_streams::{Codec, Context, Framing, KnownSchemas, Record, RecordError, TopicKind, Value};
 use trial_text::format::counted;
 
 use super::SqlSession;
@@ -83,6 +83,9 @@ impl SqlSession {
 
         let fed = self.lookup(&feeder.table, &feeder.query, &feeder.store, None)?;
         let store = plan.store(plan.store_id(&feeder.store).expect("the store has just answered"));
+        if !store.is_partitioned_by_key() {
+            return Ok(query.table_caveat.clone());
+        }
         let counts = plan.partition_counts(|name| self.link.topics.get(name).copied())?;
         let tasks = counts.tasks[store.sub_topology] as usize;
         let partition_of =
@@ -145,6 +148,15 @@ struct Results<'a> {
 }
 
 impl RecordSink for Results<'_> {
+    fn framing(&self, topic: &str) -> Framing {
+        let plan = &self.query.plan;
+        plan.topic_id(topic).map(|topic| plan.framing(topic)).unwrap_or_default()
+    }
+
+    fn set_schemas(&mut self, schemas: &KnownSchemas) {
+        self.tasks.set_schemas(schemas);
+    }
+
     fn time_of(&self, record: &Fetched) -> i64 {
         self.tasks.event_time(record)
     }

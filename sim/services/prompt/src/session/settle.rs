@@ -116,7 +116,10 @@ impl SqlSession {
                 return Err(if instances.iter().zip(&views).any(awaits_commit) {
                     PromptError::RareCommits { id: id.to_owned() }
                 } else {
-                    PromptError::Stuck { action: format!("run query {id}") }
+                    PromptError::stuck(
+                        format!("run query {id}"),
+                        views.iter().find_map(|it| it.registry_trouble.as_deref()),
+                    )
                 });
             }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use trial_node::{Offset, Span, TopicPartition};
 use trial_query::{InstanceState, Settings};
 use trial_sql::{Catalog, Insert, Row, Source, StatementTopic};
-use trial_streams::Plan;
+use trial_streams::{Framing, Plan};
 
 use super::scan::{RecordSink, Scan};
 use super::settle::{positions, sized};
@@ -102,11 +102,18 @@ impl SqlSession {
     pub fn read_rows(&mut self, source: &Source, read: &mut ReadOffsets) -> Result<Vec<Row>, PromptError> {
         let topics =
             Vec::from_iter(self.link.topics.get(&source.topic).map(|count| (source.topic.clone(), *count)));
-        let mut unread = Unread { read, records: Vec::new() };
+        let mut unread = Unread { read, framing: source.framing(), records: Vec::new() };
         self.scan(&Scan { topics, from_start: true, follows: false, limit: None }, &mut unread)?;
 
+        let schemas = self.link.cluster.console().schemas();
         let rows = unread.records.iter().map(|record| {
-            let row = source.row(record.key.as_deref(), record.value.as_deref(), record.timestamp);
+            let row = source.row(
+                record.key.as_deref(),
+                record.value.as_deref(),
+                record.timestamp,
+                &record.headers,
+                schemas,
+            );
             row.map_err(|why| PromptError::Refused {
                 action: format!("read a record of {}", source.name),
                 why,
@@ -195,10 +202,15 @@ impl SqlSession {
 
 struct Unread<'a> {
     read: &'a mut ReadOffsets,
+    framing: Framing,
     records: Vec<Fetched>,
 }
 
 impl RecordSink for Unread<'_> {
+    fn framing(&self, _topic: &str) -> Framing {
+        self.framing
+    }
+
     fn accept(&mut self, record: &Fetched, _: i64, _: &mut ResultWriter) -> Result<(), PromptError> {
         let next = self.read.0.entry(record.tp.partition).or_default();
         if record.offset >= *next {

@@ -181,8 +181,10 @@ impl<'a> Fold<'a> {
             Step::Global(topic, partition, offset) => Some((topic, partition, offset)),
             Step::Clock(_) | Step::Flush => None,
         };
-        let task =
-            self.tasks.entry(id).or_insert_with(|| Task::new(plan, id.sub_topology, tenure.cache_bytes));
+        let task = self
+            .tasks
+            .entry(id)
+            .or_insert_with(|| self.account.new_task(id.sub_topology, tenure.cache_bytes));
         match step {
             Step::Clock(wall_ms) => return task.set_clock(wall_ms),
             Step::Input(topic, offset) => self.answers.before_input(id, task, topic, offset),

@@ -9,6 +9,7 @@ use trial_streams::{Plan, Store, StoreId, TopicId};
 use trial_wire::{ControlType, Uuid};
 
 use crate::inputs::{Arena, PartitionRecord};
+use crate::journal::InputHeaders;
 
 /// The partitions of the watched topics.
 #[derive(Debug, Default)]
@@ -52,6 +53,17 @@ impl Logs {
         Ok(())
     }
 
+    pub fn set_headers(&mut self, plan: &Plan, input: &InputHeaders) {
+        let log =
+            self.0.get_mut(&plan.topic(input.topic).name).and_then(|topic| topic.get_mut(&input.partition));
+        if let Some(log) = log
+            && let Ok(index) =
+                log.records.binary_search_by_key(&input.offset, |written| written.record.offset)
+        {
+            log.records[index].record.headers = input.headers.clone();
+        }
+    }
+
     pub fn range(&self, topic: &str, partition: i32, offsets: Range<Offset>) -> &[Written] {
         let Some(log) = self.0.get(topic).and_then(|topic| topic.get(&partition)) else { return &[] };
         let index = |offset| log.records.partition_point(|written| written.record.offset < offset);
@@ -90,7 +102,13 @@ impl PartitionLog {
         }
         let key = self.arena.copy(view.key);
         let value = self.arena.copy(view.value);
-        let record = PartitionRecord { offset: view.offset, timestamp: view.timestamp, key, value };
+        let record = PartitionRecord {
+            offset: view.offset,
+            timestamp: view.timestamp,
+            key,
+            value,
+            headers: Box::default(),
+        };
         self.records.push(Written { record, producer: view.producer_id, committed: !view.transactional });
     }
 }

@@ -288,6 +288,6 @@ impl<'a> Fold<'a> {
     }
 
     fn blank_task(&self, sub_topology: usize) -> Task {
-        Task::new(&self.account.plan, sub_topology, 0)
+        self.account.new_task(sub_topology, 0)
     }
 }

@@ -18,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, ProducerId, Span, Time, TopicPartition};
-use trial_streams::{Counts, Plan};
+use trial_streams::{Counts, KnownSchemas, Plan, Task};
 
 use crate::journal::{Entry, Step, TenureId};
 use crate::{Instance, PullStats, QueryNode, Settings, TaskId};
@@ -146,6 +146,7 @@ struct Account {
     plan: Plan,
     settings: Settings,
     producers: BTreeSet<ProducerId>,
+    schemas: KnownSchemas,
     tenures: BTreeMap<TenureId, TenureAccount>,
 }
 
@@ -158,6 +159,14 @@ struct TenureAccount {
     times: mishaps::StepTimes,
 }
 
+impl Account {
+    fn new_task(&self, sub_topology: usize, cache_bytes: usize) -> Task {
+        let mut task = Task::new(&self.plan, sub_topology, cache_bytes);
+        task.set_schemas(&self.schemas);
+        task
+    }
+}
+
 impl Audit {
     /// Adds an application, before the run starts.
     pub fn watch(&mut self, plan: &Plan, settings: &Settings) {
@@ -168,6 +177,7 @@ impl Audit {
             plan: plan.clone(),
             settings: settings.clone(),
             producers: (!settings.producer.idempotence).then_some(ProducerId::NONE).into_iter().collect(),
+            schemas: KnownSchemas::default(),
             tenures: BTreeMap::new(),
         });
     }
@@ -182,23 +192,26 @@ impl Audit {
 
     /// Notes the work of a node's last step.
     pub fn node_stepped(&mut self, at: Time, node: &QueryNode) {
-        for Instance { config, journal, .. } in
-            node.instances().iter().filter(|it| !it.journal.entries.is_empty())
-        {
+        for instance in node.instances().iter().filter(|it| !it.journal.entries.is_empty()) {
+            let Instance { config, journal, .. } = instance;
             if let Some(index) =
                 self.outcomes.iter().position(|it| it.application == config.plan.application_id())
             {
                 for entry in &journal.entries {
-                    self.note(at, index, &config.name, *entry);
+                    self.note(at, index, instance, *entry);
+                }
+                for input in &journal.headers {
+                    self.logs.set_headers(&config.plan, input);
                 }
             }
         }
     }
 
-    fn note(&mut self, at: Time, application: usize, instance: &str, entry: Entry) {
-        let Account { producers, tenures, .. } = &mut self.accounts[application];
+    fn note(&mut self, at: Time, application: usize, instance: &Instance, entry: Entry) {
+        let Account { producers, schemas, tenures, .. } = &mut self.accounts[application];
         match entry {
             Entry::Producer(id) => _ = producers.insert(id),
+            Entry::Schemas => schemas.merge(instance.link.schemas()),
             Entry::Step(tenure, step) => {
                 let tenure = tenures.get_mut(&tenure).expect("a task starts first");
                 tenure.times.note(tenure.steps.len(), at);
@@ -209,7 +222,7 @@ impl Audit {
                 tenures
                     .insert(tenure, TenureAccount { task, since: at, cache_bytes, steps: Vec::new(), times });
                 let restoration =
-                    Restoration { task, instance: instance.to_owned(), at, took, records: restored };
+                    Restoration { task, instance: instance.config.name.clone(), at, took, records: restored };
                 self.outcomes[application].restorations.push(restoration);
             }
         }
@@ -237,6 +250,13 @@ impl Audit {
     /// Returns the applications' results, in the order in which they were added.
     pub fn outcomes(&self) -> &[Outcome] {
         &self.outcomes
+    }
+
+    /// Returns the schemas that any instance has read or written with.
+    pub fn schemas(&self) -> KnownSchemas {
+        let mut all = KnownSchemas::default();
+        self.accounts.iter().for_each(|account| all.merge(&account.schemas));
+        all
     }
 
     /// Lists every record that was committed to one of the plans' topics, by partition and offset.

@@ -44,6 +44,7 @@ impl Rig {
 
     fn with(builder: StreamsBuilder, settings: &[(&str, &str)], times: [i64; 3]) -> Rig {
         let config = InstanceConfig {
+            registry: Vec::new(),
             plan: builder.build().unwrap(),
             settings: crate::settings::tests::read(settings).unwrap(),
             name: "app-0".to_owned(),
@@ -69,7 +70,13 @@ impl Rig {
     }
 
     fn append(&mut self, topic: &str, key: Option<Bytes>, value: Option<Bytes>, timestamp: i64) {
-        let record = PartitionRecord { offset: Offset(self.log(topic).len() as i64), timestamp, key, value };
+        let record = PartitionRecord {
+            offset: Offset(self.log(topic).len() as i64),
+            timestamp,
+            key,
+            value,
+            headers: Box::default(),
+        };
         self.log(topic).push(Written { record, producer: ProducerId(1), committed: true });
     }
 

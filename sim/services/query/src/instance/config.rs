@@ -20,6 +20,8 @@ pub struct InstanceConfig {
     pub name: String,
     /// `bootstrap.servers`.
     pub bootstrap: Vec<Endpoint>,
+    /// The instances of the schema registry, if there is one.
+    pub registry: Vec<Endpoint>,
     /// The faults of Kafka that the clients have.
     pub behavior: Behavior,
     /// Keeps the journal that an [`Audit`](crate::audit::Audit) reads from a [`QueryNode`](crate::QueryNode).

@@ -24,6 +24,7 @@ impl Instance {
             uncommitted: self.is_uncommitted(),
             tasks: self.tasks.values().map(|local| self.task_view(local)).collect(),
             first_error: self.first_error.clone(),
+            registry_trouble: self.link.trouble().map(str::to_owned),
             first_failure: self
                 .tasks
                 .values()
@@ -70,8 +71,8 @@ impl Instance {
                 keys,
             )
         };
-        let Some(keys) = keys else {
-            return Some((0..count).map(|partition| answer(partition, None)).collect());
+        let Some(keys) = keys.filter(|_| spec.is_partitioned_by_key()) else {
+            return Some((0..count).map(|partition| answer(partition, keys)).collect());
         };
         let mut by_partition: BTreeMap<usize, Vec<Value>> = BTreeMap::new();
         for (key, bytes) in keys.iter().filter_map(|key| Some((key, spec.partition_key(key).ok()?))) {

@@ -15,10 +15,8 @@ use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_node::{ConnId, DecisionPace, Input, Io, Now, OpenError, ProducerId, Span, Time};
 use trial_streams::{Emitted, PartitionCounts, TopicId};
 use trial_wire::ErrorCode;
-use trial_workloads::conn_of;
 use trial_workloads::{App, ClientView, topic_name};
 
-use crate::TaskId;
 use crate::assignor::Placement;
 use crate::changelog_reader::ChangelogReader;
 use crate::collector::Collector;
@@ -27,6 +25,7 @@ use crate::journal::{Entry, Journal};
 use crate::state_directory::StateDirectory;
 use crate::task::LocalTask;
 use crate::topics::{self, TopicSetup};
+use crate::{SchemaLink, TaskId, client_conn};
 
 use commit::Commit;
 pub use config::{InstanceConfig, transactional_id};
@@ -36,7 +35,7 @@ const ACCEPTED: &str = "this config was accepted when the instance was made";
 
 /// One `KafkaStreams` object with one stream thread. Drive it as an [`App`].
 ///
-/// It creates the internal topics, joins the application's group, restores the tasks that it gets, and then
+/// It registers the schemas of its sinks, creates the internal topics, joins the application's group, restores the tasks that it gets, and then
 /// processes and commits. If it is fenced, it drops its active tasks and joins again with new clients.
 #[derive(Clone, Debug)]
 pub struct Instance {
@@ -46,6 +45,7 @@ pub struct Instance {
     consumer: Consumer,
     reader: ChangelogReader,
     collector: Collector,
+    pub(crate) link: SchemaLink,
     directory: StateDirectory,
     /// Empty until the topics are known.
     pub(crate) counts: PartitionCounts,
@@ -107,12 +107,13 @@ impl Instance {
             consumer: config.main_consumer()?,
             reader: ChangelogReader::new(config.restore_consumer()?),
             collector: Collector::new(config.producer()?),
+            link: SchemaLink::new(config.registry.clone()),
             directory: StateDirectory::new(config.plan.application_id()),
             counts: PartitionCounts { topics: Vec::new(), tasks: Vec::new() },
             tasks: BTreeMap::new(),
             placements: Vec::new(),
             session: ConsumerSession::default(),
-            journal: Journal { enabled: config.audited, entries: Vec::new() },
+            journal: Journal::new(config.audited),
             stopping: false,
             failure: None,
             refusal: None,
@@ -126,12 +127,13 @@ impl Instance {
     }
 
     fn dispatch(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        match conn_of(&input) {
+        match client_conn(&input) {
             Some(conn) if self.consumer.owns(conn) => self.consumer.handle(now, input, io),
             Some(conn) if self.collector.producer.owns(conn) => {
                 self.collector.producer.handle(now, input, io)
             }
             Some(conn) if self.reader.consumer.owns(conn) => self.reader.consumer.handle(now, input, io),
+            Some(conn) if self.link.owns(conn) => self.link.step(now, Some(input), io),
             _ => self.admin.handle(now, input, io),
         }
     }
@@ -141,6 +143,9 @@ impl Instance {
         match &mut self.phase {
             Phase::Starting(_) if self.stopping => self.shut_down(now, io),
             Phase::Starting(setup) => {
+                if !self.link.register(self.config.plan.subjects()).map_err(Interruption::Fatal)? {
+                    return Ok(());
+                }
                 let counts = setup.poll(now, &mut self.admin, &self.config.plan, &self.config.settings);
                 if let Some(counts) = counts.map_err(Interruption::Fatal)? {
                     self.join(now, io, counts);
@@ -237,6 +242,7 @@ impl Instance {
         for local in std::mem::take(&mut self.tasks).values() {
             self.directory.save(now.mono, io, local);
         }
+        self.link.close(io);
         self.admin.close(io);
         self.consumer.disconnect(io);
         self.reader.consumer.disconnect(io);
@@ -266,6 +272,7 @@ impl Instance {
         let others = [
             self.admin.poll_timeout(),
             self.collector.producer.poll_timeout(),
+            self.link.poll_timeout().map(|at| at.max(now.mono)),
             self.next_timer(now.mono),
             has_news.then_some(now.mono),
         ];
@@ -299,6 +306,7 @@ impl App for Instance {
             || self.collector.producer.owns(conn)
             || self.reader.consumer.owns(conn)
             || self.admin.owns(conn)
+            || self.link.owns(conn)
     }
 
     fn poll_timeout(&self) -> Option<Time> {
@@ -306,6 +314,7 @@ impl App for Instance {
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        let known = self.link.schemas().clone();
         match input {
             _ if self.is_stopped() => return,
             Some(input) => self.dispatch(now, input, io),
@@ -313,10 +322,14 @@ impl App for Instance {
                 for consumer in self.consumers() {
                     consumer.wake(now, io);
                 }
+                self.link.step(now, None, io);
             }
         }
         if let Err(interruption) = self.advance(now, io) {
             self.interrupt(now, io, interruption);
+        }
+        if !known.is_same(self.link.schemas()) {
+            self.journal.push(Entry::Schemas);
         }
         if !self.is_stopped() {
             self.wake_at = self.poll_clients(now, io);

@@ -46,12 +46,8 @@ impl Instance {
                 && let Some(local) = self.tasks.get_mut(task)
                 && let Some(tenure) = &mut local.tenure
             {
-                let record = self.arena.record(record);
-                let has_choice = tenure.inputs.len() > 1;
-                let input = &mut tenure.inputs[*number];
-                let source = record.source(input.topic, task.partition);
-                let time = if has_choice { local.task.timestamp_of(&source) } else { record.timestamp };
-                input.records.push_back((time, record));
+                let chooser = (tenure.inputs.len() > 1).then_some((&local.task, task.partition));
+                tenure.inputs[*number].push(now.mono, &mut self.arena, record, chooser);
             }
         })
     }
@@ -60,6 +56,12 @@ impl Instance {
         let settings = &self.config.settings;
         for local in self.tasks.values_mut() {
             let Some(tenure) = &mut local.tenure else { continue };
+            local.task.set_schemas(self.link.schemas());
+            let chooser = (tenure.inputs.len() > 1).then_some((&local.task, local.id.partition));
+            for input in &mut tenure.inputs {
+                input.resolve(&mut self.link, chooser);
+            }
+
             while tenure.stage == TaskStage::Running
                 && self.collector.has_room()
                 && let Some((topic, record)) =
@@ -74,6 +76,7 @@ impl Instance {
                     &local.task,
                     now.wall_ms,
                 );
+                self.journal.push_headers(topic, local.id.partition, record);
                 handle_error(result, settings, &mut self.first_error)?;
                 self.collector.send(now, io, local.id, &mut self.emitted)?;
             }

@@ -180,6 +180,7 @@ impl Instance {
             Some(InputQueue::new(
                 topic,
                 self.consumer.owned().find(|index| self.consumer.partition(*index) == wanted)?,
+                self.config.plan.framing(topic),
             ))
         }));
         let local = self.tasks.get_mut(&task).expect("assigned tasks are open");

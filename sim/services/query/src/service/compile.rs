@@ -9,6 +9,7 @@ use trial_sql::{Catalog, Caveat, Insert, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
 use trial_workloads::topic_name;
 
+use super::subjects::PlannedSubjects;
 use super::{Application, QueryEntry};
 use crate::{InsertedRow, Settings};
 
@@ -24,10 +25,12 @@ pub(super) fn compile(
     plans: &[Plan],
     scenario: &dyn ScenarioView,
     topics: &mut Vec<ScenarioTopic>,
+    subjects: &mut PlannedSubjects,
 ) -> Result<(), Problem> {
     let compiler = Compiler {
         scenario,
         topics,
+        subjects,
         from: entry.span().start,
         entry: entry.get_mut(),
         catalog: Catalog::default(),
@@ -39,6 +42,7 @@ pub(super) fn compile(
 struct Compiler<'a> {
     scenario: &'a dyn ScenarioView,
     topics: &'a mut Vec<ScenarioTopic>,
+    subjects: &'a mut PlannedSubjects,
     /// The entry's offset in the file.
     from: usize,
     entry: &'a mut QueryEntry,
@@ -64,7 +68,8 @@ impl Compiler<'_> {
         }
 
         for text in trial_sql::split(&self.entry.sql.text.clone()) {
-            let statement = self.catalog.execute(&text);
+            let statement =
+                self.catalog.execute_with(&text, |request| self.subjects.answer(request, self.scenario));
             let statement = statement
                 .map_err(|it| self.at_line(it.line, &format!("{}\n{}", it.message, it.excerpt())))?;
             self.add(statement, text.line())?;
@@ -103,12 +108,13 @@ impl Compiler<'_> {
                 self.entry.program.applications.push(application);
             }
             Statement::Pull(pull) => self.entry.program.pulls.push(pull),
-            Statement::Insert(Insert { topic, key, value, timestamp }) => {
+            Statement::Insert(Insert { topic, key, value, timestamp, unregistered }) => {
                 self.entry.program.rows.push(InsertedRow {
                     topic: topic_name(&topic),
                     key,
                     value,
                     timestamp,
+                    unregistered,
                 });
             }
             Statement::Set { name, value: Some(value) } => self.note_setting(name, &value),

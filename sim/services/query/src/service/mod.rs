@@ -4,12 +4,14 @@ mod check;
 mod compile;
 mod expected_rows;
 mod random_faults;
+mod subjects;
 mod table;
 
 use std::any::Any;
 use std::sync::Arc;
 
 use toml::Table;
+use trial_node::Endpoint;
 use trial_reports::{ResultSet, ServiceRecord};
 use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioTopic, ScenarioView, Service,
@@ -55,14 +57,21 @@ impl Service for Queries {
         scenario: &dyn ScenarioView,
     ) -> Result<Box<dyn Deployment>, Problem> {
         let mut topics = scenario.topics();
+        let mut subjects = subjects::PlannedSubjects::default();
         let mut created = Vec::new();
         for entry in &mut entries {
             let known = topics.len();
-            compile::compile(entry, &self.plans, scenario, &mut topics)?;
+            compile::compile(entry, &self.plans, scenario, &mut topics, &mut subjects)?;
             created.extend(topics[known..].iter().map(|topic| Spanned::new(entry.span(), topic.clone())));
         }
 
-        Ok(Box::new(QueryDeployment { entries, expected, topics, created }))
+        Ok(Box::new(QueryDeployment {
+            entries,
+            expected,
+            topics,
+            created,
+            registry: scenario.schema_registry(),
+        }))
     }
 }
 
@@ -86,6 +95,7 @@ pub(crate) struct QueryDeployment {
     topics: Vec<ScenarioTopic>,
     /// Those among them that statements create.
     created: Vec<Spanned<ScenarioTopic>>,
+    registry: Vec<Endpoint>,
 }
 
 impl QueryDeployment {
@@ -144,7 +154,11 @@ impl Deployment for QueryDeployment {
 
     fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
         let rows = Vec::from_iter(self.entries().flat_map(|query| query.program.rows.clone()));
-        if rows.is_empty() { Vec::new() } else { vec![Arc::new(InsertWorkload(rows))] }
+        if rows.is_empty() {
+            Vec::new()
+        } else {
+            vec![Arc::new(InsertWorkload { rows, registry: self.registry.clone() })]
+        }
     }
 
     fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher> {

@@ -146,6 +146,7 @@ impl QueryEntry {
                 settings: application.settings.clone(),
                 name: name.clone(),
                 bootstrap: scenario.bootstrap(),
+                registry: scenario.schema_registry(),
                 behavior: scenario.behavior(),
                 audited: true,
             });

@@ -52,8 +52,15 @@ pub(super) fn judge(query: &QueryEntry, expected: &ExpectedRows<'_>, audit: &Aud
 fn final_rows(source: &Source, audit: &Audit) -> (Vec<Row>, u64) {
     let mut rows = Vec::new();
     let mut unreadable = 0;
+    let schemas = audit.schemas();
     for (_, record) in audit.committed(&source.topic) {
-        match source.row(record.key.as_deref(), record.value.as_deref(), record.timestamp) {
+        match source.row(
+            record.key.as_deref(),
+            record.value.as_deref(),
+            record.timestamp,
+            &record.headers,
+            &schemas,
+        ) {
             Ok(row) => rows.push(row),
             Err(_) => unreadable += 1,
         }

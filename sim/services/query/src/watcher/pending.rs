@@ -37,6 +37,10 @@ fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
         InstanceState::Failed(why) => {
             Pending::new(Symptom::ServiceFailed, format!("failed on {host}")).because(why)
         }
+        _ if view.registry_trouble.is_some() => {
+            Pending::new(Symptom::ServiceBehind, format!("is waiting for the schema registry on {host}"))
+                .because(view.registry_trouble.as_deref().unwrap_or_default())
+        }
         InstanceState::Starting => {
             Pending::new(Symptom::ServiceStarting, format!("is still looking up its topics on {host}"))
         }

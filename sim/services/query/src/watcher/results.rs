@@ -12,6 +12,7 @@ use trial_text::format::counted;
 use trial_text::quantity::format_span;
 
 use super::mishandled::subject;
+use super::rows::Content;
 use super::suspects::{Miss, Suspects, weak_settings};
 use super::{QueryWatcher, pull_stats};
 use crate::audit::{Differences, Outcome};
@@ -20,8 +21,6 @@ use crate::{PullStats, Settings};
 
 /// The rows of a pull query's last answer that its note shows.
 const ROWS_SHOWN: usize = 3;
-
-type Row<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 
 impl QueryWatcher {
     fn outcomes(&self, query: &QueryEntry) -> impl Iterator<Item = &Outcome> {
@@ -75,7 +74,7 @@ impl QueryWatcher {
         let ours = self.final_rows(query);
         let theirs = self.final_rows(other);
 
-        let mut surplus: BTreeMap<Row<'_>, i64> = BTreeMap::new();
+        let mut surplus: BTreeMap<Content<'_>, i64> = BTreeMap::new();
         for (rows, sign) in [(&ours, 1), (&theirs, -1)] {
             for row in rows.iter() {
                 *surplus.entry(*row).or_default() += sign;
@@ -91,10 +90,10 @@ impl QueryWatcher {
     }
 
     /// Returns the records of the last persistent query, or only each key's last if it writes a table.
-    fn final_rows(&self, query: &QueryEntry) -> Vec<Row<'_>> {
+    fn final_rows(&self, query: &QueryEntry) -> Vec<Content<'_>> {
         let Some(last) = query.program.applications.last() else { return Vec::new() };
         let rows = super::rows::final_rows(last, &self.audit).into_iter();
-        rows.map(|(_, record)| (record.key.as_deref(), record.value.as_deref())).collect()
+        rows.map(|(_, record)| super::rows::content(last, record)).collect()
     }
 }
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_reports::{ResultRow, ResultSet};
-use trial_sql::{SourceKind, key_text, value_text};
-use trial_streams::Plan;
+use trial_sql::{Source, SourceKind, key_text, value_text};
+use trial_streams::{Plan, Subject};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::audit::{Audit, PartitionRecord};
@@ -12,6 +12,9 @@ use crate::service::{Application, QueryDeployment};
 
 /// The rows that a record keeps by default.
 const ROWS_KEPT: usize = 10;
+
+/// A key and a value.
+pub(super) type Content<'a> = (Option<&'a [u8]>, Option<&'a [u8]>);
 
 /// Returns the committed output with its partitions, or only each key's last record if it is a table.
 pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec<(i32, &'a PartitionRecord)> {
@@ -21,6 +24,15 @@ pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec
     }
     let last: BTreeMap<_, _> = rows.map(|row| (&row.1.key, row)).collect();
     last.into_values().filter(|(_, record)| record.value.is_some()).collect()
+}
+
+/// Returns an output record's key and value without the ids of their schemas, which depend on the order of registration.
+pub(super) fn content<'a>(application: &Application, record: &'a PartitionRecord) -> Content<'a> {
+    let framing = application.sink.as_ref().map(Source::framing).unwrap_or_default();
+    let part = |bytes: Option<&'a [u8]>, has_id: bool| {
+        bytes.map(|it| if has_id { Subject::after_id(it) } else { it })
+    };
+    (part(record.key.as_deref(), framing.key), part(record.value.as_deref(), framing.value))
 }
 
 fn is_table(application: &Application) -> bool {
@@ -34,13 +46,14 @@ pub(super) fn result(
     all_rows: bool,
 ) -> ResultSet {
     let sink = application.sink.as_ref();
+    let schemas = audit.schemas();
     let mut rows = final_rows(application, audit);
     rows.sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
     let kept = rows.iter().take(if all_rows { usize::MAX } else { ROWS_KEPT }).map(|(partition, record)| {
         ResultRow {
             timestamp_ms: record.timestamp,
-            key: record.key.as_ref().map(|key| key_text(sink, key)),
-            value: record.value.as_ref().map(|value| value_text(sink, value)),
+            key: record.key.as_ref().map(|key| key_text(sink, key, &[], &schemas)),
+            value: record.value.as_ref().map(|value| value_text(sink, value, &[], &schemas)),
             partition: *partition,
             offset: record.offset.0,
         }
@@ -48,12 +61,14 @@ pub(super) fn result(
 
     let (plans, origins) = upstream(&application.plan, queries);
     let inputs = || origins.iter().flat_map(|topic| audit.committed(topic));
-    let with_time = |record: &PartitionRecord| hash(record, record.timestamp.cast_unsigned());
+    let with_time = |record: &PartitionRecord| {
+        hash((record.key.as_deref(), record.value.as_deref()), record.timestamp.cast_unsigned())
+    };
     ResultSet {
         topic: application.plan.output_topics().join(", "),
         is_table: is_table(application),
         row_count: rows.len() as u64,
-        digest: digest(rows.iter().map(|(_, record)| hash(record, 0))),
+        digest: digest(rows.iter().map(|(_, record)| hash(content(application, record), 0))),
         input_digest: digest(inputs().map(|(_, record)| with_time(record))),
         placement_digest: digest(
             inputs()
@@ -83,8 +98,8 @@ fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (BTreeSet<&'a s
     (plans, origins)
 }
 
-fn hash(record: &PartitionRecord, seed: u64) -> u64 {
-    [&record.key, &record.value].iter().fold(seed, |hash, bytes| match bytes {
+fn hash((key, value): Content<'_>, seed: u64) -> u64 {
+    [key, value].iter().fold(seed, |hash, bytes| match bytes {
         Some(bytes) => xxh3_64_with_seed(bytes, hash),
         None => xxh3_64_with_seed(&[], !hash),
     })

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
 use trial_service::{
-    Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
-    WatchOptions, Watcher,
+    Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceConfig, ServiceHost,
+    Spanned, WatchOptions, Watcher,
 };
 
 use self::client::{Client, ClientConfig};
@@ -53,6 +53,23 @@ impl Service for Registry {
             }),
         }
     }
+}
+
+/// Returns a registry of one instance for a scenario that has none, and its address. `bootstrap` must need no login.
+pub fn lone_instance(scenario: &dyn ScenarioView, bootstrap: Vec<Endpoint>) -> (Endpoint, ServiceConfig) {
+    let host = "registry-0".to_owned();
+    let config = InstanceConfig {
+        host: host.clone(),
+        bootstrap,
+        login: Default::default(),
+        behavior: scenario.behavior(),
+        level: Default::default(),
+        is_eligible: true,
+        replication_factor: Some(scenario.broker_count().min(3) as i16),
+        store_timeout: Span::from_secs(5),
+        session_timeout: Span::from_secs(10),
+    };
+    (Endpoint::new(host.clone(), PORT), Process::new::<Instance>(host, vec![PORT], config).config)
 }
 
 #[derive(Debug)]

@@ -173,7 +173,10 @@ fn properties(source: &Source, with: &With) -> Result<Vec<(&'static str, String,
 
     let key = with.key_codec(&source.schema.key, None)?;
     let has_format = with.get("VALUE_FORMAT").or(with.get("FORMAT")).is_some();
-    let value = with.value_codec(&source.schema.value, (!has_format).then(|| source.value_codec.format()))?;
+    let value = with.value_codec(
+        source.value_and_header_columns().0,
+        (!has_format).then(|| source.value_codec.format()),
+    )?;
     facts.push(("key format", encoding(&key), encoding(&source.key_codec)));
     facts.push(("value format", encoding(&value), encoding(&source.value_codec)));
 

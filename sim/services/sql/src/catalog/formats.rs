@@ -6,6 +6,9 @@ use super::properties::With;
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::syntax::Name;
 
+const FORMATS: [&str; 8] =
+    ["JSON", "DELIMITED", "KAFKA", "NONE", "AVRO", "PROTOBUF", "PROTOBUF_NOSR", "JSON_SR"];
+
 impl With<'_> {
     /// Chooses the key's codec. A query passes the format of its source as `inherited`.
     pub fn key_codec(&self, columns: &[RowColumn], inherited: Option<Format>) -> Result<Codec> {
@@ -25,12 +28,7 @@ impl With<'_> {
     }
 
     pub fn value_codec(&self, columns: &[RowColumn], inherited: Option<Format>) -> Result<Codec> {
-        let Some(format) = self.format("VALUE", inherited)? else {
-            bail!(
-                self.at,
-                "the format is missing; add VALUE_FORMAT='JSON', 'DELIMITED' or 'KAFKA' to WITH (...)"
-            )
-        };
+        let format = self.value_format(inherited)?;
         self.check("VALUE", format, columns)?;
 
         let given = self.get("WRAP_SINGLE_VALUE");
@@ -41,25 +39,38 @@ impl With<'_> {
         let Ok(wrap) = wrap.transpose() else {
             bail!(self.place_of("WRAP_SINGLE_VALUE"), "WRAP_SINGLE_VALUE must be true or false")
         };
+        let can_unwrap = format == Format::Json || (format.has_schema() && format != Format::Protobuf);
         if let Some(given) = given {
             ensure!(
                 columns.len() == 1,
                 given.at,
                 "WRAP_SINGLE_VALUE is for values with one column; remove it"
             );
+            let is_always_wrapped = format == Format::Protobuf;
             ensure!(
-                format == Format::Json || wrap == Some(false),
+                can_unwrap || wrap == Some(is_always_wrapped),
                 given.at,
-                "the {format} format cannot wrap a value; remove WRAP_SINGLE_VALUE"
+                "the {format} format cannot {} a value; remove WRAP_SINGLE_VALUE",
+                if is_always_wrapped { "unwrap" } else { "wrap" }
             );
         }
 
         let row = Type::Struct(columns.into());
-        let unwrap = format == Format::Kafka || (format == Format::Json && wrap == Some(false));
+        let unwrap = format == Format::Kafka
+            || (can_unwrap
+                && wrap == Some(false)
+                && columns.first().is_some_and(|only| can_stand_alone(format, only)));
         Ok(if unwrap { Codec::unwrapped(format, row) } else { Codec::new(format, row) })
     }
 
-    fn format(&self, part: &str, inherited: Option<Format>) -> Result<Option<Format>> {
+    pub fn value_format(&self, inherited: Option<Format>) -> Result<Format> {
+        let Some(format) = self.format("VALUE", inherited)? else {
+            bail!(self.at, "the format is missing; add VALUE_FORMAT='JSON', for example, to WITH (...)")
+        };
+        Ok(format)
+    }
+
+    pub fn format(&self, part: &str, inherited: Option<Format>) -> Result<Option<Format>> {
         let format = match (self.get(&format!("{part}_FORMAT")), self.get("FORMAT")) {
             (Some(name), Some(_)) => {
                 bail!(name.at, "FORMAT sets both formats; use either it or {part}_FORMAT")
@@ -91,7 +102,7 @@ impl With<'_> {
 
     fn check(&self, part: &str, format: Format, columns: &[RowColumn]) -> Result<()> {
         let Some(obstacle) = obstacle(format, columns) else { return Ok(()) };
-        let fix = if format == Format::Json {
+        let fix = if format == Format::Json || format.has_schema() {
             "give maps STRING keys".into()
         } else {
             format!("use WITH ({part}_FORMAT='JSON')")
@@ -110,10 +121,11 @@ pub(super) fn parse_format(name: &Name) -> Result<Format> {
         "DELIMITED" => Ok(Format::Delimited(',')),
         "KAFKA" => Ok(Format::Kafka),
         "NONE" => Ok(Format::None),
-        format @ ("AVRO" | "PROTOBUF" | "PROTOBUF_NOSR" | "JSON_SR") => {
-            bail!(name.at, "the {format} format is not supported; use JSON, DELIMITED or KAFKA")
-        }
-        other => Err(Mistake::unknown(name.at, "format", other, &["JSON", "DELIMITED", "KAFKA", "NONE"])),
+        "AVRO" => Ok(Format::Avro),
+        "PROTOBUF" => Ok(Format::Protobuf),
+        "PROTOBUF_NOSR" => Ok(Format::ProtobufNoSr),
+        "JSON_SR" => Ok(Format::JsonSr),
+        other => Err(Mistake::unknown(name.at, "format", other, &FORMATS)),
     }
 }
 
@@ -123,17 +135,25 @@ fn obstacle(format: Format, columns: &[RowColumn]) -> Option<String> {
         return Some(format!("{} columns", columns.len()));
     }
     let holds = |ty: &Type| match format {
-        Format::Json => !ty.contains(&mut |part| matches!(part, Type::Map(key, _) if **key != Type::String)),
+        Format::Json | Format::JsonSr | Format::Avro => {
+            !ty.contains(&mut |part| matches!(part, Type::Map(key, _) if **key != Type::String))
+        }
         Format::Delimited(_) => !ty.is_nested(),
         Format::Kafka => matches!(ty, Type::Int | Type::BigInt | Type::Double | Type::String | Type::Bytes),
         Format::None => false,
-        Format::Internal => true,
+        Format::Internal | Format::Protobuf | Format::ProtobufNoSr => true,
     };
     columns.iter().find(|column| !holds(&column.ty)).map(|column| format!("the column `{column}`"))
 }
 
+/// Tells whether a format can write a column without a record around it. Protobuf can only write messages.
+fn can_stand_alone(format: Format, column: &RowColumn) -> bool {
+    format != Format::Protobuf && (format != Format::ProtobufNoSr || matches!(column.ty, Type::Struct(_)))
+}
+
 fn key_codec(format: Format, columns: &[RowColumn]) -> Codec {
     match columns {
+        [only] if !can_stand_alone(format, only) => Codec::wrapped(format, only),
         [only] => Codec::new(format, only.ty.clone()),
         [] => Codec::new(format, Type::Null),
         _ => Codec::new(format, Type::Struct(columns.into())),

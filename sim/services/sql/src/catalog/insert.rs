@@ -2,10 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use trial_streams::{Context, Record, RowColumn, Type, Value};
+use bytes::Bytes;
+use trial_streams::{Codec, Context, KnownSchemas, Record, RowColumn, Type, Value};
 
 use super::Catalog;
 use super::sources::check_writable;
+use super::subjects::registry_subject;
 use crate::bind::Binder;
 use crate::bind::coerce::{convert, is_assignable};
 use crate::error::{Mistake, Result, bail, ensure};
@@ -22,7 +24,7 @@ impl Catalog {
         mut columns: Vec<Name>,
         values: &[ExprNode],
     ) -> Result<Statement> {
-        let sink = self.live_source(name)?;
+        let mut sink = self.live_source(name)?;
         let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
@@ -35,6 +37,12 @@ impl Catalog {
         if columns.is_empty() {
             columns.extend(sink.schema.columns().map(|column| Name { text: column.name.clone(), at }));
         }
+        let is_header =
+            |name: &&Name| sink.value_and_header_columns().1.iter().any(|it| it.name == name.text);
+        if let Some(Name { text, at }) = columns.iter().find(is_header) {
+            bail!(*at, "INSERT cannot write the header column `{text}`; list only the other columns");
+        }
+
         let mut given = self.assign_values(&sink, &columns, values)?;
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
@@ -43,17 +51,24 @@ impl Catalog {
             Value::row(columns.iter().map(|column| given.remove(&column.name).into()))
         };
         let key = row(&sink.schema.key);
-        let value = row(&sink.schema.value);
+        let value = row(sink.value_and_header_columns().0);
         if sink.kind == SourceKind::Table
             && let Some(index) = key.items().iter().position(Value::is_null)
         {
             bail!(at, "a table's row needs its primary key; give `{}` a value", sink.schema.key[index].name);
         }
 
-        let key = sink.key_codec.to_bytes(if key.items().len() > 1 { &key } else { key.field(0) });
+        self.choose_writers(&mut sink, at)?;
+        let registered = self.register_writers(&mut sink, at);
+        let key = encode(&sink.key_codec, if key.items().len() > 1 { &key } else { key.field(0) }, at)?;
+        let value = encode(&sink.value_codec, &value, at)?;
+        registered?;
+
+        let codecs = [&sink.key_codec, &sink.value_codec];
         Ok(Statement::Insert(Insert {
             key,
-            value: sink.value_codec.to_bytes(&value),
+            value,
+            unregistered: codecs.map(|codec| registry_subject(codec).filter(|it| it.id.is_none()).cloned()),
             topic: sink.topic,
             timestamp,
         }))
@@ -129,4 +144,16 @@ impl Catalog {
         ensure!(!is_rounded, node.at, "{value} has too many decimal places for {}; round it", column.ty);
         Ok(converted)
     }
+}
+
+/// Encodes a key or value. A schema that has no id yet gets 0.
+fn encode(codec: &Codec, value: &Value, at: usize) -> Result<Option<Bytes>> {
+    let Some(subject) = codec.subject() else { return Ok(codec.to_bytes(value)) };
+    let mut schemas = KnownSchemas::default();
+    if subject.id.is_none() {
+        schemas.register(subject, 0);
+    }
+    codec.write(value, &schemas).map_err(|why| {
+        Mistake::new(at, format!("the row does not fit the schema of `{}`: {why}", subject.name))
+    })
 }

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{RowColumn, WindowKind};
+use trial_streams::{Codec, RowColumn, Subject, WindowKind};
 
 use super::Catalog;
+use super::subjects::registry_subject;
 use crate::error::{Result, bail};
 use crate::functions;
 use crate::syntax::{Name, ParsedStatement, ShowSubject};
@@ -74,7 +75,9 @@ impl Catalog {
                 ("Kafka topic", source.topic.clone()),
                 ("Partitions", self.topics.get(&source.topic).unwrap_or(&source.partitions).to_string()),
                 ("Key format", source.key_codec.format().to_string()),
+                ("Key schema", schema_of(&source.key_codec)),
                 ("Value format", source.value_codec.format().to_string()),
+                ("Value schema", schema_of(&source.value_codec)),
                 (
                     "Timestamp field",
                     source.timestamp.as_ref().map_or("ROWTIME", |column| &column.name).into(),
@@ -93,7 +96,7 @@ impl Catalog {
     }
 
     pub(super) fn explain(&self, command: ParsedStatement, sql: &str) -> Result<Statement> {
-        let (result, plan) = match self.clone().run(command, sql)? {
+        let (result, plan) = match (Catalog { is_explaining: true, ..self.clone() }).run(command, sql)? {
             Statement::Persistent { query, .. } => return Ok(explain_query(&query)),
             Statement::Push(push) => (push.columns, push.plan),
             Statement::Pull(pull) => {
@@ -122,7 +125,19 @@ fn source_columns(source: &Source) -> Listing {
         Some(WindowKind::Session) => format!(" ({key}, session windows)"),
         Some(WindowKind::Time { size_ms }) => format!(" ({key}, windows of {size_ms} ms)"),
     };
-    columns(&source.schema.key, &note, &source.schema.value)
+    let mut listing = columns(&source.schema.key, &note, &source.schema.value);
+    for (row, header) in listing.rows.iter_mut().rev().zip(source.headers.iter().rev()) {
+        row[1] += &format!(" ({header})");
+    }
+    listing
+}
+
+fn schema_of(codec: &Codec) -> String {
+    match registry_subject(codec) {
+        Some(Subject { name, id: Some(id), .. }) => format!("subject {name}, id {id}"),
+        Some(Subject { name, .. }) => format!("subject {name}"),
+        None => String::new(),
+    }
 }
 
 fn columns(keys: &[RowColumn], key_note: &str, values: &[RowColumn]) -> Listing {

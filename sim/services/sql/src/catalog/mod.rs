@@ -3,12 +3,16 @@
 mod assertion;
 mod caveats;
 mod formats;
+mod headers;
 mod insert;
 mod listings;
 mod properties;
 mod queries;
+mod schemas;
 mod session_settings;
+mod shapes;
 mod sources;
+mod subjects;
 
 use std::collections::BTreeMap;
 
@@ -18,9 +22,10 @@ use crate::error::{Mistake, Result, bail, ensure, suggestion};
 use crate::expr::{Expr, Op};
 use crate::functions::AggregateKind;
 use crate::syntax::{self, Name, ParsedStatement};
-use crate::{Query, Source, SqlError, Statement, StatementText, split};
+use crate::{Query, SchemaAnswer, SchemaRequest, Source, SqlError, Statement, StatementText, split};
 pub use assertion::{Assertion, ExpectedRow};
 pub use formats::internal_key_codec;
+pub use headers::HeaderColumn;
 pub use properties::TimestampColumn;
 
 /// Compiles statements and remembers what they define.
@@ -39,6 +44,10 @@ pub struct Catalog {
     clock_ms: i64,
     queries_created: u64,
     statements_executed: i64,
+    /// The registry's answers for the statement that is being executed.
+    answers: Vec<(SchemaRequest, SchemaAnswer)>,
+    /// True in the copy on which `EXPLAIN` runs a statement, which must register nothing.
+    is_explaining: bool,
 }
 
 impl Catalog {
@@ -63,10 +72,32 @@ impl Catalog {
     }
 
     /// Compiles a statement and records what it defines, new topics included. An error changes nothing.
+    ///
+    /// A statement that needs a schema registry first fails with each [`SqlError::request`].
     pub fn execute(&mut self, statement: &StatementText) -> std::result::Result<Statement, SqlError> {
         let sql = statement.expand(&self.variables);
         let result = syntax::parse(&sql, &self.types).and_then(|command| self.run(command, &sql));
+        if !result.as_ref().is_err_and(|mistake| mistake.request.is_some()) {
+            self.answers.clear();
+        }
         result.inspect(|_| self.statements_executed += 1).map_err(|mistake| statement.locate(&sql, mistake))
+    }
+
+    /// Executes a statement, and lets `registry` answer its requests.
+    pub fn execute_with(
+        &mut self,
+        statement: &StatementText,
+        mut registry: impl FnMut(&SchemaRequest) -> SchemaAnswer,
+    ) -> std::result::Result<Statement, SqlError> {
+        loop {
+            match self.execute(statement) {
+                Err(SqlError { request: Some(request), .. }) => {
+                    let answer = registry(&request);
+                    self.answer(*request, answer);
+                }
+                result => return result,
+            }
+        }
     }
 
     /// Executes each statement of a script, up to the first error.
@@ -201,10 +232,7 @@ impl Catalog {
         self.topics.get(topic).copied().ok_or_else(|| {
             let near = suggestion(topic, &names(&self.topics))
                 .map(|near| format!("did you mean `{near}`? If not, "));
-            Mistake {
-                at,
-                message: format!("the topic `{topic}` does not exist; {}{fix}", near.unwrap_or_default()),
-            }
+            Mistake::new(at, format!("the topic `{topic}` does not exist; {}{fix}", near.unwrap_or_default()))
         })
     }
 

@@ -25,12 +25,19 @@ pub const COMMON: &[&str] = &[
     "WRAP_SINGLE_VALUE",
     "TIMESTAMP",
     "TIMESTAMP_FORMAT",
+    "KEY_SCHEMA_ID",
+    "VALUE_SCHEMA_ID",
+    "KEY_SCHEMA_FULL_NAME",
+    "VALUE_SCHEMA_FULL_NAME",
+    "VALUE_AVRO_SCHEMA_FULL_NAME",
+    "KEY_PROTOBUF_NULLABLE_REPRESENTATION",
+    "VALUE_PROTOBUF_NULLABLE_REPRESENTATION",
 ];
 
 pub struct With<'a> {
     entries: &'a [WithProperty],
-    /// The source of the settings that are defaults.
-    session: &'a Catalog,
+    /// The source of the settings that are defaults, and of the registry's answers.
+    pub session: &'a Catalog,
     /// The place to blame for a missing property.
     pub at: usize,
 }
@@ -42,11 +49,6 @@ impl<'a> With<'a> {
                 text != "KEY",
                 *at,
                 "KEY is no longer a property; write KEY or PRIMARY KEY after the column's type"
-            );
-            ensure!(
-                !text.contains("SCHEMA"),
-                *at,
-                "{text} needs a schema registry, which SQL cannot use yet; list the columns instead"
             );
             if !known.contains(&text.as_str()) {
                 return Err(Mistake::unknown(*at, "property", text, known));
@@ -132,7 +134,7 @@ impl<'a> With<'a> {
         let format = match (&column.ty, self.get("TIMESTAMP_FORMAT")) {
             (Type::BigInt | Type::Timestamp, None) => None,
             (Type::String, Some(format)) => {
-                calendar::check(&format.text).map_err(|message| Mistake { at: format.at, message })?;
+                calendar::check(&format.text).map_err(|message| Mistake::new(format.at, message))?;
                 Some(format.text.clone())
             }
             (ty, _) => bail!(

@@ -4,6 +4,7 @@ use trial_streams::{Codec, RowColumn, Type};
 
 use super::Catalog;
 use super::properties::{COMMON, With};
+use super::schemas::Part;
 use super::sources::{check_writable, is_legal_name};
 use crate::bind::coerce::{common_type, convert};
 use crate::error::{Mistake, Result, bail, ensure};
@@ -30,7 +31,7 @@ impl Catalog {
             _ => {}
         }
 
-        let (sink, values) = self.define_sink(name, &with, &analysis, sql)?;
+        let (mut sink, values) = self.define_sink(name, &with, &analysis, sql)?;
         self.check_name(create, &sink)?;
         let create_topic =
             self.new_topic(&sink, &with, select.window.and_then(|window| window.retention_ms))?;
@@ -39,6 +40,8 @@ impl Catalog {
         let stem = if create.kind == SourceKind::Stream { "CSAS" } else { "CTAS" };
         let id = old
             .map_or_else(|| self.next_id(&format!("{stem}_{}", name.to_uppercase())), |old| old.id.clone());
+        // The plan needs the ids, but a statement with a mistake must not register.
+        let registered = self.register_sink(&mut sink, at);
         let query = self.plan_query(id, &analysis, values, sink, sql, true)?;
 
         let keeps_state = old.is_none_or(|old| old.sources == query.sources && old.state == query.state);
@@ -48,6 +51,7 @@ impl Catalog {
             "the new query has other sources or state than the old one; create it under a new name"
         );
 
+        registered?;
         let replaces = old.map(|old| old.id.clone());
         self.register(&query.sink);
         Ok(Statement::Persistent { query: self.start(query), create_topic, replaces })
@@ -64,13 +68,22 @@ impl Catalog {
         let first = &analysis.inputs[0].source;
         let prefix = self.setting("ksql.output.topic.name.prefix").unwrap_or_default().to_owned();
         let topic = with.get("KAFKA_TOPIC").map_or(prefix + name, |topic| topic.text.clone());
+        let partitions = self.choose_partitions(&topic, with, Some(first.partitions))?;
+
+        let key = Part { with, is_key: true, source: name, topic: &topic };
+        let value = Part { is_key: false, ..key };
+        let key_codec = with.key_codec(&schema.key, Some(first.key_codec.format()))?;
+        let value_codec = with.value_codec(&schema.value, Some(first.value_codec.format()))?;
         let sink = Source {
             name: name.into(),
             kind: analysis.kind(),
-            partitions: self.choose_partitions(&topic, with, Some(first.partitions))?,
+            partitions,
+            key_codec: key.for_sink(key_codec, &schema.key)?,
+            value_codec: value.for_sink(value_codec, &schema.value)?,
+            has_key_schema_id: key.has_id(),
+            has_value_schema_id: value.has_id(),
             topic,
-            key_codec: with.key_codec(&schema.key, Some(first.key_codec.format()))?,
-            value_codec: with.value_codec(&schema.value, Some(first.value_codec.format()))?,
+            headers: Vec::new(),
             timestamp: with.timestamp(&schema)?,
             schema,
             window: analysis.window(),
@@ -87,9 +100,15 @@ impl Catalog {
         select: &Select,
         sql: &str,
     ) -> Result<Statement> {
-        let sink = self.live_source(name)?;
+        let mut sink = self.live_source(name)?;
         let at = name.at;
         check_writable(&sink, at)?;
+        ensure!(
+            sink.headers.is_empty(),
+            at,
+            "`{}` has header columns, which a query cannot write; insert into a stream without them",
+            sink.name
+        );
         ensure!(
             sink.kind == SourceKind::Stream,
             at,
@@ -137,7 +156,10 @@ impl Catalog {
             convert(value, &column.ty)?;
         }
 
+        self.choose_writers(&mut sink, at)?;
+        let registered = self.register_writers(&mut sink, at);
         let query = self.plan_query(self.insert_id(properties, at)?, &analysis, values, sink, sql, false)?;
+        registered?;
         Ok(Statement::Persistent { query: self.start(query), create_topic: None, replaces: None })
     }
 

@@ -1,14 +1,15 @@
 //! Creates, changes and drops streams and tables.
 
-use trial_streams::{Codec, Schema};
+use trial_streams::{Codec, Format, Schema};
 
 use super::Catalog;
 use super::properties::{COMMON, With};
+use super::schemas::{Part, record_name};
 use crate::bind::system_slot;
-use crate::error::{Result, bail, ensure};
+use crate::error::{Mistake, Result, bail, ensure};
 use crate::planner::{COLUMNS_MAX, check_key_type};
-use crate::syntax::{ColumnDefinition, Create, Name};
-use crate::{Source, SourceKind, Statement, StatementTopic};
+use crate::syntax::{ColumnDefinition, Create, Name, WithProperty};
+use crate::{HeaderColumn, Source, SourceKind, Statement, StatementTopic};
 
 const PARTITIONS_MAX: i64 = 10_000;
 
@@ -26,9 +27,15 @@ impl Catalog {
             bail!(at, "the topic is missing; add WITH (KAFKA_TOPIC='...', VALUE_FORMAT='JSON')")
         };
 
-        let schema = extend(Schema::default(), columns)?;
-        let key_codec = with.key_codec(&schema.key, None)?;
-        let value_codec = with.value_codec(&schema.value, None)?;
+        let key = Part { with: &with, is_key: true, source: &create.name.text, topic: &topic.text };
+        let value = Part { is_key: false, ..key };
+        let (header_columns, columns): (Vec<_>, _) = columns.into_iter().partition(|it| it.header.is_some());
+        let mut schema = extend(Schema::default(), columns)?;
+        let key_codec = declare(key, &mut schema)?;
+        let value_codec = declare(value, &mut schema)?;
+
+        let headers = header_contents(&header_columns)?;
+        let schema = extend(schema, header_columns)?;
         ensure!(
             schema.columns().next().is_some(),
             at,
@@ -49,23 +56,27 @@ impl Catalog {
             );
         }
 
-        let source = Source {
+        let mut source = Source {
             name: create.name.text.clone(),
             kind: create.kind,
             topic: topic.text.clone(),
             timestamp: with.timestamp(&schema)?,
             partitions: self.choose_partitions(&topic.text, &with, self.default_partitions)?,
             schema,
+            headers,
             key_codec,
             value_codec,
             window,
             sql: sql.into(),
             read_only: create.read_only,
+            has_key_schema_id: key.has_id(),
+            has_value_schema_id: value.has_id(),
         };
 
         self.check_name(create, &source)?;
         self.check_no_creator(&create.name)?;
         let create_topic = self.new_topic(&source, &with, None)?;
+        self.register_source(&mut source, at)?;
         self.register(&source);
         Ok(Statement::CreateSource { source, create_topic })
     }
@@ -156,7 +167,9 @@ impl Catalog {
         };
         let extends = fixed(old) == fixed(new)
             && old.schema.key == new.schema.key
-            && new.schema.value.starts_with(&old.schema.value);
+            && new.value_and_header_columns().0.starts_with(old.value_and_header_columns().0)
+            && new.value_and_header_columns().1.starts_with(old.value_and_header_columns().1)
+            && new.headers.starts_with(&old.headers);
         ensure!(
             extends,
             at,
@@ -179,7 +192,11 @@ impl Catalog {
         let mut source = self.find_of_kind(kind, name)?.clone();
         check_writable(&source, name.at)?;
         self.check_no_creator(name)?;
-        ensure!(columns.iter().all(|column| !column.is_key), name.at, "ALTER can only add value columns");
+        ensure!(
+            columns.iter().all(|column| !column.is_key && column.header.is_none()),
+            name.at,
+            "ALTER can only add value columns"
+        );
         let wrapped = Codec::new(source.value_codec.format(), source.value_codec.ty().clone());
         ensure!(
             source.value_codec == wrapped,
@@ -187,9 +204,28 @@ impl Catalog {
             "the values of `{}` hold exactly one column",
             name.text
         );
+        ensure!(
+            !source.has_value_schema_id,
+            name.at,
+            "VALUE_SCHEMA_ID gives the columns of `{}`; create it again with another id",
+            name.text
+        );
+
+        // The header columns stay last.
+        let first_header = source.value_and_header_columns().0.len();
         source.schema = extend(source.schema, columns)?;
-        source.value_codec = With::new(&[], &[], self, name.at)?
-            .value_codec(&source.schema.value, Some(source.value_codec.format()))?;
+        source.schema.value[first_header..].rotate_left(source.headers.len());
+
+        let text = |text: &str| Name { text: text.into(), at: name.at };
+        let full_name = source.value_codec.subject().and_then(record_name);
+        let kept = Vec::from_iter(
+            full_name.map(|it| WithProperty { name: text("VALUE_SCHEMA_FULL_NAME"), value: text(it) }),
+        );
+        let with = With::new(&kept, COMMON, self, name.at)?;
+        let codec =
+            with.value_codec(source.value_and_header_columns().0, Some(source.value_codec.format()))?;
+        source.value_codec = Part { with: &with, is_key: false, source: &source.name, topic: &source.topic }
+            .with_own_schema(codec)?;
         self.sources.insert(source.name.clone(), source);
         Ok(Statement::Done(format!("Altered {}", name.text)))
     }
@@ -223,6 +259,7 @@ impl Catalog {
                     other.name
                 );
             }
+            self.delete_subjects(source, name.at)?;
             self.topics.remove(topic);
         }
 
@@ -260,8 +297,44 @@ pub(super) fn is_legal_name(name: &str, length_max: usize) -> bool {
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte))
 }
 
+/// Returns the codec of a declared source's keys or values. Columns that the statement leaves to the registry are
+/// added to `schema`.
+fn declare(part: Part, schema: &mut Schema) -> Result<Codec> {
+    let Part { with, is_key, .. } = part;
+    let format =
+        if is_key { with.format("KEY", None)?.unwrap_or(Format::Kafka) } else { with.value_format(None)? };
+
+    let found = part.instead_of_columns(format, if is_key { &schema.key } else { &schema.value })?;
+    if let Some(subject) = &found {
+        let definition = |column| ColumnDefinition { column, is_key, header: None, at: with.at };
+        let columns = part.columns(format, subject)?.into_iter().map(definition).collect();
+        *schema = extend(std::mem::take(schema), columns).map_err(|mistake| {
+            Mistake::new(
+                mistake.at,
+                format!("in the schema of `{}`, {}, or list the columns", subject.name, mistake.message),
+            )
+        })?;
+    }
+
+    let codec =
+        if is_key { with.key_codec(&schema.key, None) } else { with.value_codec(&schema.value, None) }?;
+    match found {
+        Some(subject) => Ok(codec.with_subject(subject)),
+        None => part.with_own_schema(codec),
+    }
+}
+
+fn header_contents(columns: &[ColumnDefinition]) -> Result<Vec<HeaderColumn>> {
+    let mut contents = Vec::new();
+    for ColumnDefinition { column, header, at, .. } in columns {
+        header.iter().try_for_each(|header| header.check(column, &contents, *at))?;
+        contents.extend(header.clone());
+    }
+    Ok(contents)
+}
+
 fn extend(mut schema: Schema, columns: Vec<ColumnDefinition>) -> Result<Schema> {
-    for ColumnDefinition { column, is_key, at } in columns {
+    for ColumnDefinition { column, is_key, at, .. } in columns {
         let name = &column.name;
         ensure!(
             schema.columns().count() < COLUMNS_MAX,

@@ -111,7 +111,7 @@ pub fn lookup(name: &str, at: usize) -> Result<FunctionDefinition> {
             ours.or_else(|| suggestion(name, &all().map(FunctionDefinition::name).collect::<Vec<_>>()));
         let fix =
             near.map_or("SHOW FUNCTIONS lists them all".into(), |near| format!("did you mean `{near}`?"));
-        Mistake { at, message: format!("unknown function `{name}`; {fix}") }
+        Mistake::new(at, format!("unknown function `{name}`; {fix}"))
     })
 }
 

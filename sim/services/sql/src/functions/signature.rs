@@ -168,7 +168,7 @@ impl ScalarCall {
         for (kind, arg) in kinds.into_iter().zip(&mut args) {
             convert(arg, &kind.ty(&t))?;
             if let Some(text) = arg.constant().and_then(Value::as_str) {
-                call.prepare(kind, text).map_err(|message| Mistake { at: arg.at, message })?;
+                call.prepare(kind, text).map_err(|message| Mistake::new(arg.at, message))?;
             }
         }
         Ok(Expr { op: Op::Call(call), args, ty: function.result.ty(&t), at })
@@ -187,5 +187,5 @@ impl ScalarCall {
 
 pub(super) fn wrong_arguments(args: &[Expr], usage: &str, at: usize) -> Mistake {
     let given: Vec<_> = args.iter().map(|arg| arg.ty.to_string()).collect();
-    Mistake { at, message: format!("the arguments ({}) do not fit; write {usage}", given.join(", ")) }
+    Mistake::new(at, format!("the arguments ({}) do not fit; write {usage}", given.join(", ")))
 }

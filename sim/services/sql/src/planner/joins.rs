@@ -1,10 +1,11 @@
 //! Plans joins. A joined row is the left row followed by the right one.
 
-use trial_streams::{Codec, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value};
+use trial_streams::{Codec, Format, JoinKind, JoinWindows, Record, Repartitioned, RowColumn, Value};
 
 use super::join_rules::{JoinSide, JoinStep, Method};
 use super::{Flow, Planner, RowLayout, serde};
 use crate::catalog::internal_key_codec;
+use crate::expr::Expr;
 use crate::syntax::JoinType;
 
 impl<'a> Planner<'a> {
@@ -41,6 +42,9 @@ impl<'a> Planner<'a> {
                 right_codec,
                 format!("{prefix}Join-right"),
             );
+        } else if self.query.inputs[input].source.key_codec.format().has_schema() {
+            // Subscriptions find their row by the hash of its key.
+            right = repartition(right, None, &own_codec(step, Format::Json), format!("{prefix}Join-right"));
         }
 
         let left_width = self.layout.packed().partition_point(|id| id.input < input);
@@ -91,30 +95,36 @@ impl<'a> Planner<'a> {
         if side.is_key && *codec == self.key_codec {
             return flow;
         }
-        let is_table = matches!(flow, Flow::Table(_));
-        let mut stream = flow.into_stream();
-        if !side.is_key {
-            let key = layout.place(&side.on);
-            stream = stream.select_key(serde(&self.key_codec), move |record| key.eval(record));
-        }
-        let stream = stream.repartition(Repartitioned {
-            name: Some(name),
-            partitions: None,
-            key: Some(serde(&self.key_codec)),
-        });
-        if is_table { Flow::Table(stream.to_table()) } else { Flow::Stream(stream) }
+        repartition(flow, (!side.is_key).then(|| layout.place(&side.on)), &self.key_codec, name)
     }
 }
 
+/// Sends a side through an internal topic, by a new key or else by its own.
+fn repartition<'a>(flow: Flow<'a>, new_key: Option<Expr>, codec: &Codec, name: String) -> Flow<'a> {
+    let is_table = matches!(flow, Flow::Table(_));
+    let mut stream = flow.into_stream();
+    if let Some(key) = new_key {
+        stream = stream.select_key(serde(codec), move |record| key.eval(record));
+    }
+    let stream =
+        stream.repartition(Repartitioned { name: Some(name), partitions: None, key: Some(serde(codec)) });
+    if is_table { Flow::Table(stream.to_table()) } else { Flow::Stream(stream) }
+}
+
 /// Chooses the encoding of the join's key, so that a table, or else some side, needs no repartitioning.
+/// A side whose keys have a schema always needs it, since its partitions depend on the schema and its id.
 fn shared_codec(step: &JoinStep, left: &Codec, right: &Codec) -> Codec {
-    if step.left.is_key && step.method != Method::Lookup {
+    if step.left.is_key && step.method != Method::Lookup && !left.format().has_schema() {
         left.clone()
-    } else if step.right.is_key {
+    } else if step.right.is_key && !right.format().has_schema() {
         right.clone()
     } else {
-        internal_key_codec(left.format(), &[RowColumn::new("ROWKEY", step.left.on.ty.clone())])
+        own_codec(step, left.format())
     }
+}
+
+fn own_codec(step: &JoinStep, preferred: Format) -> Codec {
+    internal_key_codec(preferred, &[RowColumn::new("ROWKEY", step.left.on.ty.clone())])
 }
 
 fn swapped<T>(swap: bool, a: T, b: T) -> (T, T) {

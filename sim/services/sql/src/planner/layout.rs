@@ -7,7 +7,7 @@ use trial_streams::{Codec, Consumed, Format, Position, Record, Serde, StreamsBui
 
 use super::{Flow, QueryAnalysis, QueryShape};
 use crate::expr::{ColumnId, Expr, Op, Slot};
-use crate::{Source, SourceKind};
+use crate::{HeaderColumn, Source, SourceKind};
 
 /// The form of the rows that leave `FROM`.
 #[derive(Clone, Debug, PartialEq)]
@@ -82,6 +82,11 @@ impl RowLayout {
         let mut consumed = Consumed::with(serde(key), serde(&source.value_codec));
         if let Some(window) = source.window {
             consumed = consumed.windowed(window);
+        }
+        if !source.headers.is_empty() {
+            let columns = source.headers.clone();
+            consumed =
+                consumed.headers(move |record, headers| HeaderColumn::append(&columns, record, headers));
         }
 
         // A record that is prepared is decoded twice, so a stream packs its rows afterwards if it can.

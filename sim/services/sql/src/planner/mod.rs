@@ -140,7 +140,7 @@ impl QueryAnalysis {
         write(planner.results(row(values), sink.key).into_stream(), sink);
         let Planner { view, state, .. } = planner;
         let at = self.grouping().map_or(self.at, |grouping| grouping.at);
-        let plan = builder.build().map_err(|error| Mistake { at, message: error.to_string() })?;
+        let plan = builder.build().map_err(|error| Mistake::new(at, error.to_string()))?;
         Ok(Planned { plan: Arc::new(plan), view, state })
     }
 }

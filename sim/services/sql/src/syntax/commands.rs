@@ -5,7 +5,7 @@ use trial_streams::RowColumn;
 
 use super::{ColumnDefinition, Create, Cursor, Name, ParsedStatement, ShowSubject, WithProperty};
 use crate::error::{Result, bail, ensure};
-use crate::{Print, SourceKind};
+use crate::{HeaderColumn, Print, SourceKind};
 
 type Reader<C> = fn(&mut C) -> Result<ParsedStatement>;
 
@@ -78,7 +78,19 @@ impl Cursor<'_, '_> {
         let (marker, wrong) =
             if kind == SourceKind::Stream { ("KEY", "PRIMARY KEY") } else { ("PRIMARY KEY", "KEY") };
         ensure!(!self.sees(wrong), self.at(), "a {kind} has no {wrong} columns; write {marker}");
-        Ok(ColumnDefinition { column: RowColumn::new(name.text, ty), is_key: self.eat(marker), at: name.at })
+        let is_key = self.eat(marker);
+        let header = if is_key { None } else { self.header()? };
+        Ok(ColumnDefinition { column: RowColumn::new(name.text, ty), is_key, header, at: name.at })
+    }
+
+    fn header(&mut self) -> Result<Option<HeaderColumn>> {
+        if !self.eat("HEADER") {
+            return Ok(self.eat("HEADERS").then_some(HeaderColumn::All));
+        }
+        self.expect_token(Token::LParen)?;
+        let name = self.string()?.text;
+        self.expect_token(Token::RParen)?;
+        Ok(Some(HeaderColumn::One(name)))
     }
 
     pub(super) fn properties(&mut self) -> Result<Vec<WithProperty>> {

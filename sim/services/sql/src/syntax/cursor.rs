@@ -190,7 +190,7 @@ impl<'p, 'd> Cursor<'p, 'd> {
     pub fn unsupported(&self) -> Option<Mistake> {
         UNSUPPORTED.iter().find_map(|(phrases, fix)| {
             let phrase = phrases.iter().find(|phrase| self.sees(phrase))?;
-            Some(Mistake { at: self.at(), message: format!("{phrase} is not supported: {fix}") })
+            Some(Mistake::new(self.at(), format!("{phrase} is not supported: {fix}")))
         })
     }
 
@@ -225,12 +225,11 @@ impl<'p, 'd> Cursor<'p, 'd> {
                 let previous = self.parser.get_current_token();
                 if let Some(near) = near(&previous.token.to_string()) {
                     let message = format!("unexpected `{}`; did you mean {near}?", previous.token);
-                    return Mistake { at: previous.span.start.column as usize, message };
+                    return Mistake::new(previous.span.start.column as usize, message);
                 }
                 format!("`{token}`")
             }
         };
-        self.unsupported()
-            .unwrap_or_else(|| Mistake { at, message: format!("expected {what}, found {found}") })
+        self.unsupported().unwrap_or_else(|| Mistake::new(at, format!("expected {what}, found {found}")))
     }
 }

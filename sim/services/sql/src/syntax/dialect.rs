@@ -52,7 +52,7 @@ impl Dialect for Ksql {
         self.operators.set(self.operators.get() + 1);
         if self.operators.get() > OPERATORS_MAX {
             let message = format!("the statement has more than {OPERATORS_MAX} operators; split it");
-            return Some(self.set_aside(Err(Mistake { at: cursor.at(), message })));
+            return Some(self.set_aside(Err(Mistake::new(cursor.at(), message))));
         }
         cursor.sees_any(&["IN", "NOT IN"]).then(|| self.set_aside(cursor.in_list(left)))
     }
@@ -199,7 +199,7 @@ impl Cursor<'_, '_> {
     pub fn translate(&self, error: ParserError) -> Mistake {
         let ParserError::ParserError(text) = error else {
             let message = format!("the expression is nested more than {NESTING_MAX} levels deep; split it");
-            return self.dialect.mistake.take().unwrap_or(Mistake { at: self.at(), message });
+            return self.dialect.mistake.take().unwrap_or(Mistake::new(self.at(), message));
         };
         let (message, offset) = text.rsplit_once(" at Line: 1, Column: ").unwrap_or((&text, ""));
         let message = match message.strip_prefix("Expected: ").and_then(|rest| rest.split_once(", found: ")) {
@@ -210,7 +210,7 @@ impl Cursor<'_, '_> {
             Some((what, found)) => format!("expected {what}, found `{found}`"),
             None => message.into(),
         };
-        Mistake { at: offset.parse().unwrap_or(self.at()), message }
+        Mistake::new(offset.parse().unwrap_or(self.at()), message)
     }
 
     fn in_list(&mut self, left: &Expr) -> Result<ExprNode> {

@@ -72,12 +72,14 @@ fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
         text.len() - chars.as_str().len()
     };
 
-    let raw = Tokenizer::new(dialect, text).tokenize_with_location().map_err(|error| Mistake {
-        at: offset_of(error.location),
-        message: format!(
-            "{}; check the quotes and comments",
-            error.message.replace("EOF", "end").trim_end_matches('.').to_lowercase()
-        ),
+    let raw = Tokenizer::new(dialect, text).tokenize_with_location().map_err(|error| {
+        Mistake::new(
+            offset_of(error.location),
+            format!(
+                "{}; check the quotes and comments",
+                error.message.replace("EOF", "end").trim_end_matches('.').to_lowercase()
+            ),
+        )
     })?;
 
     let placed = |token, at: usize| {

@@ -126,6 +126,7 @@ pub struct Create {
 pub struct ColumnDefinition {
     pub column: RowColumn,
     pub is_key: bool,
+    pub header: Option<crate::HeaderColumn>,
     pub at: usize,
 }
 

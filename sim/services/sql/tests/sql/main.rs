@@ -7,5 +7,6 @@ mod mistakes;
 mod partitions;
 mod queries;
 mod robustness;
+mod schemas;
 mod session;
 mod warnings;

@@ -113,7 +113,7 @@ impl Cluster {
         xxh3_64(key) as u32 % self.partitions[topic]
     }
 
-    fn insert(&mut self, Insert { topic, key, value, timestamp }: Insert) {
+    fn insert(&mut self, Insert { topic, key, value, timestamp, .. }: Insert) {
         let partition = self.partition_of(&topic, key.as_ref().unwrap());
         let mut pending =
             VecDeque::from([Message { topic, partition, key, value, timestamp: timestamp.unwrap() }]);
@@ -137,7 +137,11 @@ impl Cluster {
             let position = Position { partition: message.partition as i32, offset: 0 };
             let (key, value, timestamp) =
                 (message.key.as_deref(), message.value.as_deref(), message.timestamp);
-            task.process(&SourceRecord { topic, position, key, value, timestamp }, &mut emitted).unwrap();
+            task.process(
+                &SourceRecord { headers: &[], topic, position, key, value, timestamp },
+                &mut emitted,
+            )
+            .unwrap();
         }
         let routed = emitted.into_iter().map(|record| {
             let topic = plan.topic(record.topic).name.clone();

@@ -131,7 +131,7 @@ impl Graph {
         self.nodes[sink].key = key.clone();
         // Kafka drops null keys in a processor of its own.
         self.names.skip(usize::from(mode == SinkMode::OnlyWithKey));
-        let consumed = Consumed { key, value: serdes::native(), prepare: None };
+        let consumed = Consumed { key, value: serdes::native(), headers: None, prepare: None };
         self.add("KSTREAM-SOURCE", &[sink], Operator::Source { topic, consumed, global: false })
     }
 

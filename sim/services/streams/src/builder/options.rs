@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use crate::plan::operator::Function;
 use crate::serdes::KeyFormat;
-use crate::{Position, Record, Serde, Value, WindowKind};
+use crate::{Header, Position, Record, Serde, Value, WindowKind};
 
 type Preparer = Arc<dyn Fn(&mut Record, Position) -> Result<(), String> + Send + Sync>;
+type HeaderReader = Arc<dyn Fn(&mut Record, &[Header]) + Send + Sync>;
 type Fold = Arc<dyn Fn(&Record, &mut Value) + Send + Sync>;
 type Merger = Arc<dyn Fn(&mut Value, Value) + Send + Sync>;
 
@@ -15,19 +16,25 @@ type Merger = Arc<dyn Fn(&mut Value, Value) + Send + Sync>;
 pub struct Consumed {
     pub(crate) key: KeyFormat,
     pub(crate) value: Serde,
+    pub(crate) headers: Option<HeaderReader>,
     pub(crate) prepare: Option<Preparer>,
 }
 
 impl Consumed {
     /// Decodes keys and values with these serdes.
     pub fn with(key: Serde, value: Serde) -> Self {
-        Self { key: KeyFormat::plain(key), value, prepare: None }
+        Self { key: KeyFormat::plain(key), value, headers: None, prepare: None }
     }
 
     /// Expects a window after each key.
     pub fn windowed(mut self, kind: WindowKind) -> Self {
         self.key.window = Some(kind);
         self
+    }
+
+    /// Lets `read` add something of the headers to each decoded record, before it is prepared.
+    pub fn headers(self, read: impl Fn(&mut Record, &[Header]) + Send + Sync + 'static) -> Self {
+        Self { headers: Some(Arc::new(read)), ..self }
     }
 
     /// Edits each decoded record, tombstones included; for example, to take its timestamp from a field.

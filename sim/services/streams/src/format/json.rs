@@ -237,7 +237,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-fn is_upper_case_of(upper: &str, name: &str) -> bool {
+pub(super) fn is_upper_case_of(upper: &str, name: &str) -> bool {
     if name.is_ascii() {
         return upper.len() == name.len()
             && upper.bytes().eq(name.bytes().map(|byte| byte.to_ascii_uppercase()));

@@ -1,16 +1,21 @@
 //! Converts between values and the bytes in topics.
 
+mod codec;
+mod datum;
 mod delimited;
 pub mod json;
 mod kafka;
 mod scalar;
+mod subject;
 
 use std::fmt;
 
-use bytes::Bytes;
+use trial_formats::{RecordError, SchemaId, SchemaType};
 
-use crate::Serializer;
-use crate::value::{Rounding, Type, Value};
+use crate::value::Type;
+pub use codec::Codec;
+pub use datum::{branch_field, field_of, is_oneof};
+pub use subject::Subject;
 
 /// The deepest nesting in a record, which bounds the stack that decoding needs.
 pub(crate) const DEPTH_MAX: usize = 200;
@@ -26,8 +31,47 @@ pub enum Format {
     Kafka,
     /// No data: for streams without a key.
     None,
-    /// [`Value::encode`], for any type.
+    /// [`Value::encode`](crate::Value::encode), for any type.
     Internal,
+    /// Avro, with a schema from a registry.
+    Avro,
+    /// Protobuf, with a schema from a registry.
+    Protobuf,
+    /// Protobuf without a registry. The columns give the schema.
+    ProtobufNoSr,
+    /// JSON, with a schema from a registry.
+    JsonSr,
+}
+
+impl Format {
+    /// Returns the format for a registry's schemas of this type.
+    pub fn of(schema_type: SchemaType) -> Format {
+        match schema_type {
+            SchemaType::Avro => Format::Avro,
+            SchemaType::Protobuf => Format::Protobuf,
+            SchemaType::Json => Format::JsonSr,
+        }
+    }
+
+    /// Returns the type of its schemas, if it has any.
+    pub fn schema_type(self) -> Option<SchemaType> {
+        match self {
+            Format::Avro => Some(SchemaType::Avro),
+            Format::Protobuf | Format::ProtobufNoSr => Some(SchemaType::Protobuf),
+            Format::JsonSr => Some(SchemaType::Json),
+            Format::Json | Format::Delimited(_) | Format::Kafka | Format::None | Format::Internal => None,
+        }
+    }
+
+    /// Tells whether its bytes depend on a schema. Equal keys then need not be in the same partition.
+    pub fn has_schema(self) -> bool {
+        self.schema_type().is_some()
+    }
+
+    /// Tells whether its records name a schema in a registry.
+    pub fn uses_registry(self) -> bool {
+        self.has_schema() && self != Format::ProtobufNoSr
+    }
 }
 
 impl fmt::Display for Format {
@@ -38,6 +82,10 @@ impl fmt::Display for Format {
             Format::Kafka => "KAFKA",
             Format::None => "NONE",
             Format::Internal => "INTERNAL",
+            Format::Avro => "AVRO",
+            Format::Protobuf => "PROTOBUF",
+            Format::ProtobufNoSr => "PROTOBUF_NOSR",
+            Format::JsonSr => "JSON_SR",
         })
     }
 }
@@ -64,6 +112,14 @@ pub enum DecodeError {
     Size { ty: Type, expected: usize, found: usize },
     #[error("the bytes are not in the format of Trial's internal topics")]
     Internal,
+    #[error("the registry has no schema with the id {id}")]
+    UnknownSchema { id: SchemaId },
+    #[error("the schema with the id {id} cannot be used: {why}")]
+    UnusableSchema { id: SchemaId, why: String },
+    #[error("the schema with the id {id} is for {found}, not {expected}")]
+    OtherFormat { id: SchemaId, found: Format, expected: Format },
+    #[error(transparent)]
+    Record(RecordError),
 }
 
 impl DecodeError {
@@ -91,116 +147,4 @@ fn excerpt(text: &str) -> String {
 
 fn utf8(bytes: &[u8]) -> Result<&str, DecodeError> {
     str::from_utf8(bytes).map_err(|_| DecodeError::NotText)
-}
-
-/// Finds a decimal with more digits than its type has, which no reader of that type would accept.
-fn overflow<'a>(value: &'a Value, ty: &'a Type) -> Option<(&'a Value, &'a Type)> {
-    match (value, ty) {
-        (Value::Decimal(number), &Type::Decimal { precision, scale }) => {
-            number.fit(precision, scale, Rounding::Down).is_none().then_some((value, ty))
-        }
-        (_, Type::Array(item)) => value.items().iter().find_map(|it| overflow(it, item)),
-        (_, Type::Map(_, item)) => value.entries().iter().find_map(|(_, it)| overflow(it, item)),
-        (_, Type::Struct(fields)) => {
-            value.items().iter().zip(fields.iter()).find_map(|(it, field)| overflow(it, &field.ty))
-        }
-        _ => None,
-    }
-}
-
-/// Serializer and deserializer for one type in one format.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Codec {
-    format: Format,
-    ty: Type,
-    /// The value is a row of one column, and the bytes hold only that column.
-    unwrapped: bool,
-}
-
-impl Codec {
-    /// The lossless codec for values of any type.
-    pub const INTERNAL: Codec = Codec::new(Format::Internal, Type::Null);
-
-    /// Creates a codec.
-    pub const fn new(format: Format, ty: Type) -> Codec {
-        Codec { format, ty, unwrapped: false }
-    }
-
-    /// Creates a codec for rows of one column that writes the column alone (`WRAP_SINGLE_VALUE=false`).
-    pub fn unwrapped(format: Format, row: Type) -> Codec {
-        Codec { format, unwrapped: row.fields().len() == 1, ty: row }
-    }
-
-    /// Returns the format.
-    pub fn format(&self) -> Format {
-        self.format
-    }
-
-    /// Returns true if it writes a row's only column without the row.
-    pub fn is_unwrapped(&self) -> bool {
-        self.unwrapped
-    }
-
-    /// Returns the type of the values.
-    pub fn ty(&self) -> &Type {
-        &self.ty
-    }
-
-    /// Decodes a record's key or value.
-    pub fn decode(&self, bytes: Option<&[u8]>) -> Result<Value, DecodeError> {
-        let Some(mut bytes) = bytes else { return Ok(Value::Null) };
-        let ty = self.written_type();
-        let value = match self.format {
-            Format::Json => json::decode(utf8(bytes)?, ty)?,
-            Format::Delimited(delimiter) => delimited::decode(utf8(bytes)?, delimiter, ty)?,
-            Format::Kafka => kafka::decode(bytes, ty)?,
-            Format::None => Value::Null,
-            Format::Internal => Value::decode(&mut bytes)?,
-        };
-        Ok(if self.unwrapped { Value::row([value]) } else { value })
-    }
-
-    /// Appends the bytes of `value`. Returns false, and appends nothing, if the record's field is null.
-    pub fn encode(&self, value: &Value, out: &mut Vec<u8>) -> bool {
-        let value = if self.unwrapped { value.field(0) } else { value };
-        match self.format {
-            _ if value.is_null() => return false,
-            Format::None => return false,
-            Format::Json => json::encode(value, self.written_type(), out),
-            Format::Delimited(delimiter) => delimited::encode(value, delimiter, out),
-            Format::Kafka => kafka::encode(value, out),
-            Format::Internal => value.encode(out),
-        }
-        true
-    }
-
-    /// Encodes a record's key or value.
-    pub fn to_bytes(&self, value: &Value) -> Option<Bytes> {
-        let mut out = Vec::new();
-        self.encode(value, &mut out).then(|| out.into())
-    }
-
-    fn written_type(&self) -> &Type {
-        if self.unwrapped { &self.ty.fields()[0].ty } else { &self.ty }
-    }
-}
-
-impl Serializer for Codec {
-    fn encode(&self, value: &Value, out: &mut Vec<u8>) -> Result<(), String> {
-        if let Some((number, ty)) = overflow(value, &self.ty) {
-            return Err(format!(
-                "numeric field overflow: {number} does not fit {ty}; CAST the input to a DECIMAL with more digits"
-            ));
-        }
-        Codec::encode(self, value, out);
-        Ok(())
-    }
-
-    fn decode(&self, bytes: &[u8]) -> Result<Value, String> {
-        Codec::decode(self, Some(bytes)).map_err(|error| error.to_string())
-    }
-
-    fn writes_null(&self, value: &Value) -> bool {
-        self.format == Format::None || (self.unwrapped && value.field(0).is_null())
-    }
 }

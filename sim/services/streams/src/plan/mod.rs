@@ -10,10 +10,10 @@ use std::sync::Arc;
 pub use describe::NodeDescription;
 pub use partitions::{PartitionCounts, PartitionError};
 
-use crate::Value;
 use crate::serdes::KeyFormat;
 use crate::store::Layout;
 use crate::window::Shape;
+use crate::{Codec, Framing, Serde, Subject, Value};
 use operator::{Node, NodeId, Operator};
 
 /// A stream program, made by a [`StreamsBuilder`](crate::StreamsBuilder). Clones share their contents.
@@ -103,6 +103,12 @@ impl StoreSpec {
         Ok(bytes)
     }
 
+    /// Tells whether [`partition_key`](Self::partition_key) picks the task. It does not if the records were
+    /// partitioned by bytes that depend on a schema; any task may then hold a key.
+    pub fn is_partitioned_by_key(&self) -> bool {
+        self.key.serde.with_schema().is_none()
+    }
+
     /// Tells whether it holds a table without windows, whose rows never expire.
     pub fn is_plain_table(&self) -> bool {
         matches!(self.layout, Layout::Table)
@@ -155,6 +161,39 @@ impl Plan {
             .filter(|it| it.kind == TopicKind::External)
             .map(|it| it.name.as_str())
             .collect()
+    }
+
+    /// Returns what the plan needs to read a topic, besides its keys and values.
+    pub fn framing(&self, topic: TopicId) -> Framing {
+        let mut framing = Framing { headers: self.reads_headers(), ..Framing::default() };
+        for node in &self.0.nodes {
+            if let Operator::Source { topic: read, consumed, .. } = &node.operator
+                && *read == topic
+                && self.topic(topic).kind == TopicKind::External
+            {
+                framing.key |= registry_codec(&consumed.key.serde).is_some();
+                framing.value |= registry_codec(&consumed.value).is_some();
+            }
+        }
+        framing
+    }
+
+    /// Tells whether a source looks at headers. The plan then passes each record's headers on to its results.
+    pub(crate) fn reads_headers(&self) -> bool {
+        self.0.nodes.iter().any(
+            |node| matches!(&node.operator, Operator::Source { consumed, .. } if consumed.headers.is_some()),
+        )
+    }
+
+    /// Lists the schemas that its sinks write with.
+    pub fn subjects(&self) -> Vec<&Subject> {
+        let sinks = self.0.nodes.iter().filter_map(|node| match &node.operator {
+            Operator::Sink { topic, produced, .. } if self.topic(*topic).kind == TopicKind::External => {
+                Some([&produced.key, &produced.value])
+            }
+            _ => None,
+        });
+        sinks.flatten().filter_map(|serde| registry_codec(serde)?.subject()).collect()
     }
 
     /// Lists all stores.
@@ -224,6 +263,10 @@ impl Plan {
     pub(crate) fn node(&self, id: NodeId) -> &Node {
         &self.0.nodes[id]
     }
+}
+
+fn registry_codec(serde: &Serde) -> Option<&Codec> {
+    serde.with_schema().filter(|codec| codec.format().uses_registry())
 }
 
 impl fmt::Debug for Plan {

@@ -11,14 +11,20 @@ mod stream_join;
 mod suppress;
 mod table;
 
+use std::sync::Arc;
+
 use bytes::BytesMut;
+use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 
 pub use progress::{InvalidProgress, Progress};
 
 use crate::context::TaskContext;
 use crate::plan::operator::{NodeId, Operator};
 use crate::window::TIMESTAMP_MAX;
-use crate::{Consumed, Emitted, Plan, Record, RecordError, SourceRecord, Store, StoreId, TopicId, Value};
+use crate::{
+    Consumed, Emitted, Header, KnownSchemas, Plan, Record, RecordError, Serde, SourceRecord, Store, StoreId,
+    TopicId, TopicKind, Value,
+};
 use cache::CachedStore;
 use step::Step;
 
@@ -42,6 +48,9 @@ struct State {
     progress: Progress,
     counts: Counts,
     context: TaskContext,
+    schemas: KnownSchemas,
+    /// The headers to pass on while a record is processed.
+    headers: Option<Arc<[Header]>>,
     partition: i32,
     scratch: Vec<u8>,
     /// Emitted records are cut from this buffer, so that many share an allocation.
@@ -80,8 +89,15 @@ impl Task {
     pub fn timestamp_of(&self, record: &SourceRecord<'_>) -> i64 {
         sources(&self.plan, self.sub_topology, record.topic)
             .find(|(_, consumed)| consumed.prepare.is_some())
-            .and_then(|(_, consumed)| decode(consumed, record).ok())
+            .and_then(|(_, consumed)| decode(&self.plan, consumed, record, &self.state.schemas).ok())
             .map_or(record.timestamp, |decoded| decoded.timestamp)
+    }
+
+    /// Sets the schemas for formats that use a registry. A record whose schema is not among them is skipped.
+    pub fn set_schemas(&mut self, schemas: &KnownSchemas) {
+        if !self.state.schemas.is_same(schemas) {
+            self.state.schemas = schemas.clone();
+        }
     }
 
     /// Sets the time that functions see from now on, in milliseconds since the epoch.
@@ -104,10 +120,14 @@ impl Task {
     /// An error reports the first thing that was skipped. The task and `out` remain valid.
     pub fn process(&mut self, record: &SourceRecord<'_>, out: &mut Vec<Emitted>) -> Result<(), RecordError> {
         let is_global = self.plan.sub_topologies()[self.sub_topology].global_sources.contains(&record.topic);
+        if !record.headers.is_empty() && self.plan.reads_headers() {
+            self.state.headers =
+                Some(record.headers.iter().filter(|header| !header.names_schema()).cloned().collect());
+        }
         let mut step = Step { plan: &self.plan, state: &mut self.state, out, error: None };
         let mut undecodable = None;
         for (node, consumed) in sources(&self.plan, self.sub_topology, record.topic) {
-            match decode(consumed, record) {
+            match decode(&self.plan, consumed, record, &step.state.schemas) {
                 Ok(decoded) => {
                     if !is_global {
                         step.state.partition = record.position.partition;
@@ -118,6 +138,7 @@ impl Task {
                 Err(cause) => undecodable = Some(cause),
             }
         }
+        step.state.headers = None;
         step.flush_if_full();
         step.state.counts.processed += 1;
         let Some(cause) = undecodable else { return step.finish() };
@@ -193,14 +214,31 @@ fn sources(plan: &Plan, sub_topology: usize, wanted: TopicId) -> impl Iterator<I
     })
 }
 
-fn decode(consumed: &Consumed, source: &SourceRecord<'_>) -> Result<Record, String> {
+fn decode(
+    plan: &Plan,
+    consumed: &Consumed,
+    source: &SourceRecord<'_>,
+    schemas: &KnownSchemas,
+) -> Result<Record, String> {
+    let read = |serde: &Serde, bytes: &[u8], id_header: &str| match serde.with_schema() {
+        Some(codec) if plan.topic(source.topic).kind == TopicKind::External => codec
+            .read(Some(bytes), Header::last(source.headers, id_header), schemas)
+            .map_err(|error| error.to_string()),
+        _ => serde.decode(bytes),
+    };
+
     let mut record = Record::default().at(source.timestamp);
     if let Some(key) = source.key {
-        (record.key, record.window) =
-            consumed.key.decode(key).map_err(|cause| format!("in its key, {cause}"))?;
+        let in_key = |cause| format!("in its key, {cause}");
+        let (key, window) = consumed.key.split(key).map_err(in_key)?;
+        record.key = read(&consumed.key.serde, key, KEY_SCHEMA_HEADER).map_err(in_key)?;
+        record.window = window;
     }
     if let Some(value) = source.value {
-        record.value = consumed.value.decode(value)?;
+        record.value = read(&consumed.value, value, VALUE_SCHEMA_HEADER)?;
+    }
+    if let Some(read_headers) = &consumed.headers {
+        read_headers(&mut record, source.headers);
     }
     if let Some(prepare) = &consumed.prepare {
         prepare(&mut record, source.position)?;

@@ -6,8 +6,8 @@ use super::step::Step;
 use super::{State, check_timestamp, foreign_key};
 use crate::plan::operator::{NodeId, SinkMode};
 use crate::record::Partitioner;
-use crate::serdes::{Blob, KeyFormat};
-use crate::{Emitted, Produced, Record, RecordError, Serde, TopicId, Value};
+use crate::serdes::{self, Blob, KeyFormat};
+use crate::{Emitted, KnownSchemas, Produced, Record, RecordError, Serde, TopicId, TopicKind, Value};
 
 const ARENA_BYTES: usize = 4096;
 
@@ -23,7 +23,8 @@ impl Step<'_> {
         if self.skips(mode == SinkMode::OnlyWithKey && record.key.is_null()) {
             return;
         }
-        match self.state.encode(topic, &self.plan.node(node).key, produced, record) {
+        let is_external = self.plan.topic(topic).kind == TopicKind::External;
+        match self.state.encode(topic, is_external, &self.plan.node(node).key, produced, record) {
             Ok(mut emitted) => {
                 if mode == SinkMode::ToSubscriber {
                     emitted.partitioner =
@@ -41,7 +42,7 @@ impl Step<'_> {
             return None;
         }
         self.state.scratch.clear();
-        if let Err(cause) = self.plan.node(node).key.encode(record, &mut self.state.scratch) {
+        if let Err(cause) = self.plan.node(node).key.encode(record, None, &mut self.state.scratch) {
             self.unencodable(&self.plan.0.node_names[node], cause);
             return None;
         }
@@ -72,7 +73,14 @@ impl Step<'_> {
         if let Some(topic) = self.plan.store(store).changelog {
             let key = Some(share(arena, key));
             let value = value.map(|value| share(arena, value));
-            self.out.push(Emitted { topic, key, value, timestamp, partitioner: Partitioner::Task });
+            self.out.push(Emitted {
+                topic,
+                key,
+                value,
+                timestamp,
+                headers: None,
+                partitioner: Partitioner::Task,
+            });
         }
     }
 
@@ -93,6 +101,7 @@ impl State {
     fn encode(
         &mut self,
         topic: TopicId,
+        is_external: bool,
         key: &KeyFormat,
         produced: &Produced,
         record: &Record,
@@ -105,9 +114,14 @@ impl State {
         let value = projected.as_ref().unwrap_or(&record.value);
         Ok(Emitted {
             topic,
-            key: self.unless_null(&key.serde, &record.key, |out| key.encode(record, out))?,
-            value: self.unless_null(&produced.value, value, |out| produced.value.encode(value, out))?,
+            key: self.unless_null(&key.serde, &record.key, |schemas, out| {
+                key.encode(record, is_external.then_some(schemas), out)
+            })?,
+            value: self.unless_null(&produced.value, value, |schemas, out| {
+                serdes::encode(&produced.value, value, is_external.then_some(schemas), out)
+            })?,
             timestamp,
+            headers: self.headers.clone(),
             partitioner: Partitioner::Key { window_bytes: key.window_bytes() },
         })
     }
@@ -116,13 +130,13 @@ impl State {
         &mut self,
         serde: &Serde,
         value: &Value,
-        encode: impl FnOnce(&mut Vec<u8>) -> Result<(), String>,
+        encode: impl FnOnce(&KnownSchemas, &mut Vec<u8>) -> Result<(), String>,
     ) -> Result<Option<Bytes>, String> {
         if value.is_null() || serde.writes_null(value) {
             return Ok(None);
         }
         self.scratch.clear();
-        encode(&mut self.scratch)?;
+        encode(&self.schemas, &mut self.scratch)?;
         Ok(Some(share(&mut self.arena, &self.scratch)))
     }
 }

@@ -68,7 +68,7 @@ impl Decimal {
         }
     }
 
-    pub(super) fn from_wide(unscaled: BigInt, scale: i32) -> Option<Decimal> {
+    pub(crate) fn from_wide(unscaled: BigInt, scale: i32) -> Option<Decimal> {
         if scale.unsigned_abs() > Self::DIGITS_MAX.into() {
             return None;
         }
@@ -236,7 +236,7 @@ impl Decimal {
     }
 
     /// Returns the digits without the point.
-    pub(super) fn wide(&self) -> BigInt {
+    pub(crate) fn wide(&self) -> BigInt {
         match &self.0 {
             Digits::Narrow { unscaled, .. } => i128::from_le_bytes(*unscaled).into(),
             Digits::Wide { unscaled, .. } => BigInt::clone(unscaled),

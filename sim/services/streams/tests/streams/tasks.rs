@@ -13,7 +13,14 @@ use crate::{pair, plan, text, value};
 
 fn record(key: &str, timestamp: i64) -> SourceRecord<'_> {
     let position = Position { partition: 3, offset: 7 };
-    SourceRecord { topic: TopicId(0), position, key: Some(key.as_bytes()), value: Some(b"x"), timestamp }
+    SourceRecord {
+        topic: TopicId(0),
+        position,
+        key: Some(key.as_bytes()),
+        value: Some(b"x"),
+        timestamp,
+        headers: &[],
+    }
 }
 
 fn feed(task: &mut Task, records: &[(&str, i64)]) -> Vec<Emitted> {
@@ -89,6 +96,7 @@ fn a_foreign_key_response_returns_to_the_subscribers_partition() {
     let sent = feed(&mut Task::new(&plan, 0, 0), &[("a", 1)]).pop().unwrap();
     assert_eq!(sent.route(), Route::Key(b"x"));
     let received = SourceRecord {
+        headers: &[],
         topic: sent.topic,
         value: sent.value.as_deref(),
         position: Position::default(),

@@ -1,0 +1,34 @@
+//! Stands in for the registry while a scenario is read, since the registry does not run yet.
+
+use std::collections::BTreeMap;
+
+use trial_service::ScenarioView;
+use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
+
+/// The subjects that the statements so far will have registered.
+#[derive(Default)]
+pub(super) struct PlannedSubjects(BTreeMap<String, StoredSchema>);
+
+impl PlannedSubjects {
+    pub fn answer(&mut self, request: &SchemaRequest, scenario: &dyn ScenarioView) -> SchemaAnswer {
+        if scenario.schema_registry().is_empty() {
+            return SchemaAnswer::NoRegistry("add [registry] to the scenario".into());
+        }
+
+        match request {
+            SchemaRequest::Latest { subject } => {
+                let schema = self.0.get(subject).cloned();
+                schema.map_or(SchemaAnswer::Missing, |schema| SchemaAnswer::Found { id: None, schema })
+            }
+            SchemaRequest::ById { .. } => SchemaAnswer::Refused(
+                "a scenario's schemas get their ids only while it runs; remove the id, and list the columns"
+                    .into(),
+            ),
+            SchemaRequest::Register { subject, schema } => {
+                self.0.insert(subject.clone(), schema.clone());
+                SchemaAnswer::Later
+            }
+            SchemaRequest::Delete { .. } => SchemaAnswer::Deleted,
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Columns that hold a record's headers.
+
+use trial_streams::{Header, Record, RowColumn, Type, Value};
+
+use crate::Source;
+use crate::error::{Result, ensure};
+
+/// The content of a header column.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HeaderColumn {
+    /// `HEADERS`: all of them, in order.
+    All,
+    /// `HEADER('name')`: the value of the last one with this name.
+    One(String),
+}
+
+impl std::fmt::Display for HeaderColumn {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            HeaderColumn::All => f.write_str("headers"),
+            HeaderColumn::One(name) => write!(f, "header('{name}')"),
+        }
+    }
+}
+
+impl HeaderColumn {
+    /// Checks the column's type, and that no earlier column holds the same header.
+    pub(super) fn check(&self, column: &RowColumn, earlier: &[HeaderColumn], at: usize) -> Result<()> {
+        let entry =
+            Type::Struct([RowColumn::new("KEY", Type::String), RowColumn::new("VALUE", Type::Bytes)].into());
+        let ty = if *self == HeaderColumn::All { entry.array() } else { Type::Bytes };
+        ensure!(column.ty == ty, at, "the header column `{}` must be {ty}", column.name);
+
+        let overlaps = |other: &HeaderColumn| other == self || [other, self].contains(&&HeaderColumn::All);
+        ensure!(
+            !earlier.iter().any(overlaps),
+            at,
+            "`{}` holds a header that an earlier column holds; keep one HEADERS column, or one column per header",
+            column.name
+        );
+        Ok(())
+    }
+
+    /// Appends the columns to a record's value. A tombstone has none.
+    pub(crate) fn append(columns: &[HeaderColumn], record: &mut Record, headers: &[Header]) {
+        let entry = |header: &Header| {
+            Value::row([Value::String(header.name.clone()), header.value.clone().map(Value::Bytes).into()])
+        };
+        let read = |column: &HeaderColumn| match column {
+            HeaderColumn::All => Value::array(headers.iter().map(entry)),
+            HeaderColumn::One(name) => Header::last(headers, name).into(),
+        };
+        if !record.value.is_null() {
+            record.value = Value::row(record.value.items().iter().cloned().chain(columns.iter().map(read)));
+        }
+    }
+}
+
+impl Source {
+    /// Divides the value columns into those of a record's value and those of its [`headers`](Source::headers).
+    pub fn value_and_header_columns(&self) -> (&[RowColumn], &[RowColumn]) {
+        self.schema.value.split_at(self.schema.value.len() - self.headers.len())
+    }
+}
