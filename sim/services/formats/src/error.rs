@@ -84,7 +84,7 @@ pub enum Limit {
     References,
     /// Bytes of a name or namespace.
     Name,
-    /// Fields and enum values of a Protobuf file.
+    /// Fields and enum values of a Protobuf file, and also its `extend` blocks.
     Fields,
     /// `reserved` and `extensions` ranges of a Protobuf message or enum.
     Ranges,
@@ -116,7 +116,7 @@ impl fmt::Display for Limit {
             Limit::Depth => write!(f, "is nested more than {max} levels deep"),
             Limit::References => write!(f, "has more than {max} references, counting indirect ones"),
             Limit::Name => write!(f, "has a name of more than {max} bytes"),
-            Limit::Fields => write!(f, "has more than {max} fields and enum values"),
+            Limit::Fields => write!(f, "has more than {max} fields and enum values, or `extend` blocks"),
             Limit::Ranges => write!(f, "has a type with more than {max} reserved or extension ranges"),
         }
     }

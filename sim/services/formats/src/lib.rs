@@ -19,7 +19,8 @@
 //! - A schema and its references have at most 4 MiB, and there are at most 500 references.
 //! - JSON is nested at most 200 levels deep, and Protobuf messages 31.
 //! - A name has at most 512 bytes.
-//! - A Protobuf file has at most 50,000 fields and enum values, and a type at most 500 reserved or extension ranges.
+//! - A Protobuf file has at most 50,000 fields and enum values, and as many `extend` blocks. A type has at most 500
+//!   reserved or extension ranges.
 //! - A comparison lists at most 100 problems. After 2 million steps or 250 levels it ends with
 //!   [`Problem::TooComplex`], so the schemas count as incompatible.
 //! - A record has at most 250 levels and about a million values. A decimal has at most 1,000 digits on either side

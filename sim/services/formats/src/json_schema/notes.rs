@@ -1,10 +1,14 @@
 //! Keywords that matter for records but not for compatibility.
 
+use std::sync::LazyLock;
+
 use super::place::Place;
+use super::{Content, Node, Others};
 use crate::json::Json;
 
 /// Keywords beside which Trial cannot tell which properties or items have been evaluated.
-const APPLICATORS: [&str; 7] = ["$ref", "allOf", "anyOf", "oneOf", "if", "contains", "dependentSchemas"];
+const APPLICATORS: [&str; 9] =
+    ["$ref", "$dynamicRef", "$recursiveRef", "allOf", "anyOf", "oneOf", "if", "contains", "dependentSchemas"];
 
 #[derive(Default, PartialEq)]
 pub(super) struct Notes {
@@ -20,6 +24,8 @@ pub(super) struct Notes {
     pub excludes_minimum: bool,
     pub excludes_maximum: bool,
     pub skips_unevaluated: bool,
+    /// `additionalItems` means nothing without a tuple.
+    pub skips_additional_items: bool,
 }
 
 impl Notes {
@@ -29,6 +35,10 @@ impl Notes {
         let is_true = |keyword: &str| object.get(keyword) == Some(&Json::Bool(true));
         let parameter =
             |key: &str| object.get("connect.parameters")?.as_object()?.get(key)?.as_str()?.parse().ok();
+
+        let evaluates_all = is_true("additionalProperties")
+            || is_true("items")
+            || (is_true("additionalItems") && place.has("items"));
 
         let notes = Notes {
             title: text("title"),
@@ -41,20 +51,21 @@ impl Notes {
             excludes_minimum: is_true("exclusiveMinimum"),
             excludes_maximum: is_true("exclusiveMaximum"),
             skips_unevaluated: (place.has("unevaluatedProperties") || place.has("unevaluatedItems"))
-                && APPLICATORS.iter().any(|keyword| place.has(keyword)),
+                && (evaluates_all || APPLICATORS.iter().any(|keyword| place.has(keyword))),
+            skips_additional_items: place.has("additionalItems") && !place.has("items"),
         };
         (notes != Notes::default()).then(|| Box::new(notes))
     }
 }
 
-impl super::Node {
+impl Node {
     pub(super) fn notes(&self) -> &Notes {
-        static NONE: std::sync::LazyLock<Notes> = std::sync::LazyLock::new(Notes::default);
+        static NONE: LazyLock<Notes> = LazyLock::new(Notes::default);
         self.notes.as_deref().unwrap_or(&NONE)
     }
 
     /// Returns the rule for the properties or items that the schema does not list.
-    pub(super) fn rule_for(&self, others: super::Others) -> super::Content {
+    pub(super) fn rule_for(&self, others: Others) -> Content {
         if self.notes().skips_unevaluated { others.additional } else { others.content() }
     }
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use indexmap::IndexSet;
 
 use super::{
-    ArrayRules, Combination, Combinator, Content, JsonSchema, Kind, Node, NodeId, ObjectRules, ROOT,
+    ArrayRules, Combination, Combinator, Content, JsonSchema, Kind, Node, NodeId, ObjectRules, Others, ROOT,
     sorted_text,
 };
 use crate::comparison::Effort;
@@ -183,7 +183,12 @@ impl Validator<'_> {
 
 impl Node {
     pub(super) fn item_rule(&self, rules: &ArrayRules, index: usize) -> Content {
-        rules.prefix.get(index).copied().or(rules.items).map_or(self.rule_for(rules.others), Content::Typed)
+        let others = if self.notes().skips_additional_items {
+            Others { additional: Content::Open, ..rules.others }
+        } else {
+            rules.others
+        };
+        rules.prefix.get(index).copied().or(rules.items).map_or(self.rule_for(others), Content::Typed)
     }
 
     /// Lists the schemas that a property must fit. `None` if it is not allowed.

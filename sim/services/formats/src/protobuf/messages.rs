@@ -53,7 +53,7 @@ pub(crate) fn put_indexes(message: &MessageDescriptor, out: &mut Vec<u8>) {
     }
 }
 
-/// Lists the fields in the order of the file. The library lists them by number.
+/// Lists the fields in the order of the canonical text, where oneofs come last. The library lists them by number.
 pub(super) fn declared_fields(message: &MessageDescriptor) -> impl Iterator<Item = FieldDescriptor> {
     message.descriptor_proto().field.iter().filter_map(|field| message.get_field(field.number() as u32))
 }

@@ -11,6 +11,7 @@ mod messages;
 mod normalize;
 mod print;
 mod random;
+mod scan;
 mod shape;
 mod well_known;
 mod wire;
@@ -75,6 +76,7 @@ impl ProtobufSchema {
 }
 
 fn parse_text(text: &str) -> Result<FileDescriptorProto, SchemaError> {
+    scan::check(text)?;
     let mut file = protox_parse::parse("", text)
         .map_err(|error| SchemaError::syntax(text, error.span().map_or(0, |span| span.start), error))?;
 

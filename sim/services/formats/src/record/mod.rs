@@ -76,8 +76,8 @@ impl Codec {
     /// - Avro: the value of a union is plain, or an object whose only key names the branch. `bytes` and `fixed` are
     ///   strings of the characters U+0000 to U+00FF. A decimal is a number, or such a string of its bytes. A date or
     ///   time is a number, or ISO 8601.
-    /// - Protobuf: its canonical JSON, with either name of a field. `Any`, and all that Google's or Confluent's types
-    ///   other than `Struct`, `Value` and `ListValue` hold, can be an object of their fields.
+    /// - Protobuf: its canonical JSON, with either name of a field. `Any` is an object of its two fields, and a
+    ///   timestamp, date, decimal or wrapper can be one too.
     /// - JSON Schema: the value is written as it is, if it passes [`Schema::validate`].
     ///
     /// `NaN`, `Infinity` and `-Infinity` are strings.
@@ -134,7 +134,8 @@ impl Schema {
     /// Checks that [`Codec::encode`] accepts `value`. For Protobuf it takes the first message.
     ///
     /// In JSON Schema, `format` and the `content` keywords are comments. `unevaluatedProperties` and `unevaluatedItems`
-    /// are skipped beside `$ref`, `allOf`, `anyOf`, `oneOf`, `if`, `contains` or `dependentSchemas`.
+    /// are skipped beside a reference, `allOf`, `anyOf`, `oneOf`, `if`, `contains` or `dependentSchemas`. Dynamic
+    /// references are read as `$ref`, one to a draft's own schema allows anything, and equal parts of a `oneOf` count once.
     pub fn validate(&self, value: &Value) -> Result<(), RecordError> {
         Codec::new(self, 0, None).map_err(RecordError::mismatch)?.encode(value, &mut Vec::new())
     }

@@ -45,6 +45,18 @@ fn ten_thousand_fields_get_a_verdict() {
 }
 
 #[test]
+fn extend_blocks_are_bounded_before_they_are_parsed() {
+    // The syntax error at the end shows that the parser has not run.
+    let fields = joined(1000, "", |i| format!("optional bool f{i}={i};"));
+    let long_name = format!("extend {} {{ {fields} }} ?", joined(600, " /* */ . ", |_| "a".into()));
+    assert_eq!(limit_of(Protobuf, &long_name), Some(Limit::Name));
+    assert_eq!(limit_of(Protobuf, &format!("{} ?", "extend A {}".repeat(50_001))), Some(Limit::Fields));
+
+    let prose = "word ".repeat(200);
+    parsed(Protobuf, &format!("// extend {prose}\noption java_package = 'extend {prose}'; message A {{}}"));
+}
+
+#[test]
 fn each_limit_has_its_refusal() {
     for schema_type in SchemaType::ALL {
         assert_eq!(limit_of(schema_type, &" ".repeat(5 << 20)), Some(Limit::Bytes));

@@ -1,10 +1,14 @@
 //! Tests of the crate through its public interface.
 
 mod avro;
+mod decoding;
 mod encoding;
 mod json_schema;
 mod limits;
 mod protobuf;
+mod random;
+mod shapes;
+mod validation;
 
 use trial_formats::{Schema, SchemaType};
 
