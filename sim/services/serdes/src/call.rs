@@ -27,6 +27,8 @@ pub(crate) enum Call {
     Register(String, NewSchema),
     LookUp(String, NewSchema),
     Check(String, NewSchema),
+    /// For a registry that can only check against one version.
+    CheckLatest(String, NewSchema),
     Delete(String, bool),
 }
 
@@ -60,13 +62,14 @@ impl Call {
             | Call::Register(subject, _)
             | Call::LookUp(subject, _)
             | Call::Check(subject, _)
+            | Call::CheckLatest(subject, _)
             | Call::Delete(subject, _) => Some(subject),
         }
     }
 
     /// Tells whether a successful answer stays true.
     pub fn is_lasting(&self) -> bool {
-        !matches!(self, Call::Latest(_) | Call::Check(..) | Call::Delete(..))
+        !matches!(self, Call::Latest(_) | Call::Check(..) | Call::CheckLatest(..) | Call::Delete(..))
     }
 
     pub fn request(&self) -> HttpRequest {
@@ -86,6 +89,9 @@ impl Call {
             Call::LookUp(_, schema) => post(&format!("{subject}?"), schema),
             Call::Check(_, schema) => {
                 post(&format!("/compatibility{subject}/versions?verbose=true&"), schema)
+            }
+            Call::CheckLatest(_, schema) => {
+                post(&format!("/compatibility{subject}/versions/latest?verbose=true&"), schema)
             }
             Call::Delete(_, is_permanent) => {
                 bare(Method::DELETE, format!("{subject}?permanent={is_permanent}"))
@@ -136,7 +142,8 @@ fn failure(response: &HttpResponse) -> RegistryError {
 
     let code = error_code.unwrap_or(status.into());
     match status {
-        404 => RegistryError::NotFound { code, message },
+        // A plain 404 means an unknown path, as with a wrong URL.
+        404 if code != 404 => RegistryError::NotFound { code, message },
         409 => RegistryError::Incompatible { message },
         _ => RegistryError::Refused { status, code, message },
     }

@@ -85,11 +85,16 @@ impl Schemas {
 
     /// Asks whether a subject would accept a schema. One without versions accepts any.
     pub fn check(&mut self, subject: &str, schema: &NewSchema) -> Answer<Compatibility> {
-        self.reply(&Call::Check(subject.to_owned(), schema.clone())).map(|reply| match reply {
+        let mut reply = ready!(self.reply(&Call::Check(subject.to_owned(), schema.clone())));
+        if let Err(RegistryError::Refused { status: 404 | 405, .. }) = reply {
+            reply = ready!(self.reply(&Call::CheckLatest(subject.to_owned(), schema.clone())));
+        }
+
+        Poll::Ready(match reply {
             Err(RegistryError::NotFound { code: 40401 | 40402, .. }) => {
                 Ok(Compatibility { is_compatible: true, messages: Vec::new() })
             }
-            reply => reply?.compatibility(),
+            reply => reply.and_then(|reply| reply.compatibility()),
         })
     }
 

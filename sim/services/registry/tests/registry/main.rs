@@ -1,14 +1,16 @@
 //! The API on a topic in memory. `sim/runner/tests/runner/registry.rs` has the instances on a cluster.
 
+mod client;
 mod compatibility;
 mod deletion;
+mod failover;
 mod records;
 mod schemas;
 mod settings;
 
 use serde_json::{Value, json};
 use trial_registry::{Level, Record, State, api};
-use trial_wire::http::HttpRequest;
+use trial_wire::http::{HttpRequest, HttpResponse};
 
 /// A leader whose writes arrive at once. Every record goes through its bytes.
 struct Registry {
@@ -21,19 +23,21 @@ impl Registry {
         Registry { state: State::new(Level::Backward), topic: Vec::new() }
     }
 
-    /// Sends a request such as `GET /subjects`, and returns the body of the response.
-    fn send(&mut self, line: &str, body: Value) -> Value {
-        let request = request(line, body);
-        let outcome =
-            api::answer(&self.state, &request).unwrap_or_else(|| api::decide(&self.state, &request));
+    fn respond(&mut self, request: &HttpRequest) -> HttpResponse {
+        let outcome = api::answer(&self.state, request).unwrap_or_else(|| api::decide(&self.state, request));
         for record in outcome.records {
             let (key, value) = record.encode();
             assert_eq!(self.append(&key, value.as_deref()), None);
         }
+        outcome.response
+    }
 
-        let body: Value = serde_json::from_slice(&outcome.response.body).unwrap();
+    /// Sends a request such as `GET /subjects`, and returns the body of the response.
+    fn send(&mut self, line: &str, body: Value) -> Value {
+        let response = self.respond(&request(line, body));
+        let body: Value = serde_json::from_slice(&response.body).unwrap();
         let code = body.get("error_code").map_or("200".to_owned(), Value::to_string);
-        assert_eq!(outcome.response.status.as_str(), &code[..3]);
+        assert_eq!(response.status.as_str(), &code[..3]);
         body
     }
 
