@@ -74,6 +74,7 @@ catalog! {
     "streams-three-items",
     "streams-blue-green",
     "streams-join-replay",
+    "rest-lost-response",
     "kafka-empty-replica-elected",
     "kafka-unmounted-disk",
     "kafka-clock-ahead",

@@ -26,6 +26,7 @@ impl Services {
         Services(Vec::new()) //
             .with(trial_query::Queries::default())
             .with(Registry)
+            .with(trial_rest::RestProxy)
     }
 
     /// Adds a service, in place of any that has the same table.

@@ -14,6 +14,8 @@ use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::Span;
 
+use crate::HttpService;
+
 use entry::{Entry, Item};
 
 pub use edit::{pin_variant, section, tables, tables_mut};
@@ -70,7 +72,8 @@ impl Draft {
             }
             for entries in tables(file, key).map(entries) {
                 // Only these tables mean something when they are empty.
-                if !entries.is_empty() || key == "nemesis" || key == "registry" {
+                let is_service = HttpService::ALL.iter().any(|service| service.name() == key);
+                if !entries.is_empty() || key == "nemesis" || is_service {
                     sections.push(DraftSection { name: key.clone(), repeats: value.is_array(), entries });
                 }
             }

@@ -265,6 +265,11 @@ impl ClusterWatch {
                     self.checkers.isr_proposed(step.at, proposal);
                 }
             }
+            (Effect::Send { message: Message::Request(request), .. }, Role::Service(index))
+                if self.scenario.services[index].deployment.writes_for_outside_clients() =>
+            {
+                self.outside_request(&request.body)
+            }
             (Effect::Send { message: Message::Request(request), .. }, _) => {
                 tell_checkers(&request.body, &mut self.checkers)
             }

@@ -7,6 +7,7 @@ mod decisions;
 mod disks;
 mod loads;
 mod registry;
+mod rest;
 mod services;
 mod small;
 mod supervisor;

@@ -33,6 +33,12 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
         Vec::new()
     }
 
+    /// Returns true if real clients choose the records that it writes, headers included. The checkers then treat
+    /// those records like the clients' own.
+    fn writes_for_outside_clients(&self) -> bool {
+        false
+    }
+
     /// Returns true if it and its watcher can go on from the topics of an earlier session, as `--data-dir` asks.
     fn can_keep_data(&self) -> bool {
         false

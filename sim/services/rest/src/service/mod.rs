@@ -1,0 +1,155 @@
+//! `[rest]` as a service of scenarios.
+
+mod client;
+mod record;
+mod runs;
+mod skips;
+mod table;
+mod watcher;
+
+use std::sync::Arc;
+
+use trial_node::{Endpoint, Time};
+use trial_service::{
+    Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioView, Service, ServiceHost,
+    ServiceSuspect, Spanned, WatchOptions, Watcher,
+};
+
+use self::client::{Client, ClientConfig};
+pub use self::record::RestRecord;
+use self::table::{ExpectedRest, OnFailure, RestTable};
+use self::watcher::{PROPERTIES, RestWatcher, SKIP};
+use crate::PORT;
+use crate::node::{Proxy, ProxyConfig};
+
+/// The group of a scenario's clients.
+const GROUP: &str = "rest-readers";
+
+/// Runs a REST proxy beside a scenario's cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct RestProxy;
+
+impl Service for RestProxy {
+    type Entry = RestTable;
+    type Expected = ExpectedRest;
+
+    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("rest", "rest") };
+
+    fn deploy(
+        &self,
+        entries: Vec<Spanned<RestTable>>,
+        expected: Vec<ExpectedRest>,
+        _: &dyn ScenarioView,
+    ) -> Result<Box<dyn Deployment>, Problem> {
+        match &entries[..] {
+            [] => Err(Problem::new(0, "rest", "there is no REST proxy to expect anything of; add [rest]")),
+            [only] => Ok(Box::new(RestDeployment {
+                from: only.span().start,
+                table: only.get_ref().clone(),
+                expected,
+            })),
+            [_, second, ..] => {
+                let what = "a scenario can have one [rest]; for more proxies, set `instances`";
+                Err(Problem::new(second.span().start, "", what))
+            }
+        }
+    }
+}
+
+#[derive(Debug)]
+struct RestDeployment {
+    /// The offset of the table in its file.
+    from: usize,
+    table: RestTable,
+    expected: Vec<ExpectedRest>,
+}
+
+impl Deployment for RestDeployment {
+    fn inventory(&self) -> Inventory {
+        let table = &self.table;
+        let hosts = table.proxy_hosts().chain(table.client_hosts());
+        Inventory {
+            hosts: hosts.map(|name| ServiceHost { name, has_disk: false }).collect(),
+            groups: Vec::from_iter((table.clients > 0).then(|| GROUP.to_owned())),
+            client_configs: vec![table.producer.clone(), table.consumer.clone()],
+            ..Inventory::default()
+        }
+    }
+
+    fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {
+        let mistakes = self.table.mistakes(scenario).into_iter();
+        mistakes.map(|(key, what)| Problem::new(self.from, key, what)).collect()
+    }
+
+    fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
+        let table = &self.table;
+        let proxies = table.proxy_hosts().map(|host| {
+            let config = ProxyConfig {
+                host: host.clone(),
+                bootstrap: scenario.bootstrap(),
+                registry: scenario.schema_registry(),
+                behavior: scenario.behavior(),
+                login: scenario.login(table.user.as_deref()),
+                producer: table.properties(&table.producer, scenario),
+                consumer: table.properties(&table.consumer, scenario),
+                instance_timeout: table.instance_timeout(),
+            };
+            Process::new::<Proxy>(host, vec![PORT], config)
+        });
+
+        // An instance lives in one proxy, so each client keeps to its own.
+        let clients = table.client_hosts().zip(self.open_ports().into_iter().cycle()).map(|(host, proxy)| {
+            let config = ClientConfig {
+                host: host.clone(),
+                proxy,
+                topic: table.topic.clone().unwrap_or_default(),
+                auto_commit: table.auto_commit,
+                on_failure: table.on_failure,
+                start_at: Time::ZERO + scenario.warmup(),
+            };
+            Process::new::<Client>(host, Vec::new(), config)
+        });
+        proxies.chain(clients).collect()
+    }
+
+    fn open_ports(&self) -> Vec<Endpoint> {
+        self.table.proxy_hosts().map(|host| Endpoint::new(host, PORT)).collect()
+    }
+
+    fn writes_for_outside_clients(&self) -> bool {
+        true
+    }
+
+    /// The watcher would take the records that clients read in an earlier session for skipped.
+    fn can_keep_data(&self) -> bool {
+        self.table.clients == 0
+    }
+
+    fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
+        Box::new(RestWatcher::new(self))
+    }
+
+    fn suspects(&self) -> Vec<ServiceSuspect> {
+        let suspect = |setting: &str, effect: &str, remedy: &str, price| ServiceSuspect {
+            setting: setting.to_owned(),
+            effect: effect.to_owned(),
+            properties: vec![SKIP],
+            remedies: vec![Remedy { setting: remedy.to_owned(), price }],
+        };
+        let retry = suspect(
+            "rest.on_failure=retry",
+            "let a client read on from an instance that had moved past a lost response",
+            "rest.on_failure=new-instance",
+            "each failed read rebalances the group, and some records come twice",
+        );
+        let auto_commit = suspect(
+            "rest.auto_commit=true",
+            "let the proxy commit records that no client had received",
+            "rest.auto_commit=false",
+            "clients have to commit the records of each response",
+        );
+
+        let all = [(self.table.on_failure == OnFailure::Retry, retry), (self.table.auto_commit, auto_commit)];
+        all.into_iter().filter_map(|(is_set, suspect)| is_set.then_some(suspect)).collect()
+    }
+}

@@ -1,0 +1,92 @@
+//! The figures of a proxy and its clients, and the expectations about them.
+
+use serde::{Deserialize, Serialize};
+use trial_reports::layout::{Block, Section, Summary};
+use trial_reports::{Expectation, Presentation, RunRecord, Subject, draw::TimeAxis};
+use trial_text::format::{count, counted};
+
+use super::table::ExpectedRest;
+
+/// The figures of a scenario's REST proxy.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct RestRecord {
+    /// The number of requests that it answered.
+    pub answered: u64,
+    /// The number of those that got a server error.
+    pub failed: u64,
+    /// The number of records that it wrote and Kafka acknowledged.
+    pub produced: u64,
+    /// The number of records that it put into responses.
+    pub served: u64,
+    /// The number of the scenario's clients.
+    pub clients: u32,
+    /// The number of different records that they received.
+    pub received: u64,
+    /// The number of times that a record reached them again.
+    pub received_again: u64,
+    /// The number of records that they went past without receiving them.
+    pub skipped: u64,
+    /// The number of their reads that failed or timed out.
+    pub failed_reads: u64,
+}
+
+impl RestRecord {
+    pub(super) fn judge(&self, expected: &ExpectedRest) -> impl Iterator<Item = Expectation> + use<> {
+        let bounds = [
+            (expected.received_min, true, self.received, "REST clients receive", "record"),
+            (expected.received_again_max, false, self.received_again, "REST clients receive again", "record"),
+            (expected.failed_reads_min, true, self.failed_reads, "REST clients lose", "read"),
+            (expected.failed_max, false, self.failed, "the REST proxy fails", "request"),
+        ];
+        bounds.into_iter().filter_map(|(bound, is_lower, found, claim, noun)| {
+            let bound = bound?;
+            Some(Expectation {
+                what: format!(
+                    "{claim} at {} {}",
+                    if is_lower { "least" } else { "most" },
+                    counted(bound, noun)
+                ),
+                met: if is_lower { found >= bound } else { found <= bound },
+                found: counted(found, noun),
+                subject: Subject::Other,
+            })
+        })
+    }
+
+    fn of_proxy(&self) -> String {
+        format!(
+            "{} answered, {} with a server error; {} produced, {} served",
+            counted(self.answered, "request"),
+            count(self.failed),
+            counted(self.produced, "record"),
+            count(self.served)
+        )
+    }
+
+    fn of_clients(&self) -> Option<String> {
+        (self.clients > 0).then(|| {
+            format!(
+                "{} received, {} again, {} skipped; {} failed",
+                counted(self.received, "record"),
+                count(self.received_again),
+                count(self.skipped),
+                counted(self.failed_reads, "read")
+            )
+        })
+    }
+}
+
+impl Presentation for RestRecord {
+    fn summarize(&self, summary: &mut Summary) {
+        summary.line("rest", self.of_proxy());
+        if let Some(clients) = self.of_clients() {
+            summary.line("rest clients", clients);
+        }
+    }
+
+    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+        let clients = self.of_clients().map(|clients| format!("Its clients: {clients}."));
+        let paragraphs = [format!("{}.", self.of_proxy())].into_iter().chain(clients);
+        vec![Section::new("rest", "REST proxy", paragraphs.map(Block::paragraph).collect())]
+    }
+}
