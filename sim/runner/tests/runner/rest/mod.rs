@@ -25,6 +25,8 @@ nodes = 1
 "offsets.topic.replication.factor" = 1
 "group.initial.rebalance.delay.ms" = 0
 "#;
+/// The wall clock at the start, in 2023.
+const START_MS: i64 = 1_700_000_000_000;
 const V2: &str = "application/vnd.kafka.v2+json";
 
 /// A client of a proxy, on one connection.
@@ -38,7 +40,8 @@ impl Client {
     fn new(rest: &str) -> Client {
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
         let to = scenario.ports_of(HttpService::Rest).remove(0);
-        let mut run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
+        let mut run =
+            Run::new(scenario, RunOptions { outside: Some(START_MS), ..RunOptions::default() }).unwrap();
         run.run_until(run.warm()).unwrap();
         Client { conn: run.connect(OutsideHost::Shared, &to).unwrap(), run }
     }
