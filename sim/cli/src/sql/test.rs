@@ -75,6 +75,7 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
     let mut junit = args.junit.as_ref().map(create).transpose()?;
 
     let mut outcomes = Vec::new();
+    let mut warned = BTreeSet::new();
     for (path, file) in &files {
         say!("{}", path.display());
         for test in &file.tests {
@@ -85,6 +86,10 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
             }
 
             print(path, test, &outcome);
+            // Many tests have the same SET. A red one gets its warnings again, since they may be the cause.
+            let is_due =
+                |warning: &&String| warned.insert(warning.to_string()) || !outcome.failures.is_empty();
+            outcome.warnings.iter().filter(is_due).for_each(|warning| say!("        {}", masked(warning)));
             if let Some(junit) = &mut junit {
                 let case = junit_case(path, test, &outcome, began.elapsed().as_nanos() as u64);
                 junit
@@ -220,7 +225,7 @@ fn junit_case(path: &Path, test: &Test, outcome: &Outcome, wall_ns: u64) -> Juni
             text: each.collect(),
         }
     });
-    let output = masked(&outcome.notes.join("\n"));
+    let output = masked(&[&outcome.notes[..], &outcome.warnings].concat().join("\n"));
     JunitCase::judged(path.display().to_string(), test.name.clone(), wall_ns, output, failure)
 }
 

@@ -34,5 +34,6 @@ mod serve;
 mod sessions;
 mod size;
 mod sql_prompt;
+mod sql_tests;
 mod verdicts;
 mod wording;

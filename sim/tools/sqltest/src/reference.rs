@@ -98,7 +98,7 @@ pub(crate) fn run(test: &Test, outcome: &mut Outcome) -> Reference {
         }
     };
     outcome.failures.extend(failed);
-    outcome.notes.extend(checker.stage.take_warnings());
+    outcome.warnings = checker.stage.take_warnings();
     Reference { has_at_least_once: checker.stage.session.has_run_at_least_once(), ..checker.reference }
 }
 
@@ -156,13 +156,10 @@ fn judge_error(
                 .to_owned()
         }
         None => {
-            if let Some(text) = &expected.message {
-                outcome.has_other_message = true;
-                outcome
-                    .notes
-                    .push(format!("the last statement fails, but not with ksqlDB's words \"{text}\""));
-            }
-            outcome.notes.push(format!("{place}: {}", stop.message));
+            outcome.has_other_message = expected.message.is_some();
+            let words = expected.message.as_ref().map(|text| format!(", but in other words than \"{text}\""));
+            outcome.notes.push(format!("the last statement fails{}:", words.unwrap_or_default()));
+            outcome.notes.push(format!("  {place}: {}", stop.message));
             return None;
         }
     };

@@ -171,7 +171,7 @@ impl Runs<'_> {
             .has_at_least_once
             .then(|| self.run(Conditions { exactly_once: true, ..conditions }))?;
         (course.deviation.is_none() && !course.struck.is_empty()).then(|| {
-            "so has this seed with SET 'processing.guarantee' = 'exactly_once_v2'; the test runs at_least_once".to_owned()
+            "the queries run at_least_once; with SET 'processing.guarantee' = 'exactly_once_v2', this seed passes".to_owned()
         })
     }
 

@@ -9,6 +9,8 @@ pub struct Outcome {
     pub failures: Vec<Failure>,
     /// Facts that are no failure, and checks that were left out.
     pub notes: Vec<String>,
+    /// The session's warnings in the reference run.
+    pub warnings: Vec<String>,
     /// True if it ended with the expected kind of error, in other words than ksqlDB's.
     pub has_other_message: bool,
     /// The number of runs on several partitions that were compared with the reference.

@@ -34,10 +34,10 @@ pub(super) fn judge(query: &QueryEntry, expected: &ExpectedRows<'_>, audit: &Aud
         );
     }
 
-    let verb = if *is_complete { "ends with exactly" } else { "ends with at least" };
+    let verb = if *is_complete { "ends with exactly" } else { "includes" };
     Expectation {
         what: format!(
-            "{} of {} {verb} the {}",
+            "{} of {} {verb} {}",
             source.name,
             query.name,
             counted(rows.len() as u64, "listed row")

@@ -57,7 +57,7 @@ impl QueryWatcher {
 
                 for rows in expected.expected_rows(query).expect("the scenario was checked") {
                     let expectation = super::expected_rows::judge(query, &rows, &self.audit);
-                    list.push(suspects.annotate(Miss::OtherRows, expectation));
+                    list.push(suspects.annotate(Miss::ListedRows, expectation));
                 }
 
                 let other =

@@ -13,6 +13,7 @@ pub(super) enum Miss {
     NoInput,
     FewRows,
     OtherRows,
+    ListedRows,
     Repeats,
     Unanswered,
 }
@@ -35,7 +36,7 @@ impl Suspects<'_> {
     }
 
     fn likeliest(&self, miss: Miss) -> Option<String> {
-        use Miss::{FewRows, NoInput, OtherRows, Repeats, Unanswered};
+        use Miss::{FewRows, ListedRows, NoInput, OtherRows, Repeats, Unanswered};
         let any = |holds: fn(&Settings) -> bool| {
             self.query.program.applications.iter().any(|it| holds(&it.settings))
         };
@@ -44,9 +45,11 @@ impl Suspects<'_> {
         let skipped = self.outcomes.iter().find_map(|it| it.first_error.as_deref());
 
         let cause = match miss {
-            NoInput | FewRows | OtherRows if skipped.is_some() => skipped?,
-            FewRows | OtherRows | Repeats if weak.is_some() => return weak,
-            NoInput | FewRows | OtherRows if any(|it| it.consumer.reset_policy != ResetPolicy::Earliest) => {
+            NoInput | FewRows | OtherRows | ListedRows if skipped.is_some() => skipped?,
+            FewRows | OtherRows | ListedRows | Repeats if weak.is_some() => return weak,
+            NoInput | FewRows | OtherRows | ListedRows
+                if any(|it| it.consumer.reset_policy != ResetPolicy::Earliest) =>
+            {
                 "auto.offset.reset skips the records from before the query started"
             }
             OtherRows if self.compacted => "compaction removed input; see min.compaction.lag.ms",
