@@ -75,7 +75,16 @@ fn mistakes_in_a_file_name_their_line() {
         "--@test: a\nRUN SCRIPT 'loop.sql';",
         "--@test: a\nEXIT;",
     ];
-    expect![[]].assert_eq(&String::from_iter(texts.map(|text| format!("{}\n", file(text).unwrap_err()))));
+    expect![[r#"
+        t.sql:1: this belongs to no test; put `--@test: NAME` before it. Tests share statements through RUN SCRIPT
+        t.sql:2: this statement runs into a directive; end it with `;`, and close its quotes
+        t.sql:2: unknown directive `--@expected.eror`; did you mean `--@expected.error`?
+        t.sql:1: write `--@test: TEXT`
+        t.sql:2: cannot skip `all`; write partitions, faults or assertions
+        t.sql:2: cannot run none.sql: no such file
+        loop.sql:1: scripts nest at most 8 deep
+        t.sql:2: a test cannot end the session; remove this
+    "#]].assert_eq(&String::from_iter(texts.map(|text| format!("{}\n", file(text).unwrap_err()))));
 }
 
 #[test]
@@ -85,7 +94,13 @@ fn a_wrong_row_is_wrong_everywhere() {
         ASSERT VALUES visits (city, id) VALUES (NULL, 2);";
     let outcome = run(test, &partitions(1));
     assert_eq!((kinds(&outcome), outcome.partitioned_runs), (vec![FailureKind::Wrong], 0));
-    expect![[]].assert_eq(&text(&outcome));
+    expect![[r#"
+        wrong even on one partition and without faults
+        t.sql:5: the next row of VISITS is not the asserted one
+          expected  CITY=null, ID=2
+          found     CITY='Rome', ID=2
+    "#]]
+    .assert_eq(&text(&outcome));
 }
 
 #[test]
@@ -98,7 +113,13 @@ fn a_query_sees_only_later_rows_and_a_tombstone_is_no_row() {
         ASSERT NULL VALUES big KEY (1);
         ASSERT VALUES big (id) VALUES (1);
         ASSERT VALUES big (id) VALUES (1);";
-    expect![[]].assert_eq(&text(&run(test, &Plan::default())));
+    expect![[r#"
+        wrong even on one partition and without faults
+        t.sql:10: the next row of BIG is not the asserted one
+          expected  ID=1
+          found     a tombstone, ID=1
+    "#]]
+    .assert_eq(&text(&run(test, &Plan::default())));
 }
 
 #[test]
@@ -134,13 +155,25 @@ fn an_error_in_other_words_counts_only_at_the_end() {
         "ASSERT VALUES visits (id) VALUES (1);",
         "SHOW TOPICS;",
     ];
-    expect![[]].assert_debug_eq(&objections.map(|statements| objection(&format!("{expecting}{statements}"))));
+    expect![[r#"
+        [
+            "this may not be the error that the test expects, since statements follow; if it is, put some of its words after `--@trial.message:`",
+            "",
+            "the test expects an error that says: is in use",
+            "the test expects a refused statement, not a wrong row",
+            "t.sql:1: the test expects an error, but every statement succeeded",
+        ]
+    "#]].assert_debug_eq(&objections.map(|statements| objection(&format!("{expecting}{statements}"))));
 }
 
 #[test]
 fn the_order_between_keys_is_no_failure() {
     let test = "CREATE STREAM copy AS SELECT * FROM visits; RUN SCRIPT 'visits.sql'; ASSERT VALUES copy (id) VALUES (1);";
-    expect![[]].assert_eq(&text(&run(test, &partitions(2))));
+    expect![[r#"
+        COPY has 2 rows after the asserted ones
+        on 3 partitions, only the order between the keys of COPY differs
+    "#]]
+    .assert_eq(&text(&run(test, &partitions(2))));
 }
 
 #[test]
@@ -149,7 +182,15 @@ fn the_latest_value_after_a_repartition_depends_on_the_partitions() {
         RUN SCRIPT 'visits.sql'; ASSERT VALUES places VALUES ('ada', 'Oslo');";
     let outcome = run(test, &Plan { seeds: 1..=5, ..partitions(1) });
     assert_eq!(kinds(&outcome), [FailureKind::Partitions]);
-    expect![[]].assert_eq(&text(&outcome));
+    expect![[r#"
+        depends on the partitions (seed 2, 3 partitions)
+        t.sql:4: the table PLACES differs in 1 row
+          expected  WHO='ada', CITY='Bern'
+          found     WHO='ada', CITY='Rome'
+        the same run on one partition has the right rows
+        PLACES has 2 rows after the asserted ones
+    "#]]
+    .assert_eq(&text(&outcome));
     assert_eq!(text(&run(test, &outcome.failures[0].repeat)), text(&outcome));
 }
 
@@ -157,7 +198,15 @@ fn the_latest_value_after_a_repartition_depends_on_the_partitions() {
 fn the_order_within_a_new_key_depends_on_the_partitions() {
     let test = "CREATE STREAM trips AS SELECT who, city FROM visits PARTITION BY who;
         RUN SCRIPT 'visits.sql'; ASSERT VALUES trips VALUES ('ada', 'Oslo');";
-    expect![[]].assert_eq(&text(&run(test, &partitions(2))));
+    expect![[r#"
+        depends on the partitions (seed 2, 3 partitions)
+        t.sql:4: TRIPS has the rows of one key in another order
+          expected next  WHO='ada', CITY='Rome'
+          found          WHO='ada', CITY='Bern'
+        the same run on one partition has the right rows
+        TRIPS has 2 rows after the asserted ones
+    "#]]
+    .assert_eq(&text(&run(test, &partitions(2))));
 }
 
 #[test]
@@ -176,7 +225,16 @@ fn a_count_depends_on_faults_unless_it_is_exactly_once() {
         INSERT INTO visits (id) VALUES (1); ASSERT VALUES counts VALUES (1, 1);";
     let outcome = run(test, &faults());
     assert_eq!(kinds(&outcome), [FailureKind::Faults]);
-    expect![[]].assert_eq(&text(&outcome));
+    expect![[r#"
+        depends on faults (seed 1, 1 partition)
+        t.sql:4: the table COUNTS differs in 1 row
+          expected  ID=1, N=1
+          found     ID=1, N=2
+        after the insert at t.sql:4, the queries' instance was killed just before its commit
+        the same run without faults has the right rows
+        the queries run at_least_once; with SET 'processing.guarantee' = 'exactly_once_v2', this seed passes
+    "#]]
+    .assert_eq(&text(&outcome));
 
     let cured = run(&format!("SET 'processing.guarantee' = 'exactly_once_v2'; {test}"), &faults());
     assert_eq!((kinds(&cured), cured.faults_struck), (vec![], 1));

@@ -105,6 +105,8 @@ impl SqlSession {
         let mut unread = Unread { read, framing: source.framing(), records: Vec::new() };
         self.scan(&Scan { topics, from_start: true, follows: false, limit: None }, &mut unread)?;
 
+        // A merge by time would restore an order between partitions that no consumer is promised.
+        unread.records.sort_by_key(|record| record.tp.partition);
         let schemas = self.link.cluster.console().schemas();
         let rows = unread.records.iter().map(|record| {
             let row = source.row(
