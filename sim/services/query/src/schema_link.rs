@@ -258,6 +258,10 @@ fn send(client: &mut RegistryClient, request: &SchemaRequest) -> Poll<Result<Sch
         SchemaRequest::Register { subject, schema } => {
             SchemaAnswer::Registered { id: ready!(client.register(subject, &NewSchema::from(&schema.0)))? }
         }
+        SchemaRequest::LookUp { subject, schema } => {
+            let found = ready!(client.look_up(subject, &NewSchema::from(&schema.0)))?;
+            SchemaAnswer::Found { id: Some(found.id), schema: StoredSchema(found.schema) }
+        }
         SchemaRequest::Delete { subject } => {
             ready!(client.delete_subject(subject, false))?;
             SchemaAnswer::Deleted

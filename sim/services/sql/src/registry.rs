@@ -19,6 +19,13 @@ pub enum SchemaRequest {
         /// The id.
         id: u32,
     },
+    /// Asks whether any version of a subject is this schema. Only `ASSERT SCHEMA` does.
+    LookUp {
+        /// The subject.
+        subject: String,
+        /// The schema.
+        schema: StoredSchema,
+    },
     /// Adds a schema to a subject.
     Register {
         /// The subject.

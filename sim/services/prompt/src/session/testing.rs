@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use trial_node::{Offset, Span, TopicPartition};
 use trial_query::{InstanceState, Settings};
-use trial_sql::{Catalog, Insert, Row, Source, StatementTopic};
+use trial_sql::{Catalog, Insert, Row, SchemaAnswer, SchemaRequest, Source, StatementTopic, StoredSchema};
 use trial_streams::{Framing, Plan};
 
 use super::scan::{RecordSink, Scan};
@@ -128,11 +128,28 @@ impl SqlSession {
     ///
     /// # Errors
     /// If the registry does not answer.
-    pub fn has_schema(&mut self, _subject: Option<&str>, _id: Option<u64>) -> Result<bool, PromptError> {
-        Err(PromptError::Refused {
-            action: "look for a schema".to_owned(),
-            why: "there is no schema registry".to_owned(),
-        })
+    pub fn has_schema(&mut self, subject: Option<&str>, id: Option<u32>) -> Result<bool, PromptError> {
+        let subject = subject.map(str::to_owned);
+        let Some(id) = id else {
+            let latest = SchemaRequest::Latest { subject: subject.unwrap_or_default() };
+            return Ok(self.find_schema(&latest)?.is_some());
+        };
+        match (self.find_schema(&SchemaRequest::ById { id })?, subject) {
+            (Some(schema), Some(subject)) => {
+                Ok(self.find_schema(&SchemaRequest::LookUp { subject, schema })?.is_some())
+            }
+            (found, _) => Ok(found.is_some()),
+        }
+    }
+
+    fn find_schema(&mut self, request: &SchemaRequest) -> Result<Option<StoredSchema>, PromptError> {
+        match self.link.ask_registry(request)? {
+            SchemaAnswer::Found { schema, .. } => Ok(Some(schema)),
+            SchemaAnswer::Refused(why) | SchemaAnswer::NoRegistry(why) => {
+                Err(PromptError::Refused { action: "look for a schema".to_owned(), why })
+            }
+            _ => Ok(None),
+        }
     }
 
     /// Lists each query's position in each of its inputs, unless one of them is busy.

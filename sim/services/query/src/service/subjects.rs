@@ -28,6 +28,7 @@ impl PlannedSubjects {
                 self.0.insert(subject.clone(), schema.clone());
                 SchemaAnswer::Later
             }
+            SchemaRequest::LookUp { .. } => unreachable!("only ASSERT SCHEMA asks this"),
             SchemaRequest::Delete { .. } => SchemaAnswer::Deleted,
         }
     }

@@ -62,6 +62,7 @@ impl Registry {
             SchemaRequest::Register { subject, schema } => {
                 SchemaAnswer::Registered { id: self.register(subject, &schema.0, None) }
             }
+            SchemaRequest::LookUp { .. } => unreachable!("only ASSERT SCHEMA asks this"),
             SchemaRequest::Delete { subject } => {
                 self.latest.remove(subject).map_or(SchemaAnswer::Missing, |_| SchemaAnswer::Deleted)
             }

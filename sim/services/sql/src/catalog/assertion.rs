@@ -47,7 +47,7 @@ pub enum Assertion {
         /// The subject.
         subject: Option<String>,
         /// The schema's id.
-        id: Option<u64>,
+        id: Option<u32>,
         /// False for `NOT EXISTS`.
         exists: bool,
     },
@@ -142,11 +142,21 @@ impl Catalog {
         let source = self.find_source(&create.name)?;
         let mut facts = vec![("kind", create.kind.to_string(), source.kind.to_string())];
         if !columns.is_empty() {
-            let (key, value): (Vec<_>, Vec<_>) = columns.iter().partition(|column| column.is_key);
+            let (key, mut value): (Vec<_>, Vec<_>) = columns.iter().partition(|column| column.is_key);
+            value.sort_by_key(|column| column.header.is_some());
             let mut asserted = source.schema.clone();
             asserted.key = key.iter().map(|it| it.column.clone()).collect();
             asserted.value = value.iter().map(|it| it.column.clone()).collect();
             facts.push(("schema", asserted.to_string(), source.schema.to_string()));
+
+            let listed = |headers: Vec<String>| format!("[{}]", headers.join(", "));
+            let asserted = value.iter().filter_map(|it| it.header.as_ref()).map(ToString::to_string);
+            let found = source.headers.iter().map(ToString::to_string);
+            facts.push((
+                "content of the header columns",
+                listed(asserted.collect()),
+                listed(found.collect()),
+            ));
         }
         if !create.properties.is_empty() {
             facts

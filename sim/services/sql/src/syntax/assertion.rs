@@ -9,7 +9,7 @@ pub enum ParsedAssertion {
     Row { source: Name, columns: Vec<Name>, values: Vec<ExprNode>, is_tombstone: bool },
     Source(Create, Vec<ColumnDefinition>),
     Topic { name: Name, exists: bool, properties: Vec<WithProperty> },
-    Schema { subject: Option<String>, id: Option<u64>, exists: bool },
+    Schema { subject: Option<String>, id: Option<u32>, exists: bool },
 }
 
 type Reader<C> = fn(&mut C) -> Result<ParsedAssertion>;
@@ -58,7 +58,10 @@ impl Cursor<'_, '_> {
 
     fn asserted_schema(&mut self, exists: bool) -> Result<ParsedAssertion> {
         let subject = self.after("SUBJECT", |this| this.verbatim("a subject"))?.map(|name| name.text);
-        let id = self.after("ID", Self::count)?;
+        let id = self.after("ID", |this| match (this.at(), i32::try_from(this.count()?)) {
+            (_, Ok(id)) => Ok(id.cast_unsigned()),
+            (at, Err(_)) => bail!(at, "a schema's id is at most {}", i32::MAX),
+        })?;
         if subject.is_none() && id.is_none() {
             return Err(self.expected("SUBJECT or ID"));
         }

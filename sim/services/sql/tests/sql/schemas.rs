@@ -40,6 +40,7 @@ impl Lab {
         let id = match request {
             SchemaRequest::Latest { subject } => self.subjects.get(subject).copied(),
             SchemaRequest::ById { id } => Some(*id),
+            SchemaRequest::LookUp { .. } => unreachable!("only ASSERT SCHEMA asks this"),
             SchemaRequest::Delete { subject } => {
                 return self
                     .subjects
@@ -184,7 +185,8 @@ fn an_insert_uses_the_subjects_schema_if_its_columns_fit() {
         1 {"id":1,"note":"a","paid":false,"at":"1970-01-01T00:00:00Z","next":null}
         the row does not fit the schema of `t-value`: `id`: the field is missing, and has no default
         2 {"ID":2,"COLOUR":"red"}
-    "#]].assert_eq(&(lines.map(|it| lab.insert(&format!("INSERT INTO {it}"))).join("\n") + "\n"));
+    "#]]
+    .assert_eq(&(lines.map(|it| lab.insert(&format!("INSERT INTO {it}"))).join("\n") + "\n"));
 }
 
 #[test]
@@ -270,5 +272,6 @@ fn header_columns_come_last_and_hold_the_last_value() {
         N INTEGER, H BYTES, NONE BYTES
         INSERT cannot write the header column `H`; list only the other columns
         1 | 2 | bmV3 | null
-    "#]].assert_eq(&(lines.join("\n") + "\n"));
+    "#]]
+    .assert_eq(&(lines.join("\n") + "\n"));
 }
