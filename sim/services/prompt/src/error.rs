@@ -41,6 +41,8 @@ pub enum PromptError {
     QueryFailed { id: String, why: String },
     #[error("query {id} belongs to the scenario; change or stop it in its [[query]]")]
     NotOwned { id: String },
+    #[error("query {id} runs on the ksqlDB port; change or stop it there")]
+    Served { id: String },
     #[error("WAIT needs a duration of at most a day, as in `WAIT 30s;`")]
     Wait,
     #[error("[nemesis] does not work at the prompt; use the scenario.toml from the report of such a run")]

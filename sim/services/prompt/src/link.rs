@@ -98,15 +98,8 @@ impl Link {
             return self.propagate(|known| known.contains_key(&topic.name)).map(|()| notes);
         }
 
-        let new = NewTopic {
-            name: topic_name(&topic.name),
-            partitions: topic.partitions.try_into().unwrap_or(i32::MAX),
-            replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
-            assignments: Vec::new(),
-            configs: topic.configs.into_iter().collect(),
-        };
         let action = format!("create the topic `{}`", topic.name);
-        self.call(&action, vec![AdminCall::CreateTopics(vec![new])], PATIENCE)?;
+        self.call(&action, vec![AdminCall::CreateTopics(vec![new_topic(topic.clone())])], PATIENCE)?;
         self.propagate(|known| known.contains_key(&topic.name)).map(|()| Vec::new())
     }
 
@@ -247,6 +240,17 @@ pub(crate) fn reading(topics: &[(String, u32)]) -> String {
     format!("read `{}`", Vec::from_iter(topics.iter().map(|(name, _)| name.as_str())).join("`, `"))
 }
 
+/// Returns the request for a statement's topic.
+pub fn new_topic(topic: trial_sql::StatementTopic) -> NewTopic {
+    NewTopic {
+        name: topic_name(&topic.name),
+        partitions: topic.partitions.try_into().unwrap_or(i32::MAX),
+        replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
+        assignments: Vec::new(),
+        configs: topic.configs.into_iter().collect(),
+    }
+}
+
 fn partition_counts(response: &ResponseKind) -> BTreeMap<String, u32> {
     let ResponseKind::Metadata(metadata) = response else { return BTreeMap::new() };
     let usable = metadata.topics.iter().filter(|topic| !topic.partitions.is_empty());
@@ -256,8 +260,12 @@ fn partition_counts(response: &ResponseKind) -> BTreeMap<String, u32> {
 }
 
 fn refusal(action: &str, response: &ResponseKind) -> Option<PromptError> {
-    let refused =
-        |code, message| Some(PromptError::refused(action, ErrorCode::try_from_code(code)?, message));
+    first_error(response).map(|(code, message)| PromptError::refused(action, code, message))
+}
+
+/// Finds the first error and its message in the response to one of the admin calls that statements make.
+pub fn first_error(response: &ResponseKind) -> Option<(ErrorCode, Option<&str>)> {
+    let refused = |code, message| Some((ErrorCode::try_from_code(code)?, message));
     match response {
         ResponseKind::CreateTopics(r) => {
             r.topics.iter().find_map(|t| refused(t.error_code, t.error_message.as_deref()))

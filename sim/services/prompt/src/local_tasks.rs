@@ -10,6 +10,7 @@ use trial_streams::{
 use crate::console::Fetched;
 
 /// One task per sub-topology and partition, as on a cluster. Each has its own stream time.
+#[derive(Clone, Debug)]
 pub(crate) struct LocalTasks {
     plan: Plan,
     counts: PartitionCounts,

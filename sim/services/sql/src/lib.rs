@@ -27,7 +27,7 @@ mod script;
 mod statement;
 mod syntax;
 
-pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn};
+pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn, Outline};
 pub use error::SqlError;
 pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, text_framing, value_text};
@@ -35,5 +35,6 @@ pub use registry::{SchemaAnswer, SchemaRequest, StoredSchema, mentions_registry}
 pub use row::{Row, unmatched};
 pub use script::{StatementText, is_complete, split};
 pub use statement::{
-    Caveat, Insert, Listing, Print, PushQuery, Query, Source, SourceKind, Statement, StatementTopic,
+    Caveat, Insert, KeyColumns, Listing, Print, PushQuery, Query, Source, SourceKind, Statement,
+    StatementTopic,
 };

@@ -4,7 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use trial_streams::{Codec, Plan, RowColumn, Schema, Subject, WindowKind};
+use trial_streams::{Codec, Plan, RowColumn, Schema, Subject, Value, WindowKind};
 use trial_text::format::counted;
 
 use crate::catalog::TimestampColumn;
@@ -52,6 +52,8 @@ pub enum Statement {
     Explain {
         /// The names and types of the result's columns.
         columns: Listing,
+        /// The same, typed.
+        schema: Schema,
         /// The query's plan.
         plan: Arc<Plan>,
     },
@@ -119,6 +121,13 @@ pub struct Source {
     pub(crate) read_only: bool,
     pub(crate) has_key_schema_id: bool,
     pub(crate) has_value_schema_id: bool,
+}
+
+impl Source {
+    /// Names the column that has the time of its rows, unless that is the time of the records.
+    pub fn timestamp_column(&self) -> Option<&str> {
+        self.timestamp.as_ref().map(|column| column.name.as_str())
+    }
 }
 
 /// A topic to create.
@@ -204,6 +213,10 @@ pub struct PushQuery {
     pub plan: Arc<Plan>,
     /// The fields of each row. More may follow them, for the ranking.
     pub columns: Vec<RowColumn>,
+    /// The columns that show the key.
+    pub keys: KeyColumns,
+    /// The names of the streams and tables it reads.
+    pub sources: Vec<String>,
     /// The number of rows after which it ends.
     pub limit: Option<u64>,
     /// Tells whether the rows are events or updates.
@@ -220,6 +233,22 @@ pub struct PushQuery {
 impl PushQuery {
     /// The sink of the plan. No such topic exists; the caller takes the records.
     pub const TOPIC: &str = "_trial-push-query";
+}
+
+/// The places of a key's parts in the rows of a query.
+#[derive(Clone, Debug)]
+pub struct KeyColumns {
+    /// For each column, the part that it shows.
+    pub(crate) parts: Vec<Option<usize>>,
+    pub(crate) is_composite: bool,
+}
+
+impl KeyColumns {
+    /// Returns the row that has only this key, and nulls.
+    pub fn cells(&self, key: &Value) -> Vec<Value> {
+        let part = |index| if self.is_composite { key.field(index) } else { key }.clone();
+        self.parts.iter().map(|index| index.map(part).into()).collect()
+    }
 }
 
 /// A record to produce.

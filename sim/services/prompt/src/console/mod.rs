@@ -12,7 +12,7 @@ use trial_streams::KnownSchemas;
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::App;
 
-pub(crate) use reader::{Fetched, Reader};
+pub use reader::{Fetched, Reader};
 use writer::Writer;
 
 /// The `client.id` of a session's clients, and the name of its host.

@@ -18,7 +18,8 @@ const ARENA_BYTES: usize = 16 << 10;
 
 /// A record that was read.
 #[derive(Clone, Debug)]
-pub(crate) struct Fetched {
+#[allow(missing_docs, reason = "the fields have Kafka's names")]
+pub struct Fetched {
     pub tp: TopicPartition,
     pub offset: i64,
     pub timestamp: i64,
@@ -27,8 +28,9 @@ pub(crate) struct Fetched {
     pub headers: Box<[Header]>,
 }
 
+/// A consumer that is part of a node, and hands out records in the order of their times.
 #[derive(Clone, Debug)]
-pub(crate) struct Reader {
+pub struct Reader {
     consumer: Consumer,
     /// In the order of the consumer's indexes.
     partitions: Vec<Partition>,
@@ -92,6 +94,15 @@ impl Reader {
         Ok(Reader { consumer, partitions, is_bounded: false, arena: BytesMut::new(), refusal: None })
     }
 
+    /// Passes over the records that a topic had when the reader was made. Call it before the first step.
+    pub fn skip_existing(&mut self, topic: &str) {
+        for (index, partition) in
+            self.partitions.iter().enumerate().filter(|(_, it)| it.tp.topic.as_str() == topic)
+        {
+            self.consumer.seek(index, partition.end);
+        }
+    }
+
     /// Ignores all records from these offsets on.
     pub fn stop_at(&mut self, ends: &BTreeMap<TopicPartition, Offset>) {
         self.is_bounded = true;
@@ -126,6 +137,7 @@ impl Reader {
         held_up
     }
 
+    /// Returns true after [`Reader::stop_at`].
     pub fn is_bounded(&self) -> bool {
         self.is_bounded
     }
@@ -154,18 +166,22 @@ impl Reader {
         (0..self.partitions.len()).any(|index| self.partitions[index].is_paused && !self.has_enough(index))
     }
 
+    /// Closes its connections.
     pub fn close(mut self, io: &mut Io<'_>) {
         self.consumer.disconnect(io);
     }
 
+    /// Tells whether a connection is one of its own.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.consumer.owns(conn)
     }
 
+    /// Returns the time by which [`Reader::step`] must be called.
     pub fn poll_timeout(&self) -> Option<Time> {
         if self.can_resume() { Some(Time::ZERO) } else { self.consumer.poll_timeout() }
     }
 
+    /// Handles an input of one of its connections, or else its timers.
     pub fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         match input {
             Some(input) => self.consumer.handle(now, input, io),

@@ -5,6 +5,7 @@ mod persistent;
 mod print;
 mod scan;
 mod select;
+mod served;
 mod settings;
 mod settle;
 mod testing;
@@ -23,6 +24,9 @@ use crate::output::ResultWriter;
 use crate::{OutputFormat, PromptError, Terminal};
 pub use directive::is_complete;
 use directive::{Directive, HELP};
+pub use print::source_on;
+pub use settings::query_settings;
+pub use settle::positions;
 pub use testing::ReadOffsets;
 
 /// The settings of a [`SqlSession`].
@@ -70,6 +74,8 @@ pub struct SqlSession {
     read_script: fn(&str) -> Result<String, String>,
     /// The number of script files that are running.
     script_depth: usize,
+    /// True once the first statement has looked for a command topic.
+    has_begun: bool,
     is_attended: bool,
     idle: Option<Span>,
     duration: Option<Span>,
@@ -119,6 +125,7 @@ impl SqlSession {
             inserting_into: None,
             read_script,
             script_depth: 0,
+            has_begun: false,
             is_attended,
             idle,
             duration,
@@ -201,6 +208,10 @@ impl SqlSession {
         if previous.is_none() || !text.text().get(..6).is_some_and(|word| word.eq_ignore_ascii_case("INSERT"))
         {
             self.link.list_topics()?;
+            if !self.has_begun {
+                self.adopt_served_definitions()?;
+                self.has_begun = true;
+            }
             self.catalog.set_topics(self.link.topics.clone());
         }
         self.catalog.set_clock(self.link.cluster.now().wall_ms);
@@ -252,7 +263,7 @@ impl SqlSession {
                 }
                 self.output.listing(columns);
             }
-            Statement::Explain { columns, plan } => {
+            Statement::Explain { columns, plan, .. } => {
                 self.output.listing(columns);
                 self.output.say(&plan.describe());
             }

@@ -131,7 +131,9 @@ impl SqlSession {
     /// Lets queries process the records written so far, and terminates them.
     pub(super) fn finish(&mut self, ids: &[String]) -> Result<(), PromptError> {
         if let Some(id) = ids.iter().find(|id| self.plans.contains_key(*id) && !self.owns(id)) {
-            return Err(PromptError::NotOwned { id: id.clone() });
+            let id = id.clone();
+            let is_simulated = self.link.cluster.is_simulated();
+            return Err(if is_simulated { PromptError::NotOwned { id } } else { PromptError::Served { id } });
         }
         ids.iter().try_for_each(|id| self.settle_unless_failed(id))?;
         self.warn_of_skipped_records();

@@ -1,6 +1,6 @@
 //! PRINT: a topic's records, whatever their format.
 
-use trial_sql::{Print, Source};
+use trial_sql::{Catalog, Print, Source};
 use trial_streams::{Framing, KnownSchemas, PartitionError, RowColumn, Type, Value};
 
 use super::SqlSession;
@@ -22,8 +22,7 @@ impl SqlSession {
         let Print { topic, from_beginning, interval, limit } = print.clone();
         let partitions =
             *self.link.topics.get(&topic).ok_or(PartitionError::MissingTopic { topic: topic.clone() })?;
-        let sources = self.catalog.sources().filter(|source| source.topic == topic);
-        let source = sources.max_by_key(|source| (source.window.is_some(), source.schema.key.len())).cloned();
+        let source = source_on(&self.catalog, &topic).cloned();
         self.output.begin(COLUMNS.map(|(name, ty)| RowColumn::new(name, ty)).into());
         let scan =
             Scan { topics: vec![(topic, partitions)], from_start: from_beginning, follows: true, limit };
@@ -39,6 +38,12 @@ impl SqlSession {
         self.output.end();
         Ok(())
     }
+}
+
+/// Finds the stream or table that knows most about a topic's keys.
+pub fn source_on<'a>(catalog: &'a Catalog, topic: &str) -> Option<&'a Source> {
+    let sources = catalog.sources().filter(|source| source.topic == topic);
+    sources.max_by_key(|source| (source.window.is_some(), source.schema.key.len()))
 }
 
 struct Printer {

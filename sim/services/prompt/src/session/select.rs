@@ -1,21 +1,17 @@
 //! Pull and push queries.
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::ResetPolicy;
 use trial_client::producer::partition_for_key;
 use trial_query::Instance;
-use trial_sql::{Caveat, PullQuery, PushQuery, Ranking, SourceKind};
-use trial_streams::{Codec, Context, Framing, KnownSchemas, Record, RecordError, TopicKind, Value};
+use trial_sql::{Caveat, PullQuery, PushQuery};
+use trial_streams::{Context, Framing, KnownSchemas, Record, RecordError, Value};
 use trial_text::format::counted;
 
 use super::SqlSession;
 use super::scan::{RecordSink, Scan};
-use super::settle::sized;
-use crate::PromptError;
 use crate::console::Fetched;
-use crate::local_tasks::LocalTasks;
 use crate::output::ResultWriter;
+use crate::{PromptError, PushResults, ResultRow};
 
 impl SqlSession {
     /// Reads a table from the stores of its query.
@@ -96,30 +92,17 @@ impl SqlSession {
     }
 
     pub(super) fn push(&mut self, query: &PushQuery) -> Result<(), PromptError> {
-        let plan = &query.plan;
         let settings = self.settings()?;
-        let counts = plan.partition_counts(|name| {
-            self.link.topics.get(name).copied().or((name == PushQuery::TOPIC).then_some(1))
-        })?;
-
-        let sources =
-            plan.sub_topologies().iter().flat_map(|part| part.sources.iter().chain(&part.global_sources));
+        let rows = PushResults::new(query, |name| self.link.topics.get(name).copied())?;
         let scan = Scan {
-            topics: sized(
-                plan,
-                &counts,
-                sources.filter(|topic| plan.topic(**topic).kind == TopicKind::External),
-            ),
+            topics: rows.inputs(),
             from_start: query.until_end || settings.consumer.reset_policy != ResetPolicy::Latest,
             follows: !query.until_end,
             limit: query.limit,
         };
 
         let mut results = Results {
-            query,
-            tasks: LocalTasks::new(plan, counts),
-            table: BTreeMap::new(),
-            ranking: query.ranking.clone(),
+            rows,
             fails_on_undecodable: settings.fail_on_undecodable,
             skipped: 0,
             has_failed: false,
@@ -135,30 +118,25 @@ impl SqlSession {
     }
 }
 
-struct Results<'a> {
-    query: &'a PushQuery,
-    tasks: LocalTasks,
-    /// The rows of a table that is printed at the end, by key and encoded window.
-    table: BTreeMap<(Value, Vec<u8>), Value>,
-    ranking: Ranking,
+struct Results {
+    rows: PushResults,
     fails_on_undecodable: bool,
     skipped: u64,
     /// True once the user knows that a result could not be computed.
     has_failed: bool,
 }
 
-impl RecordSink for Results<'_> {
+impl RecordSink for Results {
     fn framing(&self, topic: &str) -> Framing {
-        let plan = &self.query.plan;
-        plan.topic_id(topic).map(|topic| plan.framing(topic)).unwrap_or_default()
+        self.rows.framing(topic)
     }
 
     fn set_schemas(&mut self, schemas: &KnownSchemas) {
-        self.tasks.set_schemas(schemas);
+        self.rows.set_schemas(schemas);
     }
 
     fn time_of(&self, record: &Fetched) -> i64 {
-        self.tasks.event_time(record)
+        self.rows.event_time(record)
     }
 
     fn accept(
@@ -167,26 +145,16 @@ impl RecordSink for Results<'_> {
         wall_ms: i64,
         output: &mut ResultWriter,
     ) -> Result<(), PromptError> {
-        self.tasks.process(record, wall_ms).or_else(|error| self.skip(&error, output))?;
-        if let Some(failure) = self.tasks.first_failure.as_ref().filter(|_| !self.has_failed) {
+        self.rows.process(record, wall_ms).or_else(|error| self.skip(&error, output))?;
+        if let Some(failure) = self.rows.tasks.first_failure.as_ref().filter(|_| !self.has_failed) {
             output.warn_of_failure("the SELECT", failure);
             self.has_failed = true;
         }
 
-        let PushQuery { kind, until_end, limit, .. } = *self.query;
-        for result in self.tasks.results.drain(..) {
-            let mut window = result.key.as_deref().unwrap_or_default();
-            let key = Value::decode(&mut window).unwrap_or_default();
-            match (kind, Codec::INTERNAL.decode(result.value.as_deref()).unwrap_or_default()) {
-                (SourceKind::Table, Value::Null) if until_end => _ = self.table.remove(&(key, window.into())),
-                (SourceKind::Table, row) if until_end => _ = self.table.insert((key, window.into()), row),
-                _ if limit == Some(output.rows) => {}
-                (SourceKind::Stream, Value::Null) => {}
-                (SourceKind::Table, Value::Null) => output.tombstone(&key_in_words(&key, window)),
-                (_, row) if self.ranking.is_sorted() => self.ranking.push(row),
-                (_, row) => output.row(row.items()),
-            }
-        }
+        self.rows.drain(|row| match row {
+            ResultRow::Values(values) => output.row(values),
+            ResultRow::Tombstone { key, window } => output.tombstone(&key_in_words(key, window)),
+        });
         Ok(())
     }
 }
@@ -196,7 +164,7 @@ fn key_in_words(key: &Value, window: &[u8]) -> String {
     window.last_chunk().map_or(key.to_string(), |start| format!("{key}@{}", i64::from_be_bytes(*start)))
 }
 
-impl Results<'_> {
+impl Results {
     fn skip(&mut self, error: &RecordError, output: &mut ResultWriter) -> Result<(), PromptError> {
         if self.fails_on_undecodable && matches!(error, RecordError::Undecodable { .. }) {
             return Err(PromptError::QueryFailed { id: "SELECT".to_owned(), why: error.to_string() });
@@ -209,14 +177,12 @@ impl Results<'_> {
     }
 
     fn finish(mut self, output: &mut ResultWriter) {
-        for row in self.table.into_values() {
-            self.ranking.push(row);
-        }
-        for row in self.ranking.finish() {
+        for row in self.rows.finish() {
             output.row(&row);
         }
 
-        let dropped = [(self.skipped, "record", "skipped"), (self.tasks.late(), "late record", "dropped")];
+        let dropped =
+            [(self.skipped, "record", "skipped"), (self.rows.tasks.late(), "late record", "dropped")];
         let remarks = dropped.iter().filter(|(count, ..)| *count > 0);
         output.end_with(&String::from_iter(
             remarks.map(|(count, noun, fate)| format!("; {} {fate}", counted(*count, noun))),

@@ -2,11 +2,11 @@
 
 use trial_client::properties::invalid;
 use trial_metadata::config::{ConfigError, ConfigScope};
-use trial_node::Behavior;
+use trial_node::{Behavior, OpenError};
 use trial_query::Settings;
 
 use super::SqlSession;
-use crate::PromptError;
+use crate::{Access, PromptError};
 
 /// Settings under which every update appears, and soon. SET overrides them.
 const DEFAULTS: [(&str, &str); 5] = [
@@ -30,12 +30,22 @@ enum SettingEffect {
     Unknown,
 }
 
+/// Returns the settings of a query with these properties. Of two for one setting, the later counts.
+///
+/// # Errors
+/// If a name or a value is invalid.
+pub fn query_settings(
+    access: &Access,
+    set: impl IntoIterator<Item = (String, String)>,
+) -> Result<Settings, OpenError> {
+    let mut properties = access.properties(&DEFAULTS);
+    properties.extend(set.into_iter().map(|(name, value)| (Settings::standard_name(&name), value)));
+    Settings::from_properties(&properties)
+}
+
 impl SqlSession {
     pub(super) fn settings(&self) -> Result<Settings, PromptError> {
-        let mut properties = self.link.cluster.console().access.properties(&DEFAULTS);
-        let set = self.catalog.properties().iter();
-        properties.extend(set.map(|(name, value)| (Settings::standard_name(name), value.clone())));
-        Ok(Settings::from_properties(&properties)?)
+        Ok(query_settings(&self.link.cluster.console().access, self.catalog.properties().clone())?)
     }
 
     /// Checks a setting that the catalog has taken.

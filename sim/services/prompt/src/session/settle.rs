@@ -137,7 +137,8 @@ pub(super) fn sized<'a>(
     topics.map(|topic| (plan.topic(*topic).name.clone(), counts.topics[topic.0])).collect()
 }
 
-pub(super) fn positions(views: &[InstanceView]) -> Offsets {
+/// Returns the next offset that the active tasks will process in each of their inputs.
+pub fn positions(views: &[InstanceView]) -> Offsets {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
     active
         .flat_map(|task| &task.inputs)

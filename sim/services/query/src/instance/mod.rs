@@ -126,6 +126,11 @@ impl Instance {
         })
     }
 
+    /// Removes the checkpoints of a stopped instance from its disk.
+    pub fn clean_up(&mut self, now: Now, io: &mut Io<'_>) {
+        self.directory.clean(now.mono, io, Span::ZERO, &self.tasks);
+    }
+
     fn dispatch(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         match client_conn(&input) {
             Some(conn) if self.consumer.owns(conn) => self.consumer.handle(now, input, io),

@@ -57,6 +57,11 @@ impl HeaderColumn {
 }
 
 impl Source {
+    /// Tells whether a column is one of its header columns.
+    pub fn is_header(&self, column: &str) -> bool {
+        self.value_and_header_columns().1.iter().any(|header| header.name == column)
+    }
+
     /// Divides the value columns into those of a record's value and those of its [`headers`](Source::headers).
     pub fn value_and_header_columns(&self) -> (&[RowColumn], &[RowColumn]) {
         self.schema.value.split_at(self.schema.value.len() - self.headers.len())

@@ -15,7 +15,7 @@ use crate::expr::{ComparisonOperator, Expr, Op};
 use crate::syntax::{ExprNode, Name};
 use crate::{Insert, Source, SourceKind, Statement};
 
-const ROWTIME: &str = "ROWTIME";
+pub(super) const ROWTIME: &str = "ROWTIME";
 
 impl Catalog {
     pub(super) fn insert_values(
@@ -24,7 +24,21 @@ impl Catalog {
         mut columns: Vec<Name>,
         values: &[ExprNode],
     ) -> Result<Statement> {
-        let mut sink = self.live_source(name)?;
+        let sink = self.writable_source(name)?;
+        let at = name.at;
+        if columns.is_empty() {
+            columns.extend(sink.schema.columns().map(|column| Name { text: column.name.clone(), at }));
+        }
+        if let Some(Name { text, at }) = columns.iter().find(|name| sink.is_header(&name.text)) {
+            bail!(*at, "INSERT cannot write the header column `{text}`; list only the other columns");
+        }
+
+        let given = self.assign_values(&sink, &columns, values)?;
+        self.encode_row(sink, given, at).map(Statement::Insert)
+    }
+
+    pub(super) fn writable_source(&self, name: &Name) -> Result<Source> {
+        let sink = self.live_source(name)?;
         let at = name.at;
         check_writable(&sink, at)?;
         ensure!(
@@ -33,17 +47,15 @@ impl Catalog {
             "`{}` is windowed; insert into the stream that it comes from",
             sink.name
         );
+        Ok(sink)
+    }
 
-        if columns.is_empty() {
-            columns.extend(sink.schema.columns().map(|column| Name { text: column.name.clone(), at }));
-        }
-        let is_header =
-            |name: &&Name| sink.value_and_header_columns().1.iter().any(|it| it.name == name.text);
-        if let Some(Name { text, at }) = columns.iter().find(is_header) {
-            bail!(*at, "INSERT cannot write the header column `{text}`; list only the other columns");
-        }
-
-        let mut given = self.assign_values(&sink, &columns, values)?;
+    pub(super) fn encode_row(
+        &self,
+        mut sink: Source,
+        mut given: BTreeMap<String, Value>,
+        at: usize,
+    ) -> Result<Insert> {
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
         ensure!(timestamp.is_none_or(|ms| ms >= 0), at, "ROWTIME cannot be negative");
 
@@ -65,13 +77,13 @@ impl Catalog {
         registered?;
 
         let codecs = [&sink.key_codec, &sink.value_codec];
-        Ok(Statement::Insert(Insert {
+        Ok(Insert {
             key,
             value,
             unregistered: codecs.map(|codec| registry_subject(codec).filter(|it| it.id.is_none()).cloned()),
             topic: sink.topic,
             timestamp,
-        }))
+        })
     }
 
     fn assign_values(

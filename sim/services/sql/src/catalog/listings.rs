@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use trial_streams::{Codec, RowColumn, Subject, WindowKind};
+use trial_streams::{Codec, RowColumn, Schema, Subject, WindowKind};
 
 use super::Catalog;
 use super::subjects::registry_subject;
@@ -78,10 +78,7 @@ impl Catalog {
                 ("Key schema", schema_of(&source.key_codec)),
                 ("Value format", source.value_codec.format().to_string()),
                 ("Value schema", schema_of(&source.value_codec)),
-                (
-                    "Timestamp field",
-                    source.timestamp.as_ref().map_or("ROWTIME", |column| &column.name).into(),
-                ),
+                ("Timestamp field", source.timestamp_column().unwrap_or("ROWTIME").into()),
                 ("Written by", self.query_ids(&|query| query.sink.name == source.name).join(", ")),
                 ("Read by", self.query_ids(&|query| query.sources.contains(&source.name)).join(", ")),
                 ("Statement", one_line(&source.sql)),
@@ -104,12 +101,17 @@ impl Catalog {
             }
             _ => bail!(0, "this statement has no plan; EXPLAIN takes a query, or an id from SHOW QUERIES"),
         };
-        Ok(Statement::Explain { columns: columns(&[], "", &result), plan })
+        let columns = columns(&[], "", &result);
+        Ok(Statement::Explain { columns, schema: Schema { key: Vec::new(), value: result }, plan })
     }
 }
 
 pub(super) fn explain_query(query: &Query) -> Statement {
-    Statement::Explain { columns: source_columns(&query.sink), plan: query.plan.clone() }
+    Statement::Explain {
+        columns: source_columns(&query.sink),
+        schema: query.sink.schema.clone(),
+        plan: query.plan.clone(),
+    }
 }
 
 pub(super) fn describe_function(name: &Name) -> Result<Statement> {

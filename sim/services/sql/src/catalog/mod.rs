@@ -5,12 +5,15 @@ mod caveats;
 mod formats;
 mod headers;
 mod insert;
+mod json_rows;
 mod listings;
+mod outline;
 mod properties;
 mod queries;
 mod schemas;
 mod session_settings;
 mod shapes;
+mod sharing;
 mod sources;
 mod subjects;
 
@@ -26,6 +29,7 @@ use crate::{Query, SchemaAnswer, SchemaRequest, Source, SqlError, Statement, Sta
 pub use assertion::{Assertion, ExpectedRow};
 pub use formats::internal_key_codec;
 pub use headers::HeaderColumn;
+pub use outline::Outline;
 pub use properties::TimestampColumn;
 
 /// Compiles statements and remembers what they define.

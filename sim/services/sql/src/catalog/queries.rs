@@ -12,7 +12,7 @@ use crate::expr::Expr;
 use crate::planner::{Planned, QueryAnalysis, Sink};
 use crate::statement::ranking_of;
 use crate::syntax::{Create, Name, Select, WithProperty};
-use crate::{Caveat, FinalResults, PullQuery, PushQuery, Query, Source, SourceKind, Statement};
+use crate::{Caveat, FinalResults, KeyColumns, PullQuery, PushQuery, Query, Source, SourceKind, Statement};
 
 impl Catalog {
     pub(super) fn create_as(&mut self, create: &Create, select: &Select, sql: &str) -> Result<Statement> {
@@ -284,9 +284,14 @@ impl Catalog {
             .plan(self.application_id(&format!("transient_{}", self.statements_executed)), values, sink)?
             .plan;
 
+        let columns = analysis.columns();
+        let shown = analysis.items[..columns.len()].iter();
+        let parts = shown.map(|item| analysis.keys.iter().position(|(key, _)| *key == item.expr));
         Ok(Statement::Push(PushQuery {
             plan,
-            columns: analysis.columns(),
+            keys: KeyColumns { parts: parts.collect(), is_composite: analysis.keys.len() > 1 },
+            columns,
+            sources: analysis.inputs.iter().map(|input| input.source.name.clone()).collect(),
             limit: select.limit,
             kind: analysis.kind(),
             until_end,

@@ -23,7 +23,7 @@ fn ids(catalog: &Catalog) -> Vec<&str> {
 fn explain_shows_the_plan_without_starting_it() {
     let explain = |session: &mut Session, what: &str| {
         let statements = session.catalog.execute_script(&format!("EXPLAIN {what}")).unwrap();
-        let [Statement::Explain { columns, plan }] = &statements[..] else { panic!("no plan") };
+        let [Statement::Explain { columns, plan, .. }] = &statements[..] else { panic!("no plan") };
         assert_eq!(columns.rows, [["CUSTOMER", "STRING (primary key)"], ["N", "BIGINT"]]);
         plan.describe()
     };
