@@ -26,6 +26,9 @@ use crate::{http, origin};
 /// The answers that may wait for a client. Some read nothing until they have sent everything.
 const UNREAD_MAX: usize = 64;
 
+/// The media type of a query's rows. Clients of ksqlDB expect a frame for each line, as its server sends them.
+const DELIMITED: &str = "application/vnd.ksqlapi.delimited.v1";
+
 type Answer = Response<UnsyncBoxBody<Bytes, io::Error>>;
 
 /// Fails if the simulated connection closes first, which ends the real exchange without a response.
@@ -43,14 +46,15 @@ pub(super) async fn exchange(request: Request<Incoming>, link: Arc<Link>) -> io:
     } else {
         exchange.send_whole(body).await?
     };
-    if exchange.is_over() {
+    let by_line = !is_streamed && first.headers.get(CONTENT_TYPE).is_some_and(|it| it == DELIMITED);
+    if exchange.is_over() && !by_line {
         return Ok(answer(first, whole));
     }
 
     let (chunks, mut unread) = mpsc::channel(UNREAD_MAX);
     Ok(answer(first, |body| {
         tokio::spawn(async move {
-            select(pin!(exchange.pour(body, &chunks)), pin!(chunks.closed())).await;
+            select(pin!(exchange.pour(body, by_line, &chunks)), pin!(chunks.closed())).await;
         });
         StreamBody::new(poll_fn(move |context| unread.poll_recv(context))).boxed_unsync()
     }))
@@ -133,8 +137,19 @@ impl Exchange {
 
     /// Hands out `body`, and those of all further answers. An error breaks the response off, so that the client
     /// does not take it for complete.
-    async fn pour(&mut self, mut body: Bytes, chunks: &mpsc::Sender<io::Result<Frame<Bytes>>>) {
-        while body.is_empty() || chunks.send(Ok(Frame::data(body))).await.is_ok() {
+    async fn pour(
+        &mut self,
+        mut body: Bytes,
+        by_line: bool,
+        chunks: &mpsc::Sender<io::Result<Frame<Bytes>>>,
+    ) {
+        loop {
+            for frame in body.split_inclusive(|byte| by_line && *byte == b'\n') {
+                if chunks.send(Ok(Frame::data(body.slice_ref(frame)))).await.is_err() {
+                    return;
+                }
+            }
+
             let response = if let Some(target) = self.more.take() {
                 self.ask(HttpRequest::new(Method::GET, target, "")).await
             } else if let Some(pieces) = self.pieces.take() {
