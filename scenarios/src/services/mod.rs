@@ -27,6 +27,7 @@ impl Services {
             .with(trial_query::Queries::default())
             .with(Registry)
             .with(trial_rest::RestProxy)
+            .with(trial_ksql::Ksql)
     }
 
     /// Adds a service, in place of any that has the same table.

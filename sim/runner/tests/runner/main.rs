@@ -5,6 +5,7 @@ mod clusters;
 mod counter;
 mod decisions;
 mod disks;
+mod ksql;
 mod loads;
 mod registry;
 mod rest;

@@ -1,0 +1,141 @@
+//! The ksqlDB port, through HTTP, on a simulated cluster.
+
+mod faults;
+mod queries;
+mod statements;
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value as Json, json};
+use trial_node::{ConnId, Input, Span, Time};
+use trial_reports::RunRecord;
+use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_scenarios::{HttpService, Scenario};
+use trial_wire::http::{HttpRequest, HttpResponse, Method};
+
+const FILE: &str = r#"
+warmup = "3s"
+duration = "60s"
+topic = []
+[cluster]
+nodes = 3
+config = { "offsets.topic.num.partitions" = 1, "group.initial.rebalance.delay.ms" = 0 }
+[ksql]
+"#;
+const ORDERS: &str = "CREATE STREAM orders (id INT KEY, shop STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=2);";
+const TOTALS: &str = "CREATE TABLE totals AS SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop;";
+
+struct Port {
+    run: Run,
+    /// The responses that nobody has taken.
+    responses: BTreeMap<ConnId, HttpResponse>,
+}
+
+impl Port {
+    /// Starts a cluster whose file ends with `rest`.
+    fn open(rest: &str) -> Port {
+        let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
+        let run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
+        let mut port = Port { run, responses: BTreeMap::new() };
+        port.wait_until(3);
+        port
+    }
+
+    fn wait_until(&mut self, secs: u64) {
+        self.run.run_until(Time::ZERO + Span::from_secs(secs)).unwrap();
+    }
+
+    /// Sends a request on a new connection.
+    fn send(&mut self, request: HttpRequest) -> ConnId {
+        let to = self.run.scenario.ports_of(HttpService::Ksql).remove(0);
+        let conn = self.run.connect(OutsideHost::Shared, &to).unwrap();
+        self.run.http_request(conn, request).unwrap();
+        conn
+    }
+
+    fn receive(&mut self, conn: ConnId) -> HttpResponse {
+        let deadline = self.run.now() + Span::from_secs(60);
+        while !self.responses.contains_key(&conn) {
+            assert!(self.run.now() < deadline, "no response");
+            self.run.run_until(self.run.now() + Span::from_millis(5)).unwrap();
+            for input in self.run.arrivals() {
+                if let Input::HttpResponse { conn, response } = input {
+                    self.responses.insert(conn, *response);
+                }
+            }
+        }
+        self.responses.remove(&conn).unwrap()
+    }
+
+    /// Returns the status and the whole body, as the edge would put it together.
+    fn read_to_end(&mut self, conn: ConnId, mut response: HttpResponse) -> (u16, String) {
+        let status = response.status.as_u16();
+        let mut body = text(&response).to_owned();
+        while let Some(target) = response.headers.get("trial-more") {
+            self.run.http_request(conn, HttpRequest::new(Method::GET, target.to_str().unwrap(), "")).unwrap();
+            response = self.receive(conn);
+            body += text(&response);
+        }
+        (status, body)
+    }
+
+    fn exchange(&mut self, request: HttpRequest) -> (u16, String) {
+        let conn = self.send(request);
+        let first = self.receive(conn);
+        self.read_to_end(conn, first)
+    }
+
+    fn json(&mut self, request: HttpRequest) -> Json {
+        serde_json::from_str(&self.exchange(request).1).unwrap()
+    }
+
+    fn get(&mut self, target: &str) -> Json {
+        self.json(HttpRequest::new(Method::GET, target, ""))
+    }
+
+    /// Returns the entities, or the error.
+    fn attempt(&mut self, sql: &str) -> Json {
+        self.json(post("/ksql", json!({ "ksql": sql })))
+    }
+
+    #[track_caller]
+    fn execute(&mut self, sql: &str) -> Json {
+        let entities = self.attempt(sql);
+        assert!(entities.is_array(), "{entities}");
+        entities
+    }
+
+    /// Returns the names that `SHOW` lists.
+    fn names(&mut self, plural: &str) -> Vec<String> {
+        let entities = self.execute(&format!("SHOW {plural};"));
+        entities[0][plural]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| it["name"].as_str().unwrap().to_owned())
+            .collect()
+    }
+
+    #[track_caller]
+    fn rows(&mut self, sql: &str) -> Json {
+        let all = self.json(accepting("application/json", post("/query-stream", json!({ "sql": sql }))));
+        all.as_array().unwrap_or_else(|| panic!("{all}"))[1..].into()
+    }
+
+    fn finish(self) -> RunRecord {
+        self.run.finish(&mut |_| {}).unwrap().record
+    }
+}
+
+fn post(target: &str, body: impl ToString) -> HttpRequest {
+    HttpRequest::new(Method::POST, target, body.to_string())
+}
+
+fn accepting(media_type: &str, mut request: HttpRequest) -> HttpRequest {
+    request.headers.insert("accept", media_type.parse().unwrap());
+    request
+}
+
+fn text(response: &HttpResponse) -> &str {
+    str::from_utf8(&response.body).unwrap()
+}

@@ -1,0 +1,141 @@
+//! The endpoints, and the bodies of their requests.
+
+pub(crate) mod about;
+pub(crate) mod descriptions;
+pub(crate) mod entities;
+mod error;
+pub(crate) mod rows;
+
+use std::collections::BTreeMap;
+
+use percent_encoding::percent_decode_str;
+use serde::Deserialize;
+use serde_json::Value as Json;
+use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, StatusCode, header};
+
+pub(crate) use self::error::ApiError;
+
+pub(crate) const JSON: &str = "application/json";
+pub(crate) const DELIMITED: &str = "application/vnd.ksqlapi.delimited.v1";
+pub(crate) const KSQL_V1: &str = "application/vnd.ksql.v1+json";
+/// The path at which the edge asks for more of a streamed response.
+pub(crate) const MORE: &str = "/more";
+/// The most properties, and the most variables, in one request.
+const SETTINGS_MAX: usize = 1_000;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Route {
+    Ksql,
+    Query,
+    QueryStream,
+    InsertsStream,
+    CloseQuery,
+    More,
+    Healthcheck,
+    About(about::Subject),
+}
+
+impl Route {
+    pub fn of(request: &HttpRequest) -> Result<Route, ApiError> {
+        use about::Subject;
+
+        let path = request.target.split('?').next().unwrap_or_default();
+        let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
+        let segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()));
+        let (method, route) = match segments[..] {
+            ["ksql"] => (Method::POST, Route::Ksql),
+            ["query"] => (Method::POST, Route::Query),
+            ["query-stream"] => (Method::POST, Route::QueryStream),
+            ["inserts-stream"] => (Method::POST, Route::InsertsStream),
+            ["close-query"] => (Method::POST, Route::CloseQuery),
+            ["more"] => (Method::GET, Route::More),
+            ["healthcheck"] => (Method::GET, Route::Healthcheck),
+            [] | ["info"] => (Method::GET, Route::About(Subject::Info)),
+            ["v1", "metadata"] => (Method::GET, Route::About(Subject::Metadata)),
+            ["v1", "metadata", "id"] => (Method::GET, Route::About(Subject::ClusterId)),
+            ["clusterStatus"] => (Method::GET, Route::About(Subject::ClusterStatus)),
+            ["is_valid_property", name] => (Method::GET, Route::About(Subject::Property(decoded(name)))),
+            ["status"] => (Method::GET, Route::About(Subject::Commands)),
+            ["status", ..] => {
+                (Method::GET, Route::About(Subject::Command(decoded(&segments[1..].join("/")))))
+            }
+            _ => return Err(ApiError::NotFound),
+        };
+        if request.method == method { Ok(route) } else { Err(ApiError::WrongMethod) }
+    }
+}
+
+/// The body of any request. The endpoints name the same things differently, and each takes both names.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(default, rename_all = "camelCase", expecting = "a JSON object")]
+pub(crate) struct Arguments {
+    ksql: Option<String>,
+    sql: Option<String>,
+    streams_properties: Option<BTreeMap<String, Json>>,
+    properties: Option<BTreeMap<String, Json>>,
+    session_variables: Option<BTreeMap<String, Json>>,
+    pub command_sequence_number: Option<i64>,
+    pub target: Option<String>,
+    pub query_id: Option<String>,
+}
+
+impl Arguments {
+    pub fn read(body: &[u8]) -> Result<Arguments, ApiError> {
+        Ok(serde_json::from_slice(without_byte_order_mark(body))?)
+    }
+
+    /// Returns the statements. `field` is their name at this endpoint.
+    pub fn text(&self, field: &'static str) -> Result<&str, ApiError> {
+        self.ksql.as_deref().or(self.sql.as_deref()).ok_or(ApiError::MissingField(field))
+    }
+
+    pub fn properties(&self) -> Result<BTreeMap<String, String>, ApiError> {
+        as_texts(self.streams_properties.iter().chain(&self.properties).flatten(), "properties")
+    }
+
+    pub fn variables(&self) -> Result<BTreeMap<String, String>, ApiError> {
+        as_texts(self.session_variables.iter().flatten(), "variables")
+    }
+}
+
+fn as_texts<'a>(
+    members: impl Iterator<Item = (&'a String, &'a Json)>,
+    what: &'static str,
+) -> Result<BTreeMap<String, String>, ApiError> {
+    let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let given = members.filter(|(_, value)| !value.is_null());
+    let texts = BTreeMap::from_iter(given.map(|(name, value)| (name.clone(), text(value))));
+    if texts.len() > SETTINGS_MAX { Err(ApiError::TooMany { what, max: SETTINGS_MAX }) } else { Ok(texts) }
+}
+
+pub(crate) fn without_byte_order_mark(body: &[u8]) -> &[u8] {
+    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)
+}
+
+/// Picks the media type that the request prefers. The first of `offered` is the default.
+pub(crate) fn negotiate(request: &HttpRequest, offered: &[&'static str]) -> Result<&'static str, ApiError> {
+    let accept = request.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
+    let accept = accept.filter(|accept| !accept.trim().is_empty()).unwrap_or("*/*").to_ascii_lowercase();
+
+    let choices = accept.split(',').filter_map(|choice| {
+        let mut parts = choice.split(';').map(str::trim);
+        let media_type = match parts.next()? {
+            "*/*" | "application/*" => offered[0],
+            name => *offered.iter().find(|offered| **offered == name)?,
+        };
+        let quality = parts.find_map(|part| part.strip_prefix("q=")?.parse().ok()).unwrap_or(1.0_f32);
+        Some((media_type, quality))
+    });
+    let best = choices.min_by(|(_, a), (_, b)| b.total_cmp(a));
+    best.map(|(media_type, _)| media_type).ok_or(ApiError::NotAcceptable(offered[0]))
+}
+
+pub(crate) fn json_response(status: StatusCode, body: String) -> HttpResponse {
+    response(status, JSON, body)
+}
+
+pub(crate) fn response(status: StatusCode, media_type: &'static str, body: String) -> HttpResponse {
+    let mut response = HttpResponse::new(status, body);
+    response.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
+    response
+}
