@@ -3,21 +3,21 @@
 import json
 import os
 import sys
-import tempfile
 from pathlib import Path
 from typing import Any
 
 from confluent_kafka import Consumer, Producer, TopicPartition
-from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry import Schema, SchemaReference, header_schema_id_serializer
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.error import SchemaRegistryError
-from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
-from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
+from confluent_kafka.schema_registry.json_schema import JSONDeserializer
+from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
-from grpc_tools import protoc
+from google.protobuf import json_format
 
+import serializer
 from case_table import Table, raises
+from serializer import client, message_class
 
 SCHEMAS = json.loads(Path(__file__).with_name("schemas.json").read_text())
 SERVERS = {"bootstrap.servers": os.environ["BOOTSTRAP"]}
@@ -25,28 +25,8 @@ Row = dict[str, Any]
 table = Table()
 
 
-def client() -> SchemaRegistryClient:
-    """Returns a client with empty caches, as another process would have."""
-    return SchemaRegistryClient({"url": os.environ["SCHEMA_REGISTRY_URL"]})
-
-
-def message_class(source: str) -> Any:
-    with tempfile.TemporaryDirectory() as folder:
-        Path(folder, "order.proto").write_text(source)
-        assert protoc.main(["protoc", f"-I{folder}", f"-o{folder}/out", "order.proto"]) == 0
-        files = descriptor_pb2.FileDescriptorSet.FromString(Path(folder, "out").read_bytes())
-    pool = descriptor_pool.DescriptorPool()
-    pool.Add(files.file[0])
-    return message_factory.GetMessageClass(pool.FindMessageTypeByName("shop.Order"))
-
-
 def write(kind: str, version: str, row: Row) -> bytes:
-    schema = SCHEMAS[kind][version]
-    context = SerializationContext(f"python-{kind}", MessageField.VALUE)
-    if kind == "PROTOBUF":
-        order = message_class(schema)
-        return ProtobufSerializer(order, client())(order(**row), context)
-    return (AvroSerializer(client(), schema) if kind == "AVRO" else JSONSerializer(schema, client()))(row, context)
+    return serializer.write(kind, SerializationContext(f"python-{kind}", MessageField.VALUE), SCHEMAS[kind][version], row)
 
 
 def read(kind: str, version: str, value: bytes) -> Row:

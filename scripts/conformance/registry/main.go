@@ -111,9 +111,14 @@ func passes(name string, run func()) (ok bool) {
 }
 
 func main() {
+	client := must(sr.NewClient(sr.URLs(os.Getenv("SCHEMA_REGISTRY_URL"))))
+	if len(os.Args) > 2 {
+		serialize(client, os.Args[1], os.Args[2], os.Args[3])
+		return
+	}
+
 	var schemas map[string]map[string]string
 	check(json.Unmarshal(must(os.ReadFile(os.Args[1])), &schemas))
-	client := must(sr.NewClient(sr.URLs(os.Getenv("SCHEMA_REGISTRY_URL"))))
 
 	allPass := true
 	for _, kind := range []sr.SchemaType{sr.TypeAvro, sr.TypeJSON, sr.TypeProtobuf} {
