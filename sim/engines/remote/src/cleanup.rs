@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use crate::address::{ClusterAddress, is_transient};
 use crate::admin::ClusterAdmin;
 use crate::error::ClusterError;
+use crate::registry::RemoteRegistry;
 
 /// The list of a command's topics, groups and subjects. Clones share it, so that another thread can clean up if the
 /// process has to end at once.
@@ -25,7 +26,7 @@ pub struct Cleanup {
 struct Owned {
     topics: Vec<String>,
     groups: Vec<String>,
-    /// The subjects of those topics. Most were never written to.
+    /// The starts of subjects. The registry knows which of them were written to.
     subjects: Vec<String>,
 }
 
@@ -135,23 +136,27 @@ impl Cleanup {
         }
     }
 
+    /// A subject can go only after those that refer to it, so this goes on while any does.
     fn delete_subjects(&self) -> Result<(), ClusterError> {
         let Some(registry) = &self.given.registry else { return Ok(()) };
-        for subject in self.names(Resource::Subjects) {
-            registry.delete_subject(&subject)?;
-            self.retain(Resource::Subjects, |name| *name != subject);
+        loop {
+            let subjects = self.names(Resource::Subjects);
+            let mut errors =
+                Vec::from_iter(subjects.iter().filter_map(|name| registry.delete_subject(name).err()));
+            if errors.len() == subjects.len() {
+                return errors.pop().map_or(Ok(()), Err);
+            }
         }
-        Ok(())
     }
 
     fn names(&self, resource: Resource) -> Vec<String> {
-        let mut names = self.owned().names(resource).clone();
-        if resource == Resource::Subjects {
-            names.retain(|name| {
-                self.given.registry.as_ref().is_some_and(|registry| registry.has_changed(name))
-            });
+        let names = self.owned().names(resource).clone();
+        if resource != Resource::Subjects {
+            return names;
         }
-        names
+
+        let changed = self.given.registry.iter().flat_map(RemoteRegistry::changed_subjects);
+        changed.filter(|subject| names.iter().any(|start| subject.starts_with(start))).collect()
     }
 
     fn leftover(&self, resource: Resource, error: Option<ClusterError>) -> Option<Leftover> {

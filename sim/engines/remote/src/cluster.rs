@@ -117,6 +117,11 @@ impl RemoteCluster {
         self.cleanup.add(Resource::Groups, groups);
     }
 
+    /// Has the clean-up delete the subjects with this prefix that the command has written to.
+    pub fn add_temporary_subjects(&mut self, prefix: String) {
+        self.cleanup.add(Resource::Subjects, [prefix]);
+    }
+
     /// Deletes the temporary groups, topics and subjects, and returns those that stay. Transient errors are retried for
     /// `patience`.
     pub fn clean_up(&mut self, patience: Duration) -> Vec<Leftover> {

@@ -133,12 +133,13 @@ impl RemoteRegistry {
 
         // Some registries have deleted the config with the subject, and others have no such request.
         drop(self.ask(&HttpRequest::new(Method::DELETE, format!("/config/{name}"), "")));
+        self.learned().changed.remove(subject);
         Ok(())
     }
 
-    /// Returns true if a schema or a config was sent for this subject.
-    pub(crate) fn has_changed(&self, subject: &str) -> bool {
-        self.learned().changed.contains(subject)
+    /// Lists the subjects for which a schema or a config was sent, and that were not deleted since.
+    pub(crate) fn changed_subjects(&self) -> BTreeSet<String> {
+        self.learned().changed.clone()
     }
 
     /// Returns a subject's URL, without the login.

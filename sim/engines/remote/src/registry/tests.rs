@@ -98,7 +98,7 @@ fn the_next_url_takes_over_and_a_refusal_loses_the_password() {
             assert_eq!(answer, (409, r#"{"error_code":40901,"message":"no, [hidden]"}"#.to_owned()));
         }
         assert_eq!(failing.take_requests().len(), 2, "the probe, and one request");
-        assert!(registry.has_changed("a-b") && !registry.has_changed("a"));
+        assert_eq!(Vec::from_iter(registry.changed_subjects()), ["a-b"]);
     });
 }
 
