@@ -1,13 +1,20 @@
 //! `trial log`: prints and verifies Kafka log files.
 
-use std::io::{self, BufWriter, ErrorKind, Write};
+mod schemas;
+mod store;
 
-use anyhow::Result;
+use std::io::{self, BufWriter, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
 use bytes::Bytes;
 use clap::{Args, Subcommand};
+use trial_remote::{ClientProperties, RemoteRegistry};
 use trial_storage::dump::{Decoder, DumpError, DumpOptions};
 
+use self::schemas::SchemaDecoder;
 use crate::out::complain;
+use crate::remote::checked_registry;
 
 /// `trial log`.
 #[derive(Debug, Subcommand)]
@@ -22,6 +29,7 @@ pub enum LogCommand {
 Examples:
   trial log dump data/broker-1/orders-0/00000000000000000000.log   one line per batch
   trial log dump --print-data-log orders-0/*.log                   plus one per record, with key and value
+  trial log dump --print-data-log --registry http://host:8081 orders-0/*.log
   trial log dump --verify-index-only orders-0/*.index orders-0/*.timeindex
 
 Exit codes: 0 no problems, 1 a file is corrupt, 2 a file is unreadable or not a Kafka log file.")]
@@ -45,9 +53,15 @@ pub struct DumpArgs {
     /// Print the records of `__share_group_state` as JSON.
     #[arg(long, group = "decoder")]
     pub share_group_state_decoder: bool,
-    /// Print every record with its key and value as text.
+    /// Print every record with its key and value: as JSON if they have a schema id, and otherwise as text.
     #[arg(long)]
     pub print_data_log: bool,
+    /// Take the schemas from this registry. Implies --print-data-log. [default: `_schemas` in the same data folder]
+    #[arg(long, alias = "schema-registry", value_name = "URL,...", conflicts_with = "decoder")]
+    pub registry: Option<String>,
+    /// A properties file with the registry's URL, login and certificates. Implies --print-data-log.
+    #[arg(long, value_name = "FILE", conflicts_with = "decoder")]
+    pub command_config: Option<PathBuf>,
     /// Print every record without its key and value.
     #[arg(long)]
     pub deep_iteration: bool,
@@ -68,8 +82,9 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
         (args.share_group_state_decoder, Decoder::ShareGroupState),
     ];
     let decoder = decoders.into_iter().find_map(|(chosen, decoder)| chosen.then_some(decoder));
+    let registry = registry(args)?;
     let mut dump = trial_storage::dump::Dump::new(DumpOptions {
-        print_data: args.print_data_log || decoder.is_some(),
+        print_data: args.print_data_log || decoder.is_some() || registry.is_some(),
         decoder: decoder.unwrap_or_default(),
         deep: args.deep_iteration,
         skip_record_metadata: args.skip_record_metadata,
@@ -77,10 +92,16 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
     });
 
     let mut out = BufWriter::new(io::stdout().lock());
+    let mut schemas = SchemaDecoder::new(registry);
     let mut well = true;
     let mut not_dumped = Vec::new();
     for file in args.listed.iter().chain(&args.files) {
-        let dumped = dump.file(file, &mut load, &mut out);
+        let dumped = if decoder.is_none() && !is_internal(Path::new(file)) {
+            schemas.turn_to(Path::new(file));
+            dump.file_with(file, &mut load, &mut |record| schemas.decode(record), &mut out)
+        } else {
+            dump.file(file, &mut load, &mut out)
+        };
         let flushed = out.flush().map_err(DumpError::Io);
         match dumped.and(flushed) {
             Ok(()) => {}
@@ -94,6 +115,9 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
         }
     }
 
+    for warning in schemas.warnings() {
+        complain!("warning: {warning}");
+    }
     for (heading, lines) in dump.problems() {
         well = false;
         complain!("{heading}");
@@ -108,6 +132,22 @@ pub fn dump(args: &DumpArgs) -> Result<bool> {
         complain!("error: {error}");
     }
     Err(last.into())
+}
+
+fn registry(args: &DumpArgs) -> Result<Option<RemoteRegistry>> {
+    if args.registry.is_none() && args.command_config.is_none() {
+        return Ok(None);
+    }
+
+    let file = args.command_config.as_deref().map(ClientProperties::read).transpose()?.unwrap_or_default();
+    let registry = checked_registry(args.registry.as_deref(), &file.registry)?;
+    registry.map(Some).context("--command-config: the file has no schema.registry.url; add --registry URL")
+}
+
+/// The records of Kafka's own topics often start with a zero byte, as those with a schema id do.
+fn is_internal(file: &Path) -> bool {
+    let file = file.canonicalize().unwrap_or_default();
+    file.parent().and_then(Path::file_name).is_some_and(|name| name.as_encoded_bytes().starts_with(b"__"))
 }
 
 fn load(path: &str) -> io::Result<Bytes> {
