@@ -38,7 +38,7 @@ impl Real {
             profile: MachineProfile::default(),
             config: Console::new(Access {
                 bootstrap: address.bootstrap.clone(),
-                registry: Vec::new(),
+                registry: address.registry_ports(),
                 login: address.security.client_configs(),
             })?,
         });
