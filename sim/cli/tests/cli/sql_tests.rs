@@ -69,7 +69,7 @@ fn input_without_a_test_is_never_green() {
 fn a_scenario_names_a_file_and_expects_rows() {
     let run = |test, change| trial(&example(test, change), &["run", "sql/orders.toml", "--no-reruns"]);
     for (test, change, code, words) in [
-        ("sql-rows-met", ("", ""), 0, "PASS"),
+        ("sql-rows-met", ("", ""), 0, "orders: pass"),
         ("sql-rows-other", ("total = 4200", "total = 4201"), 1, "1 missing: (CUSTOMER='ada', TOTAL=4201)"),
         ("sql-rows-more", ("rows_include", "rows"), 1, "99 not listed"),
         ("sql-rows-column", ("total = 4200", "totl = 4200"), 2, "did you mean TOTAL?"),
