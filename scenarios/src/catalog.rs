@@ -75,6 +75,8 @@ catalog! {
     "streams-blue-green",
     "streams-join-replay",
     "rest-lost-response",
+    "schema-change-under-load",
+    "registry-leader-cut-off",
     "kafka-empty-replica-elected",
     "kafka-unmounted-disk",
     "kafka-clock-ahead",

@@ -28,6 +28,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("produce", "producer"),
     ("producer", "producer_config"),
     ("replication_factor", "replicas"),
+    ("schema", "value_schema schema_file reader_schema"),
     ("sql", "ksql text statements script"),
     ("start", "start_at"),
     ("stop", "stop_at end end_at until"),

@@ -34,7 +34,7 @@ pub(super) fn take_in(field: &mut Node, folder: &Path) -> Result<(), ReadError> 
     Ok(())
 }
 
-fn read(path: &Path) -> Result<String, ReadError> {
+pub(super) fn read(path: &Path) -> Result<String, ReadError> {
     let invalid = |what: String| ReadError::Invalid(format!("{} {what}", path.display()));
     if path.metadata().is_ok_and(|file| !file.is_file() || file.len() > BYTES_MAX) {
         return Err(invalid(format!("is not a file of at most {} MiB", BYTES_MAX >> 20)));

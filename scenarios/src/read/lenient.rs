@@ -15,6 +15,7 @@ use super::client_set;
 use super::fields::{self, spelled};
 use super::files;
 use super::findings::Findings;
+use super::references;
 use super::tree::{Content, Node};
 
 /// The reason why a pass over the tree ended early.
@@ -134,8 +135,11 @@ impl<'de> Deserializer<'de> for Reader<'_> {
             let at = self.node.at;
             return visitor.visit_map(SpannedDeserializer::new(self, at..at));
         }
-        if name == "NamedFile" {
+        if matches!(name, "NamedFile" | "SchemaFile") {
             files::take_in(self.node, &self.findings.folder)?;
+            if name == "SchemaFile" {
+                references::take_in(self.node, &self.findings.folder);
+            }
             if let Some(text) = self.node.text() {
                 return visitor.visit_map(MapDeserializer::new([("text", text)].into_iter()));
             }

@@ -8,6 +8,7 @@ mod fields;
 mod files;
 mod findings;
 mod lenient;
+mod references;
 mod services;
 mod tree;
 
@@ -309,6 +310,7 @@ fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose<'_
         return vec![error.into()];
     }
 
+    scenario.introduce_writers();
     let mut errors = scenario.check_written_app();
     if let Purpose::Test(amend) = purpose {
         scenario.amend_app(amend);

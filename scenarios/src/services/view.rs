@@ -5,7 +5,8 @@ use std::collections::BTreeMap;
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
-use trial_service::{ScenarioTopic, ScenarioView};
+use trial_service::{ScenarioTopic, ScenarioView, UserSchema};
+use trial_workloads::Workload;
 use trial_world::WorldConfig;
 
 use crate::tables::cluster::wrong_configs;
@@ -34,6 +35,15 @@ impl ScenarioView for Scenario {
 
     fn has_workloads(&self) -> bool {
         !self.workloads.is_empty()
+    }
+
+    fn first_schema(&self, subject: &str) -> Option<UserSchema> {
+        let (topic, part) = subject.rsplit_once('-')?;
+        self.workloads.iter().find_map(|workload| match (workload.get_ref(), part) {
+            (Workload::Produce(entry), "key") if entry.topic == topic => entry.first_schemas().key,
+            (Workload::Produce(entry), "value") if entry.topic == topic => entry.first_schemas().value,
+            _ => None,
+        })
     }
 
     fn broker_count(&self) -> u32 {

@@ -159,7 +159,7 @@ impl Scenario {
         let is_compared = self.services.iter().any(|service| service.manifest.results.is_some());
         let spares_all = self.nemesis.as_ref().is_some_and(|nemesis| nemesis.spare_producers);
         let mut feeds = self.workloads.iter().map(|it| it.get_ref()).flat_map(|workload| {
-            let is_feed = matches!(workload, Workload::Produce(entry) if spares_all || is_compared && entry.records.is_some());
+            let is_feed = matches!(workload, Workload::Produce(entry) if spares_all || is_compared && (entry.records.is_some() || entry.schema.is_some()));
             std::iter::repeat_n(is_feed, workload.clients() as usize)
         });
         clients.retain(|_| feeds.next() != Some(true));

@@ -1,6 +1,7 @@
 //! The `[[workload]]` table. Its entries are defined by `trial_workloads`.
 
 mod fit;
+mod schemas;
 mod skip;
 
 use std::collections::BTreeSet;
@@ -76,6 +77,7 @@ impl Scenario {
         problems.extend(self.conflicting_config(workload));
         problems.extend(self.crowded_probe(index));
         problems.extend(self.wrong_user(workload));
+        problems.extend(self.wrong_schemas(workload));
         problems.extend(workload.check().err().map(|InvalidField { needle, what }| (needle, what)));
         problems.extend(self.misfits(index));
         if self.hosts_are_known() {

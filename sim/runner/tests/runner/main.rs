@@ -9,6 +9,7 @@ mod ksql;
 mod loads;
 mod registry;
 mod rest;
+mod schemas;
 mod services;
 mod small;
 mod supervisor;

@@ -22,7 +22,7 @@ config = { "cleanup.policy" = "compact" }
 instances = 2
 session_timeout = "6s"
 "#;
-const STORY: &str = include_str!("../../../../scenarios/registry-leader-cut-off.toml");
+const STORY: &str = include_str!("../../../../scenarios/catalog/registry-leader-cut-off.toml");
 
 fn run(rest: &str) -> RunRecord {
     let scenario = Scenario::from_toml("s.toml", &format!("{FILE}clients = 2\n{rest}")).unwrap();

@@ -17,7 +17,7 @@ mod state;
 mod subject;
 
 pub use record::Record;
-pub use service::{Registry, RegistryRecord, lone_instance};
+pub use service::{Refusal, Registry, RegistryRecord, lone_instance};
 pub use settings::Level;
 pub use state::State;
 

@@ -26,7 +26,7 @@ pub enum Level {
 }
 
 impl Level {
-    const ALL: [Level; 7] = [
+    pub(crate) const ALL: [Level; 7] = [
         Level::None,
         Level::Backward,
         Level::BackwardTransitive,

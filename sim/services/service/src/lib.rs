@@ -20,7 +20,7 @@ use serde::de::DeserializeOwned;
 pub use toml::Spanned;
 use trial_node::PropertyInfo;
 use trial_reports::{ResultSet, ServiceRecord};
-pub use trial_workloads::NamedFile;
+pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use deployment::{Deployment, Inventory, ScenarioTopic, ServiceHost};
 pub use process::{Process, ServiceConfig, ServiceNode};

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
 
-use crate::ScenarioTopic;
+use crate::{ScenarioTopic, UserSchema};
 
 /// The rest of the scenario in which a service is deployed.
 pub trait ScenarioView {
@@ -21,6 +21,8 @@ pub trait ScenarioView {
     fn behavior(&self) -> Behavior;
     /// Returns true if any `[[workload]]` runs.
     fn has_workloads(&self) -> bool;
+    /// The first schema that a workload will register under a subject, if any does.
+    fn first_schema(&self, subject: &str) -> Option<UserSchema>;
 
     /// The number of brokers.
     fn broker_count(&self) -> u32;

@@ -3,6 +3,7 @@
 use dyn_clone::DynClone;
 use trial_node::{ConnId, Input, Io, Now, Time};
 
+use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// A running workload client. Its process passes it connection inputs and timeouts.
@@ -28,6 +29,11 @@ pub trait App: DynClone + std::fmt::Debug + Send + Sync {
 
     /// Adds the state of the client's producer and consumer to `view`.
     fn show(&self, view: &mut ClientView);
+
+    /// Returns its dealings with schemas, if it uses a registry.
+    fn schema_log(&self) -> Option<&SchemaLog> {
+        None
+    }
 }
 
 dyn_clone::clone_trait_object!(App);

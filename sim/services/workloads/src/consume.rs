@@ -16,6 +16,8 @@ use super::clients::ClientSet;
 use super::config::{ClientConfig, HostedClients, Share, WorkloadConfig, consumer_config, number};
 use super::kind::{ClientContext, ConsumerRole, InvalidField, Kind, topic_name, yes};
 use super::namespace::Namespace;
+use super::node::past_registry;
+use super::schemas::{Deserializer, KeyAndValue, ReaderSchemas, SchemaLog, UserSchema};
 use super::source::{PollLoop, Signal, Source};
 use super::view::ClientView;
 
@@ -36,9 +38,31 @@ pub struct ConsumeEntry {
     /// Subscribes with a rebalance listener that finishes work in progress. Defaults to true.
     #[serde(default = "yes")]
     pub rebalance_listener: bool,
+    /// The reader's schema for the values: an Avro, Protobuf or JSON Schema file, or its text. By default, values are
+    /// read as they were written. It needs a `[registry]`.
+    pub schema: Option<UserSchema>,
+    /// The same for the keys.
+    pub key_schema: Option<UserSchema>,
+    /// True to decode the values with schemas from the registry, and false to decode nothing. By default, it decodes
+    /// what has a schema here or in a produce workload of the topic.
+    pub decode: Option<bool>,
+    /// The parts that the topic's produce workloads write with a schema.
+    #[serde(skip)]
+    pub written_with_schemas: KeyAndValue<bool>,
     /// Kafka consumer configs.
     #[serde(default)]
     pub config: BTreeMap<String, Value>,
+}
+
+impl ConsumeEntry {
+    /// Tells which parts of its records it decodes.
+    pub fn decodes(&self) -> KeyAndValue<bool> {
+        let KeyAndValue { key, value } = self.written_with_schemas;
+        KeyAndValue {
+            key: self.decode != Some(false) && (key || self.key_schema.is_some()),
+            value: self.decode.unwrap_or(value || self.schema.is_some()),
+        }
+    }
 }
 
 impl Kind for ConsumeEntry {
@@ -52,6 +76,14 @@ impl Kind for ConsumeEntry {
 
     fn consumer(&self) -> Option<ConsumerRole<'_>> {
         Some(ConsumerRole { config: &self.config, group: self.group.as_deref(), read_committed: false })
+    }
+
+    fn check(&self) -> Result<(), InvalidField> {
+        if self.decode == Some(false) && (self.schema.is_some() || self.key_schema.is_some()) {
+            let what = "decode = false: leaves the reader's schema unused; remove one of them".to_owned();
+            return Err(InvalidField { needle: "decode", what });
+        }
+        Ok(())
     }
 
     fn move_to(&mut self, namespace: &Namespace) {
@@ -71,6 +103,11 @@ impl Kind for ConsumeEntry {
             },
             share: Share::one(context.first_consumer, context.client, self.clients.count),
             group: self.group.clone().map(StrBytes::from_string),
+            schemas: (self.decodes() != KeyAndValue::default()).then(|| ReaderSchemas {
+                registry: context.registry.clone(),
+                decodes: self.decodes(),
+                own: KeyAndValue { key: self.key_schema.clone(), value: self.schema.clone() },
+            }),
             config: match self.group {
                 Some(_) => context.member_properties(&self.config),
                 None => context.properties(&self.config),
@@ -91,6 +128,8 @@ pub struct ConsumeWorkload {
     pub poll_loop: PollLoop,
     /// The `group.id` to subscribe with. Without it, partitions are assigned manually.
     pub group: Option<StrBytes>,
+    /// Set if the clients decode their records.
+    pub schemas: Option<ReaderSchemas>,
     /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `-<client>` is appended to any
     /// `group.instance.id`. With `enable.auto.commit` off, group members commit manually every
     /// `auto.commit.interval.ms` and on revocation, or after each poll if they have no listener.
@@ -114,10 +153,12 @@ impl WorkloadConfig for ConsumeWorkload {
         &self,
         process: &ClientConfig,
         client: (u32, u32),
-        _from: Time,
+        from: Time,
         _io: &mut Io<'_>,
     ) -> Result<Box<dyn App>, OpenError> {
-        Ok(Box::new(Reader::new(process, self, client)?))
+        let deserializer =
+            self.schemas.as_ref().map(|it| Box::new(Deserializer::new(it, process.mark, from)));
+        Ok(Box::new(Reader { deserializer, ..Reader::new(process, self, client)? }))
     }
 }
 
@@ -138,6 +179,7 @@ impl ConsumeWorkload {
 pub(super) struct Reader {
     source: Source,
     role: Role,
+    deserializer: Option<Box<Deserializer>>,
     /// SIGTERM was received.
     closing: bool,
 }
@@ -199,6 +241,7 @@ impl Reader {
         Ok(Reader {
             source: Source::new(process, config, plan.poll_loop, number, &plan.topic)?,
             role,
+            deserializer: None,
             closing: false,
         })
     }
@@ -211,7 +254,7 @@ impl Reader {
 
 impl App for Reader {
     fn owns(&self, conn: ConnId) -> bool {
-        self.source.owns(conn)
+        self.source.owns(conn) || self.deserializer.as_ref().is_some_and(|it| it.client.owns(conn))
     }
 
     fn poll_timeout(&self) -> Option<Time> {
@@ -219,12 +262,21 @@ impl App for Reader {
             Role::Member { manual: Some(committer) } if committer.under_way.is_none() => committer.at,
             _ => None,
         };
-        timeout::first([self.source.poll_timeout(), commit.filter(|_| !self.source.is_processing())])
+        let registry = self.deserializer.as_ref().and_then(|it| it.poll_timeout());
+        timeout::first([
+            self.source.poll_timeout(),
+            registry,
+            commit.filter(|_| !self.source.is_processing()),
+        ])
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
         let was_processing = self.source.is_processing();
+        let input = past_registry(self.deserializer.as_mut().map(|it| &mut it.client), now, input, io);
         self.source.step(now, input, io);
+        if let Some(deserializer) = &mut self.deserializer {
+            deserializer.fetch(now.mono);
+        }
         if !self.closing {
             self.source.restart_if_closed(io);
         }
@@ -235,7 +287,7 @@ impl App for Reader {
         if was_processing {
             self.commit_if_due(now);
         }
-        while self.may_poll() && self.source.read_all(now, io) > 0 {
+        while self.may_poll() && self.read(now, io) > 0 {
             if let Role::Member { manual: Some(committer) } = &mut self.role {
                 committer.schedule(now, &self.source);
             }
@@ -244,6 +296,9 @@ impl App for Reader {
         self.report(now, io);
         self.source.poll(now, io);
         self.report(now, io);
+        if let Some(deserializer) = &mut self.deserializer {
+            deserializer.client.poll(now, io);
+        }
     }
 
     fn is_done(&self, _after_stop: bool) -> bool {
@@ -252,6 +307,7 @@ impl App for Reader {
 
     fn stop(&mut self, now: Now) {
         self.closing = true;
+        self.deserializer.iter_mut().for_each(|deserializer| deserializer.close());
         if matches!(self.role, Role::Member { .. }) {
             self.source.close(now);
         }
@@ -268,13 +324,25 @@ impl App for Reader {
         };
         view.consumers.push(self.source.view(uncommitted));
     }
+
+    fn schema_log(&self) -> Option<&SchemaLog> {
+        self.deserializer.as_ref().map(|deserializer| &deserializer.log)
+    }
 }
 
 impl Reader {
     fn may_poll(&self) -> bool {
         let must_commit =
             matches!(&self.role, Role::Member { manual: Some(committer) } if committer.polled.is_some());
-        !self.closing && !must_commit
+        !self.closing && !must_commit && self.deserializer.as_ref().is_none_or(|it| !it.is_blocked())
+    }
+
+    /// Polls once, and returns the number of records.
+    fn read(&mut self, now: Now, io: &mut Io<'_>) -> usize {
+        let Some(deserializer) = &mut self.deserializer else { return self.source.read_all(now, io) };
+        let records = self.source.read(now, io, &mut |_, _, tp, record| deserializer.take(tp, record));
+        deserializer.fetch(now.mono);
+        records
     }
 
     fn commit_if_due(&mut self, now: Now) {

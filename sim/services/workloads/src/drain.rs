@@ -60,6 +60,7 @@ impl DrainWorkload {
     /// Returns the equivalent consume workload.
     pub(super) fn consume(&self) -> ConsumeWorkload {
         ConsumeWorkload {
+            schemas: None,
             poll_loop: Default::default(),
             topic: self.topic.clone(),
             share: self.share,

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_node::config::{Value, properties};
-use trial_node::{Span, Time};
+use trial_node::{Endpoint, Span, Time};
 use trial_wire::{StrBytes, TopicName};
 
 use super::bank::BankEntry;
@@ -294,6 +294,8 @@ pub struct ClientContext<'a> {
     pub corpus: &'a Corpus,
     /// The client's authentication configs.
     pub login: BTreeMap<String, String>,
+    /// The instances of the schema registry, if there is one.
+    pub registry: Vec<Endpoint>,
     /// The default `group.protocol`.
     pub group_protocol: Option<&'static str>,
     /// See [`trial_node::Behavior::legacy`].

@@ -20,6 +20,7 @@ mod probe;
 mod produce;
 mod records;
 mod schedule;
+mod schemas;
 mod setup;
 mod skipped;
 mod source;
@@ -50,6 +51,10 @@ pub use probe::ProbeEntry;
 pub use produce::{ProduceEntry, ProduceWorkload};
 pub use records::{RecordGenerator, StructuredRecords};
 pub use schedule::RateChange;
+pub use schemas::{
+    AwaitedSchema, KeyAndValue, ReaderSchemas, RecordPlace, SchemaChange, SchemaEvent, SchemaFile, SchemaLog,
+    Unreadable, UserSchema, WriterSchemas,
+};
 pub use setup::SetupWorkload;
 pub use skipped::SkippedRecord;
 pub use source::PollLoop;

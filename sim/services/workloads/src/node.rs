@@ -3,9 +3,11 @@
 use std::collections::BTreeMap;
 
 use trial_node::{ClientEvent, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
+use trial_serdes::RegistryClient;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
+use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// A marker file that distinguishes a restart from the first start.
@@ -66,7 +68,7 @@ impl Node for ClientNode {
                     }
                 }
             }
-            Input::Connected { conn } | Input::Response { conn, .. } => {
+            Input::Connected { conn } | Input::Response { conn, .. } | Input::HttpResponse { conn, .. } => {
                 if let Some(app) = self.owners.get(&conn).copied() {
                     self.step(now, app, Some(input), io);
                 }
@@ -86,7 +88,6 @@ impl Node for ClientNode {
             Input::Accepted { .. }
             | Input::Request { .. }
             | Input::HttpRequest { .. }
-            | Input::HttpResponse { .. }
             | Input::Signal(Signal::ResignQuorumLeadership) => {}
         }
 
@@ -123,6 +124,11 @@ impl ClientNode {
             app.show(&mut view);
         }
         view
+    }
+
+    /// Returns the dealings with schemas of its first client that uses a registry.
+    pub fn schema_log(&self) -> Option<&SchemaLog> {
+        self.apps.iter().find_map(|app| app.schema_log())
     }
 
     /// Steps an app, then records its new connections and next timeout.
@@ -189,4 +195,15 @@ fn note_start(io: &mut Io<'_>) -> Result<bool, OpenError> {
         io.disk.sync_folder("")?;
     }
     Ok(restarted)
+}
+
+/// Lets a client's registry connection, if it has one, take an input or a timeout. Returns what it leaves.
+pub(crate) fn past_registry(
+    registry: Option<&mut RegistryClient>,
+    now: Now,
+    input: Option<Input>,
+    io: &mut Io<'_>,
+) -> Option<Input> {
+    let Some(registry) = registry else { return input };
+    registry.offer(now, input.unwrap_or(Input::Timeout), io).filter(|input| conn_of(input).is_some())
 }

@@ -21,8 +21,10 @@ use super::clients::ClientSet;
 use super::config::{ClientConfig, Corpus, HostedClients, Keys, Rate, Share, WorkloadConfig};
 use super::kind::{ClientContext, InvalidField, Kind, ProducerRole, topic_name};
 use super::namespace::Namespace;
+use super::node::past_registry;
 use super::records::{RecordGenerator, StructuredRecords};
 use super::schedule::{RateChange, Schedule};
+use super::schemas::{KeyAndValue, SchemaChange, SchemaLog, Serializer, UserSchema, WriterSchemas};
 use super::skipped::SkippedRecord;
 use super::value_size::ValueSize;
 use super::view::{ClientView, ProducerView};
@@ -53,6 +55,17 @@ pub struct ProduceEntry {
     pub tombstone_percent: u8,
     /// Keys and values with fields, instead of `keys` and `value_bytes`; see "Structured records" in `docs/how-to/streams.md`.
     pub records: Option<Box<StructuredRecords>>,
+    /// The schema of the values: an Avro, Protobuf or JSON Schema file, or its text. Fields that `records` does not
+    /// give are random. It needs a `[registry]`; see "Write and read with schemas" in `docs/how-to/registry.md`.
+    pub schema: Option<UserSchema>,
+    /// The same for the keys.
+    pub key_schema: Option<UserSchema>,
+    /// Later versions of the values, as in `[{ at = "20s", schema = "order-v2.avsc" }]`. A change can also give new `fields`.
+    #[serde(default)]
+    pub schema_changes: Vec<SchemaChange>,
+    /// Stands before the subjects of references on a shared cluster.
+    #[serde(skip)]
+    pub(crate) subject_prefix: String,
     /// Records to leave out, by the numbers that `trial why --record` takes: `[7]`, or `["2:7"]` with several
     /// clients. The other records keep their numbers, values and times.
     #[serde(default)]
@@ -130,13 +143,14 @@ impl Kind for ProduceEntry {
             let what = "keys = 0: must be at least 1; omit `keys` to send records without keys".to_owned();
             return Err(InvalidField { needle: "keys", what });
         }
-        Ok(())
+        self.check_schemas()
     }
 
     fn move_to(&mut self, namespace: &Namespace) {
         if let Some(records) = &mut self.records {
             records.seed_from(&self.topic);
         }
+        self.subject_prefix.clone_from(&namespace.prefix);
         namespace.move_topic(&mut self.topic);
     }
 
@@ -153,6 +167,7 @@ impl Kind for ProduceEntry {
             corpus: context.corpus.clone(),
             tombstone_percent: self.tombstone_percent,
             records: self.records.clone().map(|records| RecordGenerator::new(*records, &self.topic)),
+            schemas: self.writer_schemas(&context.registry)?,
             skipped: skipped.map(|record| record.number).collect(),
             records_per_producer: self.records_per_producer,
             config: context.properties(&self.config),
@@ -185,6 +200,8 @@ pub struct ProduceWorkload {
     pub tombstone_percent: u8,
     /// Structured records, which take the place of `keys` and `corpus`.
     pub records: Option<RecordGenerator>,
+    /// The schemas in which the records are encoded, if they have any.
+    pub schemas: Option<WriterSchemas>,
     /// The numbers of the records that the hosted producers leave out.
     pub skipped: BTreeSet<u64>,
     /// The number of records after which a client replaces its producer.
@@ -257,6 +274,7 @@ pub(super) struct ProduceApp {
     stop_at: Option<Time>,
     producer: Producer,
     renewal: Option<Box<Renewal>>,
+    serializer: Option<Box<Serializer>>,
     topic: TopicSlot,
     mark: RunMark,
     /// The number of the next record to generate.
@@ -320,6 +338,10 @@ impl ProduceApp {
             stop_at: process.stop_at,
             producer,
             renewal,
+            serializer: plan
+                .schemas
+                .as_ref()
+                .map(|it| Box::new(Serializer::new(it, &plan.topic, number, from))),
             topic,
             mark: process.mark,
             next,
@@ -334,18 +356,28 @@ impl ProduceApp {
 
 impl App for ProduceApp {
     fn owns(&self, conn: ConnId) -> bool {
-        self.producer.owns(conn)
+        self.producer.owns(conn) || self.serializer.as_ref().is_some_and(|it| it.client.owns(conn))
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let next =
-            (!self.stopped && self.blocked.is_none() && !self.is_closing()).then_some(self.next_intended);
+        let serializer = self.serializer.as_deref();
+        let is_waiting =
+            self.blocked.is_some() || self.is_closing() || serializer.is_some_and(Serializer::is_waiting);
+        let next = (!self.stopped && !is_waiting).then_some(self.next_intended);
+        let registry = serializer.and_then(|it| it.client.poll_timeout());
         let stop = self.stop_at.filter(|_| !self.stopped);
         let blocked = self.blocked.map(|blocked| blocked.until);
-        timeout::first([self.producer.poll_timeout().filter(|_| self.has_producer()), next, stop, blocked])
+        timeout::first([
+            self.producer.poll_timeout().filter(|_| self.has_producer()),
+            next,
+            stop,
+            blocked,
+            registry,
+        ])
     }
 
     fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) {
+        let input = past_registry(self.serializer.as_mut().map(|it| &mut it.client), now, input, io);
         if let Some(input) = input.filter(|_| self.has_producer()) {
             self.producer.handle(now, input, io);
             self.report(io);
@@ -360,8 +392,11 @@ impl App for ProduceApp {
                 self.report(io);
             }
             if !self.close_if_spent(io) {
-                return;
+                break;
             }
+        }
+        if let Some(serializer) = &mut self.serializer {
+            serializer.client.poll(now, io);
         }
     }
 
@@ -385,6 +420,10 @@ impl App for ProduceApp {
             holdup: self.producer.holdup(),
             ..ProducerView::default()
         });
+    }
+
+    fn schema_log(&self) -> Option<&SchemaLog> {
+        self.serializer.as_ref().map(|serializer| &serializer.log)
     }
 }
 
@@ -450,16 +489,20 @@ impl ProduceApp {
                     continue;
                 }
                 None => {
+                    if !self.prepare_schemas() {
+                        return;
+                    }
+                    let Some(made) = self.make(now, io) else { continue };
                     self.open_if_closed();
-                    (self.make(now, io), now.mono + self.producer.config().max_block)
+                    (made, now.mono + self.producer.config().max_block)
                 }
             };
             match self.send(now, io, made) {
                 Ok(()) => {}
-                Err(SendError::Failed(error)) => self.refused(io, made, error),
+                Err(SendError::Failed(error)) => self.refused(io, made, errors::name(error)),
                 Err(_) if until <= now.mono => {
                     self.producer.note_blocked(now, io);
-                    self.refused(io, made, ErrorCode::RequestTimedOut);
+                    self.refused(io, made, errors::name(ErrorCode::RequestTimedOut));
                 }
                 Err(_) => {
                     self.blocked = Some(Blocked { made, until });
@@ -468,6 +511,16 @@ impl ProduceApp {
             }
             self.count_record();
         }
+    }
+
+    /// Returns false if the next record has to wait for the id of its schema.
+    fn prepare_schemas(&mut self) -> bool {
+        let Some(serializer) = &mut self.serializer else { return true };
+        let is_ready = serializer.prepare(self.next_intended);
+        if let Some((generator, records)) = self.plan.records.as_mut().zip(serializer.records()) {
+            generator.follow(records);
+        }
+        is_ready
     }
 
     fn is_exhausted(&self) -> bool {
@@ -489,11 +542,16 @@ impl ProduceApp {
         GeneratedRecord { sequence, key, timestamp }
     }
 
-    /// Generates the next record and logs it in the history.
-    fn make(&mut self, now: Now, io: &mut Io<'_>) -> GeneratedRecord {
+    /// Generates the next record and logs it in the history. Returns `None` if it cannot be serialized, and so has failed.
+    fn make(&mut self, now: Now, io: &mut Io<'_>) -> Option<GeneratedRecord> {
         let intended = self.next_intended;
         let made = self.generate(now, io);
-        let (key, value) = self.plan.contents(&made, self.schedule.global(made.sequence));
+        let global = self.schedule.global(made.sequence);
+        let (key, value) = self.plan.contents(&made, global);
+        let failure =
+            self.serializer.as_mut().and_then(|it| it.serialize(global, KeyAndValue { key, value }).err());
+        let (key, value) = self.serializer.as_ref().map_or((key, value), |it| it.record());
+
         self.outstanding += 1;
         io.history(ClientEvent::SendInvoked {
             id: self.id(made.sequence),
@@ -504,12 +562,19 @@ impl ProduceApp {
             acks: self.producer.config().acks,
             content: Content::Plain,
         });
-        made
+        if let Some(error) = failure {
+            self.refused(io, made, error);
+            return None;
+        }
+        Some(made)
     }
 
     fn send(&mut self, now: Now, io: &mut Io<'_>, made: GeneratedRecord) -> Result<(), SendError> {
         let id = self.id(made.sequence).to_header(self.mark);
-        let (key, value) = self.plan.contents(&made, self.schedule.global(made.sequence));
+        let (key, value) = match &self.serializer {
+            Some(serializer) => serializer.record(),
+            None => self.plan.contents(&made, self.schedule.global(made.sequence)),
+        };
         let record = ProducerRecord {
             timestamp: made.timestamp,
             key,
@@ -522,13 +587,13 @@ impl ProduceApp {
     }
 
     /// Reports a record that the producer never accepted.
-    fn refused(&mut self, io: &mut Io<'_>, made: GeneratedRecord, error: ErrorCode) {
+    fn refused(&mut self, io: &mut Io<'_>, made: GeneratedRecord, error: &'static str) {
         self.outstanding -= 1;
         io.history(ClientEvent::SendFailed {
             producer: self.number,
             sequences: vec![made.sequence],
             tp: None,
-            error: errors::name(error),
+            error,
             ambiguous: false,
         });
     }

@@ -32,6 +32,7 @@ impl Machine for ClientNode {
 
 fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
     Arc::new(ProduceWorkload {
+        schemas: None,
         skipped: Default::default(),
         records_per_producer: None,
         tombstone_percent: 0,
@@ -50,6 +51,7 @@ fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
 fn consume(share: Share) -> Arc<dyn WorkloadConfig> {
     let config = BTreeMap::new();
     Arc::new(ConsumeWorkload {
+        schemas: None,
         poll_loop: Default::default(),
         topic: topic_name("orders"),
         share,

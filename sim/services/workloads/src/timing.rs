@@ -7,6 +7,7 @@ use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
+use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// The part of a run in which a workload's clients exist. Both times count from the start of the run.
@@ -131,5 +132,9 @@ impl App for TimedApp {
         if matches!(self.state, State::Running | State::Stopping) {
             self.app.show(view);
         }
+    }
+
+    fn schema_log(&self) -> Option<&SchemaLog> {
+        self.app.schema_log()
     }
 }

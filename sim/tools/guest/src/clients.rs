@@ -74,6 +74,7 @@ impl ClientSettings {
                     first_consumer: numbers.consumer,
                     start_at: Time::ZERO + scenario.warmup,
                     corpus: &values,
+                    registry: Vec::new(),
                     login: self.login.clone(),
                     group_protocol: scenario.variant().group_protocol.map(|p| p.of_client(client)),
                 })?;
@@ -103,6 +104,7 @@ impl ClientSettings {
         let topics = scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
         let workloads = topics.zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
             Arc::new(ConsumeWorkload {
+                schemas: None,
                 poll_loop: Default::default(),
                 topic: topic_name(topic),
                 share: Share::whole(number, 1),

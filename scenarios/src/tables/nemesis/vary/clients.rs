@@ -37,7 +37,7 @@ pub(super) fn vary_records(file: &mut Table, rng: &mut Rng) {
         if workload.contains_key("keys") && rng.chance(1, 2) {
             workload.entry("tombstone_percent").or_insert(rng.between(5, 40).cast_signed().into());
         }
-        if rng.chance(1, 4) {
+        if rng.chance(1, 4) && !workload.contains_key("schema") {
             workload.entry("value_bytes").or_insert("1B..500B".into());
         }
         if rng.chance(1, 6) {

@@ -15,7 +15,8 @@ pub(super) struct ClientConfig {
     pub stop_at: Time,
 }
 
-/// After a failure it sends the same schema to the next instance, as Java's client does.
+/// After a failure it sends the same schema to the next instance, as Java's client does. It sends each new
+/// schema to its own instance, so that the clients stay spread over all of them.
 #[derive(Clone, Debug)]
 pub(super) struct Client {
     config: ClientConfig,
@@ -49,6 +50,7 @@ impl Node for Client {
             Input::Connected { conn } => io.http_request(conn, self.request()),
             Input::HttpResponse { response, .. } if response.status.is_success() => {
                 self.revision = None;
+                self.turn_to(self.config.number, io);
                 self.pause(now);
             }
             Input::HttpResponse { .. } => self.fail(now, io),
@@ -93,6 +95,12 @@ impl Client {
         self.conn.take().into_iter().for_each(|conn| io.close(conn));
         self.server += 1;
         self.pause(now);
+    }
+
+    fn turn_to(&mut self, server: usize, io: &mut Io<'_>) {
+        if std::mem::replace(&mut self.server, server) != server {
+            self.conn.take().into_iter().for_each(|conn| io.close(conn));
+        }
     }
 
     /// Waits for the next multiple of its interval, so that all clients send at the same moments.

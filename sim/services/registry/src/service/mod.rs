@@ -1,6 +1,11 @@
 //! `[registry]` as a service of scenarios.
 
 mod client;
+mod logs;
+mod promises;
+mod properties;
+mod readers;
+mod record;
 mod table;
 mod watcher;
 
@@ -9,13 +14,14 @@ use std::sync::Arc;
 use trial_node::{Endpoint, Span, Time};
 use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceConfig, ServiceHost,
-    Spanned, WatchOptions, Watcher,
+    ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
 use self::client::{Client, ClientConfig};
+use self::properties::PROPERTIES;
+pub use self::record::{Refusal, RegistryRecord};
 use self::table::{ExpectedRegistry, RegistryTable};
-pub use self::watcher::RegistryRecord;
-use self::watcher::{PROPERTIES, RegistryWatcher};
+use self::watcher::RegistryWatcher;
 use crate::node::{Instance, InstanceConfig};
 use crate::{GROUP, PORT, TOPIC};
 
@@ -136,6 +142,10 @@ impl Deployment for RegistryDeployment {
     }
 
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
-        Box::new(RegistryWatcher::new(self.expected.clone()))
+        Box::new(RegistryWatcher::new(self))
+    }
+
+    fn suspects(&self) -> Vec<ServiceSuspect> {
+        self.entry.several_leaders().into_iter().chain([self.entry.lax_level()]).collect()
     }
 }

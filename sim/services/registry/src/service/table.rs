@@ -53,6 +53,12 @@ pub struct ExpectedRegistry {
     pub failed_max: Option<u64>,
     /// The minimum number of times that an instance becomes the leader, the first time included.
     pub elections_min: Option<u64>,
+    /// The minimum number of the workloads' schemas that it refuses.
+    pub refused_min: Option<u64>,
+    /// The maximum number of those schemas.
+    pub refused_max: Option<u64>,
+    /// The minimum number of records that consume workloads decode.
+    pub decoded_min: Option<u64>,
 }
 
 fn one() -> u32 {

@@ -1,163 +1,95 @@
-//! Holds a registry to what it has told its clients, whether those are the scenario's or real ones.
+//! Follows a registry and its clients through a run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
-use serde::{Deserialize, Serialize};
-use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time, TopicPartition};
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, ServiceRecord, Subject, draw::TimeAxis};
-use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
-use trial_text::format::counted;
+use trial_formats::SchemaId;
+use trial_node::{Pending, Span, Symptom, Time, TopicPartition};
+use trial_reports::{Account, ServiceRecord};
+use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_workloads::{AwaitedSchema, ClientNode};
 
-use super::Registry;
-use super::table::ExpectedRegistry;
+use super::logs::ClientLogs;
+use super::promises::Promises;
+use super::readers::Readers;
+use super::record::RegistryRecord;
+use super::{Registry, RegistryDeployment};
 use crate::TOPIC;
-use crate::api::Registration;
 use crate::node::{Event, Instance};
+use crate::subject::DEFAULT_CONTEXT;
 
-const SCHEMA_ID: Property = Property::Service(&ServiceProperty {
-    name: "schema-id",
-    harm: "a registry gave one id to two schemas",
-    rank: 0,
-    caused_like: Property::LostWrite,
-});
-
-const LOST_SCHEMA: Property = Property::Service(&ServiceProperty {
-    name: "lost-schema",
-    harm: "an acknowledged schema was lost",
-    rank: 1,
-    caused_like: Property::LostWrite,
-});
-
-pub(super) const PROPERTIES: &[PropertyInfo] = &[
-    PropertyInfo {
-        property: SCHEMA_ID,
-        about: "A registry never acknowledges two different schemas with one id in one context, unless a client has \
-                deleted the first for good.",
-        source: "Confluent Schema Registry documentation, Schema ID Allocation",
-    },
-    PropertyInfo {
-        property: LOST_SCHEMA,
-        about: "Once a registry has caught up, each instance has every acknowledged schema under its subject, version \
-                and id, unless a client has deleted it for good.",
-        source: "Confluent Schema Registry documentation, Kafka Backend",
-    },
-];
+/// The time for which a real cluster's registry may deny an id before that counts as lost.
+const FOLLOWER_LAG_MAX: Span = Span::from_secs(30);
 
 pub(super) struct RegistryWatcher {
-    expected: Vec<ExpectedRegistry>,
-    /// The acknowledged schemas that nobody has asked to remove, by context and id.
-    promised: BTreeMap<(String, i32), Vec<Promise>>,
-    /// A follower that is behind may acknowledge these again.
-    released: BTreeSet<Registration>,
-    /// The first id with two schemas. Later ones mostly have the same cause.
-    clash: Option<ServiceViolation>,
+    deployment: Arc<RegistryDeployment>,
+    promises: Promises,
+    logs: ClientLogs,
+    /// False beside a real cluster, whose registry only the clients see.
+    has_instances: bool,
+    accounts: Vec<Account>,
     record: RegistryRecord,
 }
 
-/// The first acknowledgement of a version.
-struct Promise {
-    registration: Registration,
-    host: String,
-    at: Time,
-}
-
-/// The figures of a scenario's registry.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct RegistryRecord {
-    /// The number of versions that it acknowledged.
-    pub registered: u64,
-    /// The number of requests that it answered with a server error.
-    pub failed: u64,
-    /// The number of times that an instance became the leader.
-    pub elections: u64,
-}
-
 impl RegistryWatcher {
-    pub fn new(expected: Vec<ExpectedRegistry>) -> RegistryWatcher {
+    pub fn new(deployment: Arc<RegistryDeployment>) -> RegistryWatcher {
         RegistryWatcher {
-            expected,
-            promised: BTreeMap::new(),
-            released: BTreeSet::new(),
-            clash: None,
+            deployment,
+            promises: Promises::default(),
+            logs: ClientLogs::default(),
+            has_instances: false,
+            accounts: Vec::new(),
             record: RegistryRecord::default(),
         }
     }
 
-    fn promises(&mut self, registration: &Registration) -> &mut Vec<Promise> {
-        self.promised.entry((registration.key.subject.context.clone(), registration.id)).or_default()
-    }
-
-    fn acknowledged(&mut self, new: Promise) {
-        let is_released = self.released.contains(&new.registration);
-        let promises = self.promises(&new.registration);
-        if is_released || promises.iter().any(|old| old.registration == new.registration) {
-            return;
+    /// Returns true if a consumer that asks again may still get a schema.
+    fn may_come(&self, run: &dyn RunView, id: SchemaId, awaited: &AwaitedSchema) -> bool {
+        match (awaited.denied_at, id) {
+            (None, _) => true,
+            (Some(_), SchemaId::Number(id)) if self.has_instances => {
+                healthy_instances(run).any(|it| has(it, id))
+            }
+            (Some(since), _) => run.now() < since + FOLLOWER_LAG_MAX,
         }
-
-        let other = promises.iter().find(|old| old.registration.guid != new.registration.guid);
-        let clash = other.map(|old| ServiceViolation {
-            property: SCHEMA_ID,
-            at: new.at,
-            evidence: vec![old.told(), new.told()],
-            causes: CauseScope::Partition(TopicPartition::new(TOPIC, 0)),
-        });
-        promises.push(new);
-        self.clash = self.clash.take().or(clash);
-        self.record.registered += 1;
     }
 
-    /// Finds the schemas that an instance lacks, and names the earliest.
-    fn lost(&self, instance: &Instance) -> Option<ServiceViolation> {
-        let is_lost = |promise: &&Promise| {
-            let Registration { key, id, guid } = &promise.registration;
-            instance.store.state.version(key).is_none_or(|found| found.id != *id || found.guid != *guid)
-        };
-        let lost = Vec::from_iter(self.promised.values().flatten().filter(is_lost));
-        let first = lost.iter().min_by_key(|promise| promise.at)?;
-
-        let total = format!(
-            "{} lacks {}, of which this is the first",
-            instance.host,
-            counted(lost.len() as u64, "acknowledged schema")
-        );
-        Some(ServiceViolation {
-            property: LOST_SCHEMA,
-            at: first.at,
-            evidence: vec![first.told(), total],
-            causes: CauseScope::Partition(TopicPartition::new(TOPIC, 0)),
-        })
-    }
-}
-
-impl Promise {
-    fn told(&self) -> String {
-        let Promise { registration: Registration { key, id, .. }, host, at } = self;
-        format!("at {}, {host} gave the id {id} to {key}", at.in_words())
+    /// Returns true if a registry that has caught up lacks an id.
+    fn is_gone(&self, run: &dyn RunView, id: SchemaId) -> bool {
+        match id {
+            SchemaId::Number(id) if self.has_instances => healthy_instances(run).any(|it| !has(it, id)),
+            _ => awaited_schemas(run).any(|(_, awaited, _)| awaited == id),
+        }
     }
 }
 
 impl Watcher for RegistryWatcher {
     fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
-        let Some(Instance { host, events, .. }) = node.downcast() else { return };
-        for event in events {
+        let Some(instance) = node.downcast::<Instance>() else { return };
+        self.has_instances = true;
+
+        for event in &instance.events {
             match event {
                 Event::Acknowledged(registration) => {
-                    self.acknowledged(Promise { registration: registration.clone(), host: host.clone(), at });
+                    self.record.registered +=
+                        u64::from(self.promises.acknowledged(at, instance, registration));
                 }
-                Event::Released(registration) => {
-                    self.promises(registration).retain(|promise| promise.registration != *registration);
-                    self.released.insert(registration.clone());
-                }
+                Event::Released(registration) => self.promises.released(registration),
                 Event::Failed => self.record.failed += 1,
-                Event::BecameLeader => self.record.elections += 1,
+                Event::BecameLeader => {
+                    self.promises.elected(at, &instance.host);
+                    self.record.elections += 1;
+                }
             }
         }
     }
 
+    fn client_stepped(&mut self, at: Time, host: &str, node: &ClientNode) {
+        node.schema_log().into_iter().for_each(|log| self.logs.follow(at, host, log));
+    }
+
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
         let end = run.log_ends().get(&TopicPartition::new(TOPIC, 0)).map(|ends| ends.high_watermark);
-        let pending = healthy_instances(run).filter_map(|Instance { host, store, election, .. }| {
+        let instances = healthy_instances(run).filter_map(|Instance { host, store, election, .. }| {
             if !store.is_loaded() {
                 let summary = format!("{host} is still loading {TOPIC}");
                 Some(Pending::new(Symptom::ServiceStarting, summary).remarking(store.holdup()))
@@ -169,18 +101,46 @@ impl Watcher for RegistryWatcher {
                     .then(|| Pending::new(Symptom::ServiceBehind, format!("{host} is behind in {TOPIC}")))
             }
         });
-        pending.collect()
+
+        let awaited = awaited_schemas(run).filter(|(_, id, awaited)| self.may_come(run, *id, awaited));
+        let readers = awaited.map(|(host, id, awaited)| {
+            let pending =
+                Pending::new(Symptom::ServiceBehind, format!("{host} waits for the schema with the id {id}"));
+            awaited.error.iter().fold(pending, Pending::because)
+        });
+        instances.chain(readers).collect()
     }
 
     fn violations(&mut self, run: &dyn RunView, is_drained: bool) -> Vec<ServiceViolation> {
-        let lost = healthy_instances(run).filter(|_| is_drained).find_map(|instance| self.lost(instance));
-        self.clash.iter().cloned().chain(lost).collect()
+        let RegistryWatcher { promises, logs, .. } = &*self;
+        let table = &self.deployment.entry;
+        let lost = healthy_instances(run).filter(|_| is_drained).find_map(|instance| promises.lost(instance));
+
+        let mut findings = Vec::from_iter(promises.clash().into_iter().chain(lost));
+        for finding in &mut findings {
+            promises.tell_of_rivals(finding.violation.at, table, finding);
+        }
+        findings.extend(
+            Readers { table, promises, logs, is_gone: &|id| is_drained && self.is_gone(run, id) }.findings(),
+        );
+
+        let (violations, accounts) = findings.into_iter().map(|it| (it.violation, it.account)).unzip();
+        self.accounts = accounts;
+        violations
     }
 
     fn findings(&mut self, _: &dyn RunView) -> Findings {
+        let mut record = self.record.clone();
+        self.logs.count(&mut record);
         Findings {
-            expectations: self.expected.iter().flat_map(|expected| self.record.judge(expected)).collect(),
-            record: Some(ServiceRecord::new(Registry::MANIFEST.plural, self.record.clone())),
+            expectations: self
+                .deployment
+                .expected
+                .iter()
+                .flat_map(|expected| record.judge(expected))
+                .collect(),
+            accounts: std::mem::take(&mut self.accounts),
+            record: Some(ServiceRecord::new(Registry::MANIFEST.plural, record)),
             has_written: true,
             ..Findings::default()
         }
@@ -195,45 +155,14 @@ fn healthy_instances(run: &dyn RunView) -> impl Iterator<Item = &Instance> {
         .filter_map(|process| process.node.downcast())
 }
 
-impl RegistryRecord {
-    fn judge(&self, expected: &ExpectedRegistry) -> impl Iterator<Item = Expectation> + use<> {
-        let judge = |bound: Option<u64>, found: u64, holds: fn(&u64, &u64) -> bool, claim: &str, noun| {
-            bound.map(|bound| Expectation {
-                what: format!("the registry {claim} {}", counted(bound, noun)),
-                met: holds(&found, &bound),
-                found: counted(found, noun),
-                subject: Subject::Other,
-            })
-        };
-        let all = [
-            judge(expected.registered_min, self.registered, u64::ge, "acknowledges at least", "version"),
-            judge(expected.failed_max, self.failed, u64::le, "fails at most", "request"),
-            judge(expected.elections_min, self.elections, u64::ge, "elects a leader at least", "time"),
-        ];
-        all.into_iter().flatten()
-    }
-
-    fn in_words(&self) -> String {
-        let RegistryRecord { registered, failed, elections } = *self;
-        format!(
-            "{} acknowledged, {} failed, {}",
-            counted(registered, "version"),
-            counted(failed, "request"),
-            counted(elections, "election")
-        )
-    }
+fn has(instance: &Instance, id: u32) -> bool {
+    instance.store.state.with_id(DEFAULT_CONTEXT, id.cast_signed()).is_some()
 }
 
-impl Presentation for RegistryRecord {
-    fn summarize(&self, summary: &mut Summary) {
-        summary.line("registry", self.in_words());
-    }
-
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
-        vec![Section::new(
-            "registry",
-            "Schema registry",
-            vec![Block::paragraph(format!("{}.", self.in_words()))],
-        )]
-    }
+/// Lists the schemas that consumers are asking for, each with the consumer's host.
+fn awaited_schemas(run: &dyn RunView) -> impl Iterator<Item = (&str, SchemaId, &AwaitedSchema)> {
+    run.healthy_clients().into_iter().flat_map(|(host, client)| {
+        let awaited = client.schema_log().into_iter().flat_map(|log| &log.awaited);
+        awaited.map(move |(id, awaited)| (host, *id, awaited))
+    })
 }

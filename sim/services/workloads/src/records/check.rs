@@ -62,7 +62,7 @@ impl StructuredRecords {
         if let Some(Range { low, high }) = field.list {
             require(low >= 0.0 && high <= LIST_MAX, "list", &format!("a list has 0 to {LIST_MAX} items"))?;
             require(
-                self.format.is_none_or(|it| it == Format::Json),
+                self.format.is_none_or(|it| it.generated() == Format::Json),
                 "list",
                 "a list needs format = \"json\"",
             )?;
@@ -73,7 +73,7 @@ impl StructuredRecords {
 }
 
 impl Field {
-    fn literals(&self) -> impl Iterator<Item = &serde_json::Value> {
+    pub(super) fn literals(&self) -> impl Iterator<Item = &serde_json::Value> {
         self.value.iter().chain(&self.choice).chain(&self.cycle)
     }
 

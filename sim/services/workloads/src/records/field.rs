@@ -10,32 +10,32 @@ use super::cell::Cell;
 /// A field. It has exactly one source of values, from `value` to `event_time`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Field {
-    pub name: String,
-    pub value: Option<Json>,
+pub(crate) struct Field {
+    pub(super) name: String,
+    pub(super) value: Option<Json>,
     #[serde(default)]
-    pub choice: Vec<Json>,
+    pub(super) choice: Vec<Json>,
     #[serde(default)]
-    pub cycle: Vec<Json>,
-    pub range: Option<Range>,
-    pub sequence: Option<i64>,
+    pub(super) cycle: Vec<Json>,
+    pub(super) range: Option<Range>,
+    pub(super) sequence: Option<i64>,
     #[serde(default)]
-    pub event_time: bool,
+    pub(super) event_time: bool,
     #[serde(default)]
-    pub weights: Vec<u32>,
+    pub(super) weights: Vec<u32>,
     #[serde(default)]
-    pub decimals: u8,
-    pub prefix: Option<String>,
+    pub(super) decimals: u8,
+    pub(super) prefix: Option<String>,
     /// The length of an array of such values.
-    pub list: Option<Range>,
+    pub(super) list: Option<Range>,
     /// The value is the same throughout a group of records.
     #[serde(default)]
-    pub shared: bool,
+    pub(super) shared: bool,
     /// An earlier field whose value decides this one's.
-    pub by: Option<String>,
-    pub outliers: Option<Outliers>,
+    pub(super) by: Option<String>,
+    pub(super) outliers: Option<Outliers>,
     #[serde(default)]
-    pub null_percent: Percent,
+    pub(super) null_percent: Percent,
 }
 
 /// Rare values that replace the usual ones.
@@ -91,7 +91,7 @@ pub(super) struct Draw {
 
 impl Field {
     /// Draws one value, or one item of a list.
-    pub fn draw(&self, draw: &mut Draw) -> Cell<'_> {
+    pub(super) fn draw(&self, draw: &mut Draw) -> Cell<'_> {
         if let Some(outliers) = self.outliers.as_ref().filter(|rare| rare.percent.strikes(&mut draw.rng)) {
             return match outliers.range {
                 Some(range) => self.number(range.draw(self.decimals, &mut draw.rng)),

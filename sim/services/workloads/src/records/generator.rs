@@ -46,6 +46,11 @@ impl RecordGenerator {
         RecordGenerator { records: Arc::new(records), seed, epoch_ms: None, key, value }
     }
 
+    /// Generates from another description, with the same seed and clock.
+    pub(crate) fn follow(&mut self, records: &Arc<StructuredRecords>) {
+        self.records = Arc::clone(records);
+    }
+
     /// Returns true if the workload has no record with this number.
     pub(crate) fn ends_before(&self, number: u64) -> bool {
         self.records.count().is_some_and(|count| count <= number)
@@ -64,8 +69,8 @@ impl RecordGenerator {
         let late_ms = late.map_or(0, |late| rng.between(0, late.by.as_millis())).cast_signed();
         let event_time = (self.epoch_ms.unwrap_or(0) + millis(intended) - late_ms).max(0);
         let is_tombstone = records.tombstone_percent.strikes(&mut rng);
-        let key_format = records.key_format.unwrap_or(Format::Kafka);
-        let format = records.format.unwrap_or(Format::Json);
+        let key_format = records.key_format.map_or(Format::Kafka, Format::generated);
+        let format = records.format.map_or(Format::Json, Format::generated);
 
         if let Some(index) = number.checked_rem(records.rows.len() as u64) {
             let row = &records.rows[index as usize];
@@ -133,7 +138,7 @@ impl Generated<'_> {
             Format::Delimited => separated(columns, out, |field, out| {
                 self.write_field(field, format, out);
             }),
-            Format::Json => {
+            Format::Json | Format::Avro | Format::Protobuf | Format::JsonSr => {
                 out.push(b'{');
                 separated(fields, out, |field, out| {
                     json(&field.name, out);

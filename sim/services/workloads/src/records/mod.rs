@@ -7,6 +7,7 @@ mod cell;
 mod check;
 mod field;
 mod generator;
+mod shape;
 
 use bytes::Bytes;
 use serde::Deserialize;
@@ -14,7 +15,7 @@ use serde_json::Value as Json;
 use trial_node::{Rng, Span, Time};
 use trial_text::quantity;
 
-use field::Field;
+pub(crate) use field::Field;
 pub use generator::RecordGenerator;
 
 /// The `[workload.records]` table of a produce workload.
@@ -31,6 +32,8 @@ pub struct StructuredRecords {
     timestamp: Option<String>,
     key_format: Option<Format>,
     format: Option<Format>,
+    /// The name of the record or message, if the schema follows from the fields.
+    name: Option<String>,
     count: Option<u64>,
     /// The number of consecutive records that have the same `shared` fields.
     group: Option<u64>,
@@ -47,7 +50,7 @@ impl StructuredRecords {
         self.count.or((!self.rows.is_empty()).then_some(self.rows.len() as u64))
     }
 
-    /// Returns the keys and values of the first `count` records for `topic`.
+    /// Returns the keys and values of the first `count` records for `topic`. The formats of a registry come as JSON.
     pub fn sample(&self, topic: &str, count: u64) -> Vec<(Option<Bytes>, Option<Bytes>)> {
         let mut generator = RecordGenerator::new(self.clone(), topic);
         let record = |number| {
@@ -79,6 +82,11 @@ enum Format {
     Kafka,
     /// Like `Kafka`, with 4-byte integers.
     Int,
+    Avro,
+    #[serde(alias = "proto")]
+    Protobuf,
+    #[serde(rename = "json_sr", alias = "json_schema")]
+    JsonSr,
 }
 
 #[derive(Clone, Debug, Deserialize)]

@@ -135,6 +135,7 @@ fn load(
         configs: BTreeMap::new(),
     };
     let produce = ProduceWorkload {
+        schemas: None,
         skipped: Default::default(),
         records_per_producer: None,
         tombstone_percent: 0,
@@ -152,6 +153,7 @@ fn load(
         Arc::new(SetupWorkload { brokers: 3, topics: vec![new], config: config.clone() }),
         Arc::new(produce),
         Arc::new(ConsumeWorkload {
+            schemas: None,
             poll_loop: Default::default(),
             topic,
             share,

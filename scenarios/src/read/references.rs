@@ -1,0 +1,72 @@
+//! Takes in the files that a schema refers to: Protobuf's imports, Avro's named types and JSON Schema's `$ref`s.
+
+use std::path::{Path, PathBuf};
+
+use trial_formats::SchemaType;
+use trial_workloads::SchemaFile;
+
+use super::files::read;
+use super::tree::{Content, Node};
+
+/// The most files of one folder that are searched for an Avro type.
+const SEARCHED_MAX: usize = 1_000;
+
+/// Gives a field whose schema needs others the entry `references`, unless it has that.
+pub(super) fn take_in(field: &mut Node, folder: &Path) {
+    let text_of = |key| field.child(key).and_then(Node::text);
+    let Some(text) = field.text().or(text_of("text")).filter(|_| field.child("references").is_none()) else {
+        return;
+    };
+    let file = SchemaFile { path: text_of("path"), text, format: text_of("format"), ..SchemaFile::default() };
+
+    // Imports often start from a folder above their file's.
+    let own_path = Path::new(file.path.as_deref().unwrap_or("."));
+    let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
+    let mut folders = Vec::from_iter(above.chain([folder.to_owned()]));
+    let references = file.gather(&mut |schema_type, name| {
+        let path = folders.iter().find_map(|folder| find(schema_type, name, folder))?;
+        folders.extend(path.parent().map(Path::to_owned));
+        read(&path).ok()
+    });
+    if references.is_empty() {
+        return;
+    }
+
+    let at = field.at;
+    if field.text().is_some() {
+        field.content = Content::Table(vec![Node::of_text("text", at, &file.text)]);
+    }
+    if let Content::Table(entries) = &mut field.content {
+        let texts = references.iter().map(|(name, text)| Node::of_text(name, at, text));
+        entries.push(Node::new("references", at, Content::Table(texts.collect())));
+    }
+}
+
+/// Finds the file in `folder` that defines a name. A URL is never fetched: only its last part counts.
+fn find(schema_type: SchemaType, name: &str, folder: &Path) -> Option<PathBuf> {
+    let names = match schema_type {
+        SchemaType::Avro => [name, name.rsplit('.').next()?].map(|name| format!("{name}.avsc")),
+        SchemaType::Json | SchemaType::Protobuf => [name, name.rsplit('/').next()?].map(str::to_owned),
+    };
+    let by_name = names.iter().filter(|name| Path::new(name).is_relative()).map(|name| folder.join(name));
+
+    let by_content = (schema_type == SchemaType::Avro).then(|| avro_file_of(name, folder)).flatten();
+    by_content.into_iter().chain(by_name).find(|path| path.is_file())
+}
+
+/// Finds the file whose outermost type has this full name.
+fn avro_file_of(name: &str, folder: &Path) -> Option<PathBuf> {
+    let paths = std::fs::read_dir(folder.join(".")).ok()?.filter_map(|entry| Some(entry.ok()?.path()));
+    let mut paths = Vec::from_iter(
+        paths.filter(|path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("avsc"))),
+    );
+    paths.sort();
+
+    let name_in = |path: &PathBuf| {
+        let schema: serde_json::Value = serde_json::from_str(&read(path).ok()?).ok()?;
+        let own = schema["name"].as_str()?;
+        let space = schema["namespace"].as_str().filter(|space| !space.is_empty() && !own.contains('.'));
+        Some(space.map_or(own.to_owned(), |space| format!("{space}.{own}")))
+    };
+    paths.into_iter().take(SEARCHED_MAX).find(|path| name_in(path).is_some_and(|own| own == name))
+}

@@ -1,0 +1,50 @@
+//! Fits the workloads that use schemas to each other and to the registry.
+
+use trial_workloads::{KeyAndValue, Workload};
+
+use crate::Scenario;
+
+impl Scenario {
+    /// Tells each consume workload which parts of its topic's records are written with a schema.
+    pub(crate) fn introduce_writers(&mut self) {
+        let writers = Vec::from_iter(self.enabled_workloads().filter_map(|workload| match workload {
+            Workload::Produce(entry) => Some((entry.topic.clone(), entry.has_schemas())),
+            _ => None,
+        }));
+
+        for workload in &mut self.workloads {
+            let Workload::Consume(reader) = workload.get_mut() else { continue };
+            for (_, has_schemas) in writers.iter().filter(|(topic, _)| *topic == reader.topic) {
+                reader.written_with_schemas.key |= has_schemas.key;
+                reader.written_with_schemas.value |= has_schemas.value;
+            }
+        }
+    }
+
+    /// Returns the key and the message of a mistake in a workload's use of schemas.
+    pub(super) fn wrong_schemas(&self, workload: &Workload) -> Option<(&'static str, String)> {
+        let (uses_schemas, changes) = match workload {
+            Workload::Produce(entry) => {
+                (entry.has_schemas() != KeyAndValue::default(), &entry.schema_changes[..])
+            }
+            Workload::Consume(entry) => {
+                (entry.schema.is_some() || entry.key_schema.is_some() || entry.decode == Some(true), &[][..])
+            }
+            _ => return None,
+        };
+        if uses_schemas && self.registry_ports().is_empty() {
+            return Some((
+                "",
+                "this workload uses schemas, which need a registry; add a line [registry]".to_owned(),
+            ));
+        }
+
+        let lifetime = workload.lifetime();
+        let start = lifetime.start.unwrap_or_default().max(self.warmup);
+        let end = lifetime.stop.unwrap_or(self.duration);
+        let times = [start].into_iter().chain(changes.iter().map(|change| change.at)).chain([end]);
+        let what = format!("schema_changes: the times must ascend, and lie between {start} and {end}");
+        (!changes.is_empty() && !times.is_sorted_by(|earlier, later| earlier < later))
+            .then_some(("schema_changes", what))
+    }
+}

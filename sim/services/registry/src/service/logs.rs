@@ -1,0 +1,72 @@
+//! Gathers what the workloads' clients do with schemas, across their restarts.
+
+use std::collections::BTreeMap;
+
+use trial_node::Time;
+use trial_workloads::{SchemaEvent, SchemaLog};
+
+use super::record::{Refusal, RegistryRecord};
+
+#[derive(Default)]
+pub(super) struct ClientLogs {
+    /// The events of all clients, oldest first.
+    pub events: Vec<LoggedEvent>,
+    /// The part of each process's log that has been seen, by host and start.
+    seen: BTreeMap<String, BTreeMap<Time, Seen>>,
+}
+
+pub(super) struct LoggedEvent {
+    pub at: Time,
+    pub host: String,
+    pub event: SchemaEvent,
+}
+
+#[derive(Default)]
+struct Seen {
+    events: usize,
+    encoded: u64,
+    decoded: u64,
+    unreadable: u64,
+    undecoded: u64,
+}
+
+impl ClientLogs {
+    pub fn follow(&mut self, at: Time, host: &str, log: &SchemaLog) {
+        if !self.seen.contains_key(host) {
+            self.seen.insert(host.to_owned(), BTreeMap::new());
+        }
+        let seen = self.seen.get_mut(host).expect("it was just added").entry(log.started).or_default();
+
+        let new = log.events.iter().skip(seen.events);
+        self.events.extend(new.map(|event| LoggedEvent { at, host: host.to_owned(), event: event.clone() }));
+        let SchemaLog { encoded, decoded, unreadable, undecoded, .. } = *log;
+        *seen = Seen { events: log.events.len(), encoded, decoded, unreadable, undecoded };
+    }
+
+    /// Adds the clients' figures to a record.
+    pub fn count(&self, record: &mut RegistryRecord) {
+        for seen in self.seen.values().flat_map(BTreeMap::values) {
+            record.encoded += seen.encoded;
+            record.decoded += seen.decoded;
+            record.unreadable += seen.unreadable;
+            record.undecoded += seen.undecoded;
+        }
+
+        let mut refused = Vec::new();
+        for LoggedEvent { at, host, event } in &self.events {
+            let SchemaEvent::Refused { subject, schema, reason } = event else { continue };
+            if refused.contains(&(subject, schema.schema().canonical())) {
+                continue;
+            }
+
+            refused.push((subject, schema.schema().canonical()));
+            record.refusals.push(Refusal {
+                at_ns: at.0,
+                host: host.clone(),
+                subject: subject.clone(),
+                schema: schema.name().to_owned(),
+                reason: reason.clone(),
+            });
+        }
+    }
+}
