@@ -180,6 +180,17 @@ fn clients_outlast_a_registry_that_is_away() {
 }
 
 #[test]
+fn a_query_takes_its_columns_from_a_workloads_schema() {
+    let query = "[[query]]\nsql = \"CREATE STREAM orders WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='AVRO'); \
+        CREATE STREAM late AS SELECT id FROM orders WHERE id > 60;\"\n\
+        [[expect.queries]]\noutputs_min = 10\noutputs_max = 10";
+    let producer =
+        format!("schema = {}\nrecords.fields = [{{ name = 'id', sequence = 1 }}]", order(&["id", "total"]));
+    let record = run("", &producer, query);
+    assert_eq!(record.verdict, Verdict::Pass, "{:#?}", (&record.violations, &record.expectations));
+}
+
+#[test]
 fn a_row_of_text_is_a_poison_pill() {
     let rows = "records = { format = 'avro', rows = [{ value = { id = 1 } }, { value = 'junk' }] }";
     let record = run("", rows, "");

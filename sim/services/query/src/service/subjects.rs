@@ -17,7 +17,8 @@ impl PlannedSubjects {
 
         match request {
             SchemaRequest::Latest { subject } => {
-                let schema = self.0.get(subject).cloned();
+                let of_workload = || Some(StoredSchema(scenario.first_schema(subject)?.schema().clone()));
+                let schema = self.0.get(subject).cloned().or_else(of_workload);
                 schema.map_or(SchemaAnswer::Missing, |schema| SchemaAnswer::Found { id: None, schema })
             }
             SchemaRequest::ById { .. } => SchemaAnswer::Refused(
