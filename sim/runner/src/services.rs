@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Offset, Time, TopicPartition};
+use trial_node::{Offset, Pending, Time, TopicPartition};
 use trial_service::{CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher};
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Engine, Role};
@@ -54,8 +54,13 @@ impl<E: Engine<Member>> Run<E> {
         answers
     }
 
+    /// Lists what a cluster's services are still waiting for.
+    pub fn pending_of_services(&self, cluster: ClusterId) -> Vec<Pending> {
+        self.cluster(cluster).services().flat_map(|(watcher, view)| watcher.pending(&view)).collect()
+    }
+
     /// Has the services check their properties, and hands the violations to the checkers, which find their causes.
-    pub(crate) fn check_services(&mut self, cluster: ClusterId, is_drained: bool) {
+    pub fn check_services(&mut self, cluster: ClusterId, is_drained: bool) {
         let found = self.ask_services(cluster, |watcher, run| watcher.violations(run, is_drained));
         let checkers = &mut self.watch.of_mut(cluster).checkers;
         for ServiceViolation { property, at, evidence, causes } in found.into_iter().flatten() {

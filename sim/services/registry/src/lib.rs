@@ -17,7 +17,7 @@ mod state;
 mod subject;
 
 pub use record::Record;
-pub use service::{Refusal, Registry, RegistryRecord, lone_instance};
+pub use service::{RealRegistry, Refusal, Registry, RegistryRecord, lone_instance};
 pub use settings::Level;
 pub use state::State;
 

@@ -19,6 +19,8 @@ use trial_world::Role;
 #[derive(Clone)]
 pub(crate) struct ClientSettings {
     pub bootstrap: Vec<Endpoint>,
+    /// Empty if the scenario has no schema registry.
+    pub registry: Vec<Endpoint>,
     /// Authentication configs.
     pub login: BTreeMap<String, String>,
     pub mark: RunMark,
@@ -74,7 +76,7 @@ impl ClientSettings {
                     first_consumer: numbers.consumer,
                     start_at: Time::ZERO + scenario.warmup,
                     corpus: &values,
-                    registry: Vec::new(),
+                    registry: self.registry.clone(),
                     login: self.login.clone(),
                     group_protocol: scenario.variant().group_protocol.map(|p| p.of_client(client)),
                 })?;

@@ -115,6 +115,7 @@ impl GuestRun<'_> {
             Err(stop) => return Err(stop),
         };
         let mut quota = self.binding_quota().filter(|_| !pending.is_empty());
+        self.run.check_services(ClusterId::FIRST, pending.is_empty() && !self.broken_off);
 
         self.listener.say("auditing topics");
         let audit = self.audit(timeout);
@@ -380,6 +381,7 @@ impl GuestRun<'_> {
             pending.extend(unfinished_at(&view).iter().map(Pending::to_string));
         }
         pending.extend(readers::behind(&self.run));
+        pending.extend(self.run.pending_of_services(ClusterId::FIRST).iter().map(Pending::to_string));
         pending
     }
 

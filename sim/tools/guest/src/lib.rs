@@ -6,8 +6,8 @@
 //!    -> GuestRun: a Run without brokers on Driver<Member, Remote>: load, faults, drain, audit, verdict
 //! ```
 //!
-//! Architecture invariant: a run only modifies topics and groups that start with its prefix, and topics that
-//! the user named explicitly.
+//! Architecture invariant: a run only modifies topics, groups and subjects that start with its prefix, and topics
+//! that the user named explicitly, with their subjects.
 
 #![allow(
     clippy::disallowed_types,
@@ -34,6 +34,7 @@ use trial_remote::{ClusterAdmin, ClusterError, Pushback, Refusal, RemoteCluster,
 use trial_reports::GuestRecord;
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
+use trial_serdes::subject_of;
 use trial_workloads::Namespace;
 
 use trial_runner::hosts;
@@ -148,6 +149,11 @@ fn set_up<'a>(
     listener.say(&format!("{} at {bootstrap}", cluster.info().software));
     let namespace = Namespace { prefix: prefix(options.mark), existing: options.existing.clone() };
     let mut plan = GuestPlan::new(scenario, &namespace, cluster.info()).map_err(GuestError::Unfit)?;
+    if plan.level.is_some() && cluster.address().registry.is_none() {
+        let what = "the scenario has a [registry]; name the cluster's own with --registry URL, or with \
+                    schema.registry.url in --command-config";
+        return Err(GuestError::Unfit(what.to_owned()));
+    }
 
     let needs = needs::of(&plan.scenario);
     for topic in &namespace.existing {
@@ -158,6 +164,7 @@ fn set_up<'a>(
 
     let common = ClientSettings {
         bootstrap: cluster.address().bootstrap.clone(),
+        registry: cluster.address().registry_ports(),
         login: cluster.address().security.client_configs(),
         mark: options.mark,
         prefix: namespace.prefix.clone(),
@@ -167,6 +174,7 @@ fn set_up<'a>(
 
     listener.say("creating topics");
     create_topics(cluster, &mut plan)?;
+    prepare_subjects(cluster, &plan, &namespace)?;
     let audit_group = namespace.id("audit");
     let groups: Vec<String> = plan.groups.iter().map(|reader| reader.group.clone()).collect();
     cluster.add_temporary_groups(groups.clone());
@@ -212,6 +220,20 @@ fn create_topics(cluster: &mut RemoteCluster, plan: &mut GuestPlan) -> Result<()
 
     plan.adopt_topics(notes);
     plan.topics.iter().try_for_each(|topic| check_retention(cluster.admin(), plan, &topic.name))
+}
+
+/// Gives the subjects of the run's own topics the scenario's level of compatibility.
+fn prepare_subjects(
+    cluster: &mut RemoteCluster,
+    plan: &GuestPlan,
+    namespace: &Namespace,
+) -> Result<(), ClusterError> {
+    cluster.add_temporary_subjects(namespace.prefix.clone());
+    let Some((registry, level)) = cluster.address().registry.as_ref().zip(plan.level) else { return Ok(()) };
+
+    let mut subjects =
+        plan.topics.iter().flat_map(|topic| [true, false].map(|is_key| subject_of(&topic.name, is_key)));
+    subjects.try_for_each(|subject| registry.set_compatibility(&subject, level.into()))
 }
 
 /// Refuses a topic that may drop records before they are checked.

@@ -6,6 +6,7 @@ use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
 use trial_node::config::{Value, properties};
+use trial_registry::{Level, RealRegistry};
 use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
 use trial_scenarios::{
     CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
@@ -32,6 +33,8 @@ pub(crate) struct GuestPlan {
     pub topics: Vec<TopicSpec>,
     /// The groups that read the topics.
     pub groups: Vec<Subscription>,
+    /// The level of compatibility for their subjects, if the scenario has a registry.
+    pub level: Option<Level>,
     /// Skipped parts of the scenario, with reasons.
     pub skipped: Vec<String>,
     /// Checkers skipped because they need broker internals.
@@ -57,12 +60,9 @@ impl GuestPlan {
         namespace: &Namespace,
         cluster: &ClusterInfo,
     ) -> Result<GuestPlan, String> {
-        if let Some(service) = scenario.services.first() {
-            return Err(format!("[[{}]] {}", service.manifest.table, service.manifest.on_a_real_cluster));
-        }
-
-        let existing = existing_topics(&scenario, namespace, cluster)?;
         let mut skipped = skipped_settings(&scenario);
+        let level = leave_out_registry(&mut scenario, &mut skipped)?;
+        let existing = existing_topics(&scenario, namespace, cluster)?;
         switch_off_probe(&mut scenario, &mut skipped);
 
         let clients = plan::host_names(&scenario).split_off(scenario.cluster.servers() as usize);
@@ -121,7 +121,7 @@ impl GuestPlan {
         scenario.cluster.mend.clear();
         scenario.expect.shows.clear();
         scenario.nemesis = None;
-        Ok(GuestPlan { scenario, faults, topics, groups, skipped, not_judged, demands_harm })
+        Ok(GuestPlan { scenario, faults, topics, groups, level, skipped, not_judged, demands_harm })
     }
 
     /// Makes the scenario describe the topics as they were created, so that the checkers expect of them no
@@ -136,6 +136,24 @@ impl GuestPlan {
         }
         self.skipped.extend(notes);
     }
+}
+
+/// Leaves only the judge of the scenario's registry, and returns its level. Any other service is refused.
+fn leave_out_registry(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Option<Level>, String> {
+    let mut level = None;
+    for service in &mut scenario.services {
+        let Some(registry) = RealRegistry::of(&*service.deployment) else {
+            return Err(format!("[[{}]] {}", service.manifest.table, service.manifest.on_a_real_cluster));
+        };
+
+        service.deployment = registry.deployment;
+        service.inventory = Default::default();
+        skipped.extend(
+            registry.skipped.iter().map(|key| format!("{key}: only applies to a simulated registry")),
+        );
+        level = Some(registry.level);
+    }
+    Ok(level)
 }
 
 /// A probe poses as a broker and a coordinator, which must never reach someone's cluster.
@@ -288,7 +306,12 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
         CheckerSelection::All => all_properties().map(|property| property.name().to_owned()).collect(),
         CheckerSelection::Named(names) => names.clone(),
     };
-    let is_judged = |name: &String| property_named(name).is_some_and(trial_checkers::is_client_side);
+    let has_registry = !scenario.services.is_empty();
+    let is_judged = |name: &String| {
+        let is_of_readers = |property| has_registry && property == RealRegistry::PROPERTY;
+        property_named(name)
+            .is_some_and(|property| trial_checkers::is_client_side(property) || is_of_readers(property))
+    };
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
     if judged.is_empty() && !not_judged.is_empty() {
         return Err(format!(

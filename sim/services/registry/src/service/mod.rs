@@ -5,6 +5,7 @@ mod logs;
 mod promises;
 mod properties;
 mod readers;
+mod real;
 mod record;
 mod table;
 mod watcher;
@@ -19,6 +20,7 @@ use trial_service::{
 
 use self::client::{Client, ClientConfig};
 use self::properties::PROPERTIES;
+pub use self::real::RealRegistry;
 pub use self::record::{Refusal, RegistryRecord};
 use self::table::{ExpectedRegistry, RegistryTable};
 use self::watcher::RegistryWatcher;
