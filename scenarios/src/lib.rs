@@ -36,7 +36,7 @@ pub use checkers::{all_properties, property_named};
 pub use corpus::CorpusError;
 pub use machines::Machine;
 pub use plan::OUTSIDE;
-pub use read::{ReadOptions, ScenarioError};
+pub use read::{ReadOptions, ScenarioError, read_schema};
 pub use scenario::Scenario;
 pub use services::{DeployedService, HttpService, Services};
 pub use tables::admin::{self, AdminEntry};

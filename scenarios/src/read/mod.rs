@@ -17,6 +17,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 
+pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
 use crate::server_properties::{self, LeftOut};
 use crate::services::{Services, Undeployed};

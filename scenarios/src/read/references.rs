@@ -1,9 +1,10 @@
 //! Takes in the files that a schema refers to: Protobuf's imports, Avro's named types and JSON Schema's `$ref`s.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use trial_formats::SchemaType;
-use trial_workloads::SchemaFile;
+use trial_workloads::{SchemaFile, UserSchema};
 
 use super::files::read;
 use super::tree::{Content, Node};
@@ -19,15 +20,7 @@ pub(super) fn take_in(field: &mut Node, folder: &Path) {
     };
     let file = SchemaFile { path: text_of("path"), text, format: text_of("format"), ..SchemaFile::default() };
 
-    // Imports often start from a folder above their file's.
-    let own_path = Path::new(file.path.as_deref().unwrap_or("."));
-    let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
-    let mut folders = Vec::from_iter(above.chain([folder.to_owned()]));
-    let references = file.gather(&mut |schema_type, name| {
-        let path = folders.iter().find_map(|folder| find(schema_type, name, folder))?;
-        folders.extend(path.parent().map(Path::to_owned));
-        read(&path).ok()
-    });
+    let references = gather(&file, folder);
     if references.is_empty() {
         return;
     }
@@ -40,6 +33,28 @@ pub(super) fn take_in(field: &mut Node, folder: &Path) {
         let texts = references.iter().map(|(name, text)| Node::of_text(name, at, text));
         entries.push(Node::new("references", at, Content::Table(texts.collect())));
     }
+}
+
+/// Reads the schema in a file that no scenario names, with the files that it refers to.
+///
+/// # Errors
+/// The file and its mistake.
+pub fn read_schema(path: &Path, text: String, message: Option<&str>) -> Result<UserSchema, String> {
+    let path = Some(path.display().to_string());
+    let file = SchemaFile { path, text, message: message.map(str::to_owned), ..SchemaFile::default() };
+    SchemaFile { references: gather(&file, Path::new("")), ..file }.try_into()
+}
+
+fn gather(file: &SchemaFile, folder: &Path) -> BTreeMap<String, String> {
+    // Imports often start from a folder above their file's.
+    let own_path = Path::new(file.path.as_deref().unwrap_or("."));
+    let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
+    let mut folders = Vec::from_iter(above.chain([folder.to_owned()]));
+    file.gather(&mut |schema_type, name| {
+        let path = folders.iter().find_map(|folder| find(schema_type, name, folder))?;
+        folders.extend(path.parent().map(Path::to_owned));
+        read(&path).ok()
+    })
 }
 
 /// Finds the file in `folder` that defines a name. A URL is never fetched: only its last part counts.

@@ -36,6 +36,12 @@ pub struct AppEntry {
     pub input: Option<PathBuf>,
     /// The number of inputs to generate instead.
     pub records: Option<usize>,
+    /// An Avro, Protobuf or JSON Schema file, relative to the scenario's file. Trial writes the input's values in it.
+    pub schema: Option<PathBuf>,
+    /// The Protobuf message of `schema`. Defaults to the file's first.
+    pub message: Option<String>,
+    /// Like `schema`, for the input's keys.
+    pub key_schema: Option<PathBuf>,
     /// The JSON field that identifies a record. Defaults to `id`.
     pub id: Option<String>,
     /// Identifies records by their key instead.
@@ -123,6 +129,9 @@ impl Default for AppEntry {
             partitions: None,
             input: None,
             records: None,
+            schema: None,
+            message: None,
+            key_schema: None,
             id: None,
             id_key: false,
             id_header: None,
@@ -252,6 +261,8 @@ impl AppEntry {
         let about_input = [
             ("result", self.result.is_some()),
             ("input", self.input.is_some()),
+            ("schema", self.schema.is_some()),
+            ("key_schema", self.key_schema.is_some()),
             ("resend", self.resend),
             ("ordered", self.ordered),
             ("compare", self.compare.is_some()),
@@ -263,6 +274,10 @@ impl AppEntry {
                     format!("needs an input; name the topic that the application reads with {}", spell("in")),
                 );
             }
+        }
+
+        if self.message.is_some() && self.schema.is_none() {
+            add("message", format!("names a message of a .proto file; give that with {}", spell("schema")));
         }
 
         let promise = self.promise.unwrap_or_default();

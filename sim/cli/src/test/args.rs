@@ -19,6 +19,7 @@ Examples:
   trial test --in in --out out -- python pipeline.py     report in trial-report/pipeline.py-test
   trial test --in in --out out --promise at-least-once -- java -jar app.jar
   trial test --in in --result ./ids.sh --reset ./empty.sh -- ./sink {bootstrap}
+  trial test --in in --out out --schema order.avsc -- python pipeline.py
   trial test mine.toml --junit out.xml                   the scenario's [[app]], for a CI server
 
 The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE. In its arguments and in
@@ -43,6 +44,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=i64::from(AppEntry::PARTITIONS_MAX)))]
     pub partitions: Option<u32>,
     /// Run a schema registry, as [registry] in a scenario does. Its address is in SCHEMA_REGISTRY_URL and {registry}.
+    /// Outputs with a schema id are decoded.
     #[arg(long)]
     pub registry: bool,
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array.
@@ -51,6 +53,16 @@ pub struct TestArgs {
     /// The number of inputs to generate. [default: 120]
     #[arg(long, value_name = "N", value_parser = RangedU64ValueParser::<usize>::new().range(1..=trial_app::RECORDS_MAX as u64))]
     pub records: Option<usize>,
+    /// Write the input's values in this Avro, Protobuf or JSON Schema. Generated inputs are random values of it.
+    /// Implies --registry.
+    #[arg(long, alias = "value-schema", value_name = "FILE")]
+    pub schema: Option<PathBuf>,
+    /// The Protobuf message of --schema. [default: the file's first]
+    #[arg(long, value_name = "NAME")]
+    pub message: Option<String>,
+    /// Like --schema, for the input's keys.
+    #[arg(long, value_name = "FILE")]
+    pub key_schema: Option<PathBuf>,
     /// The JSON field that identifies a record in inputs and outputs, such as order.id. [default: id]
     #[arg(long, value_name = "FIELD")]
     pub id: Option<String>,
@@ -155,6 +167,12 @@ impl TestArgs {
             app.input.clone_from(&self.input);
             app.records = self.records;
         }
+        if self.schema.is_some() {
+            app.schema.clone_from(&self.schema);
+            app.message = None;
+        }
+        app.message = self.message.clone().or(app.message.take());
+        app.key_schema = self.key_schema.clone().or(app.key_schema.take());
 
         if self.id.is_some() || self.id_key || self.id_header.is_some() {
             app.id.clone_from(&self.id);

@@ -8,7 +8,8 @@ use trial_app::{App, Comparison, IdSource, InputSource, Keeper, Promise, Selecti
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario};
+use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario, read_schema};
+use trial_workloads::{ProduceEntry, UserSchema};
 
 use super::{Caller, SEPARATOR_ADVICE, TestArgs, name, records};
 use crate::input;
@@ -41,9 +42,12 @@ impl Subject {
         let home = args.scenario.as_deref().filter(|_| !written.command.is_empty()).and_then(folder_of);
 
         let mut app = written;
-        app.input = app.input.map(|file| home.clone().unwrap_or_default().join(file));
+        for file in [&mut app.input, &mut app.schema, &mut app.key_schema].into_iter().flatten() {
+            *file = home.clone().unwrap_or_default().join(&file);
+        }
         args.amend(&mut app);
         check(args, &app)?;
+        check_registry(args, &app, scenario.as_ref())?;
 
         // A command that the user has just typed means the files that the shell would.
         let home = home.filter(|_| args.command.is_empty());
@@ -62,6 +66,14 @@ impl Subject {
             None => InputSource::Generated(app.records.unwrap_or(trial_app::RECORDS)),
         };
 
+        let key_schema = app.key_schema.as_deref().map(|file| schema(file, None).context("--key-schema"));
+        let value_schema =
+            app.schema.as_deref().map(|file| schema(file, app.message.as_deref()).context("--schema"));
+
+        let mut producers =
+            trial_app::producers(self.scenario.as_ref(), app.input_topic.as_deref().unwrap_or_default());
+        let lent = producers.next().map(ProduceEntry::first_schemas).unwrap_or_default();
+
         Ok(TestPlan {
             app: App {
                 command: app.command.clone(),
@@ -73,6 +85,8 @@ impl Subject {
             input_topic: app.input_topic.clone(),
             sink: sink(app),
             input,
+            key_schema: key_schema.transpose()?.or(lent.key),
+            value_schema: value_schema.transpose()?.or(lent.value),
             promise: promise(app.promise.unwrap_or_default()),
             id: id_source(app),
             comparison: comparison(app.compare.unwrap_or_default()),
@@ -183,6 +197,25 @@ fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
         AppEntry::INSTANCES_MAX
     );
     Ok(())
+}
+
+fn check_registry(args: &TestArgs, app: &AppEntry, scenario: Option<&Scenario>) -> Result<()> {
+    let has_schema = app.schema.is_some() || app.key_schema.is_some();
+    let has_registry =
+        args.registry || has_schema || scenario.is_some_and(|it| !it.registry_ports().is_empty());
+
+    // A script may have a variable of that name.
+    let names_it = |text: &String| text.replace("${registry}", "").contains("{registry}");
+    ensure!(
+        has_registry || !app.command.iter().chain(app.env.values()).any(names_it),
+        "the application is to be told {{registry}}, but there is none; add --registry, or [registry] to the scenario"
+    );
+    Ok(())
+}
+
+fn schema(file: &Path, message: Option<&str>) -> Result<UserSchema> {
+    let text = input::any_text(file).with_context(|| format!("{} cannot be read", file.display()))?;
+    read_schema(file, text, message).map_err(anyhow::Error::msg)
 }
 
 fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> {

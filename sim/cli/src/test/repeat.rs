@@ -59,6 +59,9 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.switch("registry", args.registry);
     words.value("input", args.input.as_deref().map(|file| lasting(file, folder)));
     words.value("records", args.records);
+    words.value("schema", args.schema.as_deref().map(|file| lasting(file, folder)));
+    words.value("message", args.message.as_ref());
+    words.value("key-schema", args.key_schema.as_deref().map(|file| lasting(file, folder)));
 
     words.value("id", args.id.as_ref());
     words.switch("id-key", args.id_key);
@@ -142,7 +145,8 @@ mod tests {
     #[test]
     fn every_flag_about_the_application_is_kept() {
         let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --input f \
-            --records 5 --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
+            --records 5 --schema v --message M --key-schema k \
+            --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);

@@ -25,6 +25,7 @@ mod proof;
 mod queries;
 mod query_results;
 mod real_cluster;
+mod real_registry;
 mod registry;
 mod relay;
 mod released;

@@ -5,11 +5,11 @@ use std::net::TcpStream;
 
 use crate::harness::{Cluster, folder, text, trial_in};
 
-const REGISTRY: [&str; 4] = ["--control", "127.0.0.1:0", "--registry", "127.0.0.1:0"];
+pub const REGISTRY: [&str; 4] = ["--control", "127.0.0.1:0", "--registry", "127.0.0.1:0"];
 const SCHEMA: &str = r#"{"schema": "\"int\""}"#;
 
 /// Returns the status and the body. `fields` are whole header lines.
-fn exchange(address: &Option<String>, line: &str, fields: &str, body: &str) -> (u16, String) {
+pub fn exchange(address: &Option<String>, line: &str, fields: &str, body: &str) -> (u16, String) {
     let mut socket = TcpStream::connect(address.as_ref().unwrap()).unwrap();
     let head = format!("Host: localhost\r\nConnection: close\r\n{fields}Content-Length: {}", body.len());
     write!(socket, "{line} HTTP/1.1\r\n{head}\r\n\r\n{body}").unwrap();

@@ -97,6 +97,10 @@ fn explain(plan: &TestPlan, conduct: &Conduct, why: &Unlearnable) -> String {
             };
             format!("the application committed nothing to `{}` in a run without faults; {hint}", topics.join("`, `"))
         }
+        (Unlearnable::NoIds(output), _) if output.value.as_ref().is_some_and(|value| value.starts_with(&[0])) => format!(
+            "the outputs have no id in {id}; the first has {output}. If it has a schema, add --registry and let the \
+             application use SCHEMA_REGISTRY_URL. Otherwise use --id-key or --id-header NAME, {WITHOUT_IDS}"
+        ),
         (Unlearnable::NoIds(output), _) => format!(
             "the outputs have no id in {id}; the first has {output}. Name the id's place with --id FIELD, --id-key or \
              --id-header NAME, {WITHOUT_IDS}"

@@ -309,10 +309,17 @@ fn read_all(rig: &mut Rig<'_>) -> Result<Delivered, Halt> {
     rig.clients.reader = Reader::new(rig.run(), all, rig.plan.id.clone());
 
     if !rig.wait(Patience::of(1_000, 1_000, 0), |rig| rig.is_output_read())? {
-        return Err(Halt::because(
-            "the topics cannot be read to their end; a partition has no leader, or a transaction hangs",
-        ));
+        return Err(Halt::because(match rig.clients.reader.awaits_registry() {
+            true => "the records cannot be decoded, because the schema registry does not answer",
+            false => {
+                "the topics cannot be read to their end; a partition has no leader, or a transaction hangs"
+            }
+        }));
     }
+    if let Some(what) = rig.clients.reader.unreadable() {
+        return Err(Halt::because(what));
+    }
+
     let is_input =
         |entry: &Entry| entry.place.as_ref().map(|place| &place.topic) == rig.plan.input_topic.as_ref();
     let (inputs, mut outputs): (Vec<_>, Vec<_>) =

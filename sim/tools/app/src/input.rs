@@ -5,8 +5,10 @@ use serde_json::Value as Json;
 use trial_client::producer::partition_for_key;
 use trial_delivery::{Comparison, IdSource};
 use trial_node::Rng;
-use trial_workloads::Workload;
+use trial_scenarios::Scenario;
+use trial_workloads::{ProduceEntry, UserSchema, Workload};
 
+use crate::encoding::{Encoder, PROVISIONAL_ID, is_uuid};
 use crate::obstacle::Obstacle;
 use crate::{InputRecord, InputSource, TestPlan};
 
@@ -14,6 +16,8 @@ use crate::{InputRecord, InputSource, TestPlan};
 const KEYS: usize = 12;
 /// Sets the ids of aborted records apart from all others.
 const ABORTED_IDS: i64 = 1_000_000;
+/// The same for ids that are UUIDs, which start with this.
+const ABORTED_UUIDS: &str = "ab047ed0";
 
 /// A record, and all that is decided about it before it is sent.
 #[derive(Clone, Debug)]
@@ -24,6 +28,75 @@ pub(crate) struct Prepared {
     pub timestamp: i64,
 }
 
+/// The schemas of the input. A part without one is sent as it is.
+#[derive(Default)]
+pub(crate) struct Encoders<'a> {
+    key: Option<Encoder<'a>>,
+    value: Option<Encoder<'a>>,
+}
+
+impl Encoders<'_> {
+    pub fn of(plan: &TestPlan) -> Encoders<'_> {
+        Encoders {
+            key: plan.key_schema.as_ref().map(Encoder::new),
+            value: plan.value_schema.as_ref().map(Encoder::new),
+        }
+    }
+
+    /// Encodes records that are JSON. An empty value becomes a tombstone.
+    fn encode(&self, mut records: Vec<InputRecord>) -> Result<Vec<InputRecord>, Obstacle> {
+        for (number, record) in (1..).zip(&mut records) {
+            for (part, bytes, encoder) in
+                [("key", &mut record.key, &self.key), ("value", &mut record.value, &self.value)]
+            {
+                let Some(encoder) = encoder else { continue };
+                let encoded =
+                    bytes.as_deref().filter(|text| !text.is_empty()).map(|text| encoder.encode(text));
+                *bytes = encoded.transpose().map_err(|why| {
+                    Obstacle::new(format!(
+                        "the {part} of input {number} does not fit {}: {why}",
+                        encoder.file
+                    ))
+                })?;
+            }
+        }
+        Ok(records)
+    }
+
+    /// Replaces the parts of generated records that have a schema with random values. They keep their numbers.
+    fn fill(&self, mut records: Vec<InputRecord>, source: &IdSource) -> Result<Vec<InputRecord>, Obstacle> {
+        let field = if let IdSource::Field(path) = source { Some(path.as_str()) } else { None };
+        for (id, record) in (1..).zip(&mut records) {
+            let key = if *source == IdSource::Key { id } else { id % KEYS + 1 };
+            for (bytes, encoder, number, path) in
+                [(&mut record.key, &self.key, key, Some("")), (&mut record.value, &self.value, id, field)]
+            {
+                let Some(encoder) = encoder else { continue };
+                *bytes = Some(encoder.generate(number, path).map_err(|why| {
+                    let file = encoder.file;
+                    Obstacle::new(format!(
+                        "cannot generate a record that fits {file}: {why}; give records with --input FILE"
+                    ))
+                })?);
+            }
+        }
+        Ok(records)
+    }
+
+    fn id_of(&self, record: &InputRecord, source: &IdSource) -> Option<String> {
+        let plain = |bytes: &Option<Bytes>, encoder: &Option<Encoder<'_>>| match encoder {
+            Some(encoder) => encoder.plain(bytes.as_ref()?),
+            None => bytes.clone(),
+        };
+        let headers = Vec::from_iter(record.headers.iter().map(|(name, value)| (&name[..], &value[..])));
+        source.find(
+            plain(&record.key, &self.key).as_deref(),
+            plain(&record.value, &self.value).as_deref(),
+            &headers,
+        )
+    }
+}
+
 /// Returns the input for a topic with this many partitions. Its timestamps end at `now_ms`.
 pub(crate) fn prepare(
     plan: &TestPlan,
@@ -31,15 +104,17 @@ pub(crate) fn prepare(
     partitions: usize,
     now_ms: i64,
 ) -> Result<Vec<Prepared>, Obstacle> {
+    let encoders = Encoders::of(plan);
     let records = match &plan.input {
-        InputSource::Given(records) => records.clone(),
-        InputSource::Generated(count) => {
-            of_workload(plan, topic, *count).unwrap_or_else(|| generated(&plan.id, *count))
-        }
+        InputSource::Given(records) => encoders.encode(records.clone())?,
+        InputSource::Generated(count) => match of_workload(plan, topic, *count)? {
+            Some(records) => records,
+            None => encoders.fill(generated(&plan.id, *count), &plan.id)?,
+        },
     };
 
     let needs_ids = matches!(plan.comparison, Comparison::Values | Comparison::Ids);
-    if needs_ids && records.iter().all(|record| id_of(record, &plan.id).is_none()) {
+    if needs_ids && records.iter().all(|record| encoders.id_of(record, &plan.id).is_none()) {
         return Err(Obstacle::new(format!(
             "the input has no ids in {}; name their place with --id FIELD or --id-key, or do without them with \
              --compare outputs or --compare table",
@@ -60,30 +135,36 @@ pub(crate) fn prepare(
     Ok(prepared.collect())
 }
 
-/// Copies a record for a transaction that will be aborted, with an id that no committed input has.
-pub(crate) fn to_abort(input: &Prepared, source: &IdSource) -> Prepared {
+/// Copies a record for a transaction that will be aborted, with an id that no committed input has. If the schema
+/// allows no such id, it keeps its own, and an application that reads it writes it twice.
+pub(crate) fn to_abort(input: &Prepared, source: &IdSource, encoders: &Encoders<'_>) -> Prepared {
     let mut copy = input.clone();
-    let Some(id) = id_of(&input.record, source) else { return copy };
+    let Some(id) = encoders.id_of(&input.record, source) else { return copy };
     let number = id.parse::<i64>().ok().and_then(|number| number.checked_add(ABORTED_IDS));
-    let other = number.map_or_else(|| format!("{id}-aborted"), |number| number.to_string());
+    let other = match number {
+        Some(number) => number.to_string(),
+        None if is_uuid(&id) => format!("{ABORTED_UUIDS}{}", &id[ABORTED_UUIDS.len()..]),
+        None => format!("{id}-aborted"),
+    };
 
-    match source {
-        IdSource::Key => copy.record.key = Some(other.into()),
-        IdSource::Header(name) => copy.record.headers = vec![(name.clone().into(), other.into())],
-        IdSource::Field(path) => {
-            let value = input.record.value.as_deref().unwrap_or_default();
-            let mut json: Json = serde_json::from_slice(value).expect("the id was found in it");
+    let InputRecord { key, value, headers } = &mut copy.record;
+    let change = |bytes: &mut Option<Bytes>, encoder: &Encoder<'_>, path| {
+        *bytes = bytes.take().map(|bytes| encoder.with_id(&bytes, path, &other).unwrap_or(bytes));
+    };
+    match (source, &encoders.key, &encoders.value) {
+        (IdSource::Key, Some(encoder), _) => change(key, encoder, ""),
+        (IdSource::Key, None, _) => *key = Some(other.into()),
+        (IdSource::Header(name), ..) => *headers = vec![(name.clone().into(), other.into())],
+        (IdSource::Field(path), _, Some(encoder)) => change(value, encoder, path),
+        (IdSource::Field(path), _, None) => {
+            let text = value.as_deref().unwrap_or_default();
+            let mut json: Json = serde_json::from_slice(text).expect("the id was found in it");
             let field = field_mut(&mut json, path);
             *field = number.filter(|_| field.is_number()).map_or(other.into(), Json::from);
-            copy.record.value = Some(json.to_string().into());
+            *value = Some(json.to_string().into());
         }
     }
     copy
-}
-
-fn id_of(record: &InputRecord, source: &IdSource) -> Option<String> {
-    let headers = Vec::from_iter(record.headers.iter().map(|(name, value)| (&name[..], &value[..])));
-    source.find(record.key.as_deref(), record.value.as_deref(), &headers)
 }
 
 /// Finds a field as [`IdSource::Field`] does.
@@ -95,15 +176,40 @@ fn field_mut<'a>(json: &'a mut Json, path: &str) -> &'a mut Json {
     }
 }
 
-fn of_workload(plan: &TestPlan, topic: &str, count: usize) -> Option<Vec<InputRecord>> {
-    let records = plan.scenario.as_ref()?.workloads.iter().find_map(|workload| match workload.get_ref() {
-        Workload::Produce(produce) if produce.topic == topic => produce.records.as_ref(),
-        _ => None,
-    })?;
-
+/// Returns the records that the scenario's producer of the input describes, if it does.
+fn of_workload(plan: &TestPlan, topic: &str, count: usize) -> Result<Option<Vec<InputRecord>>, Obstacle> {
+    let mut described =
+        producers(plan.scenario.as_ref(), topic).filter_map(|it| Some((it, it.records.as_ref()?)));
+    let Some((produce, records)) = described.next() else { return Ok(None) };
     let count = records.count().map_or(count as u64, |own| own.min(crate::RECORDS_MAX as u64));
-    let sample = records.sample(topic, count).into_iter();
-    Some(sample.map(|(key, value)| InputRecord { key, value, headers: Vec::new() }).collect())
+    let record = |(key, value)| InputRecord { key, value, headers: Vec::new() };
+
+    // In its own schemas, the workload makes up the fields that its records lack.
+    let text = |schema: &Option<UserSchema>| schema.as_ref().map(|it| it.schema().canonical().to_owned());
+    let own = produce.first_schemas();
+    let own = [&own.key, &own.value].map(text);
+    if own == [None, None] || own != [&plan.key_schema, &plan.value_schema].map(text) {
+        return Encoders::of(plan)
+            .encode(records.sample(topic, count).into_iter().map(record).collect())
+            .map(Some);
+    }
+
+    let sample = produce.encoded_sample(count, PROVISIONAL_ID).map_err(Obstacle::new)?;
+    Ok(Some(
+        sample.into_iter().map(|it| record((it.key.map(Bytes::from), it.value.map(Bytes::from)))).collect(),
+    ))
+}
+
+/// Lists a scenario's producers of a topic. For the input's topic, they only lend their records and schemas.
+pub fn producers<'a>(
+    scenario: Option<&'a Scenario>,
+    topic: &'a str,
+) -> impl Iterator<Item = &'a ProduceEntry> {
+    let workloads = scenario.into_iter().flat_map(|scenario| &scenario.workloads);
+    workloads.filter_map(move |workload| match workload.get_ref() {
+        Workload::Produce(produce) if produce.topic == topic => Some::<&ProduceEntry>(produce),
+        _ => None,
+    })
 }
 
 fn generated(source: &IdSource, count: usize) -> Vec<InputRecord> {
@@ -127,18 +233,4 @@ fn generated(source: &IdSource, count: usize) -> Vec<InputRecord> {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn generated_and_aborted_records_have_their_ids_where_the_user_looks() {
-        let fields = ["id", "order.id", "a\"b"].map(|path| IdSource::Field(path.to_owned()));
-        for source in fields.into_iter().chain([IdSource::Key, IdSource::Header("event".to_owned())]) {
-            let record = generated(&source, 7).pop().unwrap();
-            assert_eq!(id_of(&record, &source).as_deref(), Some("7"), "{source}");
-
-            let aborted = to_abort(&Prepared { record, partition: 0, timestamp: 0 }, &source);
-            assert_eq!(id_of(&aborted.record, &source).as_deref(), Some("1000007"), "{source}");
-        }
-    }
-}
+mod tests;

@@ -14,6 +14,7 @@ mod baseline;
 mod catch_up;
 mod conduct;
 mod diagnosis;
+mod encoding;
 mod feed;
 mod input;
 mod obstacle;
@@ -29,6 +30,7 @@ mod words;
 
 use std::sync::atomic::AtomicBool;
 
+pub use input::producers;
 pub use obstacle::Obstacle;
 pub use plan::{App, InputRecord, InputSource, Selection, Sink, TestPlan};
 pub use trial_delivery::{Comparison, IdSource, Promise};

@@ -8,6 +8,7 @@ use trial_delivery::{Comparison, IdSource, Promise};
 use trial_process::Keeper;
 use trial_runner::spec::Build;
 use trial_scenarios::Scenario;
+use trial_workloads::UserSchema;
 
 /// Everything that `trial test` was asked.
 #[derive(Clone, Debug)]
@@ -20,6 +21,10 @@ pub struct TestPlan {
     pub sink: Sink,
     /// The input.
     pub input: InputSource,
+    /// The schema of the input's keys. Without it, they are sent as they are.
+    pub key_schema: Option<UserSchema>,
+    /// The same for its values. Either schema needs a registry.
+    pub value_schema: Option<UserSchema>,
     /// Its promise.
     pub promise: Promise,
     /// The place of the id in inputs and outputs.
@@ -83,8 +88,8 @@ impl Sink {
 /// The origin of the input.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum InputSource {
-    /// This many records: those of the scenario's `[workload.records]` for the topic, or else keyed JSON such as
-    /// `{"id": 7, "amount": 5}`.
+    /// This many records: those of the scenario's `[workload.records]` for the topic, random values of the schema,
+    /// or else keyed JSON such as `{"id": 7, "amount": 5}`.
     Generated(usize),
     /// The records of a file; not empty.
     Given(Vec<InputRecord>),

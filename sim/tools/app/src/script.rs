@@ -315,8 +315,10 @@ impl Player<'_, '_> {
     fn aborted_input(&mut self) -> Result<Option<Strike>, Halt> {
         self.warm_up()?;
         let at = self.rig.now();
-        let records =
-            Vec::from_iter(self.feed.peek().iter().map(|it| input::to_abort(it, &self.rig.plan.id)));
+        let encoders = input::Encoders::of(self.rig.plan);
+        let records = Vec::from_iter(
+            self.feed.peek().iter().map(|it| input::to_abort(it, &self.rig.plan.id, &encoders)),
+        );
 
         self.rig
             .event(format!("{} inputs were written in a transaction that is then aborted", records.len()));

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use serde::Deserialize;
 use trial_formats::{Schema, SchemaType, Shape};
 use trial_node::{Endpoint, Span, Time};
@@ -64,6 +65,28 @@ impl ProduceEntry {
     pub fn first_schemas(&self) -> KeyAndValue<Option<UserSchema>> {
         let stage = self.stage(Time::ZERO, self.records.as_deref(), self.schema.as_ref());
         stage.map(|stage| stage.schemas).unwrap_or_default()
+    }
+
+    /// Returns its first `count` records in the schemas that it starts with, as if each had this `id`.
+    ///
+    /// # Errors
+    /// The first record that does not fit.
+    pub fn encoded_sample(&self, count: u64, id: u32) -> Result<Vec<KeyAndValue<Option<Vec<u8>>>>, String> {
+        let stage =
+            self.stage(Time::ZERO, self.records.as_deref(), self.schema.as_ref()).map_err(|it| it.what)?;
+        let encoder = Encoder::new(&stage, &self.topic, KeyAndValue { key: id, value: id });
+        let plain = stage.records.iter().flat_map(|records| records.sample(&self.topic, count));
+
+        let encode = |(number, (key, value)): (u64, (Option<Bytes>, Option<Bytes>))| {
+            let mut record = KeyAndValue::default();
+            let encoded = encoder.encode(
+                number,
+                KeyAndValue { key: key.as_deref(), value: value.as_deref() },
+                &mut record,
+            );
+            encoded.map(|()| record).map_err(|what| format!("record {number} {what}"))
+        };
+        (0..).zip(plain).map(encode).collect()
     }
 
     /// Returns its schemas, unless it has none.

@@ -104,7 +104,7 @@ impl Serializer {
         {
             let Some(schema) = schema else { continue };
             let subject = subject_of(&self.topic, is_key);
-            *id = ready!(register(&mut self.client, &self.schemas.prefix, &subject, schema))
+            *id = ready!(schema.register(&mut self.client, &self.schemas.prefix, &subject))
                 .map_err(|error| Failure { subject, schema: schema.clone(), error })?;
         }
         Poll::Ready(Ok(ids))
@@ -150,24 +150,27 @@ impl Serializer {
     }
 }
 
-/// Registers a schema after its references. As in Confluent's Protobuf serializer, their names are their subjects.
-fn register(registry: &mut Schemas, prefix: &str, subject: &str, schema: &UserSchema) -> Answer<u32> {
-    let mut known: Vec<Reference> = Vec::new();
-    let request = |linked: &Linked, known: &[Reference]| NewSchema {
-        references: known
-            .iter()
-            .filter(|reference| linked.needs.contains(&reference.name))
-            .cloned()
-            .collect(),
-        ..NewSchema::from(&linked.schema)
-    };
+impl UserSchema {
+    /// Registers a schema after its references. As in Confluent's Protobuf serializer, their names are their subjects,
+    /// behind `prefix`.
+    pub fn register(&self, registry: &mut Schemas, prefix: &str, subject: &str) -> Answer<u32> {
+        let mut known: Vec<Reference> = Vec::new();
+        let request = |linked: &Linked, known: &[Reference]| NewSchema {
+            references: known
+                .iter()
+                .filter(|reference| linked.needs.contains(&reference.name))
+                .cloned()
+                .collect(),
+            ..NewSchema::from(&linked.schema)
+        };
 
-    for import in schema.imports.iter() {
-        let subject = format!("{prefix}{}", import.name);
-        let new = request(import, &known);
-        ready!(registry.register(&subject, &new))?;
-        let version = ready!(registry.look_up(&subject, &new))?.version.cast_signed();
-        known.push(Reference { name: import.name.clone(), subject, version });
+        for import in self.imports.iter() {
+            let subject = format!("{prefix}{}", import.name);
+            let new = request(import, &known);
+            ready!(registry.register(&subject, &new))?;
+            let version = ready!(registry.look_up(&subject, &new))?.version.cast_signed();
+            known.push(Reference { name: import.name.clone(), subject, version });
+        }
+        registry.register(subject, &request(&self.own, &known))
     }
-    registry.register(subject, &request(&schema.own, &known))
 }

@@ -8,13 +8,16 @@ use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError
 use trial_delivery::{Entry, IdSource, Place};
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Request};
 use trial_runner::{OutsideHost, Run};
+use trial_serdes::{RegistryClient, RegistryConfig, Schemas};
 use trial_server::ServedCluster;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::{ErrorCode, RecordRef, StrBytes};
-use trial_workloads::{conn_of, topic_name};
+use trial_workloads::topic_name;
 use trial_world::HostCore;
 
-use super::tap::Tap;
+use super::schemas::{Decoder, RawRecord};
+use super::tap::{Tap, conn_of};
+use crate::encoding::stamp;
 use crate::input::Prepared;
 
 /// Writes records to the input topic.
@@ -22,6 +25,8 @@ pub(crate) struct Feeder {
     pub producer: Producer,
     topic: String,
     unsent: VecDeque<Prepared>,
+    /// The ids of the key's and the value's schema, if Trial has encoded them.
+    pub schema_ids: [Option<u32>; 2],
     /// The offset of the last acknowledged record in each partition.
     pub last_offsets: BTreeMap<i32, i64>,
     /// The number of acknowledged records.
@@ -37,6 +42,8 @@ pub(crate) struct Reader {
     /// The assigned partitions, by the consumer's index.
     assigned: Vec<(String, i32)>,
     id: IdSource,
+    decoder: Decoder,
+    /// Keys and values with a schema id are JSON here.
     pub entries: Vec<Entry>,
 }
 
@@ -46,6 +53,8 @@ pub(crate) struct OwnClients {
     /// A second feeder, which uses transactions.
     pub transactor: Feeder,
     pub reader: Reader,
+    /// `None` if the cluster has no registry.
+    pub registry: Option<RegistryClient>,
     host: HostCore,
     /// The cluster's id for each open connection.
     conns: BTreeMap<ConnId, ConnId>,
@@ -72,6 +81,7 @@ impl Feeder {
             producer: producer.expect("the config is valid"),
             topic: topic.to_owned(),
             unsent: VecDeque::new(),
+            schema_ids: [None, None],
             last_offsets: BTreeMap::new(),
             written: 0,
             error: None,
@@ -79,7 +89,12 @@ impl Feeder {
     }
 
     pub fn send(&mut self, records: impl IntoIterator<Item = Prepared>) {
-        self.unsent.extend(records);
+        let [key_id, value_id] = self.schema_ids;
+        for mut input in records {
+            stamp(&mut input.record.key, key_id);
+            stamp(&mut input.record.value, value_id);
+            self.unsent.push_back(input);
+        }
     }
 
     /// Returns true if every record has been answered.
@@ -137,6 +152,7 @@ impl Reader {
             topics,
             assigned: Vec::new(),
             id,
+            decoder: Decoder::default(),
             entries: Vec::new(),
         }
     }
@@ -154,26 +170,43 @@ impl Reader {
             }
         }
 
-        self.assigned.iter().enumerate().all(|(index, (topic, partition))| {
-            let end = ends.get(&trial_node::TopicPartition::new(topic.clone(), *partition));
-            end.zip(self.consumer.position(index))
-                .is_some_and(|(end, position)| position >= end.log_end_offset)
-        })
+        self.decoder.waiting.is_empty()
+            && self.assigned.iter().enumerate().all(|(index, (topic, partition))| {
+                let end = ends.get(&trial_node::TopicPartition::new(topic.clone(), *partition));
+                end.zip(self.consumer.position(index))
+                    .is_some_and(|(end, position)| position >= end.log_end_offset)
+            })
     }
 
-    fn step(&mut self, now: Now, io: &mut Io<'_>) {
+    /// Returns true if records wait for their schema.
+    pub fn awaits_registry(&self) -> bool {
+        !self.decoder.waiting.is_empty()
+    }
+
+    /// Describes a value with a schema id that cannot be decoded.
+    pub fn unreadable(&self) -> Option<&str> {
+        self.decoder.unreadable()
+    }
+
+    fn step(&mut self, now: Now, mut schemas: Option<&mut Schemas>, io: &mut Io<'_>) {
         self.consumer.wake(now, io);
+        let copy = Bytes::copy_from_slice;
         let mut keep = |index: usize, record: &RecordRef<'_>| {
-            let headers = Vec::from_iter(record.headers.filter_map(|(name, value)| Some((name, value?))));
             let (topic, partition) = self.assigned[index].clone();
-            self.entries.push(Entry {
-                id: self.id.find(record.key, record.value, &headers),
-                key: record.key.map(Bytes::copy_from_slice),
-                value: record.value.map(Bytes::copy_from_slice),
-                place: Some(Place { topic, partition, offset: record.offset }),
+            self.decoder.waiting.push_back(RawRecord {
+                key: record.key.map(copy),
+                value: record.value.map(copy),
+                headers: record
+                    .headers
+                    .filter_map(|(name, value)| Some((copy(name), copy(value?))))
+                    .collect(),
+                place: Place { topic, partition, offset: record.offset },
             });
         };
         while self.consumer.take(now, &mut keep) > 0 {}
+        while let Some(entry) = self.decoder.next(schemas.as_deref_mut(), &self.id) {
+            self.entries.push(entry);
+        }
 
         self.consumer.events();
         self.consumer.poll(now, io);
@@ -182,10 +215,12 @@ impl Reader {
 
 impl OwnClients {
     pub fn new(run: &Run, input_topic: &str, reader: Reader, wall_start_ms: i64) -> OwnClients {
+        let ports = Some(run.scenario.registry_ports()).filter(|ports| !ports.is_empty());
         OwnClients {
             feeder: Feeder::new(run, input_topic, &[]),
             transactor: Feeder::new(run, input_topic, &[("transactional.id", "trial-input")]),
             reader,
+            registry: ports.map(|ports| RegistryClient::new(RegistryConfig::new(ports))),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
             conns: BTreeMap::new(),
         }
@@ -206,11 +241,17 @@ impl OwnClients {
                 producer.handle(now, input, io);
             } else if self.reader.consumer.owns(conn) {
                 self.reader.consumer.handle(now, input, io);
+            } else if let Some(registry) = &mut self.registry {
+                registry.offer(now, input, io);
             }
         }
         self.feeder.step(now, io);
         self.transactor.step(now, io);
-        self.reader.step(now, io);
+        self.reader.step(now, self.registry.as_deref_mut(), io);
+        if let Some(registry) = &mut self.registry {
+            registry.offer(now, Input::Timeout, io);
+            registry.poll(now, io);
+        }
 
         let has_sent =
             effects.iter().any(|effect| matches!(effect, Effect::Send { .. } | Effect::Connect { .. }));
@@ -224,8 +265,10 @@ impl OwnClients {
     fn renamed(&mut self, mut input: Input) -> Option<(ConnId, Input)> {
         let in_cluster = conn_of(&input)?;
         let own = *self.conns.iter().find(|(_, conn)| **conn == in_cluster)?.0;
-        if let Input::Connected { conn } | Input::Response { conn, .. } | Input::Closed { conn, .. } =
-            &mut input
+        if let Input::Connected { conn }
+        | Input::Response { conn, .. }
+        | Input::HttpResponse { conn, .. }
+        | Input::Closed { conn, .. } = &mut input
         {
             *conn = own;
         }
@@ -253,6 +296,10 @@ impl OwnClients {
                 encode_request_frame(*correlation_id, *api_version, client_id, body, &mut frame)
                     .and_then(|()| tap.request(*conn, request, frame.split_off(4).freeze()))
                     .expect("our clients send valid requests");
+            }
+            Effect::Send { conn, message: Message::HttpRequest(request) } => {
+                let Some(conn) = self.conns.get(&conn) else { return };
+                tap.http_request(*conn, *request).expect("our clients send valid requests");
             }
             Effect::Close { conn } => self.conns.remove(&conn).into_iter().for_each(|conn| tap.close(conn)),
             _ => {}

@@ -6,6 +6,7 @@ mod clients;
 mod instances;
 mod launch;
 mod pace;
+mod schemas;
 mod setup;
 mod tap;
 
@@ -140,9 +141,13 @@ impl<'a> Rig<'a> {
             session.unwrap_or(&unkept),
             wall_clock_ms() + setup.clock_shift.as_millis().cast_signed(),
         )?;
-        let cluster = Tap::new(recorded, Conduct::new(plan.input_topic.clone()));
-        let run = cluster.run();
+        let mut cluster = Tap::new(recorded, Conduct::new(plan.input_topic.clone()));
+        let reader = Reader::new(cluster.run(), plan.sink.topics().to_vec(), plan.id.clone());
+        let topic = plan.input_topic.as_deref().unwrap_or_default();
+        let mut clients = OwnClients::new(cluster.run(), topic, reader, wall_start_ms);
+        setup::register_schemas(plan, &mut clients, &mut cluster)?;
 
+        let run = cluster.run();
         let any_port = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         let mut server = Server::bind(any_port, BrokerListeners::of(run)).map_err(Obstacle::new)?;
         let mut instances = Vec::new();
@@ -167,10 +172,6 @@ impl<'a> Rig<'a> {
             });
         }
         server.accept(&cluster);
-
-        let reader = Reader::new(run, plan.sink.topics().to_vec(), plan.id.clone());
-        let clients =
-            OwnClients::new(run, plan.input_topic.as_deref().unwrap_or_default(), reader, wall_start_ms);
 
         let shared =
             if plan.speed > 1 { SharedClock::create(&folder("clock")?).map_err(no_folder)? } else { None };

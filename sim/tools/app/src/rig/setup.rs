@@ -1,6 +1,7 @@
 //! Writes the scenario of a try, and makes a recorded cluster of it.
 
 use std::path::Path;
+use std::task::Poll;
 
 use toml::{Table, Value, toml};
 use trial_node::Span;
@@ -9,9 +10,14 @@ use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::tables;
 use trial_scenarios::{RemovedFaults, Scenario};
-use trial_server::ServedRun;
+use trial_serdes::subject_of;
 use trial_server::session::{Journal, Password, Recorded, SessionHeader};
+use trial_server::{ServedCluster, ServedRun};
+use trial_workloads::UserSchema;
 
+use super::OwnClients;
+use super::schemas::patiently;
+use super::tap::Tap;
 use crate::TestPlan;
 use crate::obstacle::Obstacle;
 
@@ -33,6 +39,9 @@ nodes = 3
 [network]
 latency = "10us"
 "#;
+
+/// The simulated time that the registry has to take the input's schemas.
+const REGISTRY_PATIENCE: Span = Span::from_secs(120);
 
 /// The choices for one try's cluster.
 #[derive(Clone, Copy, Debug)]
@@ -82,6 +91,38 @@ pub(super) fn cluster(
     Ok((Recorded::new(served, journal, brokers, users.unwrap_or_default()), wall_start_ms))
 }
 
+/// Registers the schemas of the input before the application starts, and tells the feeders their ids.
+pub(super) fn register_schemas(
+    plan: &TestPlan,
+    clients: &mut OwnClients,
+    tap: &mut Tap,
+) -> Result<(), Obstacle> {
+    let deadline = tap.now() + REGISTRY_PATIENCE;
+    let mut register = |schema: &UserSchema, is_key| {
+        let subject = subject_of(plan.input_topic.as_deref().unwrap_or_default(), is_key);
+        let refused =
+            |why: String| Obstacle::new(format!("cannot register {} as {subject}: {why}", schema.name()));
+
+        while tap.now() < deadline {
+            let registry = clients.registry.as_mut().expect("a plan with a schema has a registry");
+            if let Poll::Ready(id) = patiently(|| schema.register(registry, "", &subject)) {
+                return id.map_err(|error| refused(error.to_string()));
+            }
+            tap.run_until(tap.now() + Span::from_millis(1)).map_err(Obstacle::new)?;
+            // The application has no connection yet, so all arrivals are Trial's own.
+            tap.arrivals();
+            clients.step(tap);
+        }
+        Err(refused("the registry does not answer; check the scenario's faults".to_owned()))
+    };
+
+    let key = plan.key_schema.as_ref().map(|schema| register(schema, true)).transpose()?;
+    let value = plan.value_schema.as_ref().map(|schema| register(schema, false)).transpose()?;
+    clients.feeder.schema_ids = [key, value];
+    clients.transactor.schema_ids = [key, value];
+    Ok(())
+}
+
 fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
     let written = plan.scenario.as_ref();
     let text = written.map(|scenario| scenario.masked_text(&Mask::standing_in(&scenario.cluster.users)));
@@ -97,7 +138,7 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
         table.insert("duration".to_owned(), format!("{}ms", warmup_ms + 1_000).into());
     }
     add_topics(&mut table, plan);
-    if plan.registry {
+    if plan.registry || plan.key_schema.is_some() || plan.value_schema.is_some() {
         table.entry("registry").or_insert(vec![toml! { instances = 1 }].into());
     }
 

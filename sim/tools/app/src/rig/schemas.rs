@@ -1,0 +1,155 @@
+//! Decodes the records of a try that have a schema id.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::task::{Poll, ready};
+
+use bytes::Bytes;
+use trial_delivery::{Entry, IdSource, Place};
+use trial_formats::{Frame, KEY_SCHEMA_HEADER, SchemaId, VALUE_SCHEMA_HEADER};
+use trial_serdes::{Answer, RegistryError, Schemas};
+
+use crate::encoding::plain;
+
+/// The size of a `Long` or a `Double`, which may start like a schema id.
+const NUMBER_SIZE: usize = 8;
+
+/// A record as it was read.
+pub(super) struct RawRecord {
+    pub key: Option<Bytes>,
+    pub value: Option<Bytes>,
+    pub headers: Vec<(Bytes, Bytes)>,
+    pub place: Place,
+}
+
+/// Turns records into entries, in their order. What cannot be decoded stays as it is.
+#[derive(Default)]
+pub(super) struct Decoder {
+    pub waiting: VecDeque<RawRecord>,
+    /// The ids without a schema, so that each is asked for once.
+    missing: BTreeMap<SchemaId, String>,
+    topics: BTreeMap<String, Values>,
+}
+
+/// The values that were seen in one topic.
+#[derive(Default)]
+struct Values {
+    has_decoded: bool,
+    /// True if one is neither text nor like a record with a schema. Such data may start like an id by chance.
+    has_binary: bool,
+    /// The first that starts like a schema id and cannot be decoded, in words.
+    unreadable: Option<String>,
+}
+
+impl Decoder {
+    /// Returns the next entry, once the registry has answered for it.
+    pub fn next(&mut self, schemas: Option<&mut Schemas>, id: &IdSource) -> Option<Entry> {
+        let mut record = self.waiting.pop_front()?;
+        if schemas.is_some_and(|schemas| self.decode(&mut record, schemas).is_pending()) {
+            self.waiting.push_front(record);
+            return None;
+        }
+
+        let RawRecord { key, value, headers, place } = record;
+        let headers = Vec::from_iter(headers.iter().map(|(name, value)| (&name[..], &value[..])));
+        Some(Entry {
+            id: id.find(key.as_deref(), value.as_deref(), &headers),
+            key,
+            value,
+            place: Some(place),
+        })
+    }
+
+    /// Describes a value that should have been decoded and was not.
+    pub fn unreadable(&self) -> Option<&str> {
+        let mut with_schemas = self.topics.values().filter(|values| values.has_decoded || !values.has_binary);
+        with_schemas.find_map(|values| values.unreadable.as_deref())
+    }
+
+    fn decode(&mut self, record: &mut RawRecord, schemas: &mut Schemas) -> Poll<()> {
+        let key = ready!(self.part(record.key.as_deref(), record.header(KEY_SCHEMA_HEADER), schemas));
+        let header = record.header(VALUE_SCHEMA_HEADER);
+        let value = ready!(self.part(record.value.as_deref(), header, schemas));
+
+        let values = self.topics.entry(record.place.topic.clone()).or_default();
+        values.has_binary |= record.value.as_deref().is_some_and(|bytes| is_binary(bytes, header));
+
+        // The key of a window has more bytes behind it. Such a key is compared byte by byte, which misses nothing.
+        if let Some(Ok(key)) = key {
+            record.key = Some(key);
+        }
+        match value {
+            Some(Ok(value)) => {
+                record.value = Some(value);
+                values.has_decoded = true;
+            }
+            Some(Err(why)) => {
+                let what = || format!("the value of {} cannot be decoded: {why}", record.place);
+                values.unreadable.get_or_insert_with(what);
+            }
+            None => {}
+        }
+        Poll::Ready(())
+    }
+
+    /// Returns `None` for bytes that do not start like a schema id.
+    fn part(
+        &mut self,
+        bytes: Option<&[u8]>,
+        header: Option<&[u8]>,
+        schemas: &mut Schemas,
+    ) -> Poll<Option<Result<Bytes, String>>> {
+        let starts_so =
+            |bytes: &&[u8]| header.is_some() || bytes.starts_with(&[0]) || Frame::read(bytes, None).is_ok();
+        let Some(bytes) = bytes.filter(starts_so) else {
+            return Poll::Ready(None);
+        };
+        self.framed(bytes, header, schemas).map(Some)
+    }
+
+    fn framed(
+        &mut self,
+        bytes: &[u8],
+        header: Option<&[u8]>,
+        schemas: &mut Schemas,
+    ) -> Poll<Result<Bytes, String>> {
+        let frame = Frame::read(bytes, header).map_err(|error| error.to_string())?;
+        let id = frame.id;
+        if let Some(why) = self.missing.get(&id) {
+            return Poll::Ready(Err(why.clone()));
+        }
+
+        let why = match ready!(patiently(|| schemas.by_id(id))) {
+            Ok(schema) => {
+                let datum =
+                    frame.decode(&schema).map_err(|error| format!("it does not fit schema {id}: {error}"));
+                return Poll::Ready(datum.map(plain));
+            }
+            Err(RegistryError::NotFound { .. }) => format!("the registry has no schema with the id {id}"),
+            Err(error) => format!("schema {id}: {error}"),
+        };
+        self.missing.insert(id, why.clone());
+        Poll::Ready(Err(why))
+    }
+}
+
+impl RawRecord {
+    fn header(&self, name: &str) -> Option<&[u8]> {
+        self.headers.iter().rfind(|(own, _)| own == name).map(|(_, value)| &value[..])
+    }
+}
+
+/// Returns true for bytes that are neither text nor like a record with a schema. No registry gives out the id 0.
+fn is_binary(bytes: &[u8], header: Option<&[u8]>) -> bool {
+    match Frame::read(bytes, header) {
+        Ok(frame) => header.is_none() && (bytes.len() == NUMBER_SIZE || frame.id == SchemaId::Number(0)),
+        Err(_) => bytes.starts_with(&[0]) || str::from_utf8(bytes).is_err(),
+    }
+}
+
+/// Asks again after a failure that may pass, since a fault may have hit the registry.
+pub(super) fn patiently<T>(mut ask: impl FnMut() -> Answer<T>) -> Answer<T> {
+    match ask() {
+        Poll::Ready(Err(error)) if error.is_transient() => ask(),
+        answer => answer,
+    }
+}
