@@ -69,6 +69,7 @@ def fetch(topic: str, offset: int) -> bytes:
 for kind, (sql_format, file) in FORMATS.items():
     ours, theirs = (f"{way}-{NAME}-{kind}" for way in ("to", "from"))
     source = f"kafka_topic = '{theirs}', value_format = '{sql_format}'"
+    source += ", value_schema_full_name = 'exchange.Order'" if kind == "PROTOBUF" else ""
 
     @table.case(f"{NAME} {kind}: reads an INSERT in Trial's schema")
     def reads_ours() -> None:
@@ -86,8 +87,7 @@ for kind, (sql_format, file) in FORMATS.items():
 
     @table.case(f"{NAME} {kind}: is read by PRINT")
     def is_printed() -> None:
-        value = json.loads(sql(f"PRINT '{theirs}' FROM BEGINNING LIMIT 1;"))["value"]
-        expect_row(json.loads(value) if isinstance(value, str) else value)
+        expect_row(json.loads(json.loads(sql(f"PRINT '{theirs}' FROM BEGINNING LIMIT 1;"))["VALUE"]))
 
     if "DATA_DIR" in os.environ:
 
