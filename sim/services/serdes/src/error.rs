@@ -29,7 +29,7 @@ pub enum RegistryError {
         message: String,
     },
     /// The registry gave any other error.
-    #[error("the schema registry answers with error {code}: {message}")]
+    #[error("{}{message}", refusal(*status, *code))]
     Refused {
         /// The HTTP status.
         status: u16,
@@ -63,6 +63,14 @@ impl RegistryError {
             RegistryError::Refused { status, .. } => is_transient_status(*status),
             _ => false,
         }
+    }
+}
+
+/// The status 424 is the engine's, for a real registry whose URL, login or certificate is wrong.
+fn refusal(status: u16, code: u32) -> String {
+    match status {
+        424 => "cannot use the schema registry at ".to_owned(),
+        _ => format!("the schema registry answers with error {code}: "),
     }
 }
 

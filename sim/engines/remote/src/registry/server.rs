@@ -6,6 +6,7 @@ use serde_json::Value as Json;
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 
 use super::{Credentials, MEDIA_TYPE};
+use crate::error::ConnectFailure;
 use crate::login::http::{Http, Url};
 use crate::login::redacted;
 
@@ -55,7 +56,7 @@ impl Server {
         let request = request.map_err(|what| Failure { what, may_pass: false })?;
         match self.http.attempt(request, BODY_MAX).await {
             Ok(response) => self.read(response),
-            Err(cause) => Err(Failure { what: self.http.explain(cause), may_pass: true }),
+            Err(cause) => Err(Failure { what: self.explain(cause), may_pass: true }),
         }
     }
 
@@ -82,6 +83,19 @@ impl Server {
                 Err(self.lasting(format!("the server answers {status}; it may need https://")))
             }
             (_, None) => Err(self.unexpected(status)),
+        }
+    }
+
+    fn explain(&self, cause: ConnectFailure) -> String {
+        let Http { url, trust_hint, .. } = &self.http;
+        match cause {
+            ConnectFailure::ClientCertificate(_) => {
+                format!("{url}: it wants a valid client certificate. {trust_hint}")
+            }
+            ConnectFailure::Io(what) if !url.is_https() => {
+                format!("{url}: {what}; check the port, and whether it needs https://")
+            }
+            other => self.http.explain(other),
         }
     }
 
