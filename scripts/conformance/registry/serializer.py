@@ -1,5 +1,6 @@
 """The serializers of confluent-kafka, as exchange.py calls them."""
 
+import base64
 import json
 import os
 import sys
@@ -27,6 +28,19 @@ def message_class(source: str) -> Any:
         Path(folder, "order.proto").write_text(source)
         assert protoc.main(["protoc", f"-I{folder}", f"-o{folder}/out", "order.proto"]) == 0
         file = descriptor_pb2.FileDescriptorSet.FromString(Path(folder, "out").read_bytes()).file[0]
+    return first_message(file)
+
+
+def registered_class(schema_id: int) -> Any:
+    """As in Confluent's registry, the text of a registered descriptor spells out its maps, which protoc refuses."""
+    text = client().get_schema(schema_id).schema_str
+    if "map_entry" not in text:
+        return message_class(text)
+    serialized = client().get_schema(schema_id, fmt="serialized").schema_str
+    return first_message(descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(serialized)))
+
+
+def first_message(file: Any) -> Any:
     pool = descriptor_pool.DescriptorPool()
     pool.Add(file)
     return message_factory.GetMessageClass(pool.FindFileByName(file.name).message_types_by_name[file.message_type[0].name])
@@ -41,7 +55,7 @@ def write(kind: str, context: SerializationContext, schema: str, row: Any) -> by
 
 def read(kind: str, context: SerializationContext, value: bytes) -> Any:
     if kind == "PROTOBUF":
-        message = message_class(client().get_schema(int.from_bytes(value[1:5], "big")).schema_str)
+        message = registered_class(int.from_bytes(value[1:5], "big"))
         return json_format.MessageToDict(ProtobufDeserializer(message, schema_registry_client=client())(value, context))
     if kind == "JSON":
         return JSONDeserializer(None, schema_registry_client=client())(value, context)
