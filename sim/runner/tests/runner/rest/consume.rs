@@ -1,7 +1,8 @@
 //! Consumer instances.
 
 use serde_json::{Value, json};
-use trial_node::Span;
+use trial_node::{Endpoint, Span};
+use trial_runner::OutsideHost;
 
 use super::{Client, V2, column, media_type};
 
@@ -163,5 +164,21 @@ fn instances_have_a_limit() {
         assert!(client.responses(100).iter().all(|response| response.status.is_success()));
     }
     assert_eq!(client.error("POST /consumers/g", Value::Null), 429);
+    assert_eq!(client.get("/topics"), json!(["orders"]));
+}
+
+#[test]
+fn waiting_requests_have_a_limit() {
+    let mut client = Client::new("[rest]");
+    let instance = client.instance("a", json!({}));
+    client.ok(&format!("POST {instance}/assignments"), first_partition());
+
+    let proxy = Endpoint::new("rest-0".to_owned(), 8082);
+    for _ in 0..1_003 {
+        let conn = client.run.connect(OutsideHost::Shared, &proxy).unwrap();
+        client.run.http_request(conn, super::request(&format!("GET {instance}/records"), V2, "")).unwrap();
+    }
+    let statuses = Vec::from_iter(client.responses(1_003).iter().map(|response| response.status.as_u16()));
+    assert_eq!((&statuses[..3], &statuses[3..]), (&[429; 3][..], &[200; 1_000][..]));
     assert_eq!(client.get("/topics"), json!(["orders"]));
 }
