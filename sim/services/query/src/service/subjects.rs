@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_service::ScenarioView;
 use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
 
-/// The subjects that the statements so far will have registered.
+/// The subjects that the statements so far will have registered. Others have the schema that a workload starts with.
 #[derive(Default)]
 pub(super) struct PlannedSubjects(BTreeMap<String, StoredSchema>);
 
@@ -24,6 +24,9 @@ impl PlannedSubjects {
             SchemaRequest::ById { .. } => SchemaAnswer::Refused(
                 "a scenario's schemas get their ids only while it runs; remove the id, and list the columns"
                     .into(),
+            ),
+            SchemaRequest::Register { schema, .. } if !schema.0.references().is_empty() => SchemaAnswer::Refused(
+                "the workload's schema has references, which a statement cannot register; insert into another topic".into(),
             ),
             SchemaRequest::Register { subject, schema } => {
                 self.0.insert(subject.clone(), schema.clone());

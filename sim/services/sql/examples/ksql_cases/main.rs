@@ -102,7 +102,7 @@ fn judge(case: Json) -> (Outcome, Option<String>) {
 fn compile(case: Json, script: &str) -> Result<(Catalog, Vec<Statement>, Registry), String> {
     let mut registry = Registry::of(case)?;
     let (mut catalog, mut statements) = (Catalog::default(), Vec::new());
-    let declared = |topic: Json| (topic.get("name").text(), topic.number("partitions").unwrap_or(4) as u32);
+    let declared = |topic: Json| (topic.get("name").text(), topic.number("partitions").unwrap_or(1) as u32);
     let mut topics: BTreeMap<_, _> = case.list("topics").into_iter().map(declared).collect();
     for statement in trial_sql::split(script) {
         topics.extend(catalog.sources().map(|source| (source.topic.clone(), source.partitions)));

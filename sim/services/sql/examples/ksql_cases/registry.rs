@@ -30,7 +30,8 @@ impl Registry {
             case.list("topics").into_iter().flat_map(|topic| [(topic, "key"), (topic, "value")])
         {
             let field = |suffix: &str| format!("{part}{suffix}");
-            let format = topic.get(&field("Format")).text().to_uppercase();
+            let format = Some(topic.get(&field("Format"))).filter(|format| !format.is_null());
+            let format = format.map_or("AVRO".into(), |format| format.text().to_uppercase());
             let text = topic.get(&field("Schema"));
             let Some(schema_type) =
                 SchemaType::named(format.trim_end_matches("_SR")).filter(|_| !text.is_null())

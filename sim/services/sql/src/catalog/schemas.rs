@@ -128,7 +128,7 @@ impl Part<'_> {
         };
 
         let name = name.map_or_else(|| self.default_name(format), str::to_owned);
-        let shape = shape_of(codec.written_type(), &name);
+        let shape = shape_of(codec.written_type(), format, &name);
         let schema = match schema_type {
             SchemaType::Protobuf => Schema::protobuf_from_shape(&shape, nullable),
             _ => Schema::from_shape(schema_type, &shape),

@@ -8,8 +8,8 @@ use trial_streams::{Decimal, Format, RowColumn, Type};
 const DEFAULT_PRECISION: u32 = 64;
 
 /// Describes values of `ty`, with all their parts optional. The outermost record gets `name`.
-pub fn shape_of(ty: &Type, name: &str) -> Shape {
-    let part = |ty: &Type, name: &str| shape_of(ty, name).optional();
+pub fn shape_of(ty: &Type, format: Format, name: &str) -> Shape {
+    let part = |ty: &Type, name: &str| shape_of(ty, format, name).optional();
     match ty {
         Type::Null => Shape::Null,
         Type::Boolean => Shape::Bool,
@@ -25,6 +25,10 @@ pub fn shape_of(ty: &Type, name: &str) -> Shape {
         Type::Date => Shape::Date,
         Type::Time => Shape::Time(TimeUnit::Millis),
         Type::Array(item) => Shape::List(Box::new(part(item, name))),
+        // Optional keys would turn a JSON object into a list of entries.
+        Type::Map(_, value) if format == Format::JsonSr => {
+            Shape::Map(Box::new(Shape::Text), Box::new(part(value, "")))
+        }
         Type::Map(key, value) => Shape::Map(Box::new(part(key, "")), Box::new(part(value, ""))),
         Type::Struct(columns) => Shape::Record {
             name: name.into(),
