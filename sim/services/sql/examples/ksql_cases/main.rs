@@ -102,8 +102,8 @@ fn judge(case: Json) -> (Outcome, Option<String>) {
 fn compile(case: Json, script: &str) -> Result<(Catalog, Vec<Statement>, Registry), String> {
     let mut registry = Registry::of(case)?;
     let (mut catalog, mut statements) = (Catalog::default(), Vec::new());
-    let declared = |topic: Json| (topic.get("name").text(), topic.number("partitions").unwrap_or(1) as u32);
-    let mut topics: BTreeMap<_, _> = case.list("topics").into_iter().map(declared).collect();
+    let declared = |topic: Json| Some((topic.get("name").text(), topic.number("partitions")? as u32));
+    let mut topics: BTreeMap<_, _> = case.list("topics").into_iter().filter_map(declared).collect();
     for statement in trial_sql::split(script) {
         topics.extend(catalog.sources().map(|source| (source.topic.clone(), source.partitions)));
         catalog.set_topics(topics.clone());
