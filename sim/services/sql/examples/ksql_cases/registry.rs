@@ -19,6 +19,8 @@ const NO_PREFIX: [u8; 6] = [0; 6];
 pub struct Registry {
     by_id: BTreeMap<u32, Schema>,
     latest: BTreeMap<String, u32>,
+    /// A case's schemas that state no id. They get one when they are first needed, as the cases assume.
+    unnumbered: Vec<(String, Schema)>,
     pub known: KnownSchemas,
 }
 
@@ -45,13 +47,26 @@ impl Registry {
                     .push((reference.get("name").text(), parse(schema_type, reference.get("schema"), &[])?));
             }
             let schema = parse(schema_type, text, &references)?;
-            let id = topic.number(&field("SchemaId")).map(|id| id as u32);
-            registry.register(&format!("{}-{part}", topic.get("name").text()), &schema, id);
+            let subject = format!("{}-{part}", topic.get("name").text());
+            match topic.number(&field("SchemaId")) {
+                Some(id) => _ = registry.register(&subject, &schema, Some(id as u32)),
+                None => registry.unnumbered.push((subject, schema)),
+            }
         }
         Ok(registry)
     }
 
     pub fn answer(&mut self, request: &SchemaRequest) -> SchemaAnswer {
+        let is_needed = |(name, _): &mut (String, Schema)| match request {
+            SchemaRequest::ById { .. } => true,
+            SchemaRequest::Latest { subject }
+            | SchemaRequest::Register { subject, .. }
+            | SchemaRequest::Delete { subject } => name == subject,
+        };
+        for (subject, schema) in Vec::from_iter(self.unnumbered.extract_if(.., is_needed)) {
+            self.register(&subject, &schema, None);
+        }
+
         let found = |id: &u32| {
             Some(SchemaAnswer::Found { id: Some(*id), schema: StoredSchema(self.by_id.get(id)?.clone()) })
         };

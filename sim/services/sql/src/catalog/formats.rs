@@ -135,13 +135,13 @@ fn obstacle(format: Format, columns: &[RowColumn]) -> Option<String> {
         return Some(format!("{} columns", columns.len()));
     }
     let holds = |ty: &Type| match format {
-        Format::Json | Format::JsonSr | Format::Avro => {
+        Format::Json | Format::JsonSr | Format::Avro | Format::Protobuf | Format::ProtobufNoSr => {
             !ty.contains(&mut |part| matches!(part, Type::Map(key, _) if **key != Type::String))
         }
         Format::Delimited(_) => !ty.is_nested(),
         Format::Kafka => matches!(ty, Type::Int | Type::BigInt | Type::Double | Type::String | Type::Bytes),
         Format::None => false,
-        Format::Internal | Format::Protobuf | Format::ProtobufNoSr => true,
+        Format::Internal => true,
     };
     columns.iter().find(|column| !holds(&column.ty)).map(|column| format!("the column `{column}`"))
 }
