@@ -1,6 +1,6 @@
 //! Finds or makes the schemas of a topic's keys and values, and the columns that follow from them.
 
-use trial_formats::{Nullable, Schema, SchemaType, Shape};
+use trial_formats::{Field, Nullable, Schema, SchemaType, Shape};
 use trial_streams::{Codec, Format, RowColumn, Subject, Type};
 
 use super::properties::With;
@@ -115,6 +115,23 @@ impl Part<'_> {
             listed(columns),
             listed(&of_schema)
         );
+
+        if let (Format::Avro, Shape::Record { fields, .. }) = (format, subject.shape()) {
+            let written = codec.written_type().fields();
+            let is_required =
+                |field: &&Field| field.default.is_none() && !matches!(field.shape, Shape::Optional(_));
+            if let Some(field) = fields
+                .iter()
+                .filter(is_required)
+                .find(|field| written.iter().all(|it| *it.name != *field.name))
+            {
+                bail!(
+                    self.with.at,
+                    "the schema's field `{}` has no default; add it to the SELECT list",
+                    field.name
+                );
+            }
+        }
         Ok(codec.with_subject(subject))
     }
 
