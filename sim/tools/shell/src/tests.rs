@@ -268,9 +268,30 @@ fn a_registry_starts_when_a_statement_needs_it() {
         INSERT INTO wider VALUES ('ida', 'red', 4); INSERT INTO wider VALUES ('kim', 'red', 8);
         CREATE TABLE inferred WITH (KAFKA_TOPIC='SUMS', KEY_FORMAT='AVRO', VALUE_FORMAT='PROTOBUF');",
     );
-    let script = "SELECT * FROM sums WHERE who IN ('ida', 'jo', 'kim'); SELECT * FROM inferred; PRINT SUMS FROM BEGINNING LIMIT 1;
-        CREATE STREAM clash WITH (KAFKA_TOPIC='sales') AS SELECT who, 'text' AS n FROM wider;";
-    expect![[r#""#]].assert_eq(&prompt.enter(script));
+    expect![[r#"
+        WHO,N
+        ida,5
+        jo,2
+        kim,8
+        ROWKEY,N
+        ida,5
+        jo,2
+        kim,8
+    "#]]
+    .assert_eq(
+        &prompt.enter("SELECT * FROM sums WHERE who IN ('ida', 'jo', 'kim'); SELECT * FROM inferred;"),
+    );
+
+    let printed = prompt.enter("PRINT sales FROM BEGINNING;");
+    assert!(printed.contains(r#"kim,"{""COLOUR"":""red"",""N"":8}""#), "{printed}");
+    assert!(printed.contains("the registry has no schema with the id 99"), "{printed}");
+
+    let refusal =
+        prompt.enter("CREATE STREAM clash WITH (KAFKA_TOPIC='sales') AS SELECT who, 'text' AS n FROM wider;");
+    assert!(
+        refusal.contains("cannot register a schema for `sales-value`") && refusal.contains("BACKWARD"),
+        "{refusal}"
+    );
 
     // A deleted subject takes any schema.
     prompt.given("DROP TABLE inferred; DROP TABLE sums DELETE TOPIC; CREATE STREAM sums AS SELECT who, 'text' AS n FROM sales;");
