@@ -23,8 +23,6 @@ pub(crate) enum Entry {
         took: Span,
     },
     Step(TenureId, Step),
-    /// The instance has learned of a schema.
-    Schemas,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -44,6 +42,7 @@ pub(crate) enum Step {
 pub(crate) struct Journal {
     pub enabled: bool,
     pub entries: Vec<Entry>,
+    pub has_new_schemas: bool,
     /// The headers that tasks have read, since a broker's view of its log has none.
     pub headers: Vec<InputHeaders>,
 }
@@ -58,11 +57,12 @@ pub(crate) struct InputHeaders {
 
 impl Journal {
     pub fn new(enabled: bool) -> Journal {
-        Journal { enabled, entries: Vec::new(), headers: Vec::new() }
+        Journal { enabled, entries: Vec::new(), has_new_schemas: false, headers: Vec::new() }
     }
 
     pub fn clear(&mut self) {
         self.entries.clear();
+        self.has_new_schemas = false;
         self.headers.clear();
     }
 

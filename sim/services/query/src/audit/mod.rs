@@ -192,13 +192,18 @@ impl Audit {
 
     /// Notes the work of a node's last step.
     pub fn node_stepped(&mut self, at: Time, node: &QueryNode) {
-        for instance in node.instances().iter().filter(|it| !it.journal.entries.is_empty()) {
+        for instance in
+            node.instances().iter().filter(|it| it.journal.has_new_schemas || !it.journal.entries.is_empty())
+        {
             let Instance { config, journal, .. } = instance;
             if let Some(index) =
                 self.outcomes.iter().position(|it| it.application == config.plan.application_id())
             {
                 for entry in &journal.entries {
-                    self.note(at, index, instance, *entry);
+                    self.note(at, index, &config.name, *entry);
+                }
+                if journal.has_new_schemas {
+                    self.accounts[index].schemas.merge(instance.link.schemas());
                 }
                 for input in &journal.headers {
                     self.logs.set_headers(&config.plan, input);
@@ -207,11 +212,10 @@ impl Audit {
         }
     }
 
-    fn note(&mut self, at: Time, application: usize, instance: &Instance, entry: Entry) {
-        let Account { producers, schemas, tenures, .. } = &mut self.accounts[application];
+    fn note(&mut self, at: Time, application: usize, instance: &str, entry: Entry) {
+        let Account { producers, tenures, .. } = &mut self.accounts[application];
         match entry {
             Entry::Producer(id) => _ = producers.insert(id),
-            Entry::Schemas => schemas.merge(instance.link.schemas()),
             Entry::Step(tenure, step) => {
                 let tenure = tenures.get_mut(&tenure).expect("a task starts first");
                 tenure.times.note(tenure.steps.len(), at);
@@ -222,7 +226,7 @@ impl Audit {
                 tenures
                     .insert(tenure, TenureAccount { task, since: at, cache_bytes, steps: Vec::new(), times });
                 let restoration =
-                    Restoration { task, instance: instance.config.name.clone(), at, took, records: restored };
+                    Restoration { task, instance: instance.to_owned(), at, took, records: restored };
                 self.outcomes[application].restorations.push(restoration);
             }
         }

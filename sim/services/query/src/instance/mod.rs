@@ -333,9 +333,7 @@ impl App for Instance {
         if let Err(interruption) = self.advance(now, io) {
             self.interrupt(now, io, interruption);
         }
-        if !known.is_same(self.link.schemas()) {
-            self.journal.push(Entry::Schemas);
-        }
+        self.journal.has_new_schemas |= !known.is_same(self.link.schemas());
         if !self.is_stopped() {
             self.wake_at = self.poll_clients(now, io);
         }
