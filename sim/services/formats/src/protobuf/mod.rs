@@ -19,7 +19,7 @@ mod wire;
 use std::sync::OnceLock;
 
 use prost_reflect::FileDescriptor;
-use prost_reflect::prost_types::FileDescriptorProto;
+use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
 
 pub use compatibility::ProtobufProblem;
 pub use connect::Nullable;
@@ -87,7 +87,14 @@ fn parse_text(text: &str) -> Result<FileDescriptorProto, SchemaError> {
     }
 
     link::check_size(&file)?;
+    file.message_type.iter_mut().for_each(put_entries_last);
     Ok(file)
+}
+
+/// A record's indexes count the messages in the text, so the entry of a `map<K, V>` must not come before any of them.
+fn put_entries_last(message: &mut DescriptorProto) {
+    message.nested_type.sort_by_key(print::is_implicit_entry);
+    message.nested_type.iter_mut().for_each(put_entries_last);
 }
 
 fn reparse(file: &FileDescriptorProto) -> Result<FileDescriptorProto, SchemaError> {

@@ -180,7 +180,7 @@ fn is_group(field: &FieldDescriptorProto) -> bool {
 }
 
 /// Tells whether the parser made this message for a `map<K, V>`. One that is written out has an uninterpreted option.
-fn is_implicit_entry(message: &DescriptorProto) -> bool {
+pub(super) fn is_implicit_entry(message: &DescriptorProto) -> bool {
     message.options.as_ref().is_some_and(|options| options.map_entry())
 }
 

@@ -40,6 +40,21 @@ fn the_id_comes_from_the_record_or_from_a_header() {
 }
 
 #[test]
+fn a_map_does_not_count_in_the_indexes_of_a_nested_message() {
+    let file = parsed(
+        Protobuf,
+        "syntax='proto3'; message A { map<int32, int32> m = 1;
+            message B { map<int32, int32> m = 1; message C { int32 c = 1; } } }",
+    );
+    let record = [0, 0, 0, 0, 7, 6, 0, 0, 0, 8, 5];
+
+    for schema in [parsed(Protobuf, file.serialized()), file] {
+        assert_eq!(shown(frame(&record).decode(&schema)), r#"{"c":5}"#);
+        assert_eq!(encoded(&Codec::new(&schema, 7, Some("A.B.C")).unwrap(), &json!({"c": 5})), record);
+    }
+}
+
+#[test]
 fn avro_has_a_plain_and_a_native_form() {
     let codec = avro_record(
         r#"{"name":"price","type":{"type":"bytes","logicalType":"decimal","precision":4,"scale":2}},
