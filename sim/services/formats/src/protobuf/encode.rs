@@ -203,7 +203,7 @@ fn put_scalar(kind: &Kind, value: &Datum, out: &mut Vec<u8>) -> Option<()> {
             out.push((*flag).into());
         }
         Kind::Double => out.extend(double(value)?.to_le_bytes()),
-        Kind::Float => out.extend((double(value)? as f32).to_le_bytes()),
+        Kind::Float => out.extend(float(value)?.to_le_bytes()),
         Kind::Int32 => encode_varint(integer::<i32>(value)? as u64, out),
         Kind::Int64 => encode_varint(integer::<i64>(value)? as u64, out),
         Kind::Uint32 => encode_varint(integer::<u32>(value)?.into(), out),
@@ -234,6 +234,12 @@ fn integer<T: TryFrom<i128> + FromStr>(value: &Datum) -> Option<T> {
         Datum::Double(number) if number.fract() == 0.0 => (*number as i128).try_into().ok(),
         _ => value.as_integer(),
     }
+}
+
+/// A number that is too large must not turn into infinity.
+fn float(value: &Datum) -> Option<f32> {
+    let wide = double(value)?;
+    Some(wide as f32).filter(|narrow| narrow.is_finite() == wide.is_finite())
 }
 
 fn double(value: &Datum) -> Option<f64> {

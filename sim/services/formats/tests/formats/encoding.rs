@@ -74,6 +74,14 @@ fn protobuf_sorts_maps_packs_numbers_and_leaves_out_zeros() {
 }
 
 #[test]
+fn protobuf_refuses_a_number_that_is_too_large_for_a_float() {
+    let codec = codec(Protobuf, "message A { optional float f = 1; }");
+    assert_eq!(encoded(&codec, &json!({"f": 3.402_823_5e38}))[7..], f32::MAX.to_le_bytes());
+    assert_eq!(encoded(&codec, &json!({"f": "Infinity"}))[7..], f32::INFINITY.to_le_bytes());
+    assert_eq!(rejection(&codec, &json!({"f": 1e39})), "`f`: expected `float`, found 1e39");
+}
+
+#[test]
 fn an_inferred_schema_has_optional_fields_and_valid_names() {
     let samples = [json!({"id": 1, "unit-price": 2}), json!({"id": -2, "unit-price": 2.5, "tags": ["a"]})];
     let inferred = |schema_type| Schema::infer(schema_type, &samples).unwrap();
