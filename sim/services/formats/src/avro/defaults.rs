@@ -27,7 +27,7 @@ impl AvroSchema {
         Ok(())
     }
 
-    fn allows(&self, id: NodeId, value: &Json, effort: &mut Effort) -> Result<bool, TooComplex> {
+    pub(super) fn allows(&self, id: NodeId, value: &Json, effort: &mut Effort) -> Result<bool, TooComplex> {
         effort.descend()?;
         let allows = match (&self[id].kind, value) {
             (Kind::Primitive(primitive), _) => primitive.allows(value),

@@ -5,6 +5,7 @@ use indexmap::IndexMap;
 use super::logical::Logical;
 use super::{AvroSchema, Field, Kind, Node, NodeId, Primitive};
 use crate::comparison::Effort;
+use crate::json::Json;
 use crate::record::put_zigzag;
 use crate::{Datum, RecordError};
 
@@ -146,8 +147,55 @@ impl Encoder<'_> {
             default.ok_or_else(|| RecordError::mismatch("the field is missing, and has no default"))?;
 
         let start = self.out.len();
-        self.value(field.node, &Datum::untyped(default))?;
+        self.default_part(field.node, default)?;
         Ok(self.effort.spend((self.out.len() - start) / 16)?)
+    }
+
+    /// Unlike a value, a default takes the first branch that allows it, has no tags, and may have unknown fields.
+    fn default_part(&mut self, id: NodeId, json: &Json) -> Result<(), RecordError> {
+        let schema = self.schema;
+        self.effort.descend()?;
+        let written = match (&schema[id].kind, json) {
+            (Kind::Union(branches), _) => self.default_branch(branches, json),
+            (Kind::Array(id), Json::Array(items)) => {
+                self.blocks(items.iter(), |e, item| e.default_part(*id, item))
+            }
+            (Kind::Map(id), Json::Object(map)) => self.blocks(map.iter(), |e, (key, item)| {
+                e.sized(key.as_bytes());
+                e.default_part(*id, item)
+            }),
+            (Kind::Record { fields, .. }, Json::Object(object)) => {
+                fields.iter().try_for_each(|(name, field)| {
+                    match object.get(name) {
+                        Some(value) => self.default_part(field.node, value),
+                        None => self.default(field),
+                    }
+                    .map_err(|error| error.inside(name))
+                })
+            }
+            _ => self.single(id, &Datum::untyped(json)),
+        };
+        self.effort.ascend();
+        written
+    }
+
+    fn default_branch(&mut self, branches: &[NodeId], json: &Json) -> Result<(), RecordError> {
+        let start = self.out.len();
+        let mut first_error = None;
+
+        for (index, &id) in branches.iter().enumerate() {
+            if !self.schema.allows(id, json, self.effort)? {
+                continue;
+            }
+            // Any string passes for a symbol, so a later branch may be the one that is meant.
+            self.count(index);
+            match self.default_part(id, json) {
+                Err(error @ RecordError::Mismatch { .. }) => first_error.get_or_insert(error),
+                done => return done,
+            };
+            self.out.truncate(start);
+        }
+        Err(first_error.unwrap_or_else(|| RecordError::mismatch("the default fits no branch of the union")))
     }
 
     fn blocks<T>(

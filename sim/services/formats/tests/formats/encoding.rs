@@ -54,6 +54,21 @@ fn avro_picks_the_exact_branch_and_fills_in_defaults() {
 }
 
 #[test]
+fn an_avro_default_takes_the_first_branch_that_allows_it() {
+    let inner = json!({"type": "record", "name": "B", "fields": [{"name": "n", "type": "int"}]});
+    for (own_type, default, bytes) in [
+        (json!(["bytes", "string"]), json!("é"), &[0, 2, 0xe9][..]),
+        (json!({"type": "array", "items": ["float", "int"]}), json!([2]), &[2, 0, 0, 0, 0, 0x40, 0]),
+        (json!([{"type": "map", "values": "int"}, "int"]), json!({"int": 1}), b"\0\x02\x06int\x02\0"),
+        (json!(["null", inner]), json!({"n": 1, "gone": 2}), &[2, 2]),
+    ] {
+        let field = json!({"name": "a", "type": own_type, "default": default});
+        let codec = codec(Avro, &json!({"type": "record", "name": "A", "fields": [field]}).to_string());
+        assert_eq!(encoded(&codec, &json!({}))[5..], *bytes, "{field}");
+    }
+}
+
+#[test]
 fn protobuf_sorts_maps_packs_numbers_and_leaves_out_zeros() {
     let codec = codec(
         Protobuf,
