@@ -199,11 +199,12 @@ fn records(state: &State, key: &SubjectVersion, new: &Version) -> Vec<Record> {
         records.push(Record::Context(subject.context.clone()));
     }
 
-    // A schema that comes back replaces its soft-deleted versions.
+    records.push(Record::Schema(key.clone(), Some(new.clone())));
+
+    // A schema that comes back replaces its soft-deleted versions. They go last, so that its id is always known.
     let replaced =
         state.versions(subject).filter(|(number, old)| old.deleted && old.id == new.id && number < version);
     records.extend(replaced.map(|(number, _)| Record::Schema(subject.at(number), None)));
-    records.push(Record::Schema(key.clone(), Some(new.clone())));
     records
 }
 

@@ -43,6 +43,20 @@ fn a_deleted_subject_loses_its_config_and_goes_on_counting_versions() {
 }
 
 #[test]
+fn an_id_stays_known_at_each_step_while_its_schema_comes_back() {
+    let mut registry = Registry::new();
+    registry.register("a", order("x"));
+    registry.ask("DELETE /subjects/a");
+
+    let records = api::decide(&registry.state, &request("POST /subjects/a/versions", order("x"))).records;
+    assert_eq!(records.len(), 2);
+    for record in records {
+        registry.state.replay(record);
+        assert_eq!(registry.ask("GET /schemas/ids/1")["schema"], order("x")["schema"]);
+    }
+}
+
+#[test]
 fn a_version_stays_while_another_refers_to_it() {
     let mut registry = Registry::new();
     registry.register("orders", order("x"));
