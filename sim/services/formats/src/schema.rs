@@ -140,6 +140,14 @@ impl Schema {
         self.protobuf().map_or(self.canonical(), ProtobufSchema::serialized)
     }
 
+    /// Tells whether this is the Avro schema `other` with its references written out, as in a generated class.
+    pub fn inlines(&self, other: &Schema) -> bool {
+        match (self.model(), other.model()) {
+            (Model::Avro(own), Model::Avro(other)) => own.normalized() == other.inlined(),
+            _ => false,
+        }
+    }
+
     /// Lists the reasons why this schema cannot read records of `writer`, at most 100. An empty list means that it can.
     ///
     /// `new.can_read(old)` is backward compatibility, and `old.can_read(new)` is forward compatibility.

@@ -55,10 +55,21 @@ impl Content {
 
     /// Returns true if a client that sends this means `stored`. It may leave out metadata and rules.
     pub(crate) fn means(&self, stored: &Content) -> bool {
+        self.schema == stored.schema && self.references == stored.references && self.agrees_with(stored)
+    }
+
+    /// Returns true if this could be `stored` with its references written out.
+    pub(crate) fn may_inline(&self, stored: &Content) -> bool {
+        self.schema_type == SchemaType::Avro
+            && self.references.is_empty()
+            && !stored.references.is_empty()
+            && self.agrees_with(stored)
+    }
+
+    /// Compares everything but the text and the references.
+    fn agrees_with(&self, stored: &Content) -> bool {
         let fits = |given: &Option<Value>, stored| given.is_none() || given == stored;
         self.schema_type == stored.schema_type
-            && self.schema == stored.schema
-            && self.references == stored.references
             && fits(&self.metadata, &stored.metadata)
             && fits(&self.rule_set, &stored.rule_set)
     }

@@ -20,6 +20,11 @@ impl AvroSchema {
         Printer::new(self, true).print()
     }
 
+    /// Returns the normalized text with the definitions of the references in it.
+    pub fn inlined(&self) -> String {
+        Printer { first_own: 0, ..Printer::new(self, true) }.print()
+    }
+
     /// Checks the depth of the canonical text. Names that are used before their definition make it deeper than
     /// the original.
     pub(super) fn check_printed_depth(&self) -> Result<(), SchemaError> {
@@ -33,13 +38,15 @@ impl AvroSchema {
 struct Printer<'a> {
     schema: &'a AvroSchema,
     sorts: bool,
+    /// The types before this one appear only by name.
+    first_own: NodeId,
     defined: BTreeSet<NodeId>,
     deepest: usize,
 }
 
 impl Printer<'_> {
     fn new(schema: &AvroSchema, sorts: bool) -> Printer<'_> {
-        Printer { schema, sorts, defined: BTreeSet::new(), deepest: 0 }
+        Printer { schema, sorts, first_own: schema.first_own, defined: BTreeSet::new(), deepest: 0 }
     }
 
     fn print(&mut self) -> String {
@@ -56,7 +63,7 @@ impl Printer<'_> {
 
         let node = &self.schema[id];
         match (&node.kind, node.name()) {
-            (_, Some(name)) if id < self.schema.first_own || !self.defined.insert(id) => {
+            (_, Some(name)) if id < self.first_own || !self.defined.insert(id) => {
                 Json::String(relative(name, space))
             }
             (Kind::Primitive(primitive), _) if node.attributes.is_empty() => primitive.keyword().into(),

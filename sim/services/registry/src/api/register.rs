@@ -69,6 +69,27 @@ impl Candidate {
         schema.canonical().clone_into(&mut content.schema);
         Ok(Candidate { content, schema })
     }
+
+    /// Finds the newest of a subject's `versions` that a client means by it.
+    fn find<'a>(
+        &self,
+        state: &State,
+        subject: &Subject,
+        versions: impl DoubleEndedIterator<Item = (i32, &'a Version)>,
+    ) -> Option<(i32, &'a Version)> {
+        let mut referring = Vec::new();
+        for (number, version) in versions.rev() {
+            if self.content.means(&version.content) {
+                return Some((number, version));
+            }
+            referring.extend(self.content.may_inline(&version.content).then_some((number, version)));
+        }
+
+        let mut parser = Parser::new(state);
+        referring.into_iter().find(|(number, _)| {
+            parser.version(subject.at(*number)).is_ok_and(|stored| self.schema.inlines(&stored))
+        })
+    }
 }
 
 /// `POST /subjects/{subject}`.
@@ -78,13 +99,13 @@ pub(super) fn look_up(call: &Call<'_>) -> Reply {
     let body: SchemaBody = call.body()?;
 
     for subject in call.in_each_context(&named) {
-        let content = match Candidate::new(call, &subject, body.content.clone(), true) {
-            Ok(candidate) => candidate.content,
+        let candidate = match Candidate::new(call, &subject, body.content.clone(), true) {
+            Ok(candidate) => candidate,
             Err(invalid) if subject == named => return Err(invalid),
             Err(_) => continue,
         };
-        let mut versions = call.state.visible(&subject, with_deleted);
-        if let Some((number, version)) = versions.rfind(|(_, version)| content.means(&version.content)) {
+        let versions = call.state.visible(&subject, with_deleted);
+        if let Some((number, version)) = candidate.find(call.state, &subject, versions) {
             return reply(Described::version(call, subject.at(number), version)?);
         }
     }
@@ -99,7 +120,7 @@ pub(super) fn again(call: &Call<'_>) -> Option<Outcome> {
     let body: SchemaBody = call.body().ok()?;
     let candidate = Candidate::new(call, &subject, body.content.clone(), false).ok()?;
 
-    let (number, version) = existing(call.state, &subject, &body, &candidate.content)?;
+    let (number, version) = existing(call.state, &subject, &body, &candidate)?;
     acknowledge(call, Vec::new(), subject.at(number), version).ok()
 }
 
@@ -111,11 +132,12 @@ pub(super) fn register(call: &Call<'_>) -> Reply {
         return Err(ApiError::InvalidSubject(subject.to_string()));
     }
     let body: SchemaBody = call.body()?;
-    let Candidate { mut content, schema } = Candidate::new(call, &subject, body.content.clone(), false)?;
-    if let Some((number, version)) = existing(state, &subject, &body, &content) {
+    let candidate = Candidate::new(call, &subject, body.content.clone(), false)?;
+    if let Some((number, version)) = existing(state, &subject, &body, &candidate) {
         return acknowledge(call, Vec::new(), subject.at(number), version);
     }
 
+    let Candidate { mut content, schema } = candidate;
     let is_import = is_import(state, &subject, &body)?;
     if !is_import {
         let conflicts = compatibility::conflicts(state, &subject, &schema)?;
@@ -142,13 +164,12 @@ fn existing<'a>(
     state: &'a State,
     subject: &Subject,
     body: &SchemaBody,
-    content: &Content,
+    candidate: &Candidate,
 ) -> Option<(i32, &'a Version)> {
-    state.visible(subject, false).rfind(|(number, version)| {
-        content.means(&version.content)
-            && body.id().is_none_or(|id| id == version.id)
-            && body.version().is_none_or(|wanted| wanted == *number)
-    })
+    let versions = state.visible(subject, false).filter(|(number, version)| {
+        body.id().is_none_or(|id| id == version.id) && body.version().is_none_or(|wanted| wanted == *number)
+    });
+    candidate.find(state, subject, versions)
 }
 
 fn is_import(state: &State, subject: &Subject, body: &SchemaBody) -> Result<bool, ApiError> {

@@ -83,6 +83,22 @@ fn a_reference_to_the_latest_version_is_pinned() {
 }
 
 #[test]
+fn an_avro_schema_is_found_with_its_references_written_out() {
+    let mut registry = Registry::new();
+    registry.register("orders", order("x"));
+    registry.register("invoices", invoice("orders", 1));
+    let inlined = |fields| {
+        let text = invoice("orders", 1)["schema"].as_str().unwrap().to_owned();
+        json!({ "schema": text.replace(r#""Order""#, order(fields)["schema"].as_str().unwrap()) })
+    };
+
+    assert_eq!(registry.send("POST /subjects/invoices", inlined("x"))["id"], 2);
+    assert_eq!(registry.send("POST /subjects/invoices", inlined("x y?"))["error_code"], 40403);
+    assert_eq!(registry.register("invoices", inlined("x")), 2);
+    assert_eq!(registry.register("invoices", inlined("x y?")), 3);
+}
+
+#[test]
 fn a_circle_of_references_is_refused() {
     let mut registry = Registry::new();
     for (subject, id, other) in [("a", 1, "b"), ("b", 2, "a")] {
