@@ -4,6 +4,7 @@
 //! a time, and a follower forwards them to the leader.
 
 mod election;
+mod repairs;
 mod store;
 mod writes;
 

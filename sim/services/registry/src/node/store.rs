@@ -12,6 +12,7 @@ use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
 
 use super::InstanceConfig;
+use super::repairs::Repairs;
 use crate::TOPIC;
 use crate::api::ApiError;
 use crate::record::Record;
@@ -26,8 +27,7 @@ const LOAD_TIMEOUT: Span = Span::from_secs(60);
 #[derive(Clone, Debug)]
 pub(crate) struct Store {
     pub state: State,
-    /// The records that would undo those that the state has dropped.
-    pub(super) repairs: Vec<Record>,
+    pub(super) repairs: Repairs,
     phase: Phase,
     consumer: Consumer,
     producer: Producer,
@@ -83,7 +83,7 @@ impl Store {
 
         Ok(Store {
             state: State::new(config.level),
-            repairs: Vec::new(),
+            repairs: Repairs::default(),
             phase: first_phase(config)?,
             topic: producer.topic(&topic_name(TOPIC)),
             consumer,
@@ -148,8 +148,9 @@ impl Store {
         self.consumer.wake(now, io);
         let Store { consumer, state, repairs, .. } = self;
         while 0 < consumer.take(now, &mut |_, record| {
-            let record = record.key.and_then(|key| Record::decode(key, record.value));
-            repairs.extend(record.and_then(|record| state.replay(record)));
+            if let Some(record) = record.key.and_then(|key| Record::decode(key, record.value)) {
+                repairs.replay(state, record);
+            }
         }) {}
         // Like Confluent's reader, it keeps its state when the log turns out to be shorter.
         consumer.events();

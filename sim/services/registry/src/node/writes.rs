@@ -102,8 +102,8 @@ impl Instance {
 
     /// Starts on the first request. Returns false if there is none, or it has to wait.
     fn begin(&mut self, now: Now, io: &mut Io<'_>) -> bool {
-        if !self.store.repairs.is_empty() {
-            let repairs = std::mem::take(&mut self.store.repairs);
+        let repairs = self.store.repairs.take(&self.store.state);
+        if !repairs.is_empty() {
             self.store.write(now, repairs);
             self.writes.stage = Stage::Repairing;
             return true;
