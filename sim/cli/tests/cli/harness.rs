@@ -62,6 +62,9 @@ pub struct Cluster {
     pub metrics: Option<String>,
     /// The address of the schema registry, likewise.
     pub registry: Option<String>,
+    /// The URLs of the REST proxy and of ksqlDB's API, with `--all`.
+    pub rest: Option<String>,
+    pub ksql: Option<String>,
 }
 
 impl Cluster {
@@ -77,8 +80,13 @@ impl Cluster {
         let metrics =
             third.strip_prefix("metrics.kafka-exporter=http://").map(|it| it.replace("/metrics", ""));
         let registry = third.strip_prefix("schema.registry.url=http://").map(str::to_owned);
+        let mut url = |name| lines.next()?.strip_prefix(name).map(str::to_owned);
+        let (rest, ksql) =
+            if arguments.contains(&"--all") { (url("rest.url="), url("ksql.url=")) } else { (None, None) };
         Cluster {
             process,
+            rest,
+            ksql,
             control,
             metrics,
             registry,

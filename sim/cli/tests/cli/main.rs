@@ -21,6 +21,7 @@ mod other_clusters;
 mod output;
 mod own_app;
 mod ports;
+mod ports;
 mod proof;
 mod queries;
 mod query_results;
