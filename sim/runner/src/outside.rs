@@ -159,6 +159,7 @@ impl Run {
     /// [`HttpError`] if the request cannot be encoded.
     pub fn http_request(&mut self, conn: ConnId, request: HttpRequest) -> Result<(), HttpError> {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
+        self.traffic.http_request();
         self.world.outside_http_request(host, conn, request)
     }
 

@@ -120,9 +120,15 @@ impl Traffic {
         }
     }
 
+    /// Counts a request that was sent to a service.
+    pub fn http_request(&mut self) {
+        self.counts.requests += 1;
+    }
+
     /// Counts a response or disconnect delivered to an outside client.
     pub fn arrived(&mut self, at: Time, input: &Input) {
         match input {
+            Input::HttpResponse { .. } => self.counts.responses += 1,
             Input::Response { conn, response } => {
                 self.counts.responses += 1;
                 match &*response.body {

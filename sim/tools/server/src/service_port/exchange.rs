@@ -35,6 +35,8 @@ type Answer = Response<UnsyncBoxBody<Bytes, io::Error>>;
 pub(super) async fn exchange(request: Request<Incoming>, link: Arc<Link>) -> io::Result<Answer> {
     let (head, body) = request.into_parts();
     let is_streamed = comes_in_pieces(&head.method, head.uri.path()) && !body::is_small(&body);
+    // hyper leaves out the body only in HTTP/1.1.
+    let is_head = head.method == Method::HEAD;
     let head = match admit(head) {
         Ok(head) => head,
         Err(refusal) => return Ok(answer(refused(refusal), whole)),
@@ -46,6 +48,9 @@ pub(super) async fn exchange(request: Request<Incoming>, link: Arc<Link>) -> io:
     } else {
         exchange.send_whole(body).await?
     };
+    if is_head {
+        return Ok(answer(first, |_| whole(Bytes::new())));
+    }
     let by_line = !is_streamed && first.headers.get(CONTENT_TYPE).is_some_and(|it| it == DELIMITED);
     if exchange.is_over() && !by_line {
         return Ok(answer(first, whole));
