@@ -117,9 +117,7 @@ impl Scenario {
 
     /// Lists the instances of its schema registry, if it has one.
     pub fn registry_ports(&self) -> Vec<Endpoint> {
-        let registry =
-            self.services.iter().find(|service| service.manifest.table == Registry::MANIFEST.table);
-        registry.map(|service| service.deployment.open_ports()).unwrap_or_default()
+        self.ports_of(HttpService::Registry)
     }
 
     /// Deploys the registry first, so that the other services find it. The list keeps its order, which is that of the hosts.

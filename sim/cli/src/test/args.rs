@@ -47,6 +47,12 @@ pub struct TestArgs {
     /// Outputs with a schema id are decoded.
     #[arg(long)]
     pub registry: bool,
+    /// Run a REST proxy, as [rest] in a scenario does. Its address is in KAFKA_REST_URL.
+    #[arg(long)]
+    pub rest: bool,
+    /// Serve ksqlDB's REST API, as [ksql] in a scenario does. Its address is in KSQL_URL.
+    #[arg(long)]
+    pub ksql: bool,
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array.
     #[arg(long, value_name = "FILE")]
     pub input: Option<PathBuf>,

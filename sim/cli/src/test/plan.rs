@@ -8,7 +8,7 @@ use trial_app::{App, Comparison, IdSource, InputSource, Keeper, Promise, Selecti
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario, read_schema};
+use trial_scenarios::{AppComparison, AppEntry, AppPromise, HttpService, Scenario, read_schema};
 use trial_workloads::{ProduceEntry, UserSchema};
 
 use super::{Caller, SEPARATOR_ADVICE, TestArgs, name, records};
@@ -93,7 +93,7 @@ impl Subject {
             ordered: app.ordered,
             resend: app.resend,
             scenario: self.scenario.clone(),
-            registry: args.registry,
+            services: services(args),
             partitions: app.partitions(),
             selection: selection(args, self.scenario.as_ref())?,
             jobs: args.jobs,
@@ -197,6 +197,15 @@ fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
         AppEntry::INSTANCES_MAX
     );
     Ok(())
+}
+
+fn services(args: &TestArgs) -> Vec<HttpService> {
+    let flags = [
+        (args.registry, HttpService::Registry),
+        (args.rest, HttpService::Rest),
+        (args.ksql, HttpService::Ksql),
+    ];
+    flags.into_iter().filter_map(|(is_set, service)| is_set.then_some(service)).collect()
 }
 
 fn check_registry(args: &TestArgs, app: &AppEntry, scenario: Option<&Scenario>) -> Result<()> {

@@ -57,6 +57,8 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("instances", args.instances);
     words.value("partitions", args.partitions);
     words.switch("registry", args.registry);
+    words.switch("rest", args.rest);
+    words.switch("ksql", args.ksql);
     words.value("input", args.input.as_deref().map(|file| lasting(file, folder)));
     words.value("records", args.records);
     words.value("schema", args.schema.as_deref().map(|file| lasting(file, folder)));
@@ -144,7 +146,7 @@ mod tests {
 
     #[test]
     fn every_flag_about_the_application_is_kept() {
-        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --input f \
+        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --input f \
             --records 5 --schema v --message M --key-schema k \
             --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1";

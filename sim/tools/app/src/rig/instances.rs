@@ -7,7 +7,7 @@ use trial_node::{Span, Time};
 use trial_process::{Exit, Line, Process};
 use trial_reports::app::OutputLine;
 use trial_runner::{AppOrder, ProcessAction};
-use trial_scenarios::app_host;
+use trial_scenarios::{HttpService, app_host};
 use trial_server::ControlCommand;
 
 use super::pace::{Activity, Mark, Patience};
@@ -33,8 +33,8 @@ pub(super) struct Instance {
     /// The value of `INSTANCE`.
     pub number: u32,
     pub bootstrap: String,
-    /// The URLs of the schema registry, if there is one.
-    pub registry: Option<String>,
+    /// The scenario's services, each with its URLs.
+    pub services: Vec<(HttpService, String)>,
     pub tmp: PathBuf,
     /// True if it should run whenever its host does.
     pub is_wanted: bool,

@@ -7,6 +7,7 @@ use std::time::Duration;
 use trial_delivery::Entry;
 use trial_process::{Exit, Launch, run_to_end};
 use trial_reports::app::OutputLine;
+use trial_scenarios::HttpService;
 
 use crate::obstacle::Obstacle;
 use crate::{Sink, TestPlan};
@@ -21,18 +22,19 @@ pub(super) struct Surroundings<'a> {
     /// The folder that is the application's to use.
     pub dir: &'a Path,
     pub bootstrap: &'a str,
-    pub registry: Option<&'a str>,
+    pub services: &'a [(HttpService, String)],
 }
 
 impl Surroundings<'_> {
     /// Describes an instance. `tmp` is its own temporary folder, where Kafka Streams keeps its state by default.
     pub fn instance(&self, number: u32, tmp: &Path) -> Launch {
         let number = number.to_string();
+        let registry = self.services.iter().find(|(service, _)| *service == HttpService::Registry);
         let fill = |text: &String| {
             let dir = self.dir.to_string_lossy();
             OsString::from(
                 text.replace("{bootstrap}", self.bootstrap)
-                    .replace("{registry}", self.registry.unwrap_or("{registry}"))
+                    .replace("{registry}", registry.map_or("{registry}", |(_, urls)| urls))
                     .replace("{instance}", &number)
                     .replace("{dir}", &dir),
             )
@@ -100,7 +102,14 @@ impl Surroundings<'_> {
         let names = ["KAFKA_BOOTSTRAP_SERVERS", "SPRING_KAFKA_BOOTSTRAP_SERVERS"];
         let mut env = Vec::from(names.map(|name| (name.into(), self.bootstrap.into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
-        env.extend(self.registry.map(|urls| ("SCHEMA_REGISTRY_URL".into(), urls.into())));
+        for (service, urls) in self.services {
+            let name = match service {
+                HttpService::Registry => "SCHEMA_REGISTRY_URL",
+                HttpService::Rest => "KAFKA_REST_URL",
+                HttpService::Ksql => "KSQL_URL",
+            };
+            env.push((name.into(), urls.into()));
+        }
         env
     }
 }

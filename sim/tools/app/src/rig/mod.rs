@@ -23,7 +23,7 @@ use trial_process::{Exit, SharedClock};
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{OutsideHost, Run};
-use trial_scenarios::app_host;
+use trial_scenarios::{HttpService, app_host};
 use trial_server::session::{SessionEntry, SessionOutcome};
 use trial_server::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Server};
 use trial_world::{Engine, HostState};
@@ -155,15 +155,22 @@ impl<'a> Rig<'a> {
         for (number, host) in (0..).zip(run.scenario.app_hosts()) {
             let addresses = server.bind_for(OutsideHost::App(number)).map_err(Obstacle::new)?;
             let bootstrap = Vec::from_iter(addresses.iter().map(SocketAddr::to_string)).join(",");
-            let registry =
-                server.bind_service(OutsideHost::App(number), any_port, run.scenario.registry_ports());
-            let registry = registry.map_err(Obstacle::new)?;
-            ports.extend(addresses.iter().chain(&registry).map(SocketAddr::port));
+            ports.extend(addresses.iter().map(SocketAddr::port));
+
+            let mut services = Vec::new();
+            for service in HttpService::ALL {
+                let bound =
+                    server.bind_service(OutsideHost::App(number), any_port, run.scenario.ports_of(service));
+                let bound = bound.map_err(Obstacle::new)?;
+                ports.extend(bound.iter().map(SocketAddr::port));
+                services.extend((!bound.is_empty()).then(|| (service, server.urls(&bound))));
+            }
+
             let tmp = folder(&host)?;
             instances.push(Instance {
                 number,
                 bootstrap,
-                registry: (!registry.is_empty()).then(|| server.urls(&registry)),
+                services,
                 tmp,
                 is_wanted: false,
                 running: None,
@@ -406,7 +413,7 @@ impl<'a> Rig<'a> {
             plan: self.plan,
             dir: &self.dir,
             bootstrap: &self.instances[instance as usize].bootstrap,
-            registry: self.instances[instance as usize].registry.as_deref(),
+            services: &self.instances[instance as usize].services,
         }
     }
 }

@@ -9,7 +9,7 @@ use trial_runner::spec::ScenarioSource;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::tables;
-use trial_scenarios::{RemovedFaults, Scenario};
+use trial_scenarios::{HttpService, RemovedFaults, Scenario};
 use trial_serdes::subject_of;
 use trial_server::session::{Journal, Password, Recorded, SessionHeader};
 use trial_server::{ServedCluster, ServedRun};
@@ -138,8 +138,9 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
         table.insert("duration".to_owned(), format!("{}ms", warmup_ms + 1_000).into());
     }
     add_topics(&mut table, plan);
-    if plan.registry || plan.key_schema.is_some() || plan.value_schema.is_some() {
-        table.entry("registry").or_insert(vec![toml! { instances = 1 }].into());
+    let has_schema = plan.key_schema.is_some() || plan.value_schema.is_some();
+    for service in plan.services.iter().chain(has_schema.then_some(&HttpService::Registry)) {
+        table.entry(service.name()).or_insert(vec![toml! { instances = 1 }].into());
     }
 
     // A recording is passed around and starts nothing, so it has no command. The other tries need a spare host.
