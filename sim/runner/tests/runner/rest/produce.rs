@@ -156,6 +156,11 @@ fn a_stream_gets_a_report_for_each_record_in_order() {
     ];
     let (_, reports) = send(&records, "{oops", false);
     assert_eq!(column(&reports, "value"), json!([user, user, user, null]));
+
+    let unreadable = [r#""\ud83d""#, "1e999", "1"]
+        .map(|data| format!(r#"{{"value": {{"type": "JSON", "data": {data}}}}}"#));
+    let (_, reports) = send(&[], &unreadable.concat(), false);
+    assert_eq!(column(&reports, "error_code"), json!([400, 400, 200]));
 }
 
 #[test]

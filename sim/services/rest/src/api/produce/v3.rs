@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value, json};
 use trial_service::stream::goes_on;
 use trial_wire::http::StatusCode;
@@ -78,14 +79,18 @@ fn read_stream(request: &Request) -> Result<Drafts, ApiError> {
         return Err(ApiError::no_body());
     }
 
-    // A record with a wrong field does not end the stream, so each is first read as any JSON.
+    // A wrong record does not end the stream, so its end is found first, by the same rules as at the edge.
     let mut drafts = Drafts::default();
-    for value in Deserializer::from_slice(request.bytes()).into_iter::<JsonText>() {
+    let mut values = Deserializer::from_slice(request.bytes()).into_iter::<IgnoredAny>();
+    let mut start = 0;
+    while let Some(value) = values.next() {
         if drafts.records.len() == RECORDS_MAX {
             drafts.records.push(Err(too_many_records()));
             break;
         }
-        let record = value.and_then(|JsonText(text)| serde_json::from_str::<Record>(&text));
+        let end = values.byte_offset();
+        let record = value.and_then(|_| serde_json::from_slice::<Record>(&request.bytes()[start..end]));
+        start = end;
         let draft = record.map_err(|error| ApiError::bad(format!("{:.500}", error.to_string())));
         let draft = draft.and_then(|record| record.draft(&mut drafts.schemas));
         drafts.records.push(draft);
