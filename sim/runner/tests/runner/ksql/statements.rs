@@ -47,6 +47,11 @@ fn mistakes_get_their_codes_and_change_nothing() {
             "belongs to the server",
         ),
         (json!({ "ksql": ORDERS, "streamsProperties": { "auto.ofset.reset": "x" } }), 40000, "did you mean"),
+        (
+            json!({ "ksql": ORDERS, "streamsProperties": { "ksql.schema.registry.url": "http://me:pw@registry" } }),
+            40000,
+            "remove the login",
+        ),
         (json!({ "ksql": ORDERS, "commandSequenceNumber": 0 }), 50301, "has not arrived"),
         (json!({ "ksql": "SHOW TYPES;".repeat(10_001) }), 40000, "at most 10000"),
         (json!({ "sqll": "" }), 40000, "`ksql`"),

@@ -129,7 +129,14 @@ pub(super) fn outline(catalog: &Catalog, sql: &str) -> Result<Outline, ApiError>
 
 /// Returns the settings that a catalog's properties make, unless one is wrong or is not a request's to set.
 pub(super) fn check_properties(engine: &Engine, catalog: &Catalog) -> Result<Settings, ApiError> {
-    catalog.properties().keys().try_for_each(|name| check_not_fixed(name))?;
+    for (name, value) in catalog.properties() {
+        check_not_fixed(name)?;
+        if value.split_once("://").is_some_and(|(_, rest)| rest.contains('@')) {
+            return Err(ApiError::Property(format!(
+                "{name}: remove the login from the URL, or it would be stored"
+            )));
+        }
+    }
     Ok(engine.config.settings(catalog.properties())?)
 }
 
