@@ -150,6 +150,10 @@ fn judge_error(
         }
         _ if has_words => return None,
         Some(text) => format!("the test expects an error that says: {text}"),
+        None if expected.class.is_none() && stop.kind == StopKind::WrongRow => {
+            "a wrong row counts as the expected error only with `--@expected.error: java.lang.AssertionError`"
+                .to_owned()
+        }
         None if index + 1 < test.steps.len() => {
             "this may not be the error that the test expects, since statements follow; \
              if it is, put some of its words after `--@trial.message:`"

@@ -167,6 +167,15 @@ fn an_error_in_other_words_counts_only_at_the_end() {
 }
 
 #[test]
+fn a_wrong_row_does_not_pass_for_any_expected_message() {
+    let test = "--@expected.message: Cannot drop\nASSERT VALUES visits (id) VALUES (1);";
+    assert_eq!(kinds(&run(test, &Plan::default())), [FailureKind::Wrong]);
+
+    let meant = format!("--@expected.error: java.lang.AssertionError\n{test}");
+    assert_eq!(kinds(&run(&meant, &Plan::default())), []);
+}
+
+#[test]
 fn the_order_between_keys_is_no_failure() {
     let test = "CREATE STREAM copy AS SELECT * FROM visits; RUN SCRIPT 'visits.sql'; ASSERT VALUES copy (id) VALUES (1);";
     expect![[r#"
