@@ -4,6 +4,7 @@
 //! and goes on with the stand-in if it is right. The recording thus holds exactly what the cluster received, and a
 //! replay needs no secret.
 
+mod http;
 mod scram;
 #[cfg(test)]
 mod tests;
@@ -16,6 +17,7 @@ use trial_scenarios::secret::{HIDDEN, Mask};
 use trial_security::SaslMechanism;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
+pub use self::http::mask_http;
 use scram::{Exchange, Keys};
 
 /// A user's password, and the one that the cluster has for that user.

@@ -2,6 +2,7 @@ use trial_node::Response;
 use trial_security::{
     Credentials, SaslClient, SaslError, SaslServer, SaslServerStep, ScramCredential, ScramMechanism,
 };
+use trial_wire::http::{HttpRequest, Method};
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use trial_wire::messages::{
@@ -140,4 +141,28 @@ fn only_secret_configs_are_hidden() {
     let mut sent = request("right");
     assert!(masker().request(CONN, &mut sent));
     assert_eq!(sent, request(HIDDEN));
+}
+
+#[test]
+fn secret_configs_are_hidden_in_http_requests() {
+    let masked = |target: &str, body: &'static str| {
+        let mut request = HttpRequest::new(Method::POST, target, body);
+        mask_http(&mut request);
+        String::from_utf8(request.body.to_vec()).unwrap()
+    };
+    let secrets = [
+        ("/ksql", r#"{"ksql": "SET 'ssl.key.password' = 'right';"}"#),
+        ("/query-stream", r#"{"properties": {"ssl.key.password": "right"}}"#),
+        ("/v3/clusters/c/brokers/1/configs/ssl.key.password", r#"{"value": "right"}"#),
+        (
+            "/v3/clusters/c/broker-configs:alter",
+            r#"{"data": [{"name": "ssl.key.password", "value": "right"}]}"#,
+        ),
+    ];
+    for (target, body) in secrets {
+        assert!(masked(target, body).contains(HIDDEN), "{target}");
+    }
+
+    let record = r#"{"value": "right", "properties": {"password": "right"}}"#;
+    assert_eq!(masked("/v3/clusters/c/topics/configs/records", record), record);
 }
