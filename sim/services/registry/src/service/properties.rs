@@ -119,7 +119,7 @@ impl RegistryTable {
         });
         ServiceSuspect {
             setting: format!("registry.compatibility={own}"),
-            effect: "let a schema through that broke it".to_owned(),
+            effect: "let the breaking schema through".to_owned(),
             properties: vec![UNREADABLE_RECORD],
             remedies: remedies.collect(),
         }

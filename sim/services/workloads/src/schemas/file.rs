@@ -46,7 +46,7 @@ impl SchemaFile {
     fn link(&self, find: Find<'_>) -> Result<(Linked, Vec<Linked>), String> {
         let mut linker =
             Linker { schema_type: self.schema_type()?, find, chain: Vec::new(), imports: Vec::new() };
-        let own = linker.link(self.path.as_deref().unwrap_or("a schema from the scenario"), &self.text)?;
+        let own = linker.link(self.path.as_deref().unwrap_or("an inline schema"), &self.text)?;
         Ok((own, linker.imports))
     }
 
