@@ -90,7 +90,7 @@ impl<'a> Harm<'a> {
         self.is_wait()
             || self.trouble == Trouble::Failed
             || self.subject() == Some(&Subject::Acked)
-            || (self.is_violation() && self.violated().all(Property::is_about_recovery))
+            || (self.violated().next().is_some() && self.violated().all(Property::is_about_recovery))
     }
 
     /// Returns true if acknowledged records are gone.
