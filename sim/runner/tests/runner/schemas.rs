@@ -167,6 +167,30 @@ fn a_record_whose_id_is_lost_or_given_again_is_unreadable() {
 }
 
 #[test]
+fn a_known_cause_is_blamed_only_if_it_took_something_from_the_registry() {
+    let (old, new) = (order(&["id", "total"]), order(&["id"]));
+    let producer = format!("schema = {old}\nschema_changes = [{{ at = '40s', schema = {new} }}]");
+    let faults = "[[fault]]\nat = '6s'\npower_off = 'broker-1'\nfor = '500ms'\n\
+        [[fault]]\nat = '6s'\nkill = 'registry-0'\nfor = '1s'";
+
+    let cause = |level: &str, flush_every: u32| {
+        let config = format!("{{ 'cleanup.policy' = 'compact', 'flush.messages' = {flush_every} }}");
+        let topics = format!(
+            "topic = [{{ name = '_schemas', partitions = 1, replication_factor = 1, config = {config} }}, "
+        );
+        let text =
+            text(&format!("compatibility = '{level}'"), &producer, &format!("schema = {old}\n{faults}"));
+        let text = text.replace("12s", "45s").replace("topic = [", &topics);
+
+        let violations = finish(Scenario::from_toml("s.toml", &text).unwrap(), 1).violations;
+        assert!(violations.iter().any(|it| it.cause.is_some()), "{violations:#?}");
+        violations.into_iter().find(|it| it.property == "unreadable-record").unwrap().cause
+    };
+    assert_eq!(cause("BACKWARD", 1), None);
+    assert_eq!(cause("FULL", 1_000).as_deref(), Some("power-loss"));
+}
+
+#[test]
 fn clients_outlast_a_registry_that_is_away() {
     let outage = "[[fault]]\nat = '4s'\nkill = 'registry-0'\nfor = '2s'";
     let record = run(

@@ -53,7 +53,7 @@ pub use records::{RecordGenerator, StructuredRecords};
 pub use schedule::RateChange;
 pub use schemas::{
     AwaitedSchema, KeyAndValue, ReaderSchemas, RecordPlace, SchemaChange, SchemaEvent, SchemaFile, SchemaLog,
-    Unreadable, UserSchema, WriterSchemas,
+    Unreadable, UserSchema, WriterSchemas, serializer_failure,
 };
 pub use setup::SetupWorkload;
 pub use skipped::SkippedRecord;

@@ -122,6 +122,8 @@ impl<'a> Inquiry<'a> {
                 self.kafka_faults_at(attempt.to, from, event.at);
             }
             self.unavailability(partition, event.host, from, event.at);
+        } else if let Some(reason) = trial_workloads::serializer_failure(failure) {
+            self.reason(reason.to_owned());
         } else {
             self.full_buffer(Some(event.host), None, (from, event.at));
             self.timed_out(event.host, "max.block.ms", from, event.at);

@@ -34,6 +34,14 @@ struct Registered<'a> {
     schema: &'a UserSchema,
 }
 
+impl Registered<'_> {
+    /// A registry may normalize what it stores.
+    fn differs_from(&self, found: &Schema) -> bool {
+        let own = self.schema.schema();
+        own.canonical() != found.canonical() && own.normalized().canonical() != found.normalized().canonical()
+    }
+}
+
 impl Readers<'_> {
     /// Returns one finding for each id that a consumer could not read, and each schema that it tried that with.
     pub fn findings(&self) -> Vec<Finding> {
@@ -85,14 +93,10 @@ impl Readers<'_> {
         self.registrations().filter(move |it| Some(it.producer) == producer && it.id == id)
     }
 
-    /// Returns true if a record's producer meant another schema by its id. A registry may normalize what it stores.
+    /// Returns true if a record's producer meant another schema by its id.
     fn is_other(&self, place: &RecordPlace, id: SchemaId, found: &Schema) -> bool {
-        let differs = |source: Registered<'_>| {
-            let meant = source.schema.schema();
-            meant.canonical() != found.canonical()
-                && meant.normalized().canonical() != found.normalized().canonical()
-        };
-        self.sources(place, id).next().is_some() && self.sources(place, id).all(differs)
+        self.sources(place, id).next().is_some()
+            && self.sources(place, id).all(|source| source.differs_from(found))
     }
 
     /// Describes a record whose id the registry has lost, or given to another schema.
@@ -114,11 +118,19 @@ impl Readers<'_> {
     fn unreadable(&self, logged: &LoggedEvent, unreadable: &Unreadable) -> Finding {
         let LoggedEvent { at, host, .. } = logged;
         let Unreadable { place, writer, reader, reason } = unreadable;
+        let with = reader.as_ref().map_or(String::new(), |reader| format!(" with {}", reader.name()));
+        let what = format!("{host} could not read {place}{with}: {reason}");
+
+        // One producer can have had the same id for two of its schemas.
+        if let Some((id, schema)) = writer
+            && self.registrations().any(|it| it.id == *id && it.differs_from(schema))
+        {
+            return self.without_schema(*at, what, place, *id);
+        }
+
         let mut finding = Finding::new(UNREADABLE_RECORD, *at);
         finding.violation.causes = CauseScope::Nowhere;
-
-        let with = reader.as_ref().map_or(String::new(), |reader| format!(" with {}", reader.name()));
-        finding.tell(*at, format!("{host} could not read {place}{with}: {reason}"));
+        finding.tell(*at, what);
         if let Some(((id, writer), reader)) = writer.as_ref().zip(reader.as_ref()) {
             self.name_the_change(&mut finding, place, (*id, writer), reader);
         }

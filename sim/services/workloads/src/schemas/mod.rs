@@ -16,6 +16,7 @@ pub use file::{SchemaFile, UserSchema};
 pub use log::{AwaitedSchema, RecordPlace, SchemaEvent, SchemaLog, Unreadable};
 pub use plan::{SchemaChange, WriterSchemas};
 pub(crate) use serializer::Serializer;
+pub use serializer::serializer_failure;
 
 /// One thing for a record's key, and one for its value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

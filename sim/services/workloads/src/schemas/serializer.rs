@@ -18,6 +18,16 @@ const REFUSED: &str = "SCHEMA_REFUSED";
 const UNAVAILABLE: &str = "SCHEMA_REGISTRY_UNAVAILABLE";
 const MISFIT: &str = "SERIALIZATION_FAILED";
 
+/// Says what an error of a record means, as a clause, if a serializer gave it.
+pub fn serializer_failure(error: &str) -> Option<&'static str> {
+    match error {
+        REFUSED => Some("the schema registry refused its schema"),
+        UNAVAILABLE => Some("the schema registry gave no id for its schema"),
+        MISFIT => Some("it did not fit its schema"),
+        _ => None,
+    }
+}
+
 /// As in Confluent's serializers, the first record of a schema waits for its id, and fails if there is none.
 ///
 /// After a refusal it goes on with the schema before, like an application whose release is rolled back. A process
