@@ -1,5 +1,6 @@
 //! Fits the workloads that use schemas to each other and to the registry.
 
+use trial_text::quantity::format_span;
 use trial_workloads::{KeyAndValue, Workload};
 
 use crate::Scenario;
@@ -43,6 +44,7 @@ impl Scenario {
         let start = lifetime.start.unwrap_or_default().max(self.warmup);
         let end = lifetime.stop.unwrap_or(self.duration);
         let times = [start].into_iter().chain(changes.iter().map(|change| change.at)).chain([end]);
+        let [start, end] = [start, end].map(format_span);
         let what = format!("schema_changes: the times must ascend, and lie between {start} and {end}");
         (!changes.is_empty() && !times.is_sorted_by(|earlier, later| earlier < later))
             .then_some(("schema_changes", what))
