@@ -66,7 +66,7 @@ async function list() {
   assert.equal((await client.listTables()).length, FORMATS.length);
   assert.deepEqual((await client.listQueries()).map((it) => it.state), FORMATS.map(() => "RUNNING"));
   assert.ok((await client.listTopics()).some((topic) => topic.name === "orders-AVRO" && topic.replicaInfo.length === 2));
-  assert.deepEqual((await client.describe("inferred_AVRO")).fields.map((field) => field.name), ["SHOP", "CENTS"]);
+  assert.deepEqual((await client.describeSource("inferred_AVRO")).fields.map((field) => field.name), ["SHOP", "CENTS"]);
 }
 
 async function getRefused() {

@@ -26,6 +26,7 @@ const FIXED: [&str; 9] = [
     "bootstrap.servers",
     "ksql.service.id",
 ];
+const ADD_REGISTRY: &str = "start Trial with --registry or --all, or add [registry] to its scenario";
 
 #[derive(Clone, Debug)]
 pub(super) struct Session {
@@ -81,6 +82,10 @@ impl Session {
                     engine.registry.ask(request.clone());
                     self.asked = Some((request, deadline));
                     return Poll::Pending;
+                };
+                let answer = match answer {
+                    SchemaAnswer::NoRegistry(_) => SchemaAnswer::NoRegistry(ADD_REGISTRY.to_owned()),
+                    other => other,
                 };
                 self.catalog.answer(request.clone(), answer.clone());
                 self.schemas.push((request, answer));
