@@ -25,7 +25,7 @@ const SESSION_TIMEOUT_MS: u64 = 10_000;
 #[derive(Clone, Copy, Debug)]
 pub struct Ksql;
 
-/// A server with ksqlDB's REST API, for the clients of `trial serve` and `trial test`. A scenario can have one, so
+/// A server with ksqlDB's REST API, for real clients. A scenario can have one, so
 /// `[ksql]` means the same.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
