@@ -37,7 +37,7 @@ def test_one_that_commits_first_loses_the_records_of_a_file(tmp_path):
 
 @pytest.mark.parametrize(("mistake", "reason"), [("cuts-short", "does not fit schema 2"), ("unknown-id", "the id 99")])
 def test_one_record_that_cannot_be_decoded_rules_out_green(mistake, reason):
-    ran = run(mistake, "--records", "10", "--id-key")
+    ran = run(mistake, "--records", "10")
 
     assert ran.returncode == 2
     assert ran.stderr.count("cannot be decoded") == 1, ran.stderr
