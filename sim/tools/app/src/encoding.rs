@@ -10,6 +10,8 @@ use trial_workloads::UserSchema;
 
 /// The first id of a registry, so that a key usually lands where Kafka's partitioner would put it.
 pub(crate) const PROVISIONAL_ID: u32 = 1;
+/// The magic byte and the id.
+const HEADER_SIZE: usize = 5;
 /// The random values to draw for one that has an id. The field may be optional.
 const DRAWS_MAX: usize = 200;
 /// The start of the ids that take the place of a UUID.
@@ -82,7 +84,9 @@ impl<'a> Encoder<'a> {
 
         // Only JSON Schema has rules beyond the types, such as a pattern that the id may break.
         if self.codec.schema().schema_type() == SchemaType::Json {
-            self.codec.schema().validate(&serde_json::from_str(&datum.to_json()).unwrap_or_default())?;
+            self.codec
+                .schema()
+                .validate(&serde_json::from_slice(&bytes[HEADER_SIZE..]).unwrap_or_default())?;
         }
         Ok(bytes.into())
     }
@@ -99,8 +103,10 @@ pub(crate) fn plain(datum: Datum) -> Bytes {
 /// Gives a record the id that its schema has in a try.
 pub(crate) fn stamp(record: &mut Option<Bytes>, id: Option<u32>) {
     // A workload's row of text has no id.
-    if let Some((record, id)) = record.as_mut().filter(|record| record.len() >= 5 && record[0] == 0).zip(id) {
-        *record = [&record[..1], &id.to_be_bytes(), &record[5..]].concat().into();
+    if let Some((record, id)) =
+        record.as_mut().filter(|record| record.len() >= HEADER_SIZE && record[0] == 0).zip(id)
+    {
+        *record = [&record[..1], &id.to_be_bytes(), &record[HEADER_SIZE..]].concat().into();
     }
 }
 

@@ -5,7 +5,7 @@ use super::*;
 const AVRO: &str = r#"{"type": "record", "name": "A", "fields": [{"name": "blob", "type": "bytes"},
     {"name": "order", "type": ["null", {"type": "record", "name": "B", "fields": [{"name": "id", "type": ["null", "long"]}]}]}]}"#;
 const PROTOBUF: &str = "syntax = 'proto3'; message A { B order = 1; } message B { string id = 1; }";
-const JSON: &str = r#"{"type": "object", "required": ["order"], "properties": {"order":
+const JSON: &str = r#"{"type": "object", "required": ["order"], "properties": {"unset": {"type": "number"}, "order":
     {"type": "object", "required": ["id"], "properties": {"id": {"type": "integer"}}}}}"#;
 
 fn schema(text: &str) -> UserSchema {
