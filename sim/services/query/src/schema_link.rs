@@ -212,7 +212,14 @@ impl SchemaLink {
         while let Some(client) = self.clients.get_mut(lookup.client) {
             let Poll::Ready(result) = client.by_id(id) else { return false };
             match result {
-                Err(RegistryError::NotFound { .. } | RegistryError::NoRegistry) => {}
+                Err(RegistryError::NotFound { .. }) => {}
+                Err(RegistryError::NoRegistry) => {
+                    self.schemas.insert(
+                        id,
+                        Err("there is no schema registry; give its URL with --registry".to_owned()),
+                    );
+                    return true;
+                }
                 Err(RegistryError::References { .. }) if lookup.client < last || lookup.is_doubtful => {}
                 Ok(_) | Err(RegistryError::BadSchema(_) | RegistryError::References { .. }) => {
                     self.schemas.insert(id, result.map_err(|error| error.to_string()));

@@ -47,7 +47,7 @@ pub(crate) enum ApiError {
 
     #[error("Invalid schema: {0}")]
     InvalidSchema(#[from] SchemaError),
-    #[error("Invalid schema: `schema` is empty")]
+    #[error("Invalid schema: `schema` is missing or empty; send the schema's text as a string in that field")]
     EmptySchema,
     #[error("Invalid schema: it refers to {0}, which does not exist")]
     MissingReference(SubjectVersion),

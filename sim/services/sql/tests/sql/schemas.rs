@@ -275,3 +275,23 @@ fn header_columns_come_last_and_hold_the_last_value() {
     "#]]
     .assert_eq(&(lines.join("\n") + "\n"));
 }
+
+#[test]
+fn a_field_for_any_json_is_a_string_with_that_json() {
+    let file = r#"syntax = "proto3"; import "google/protobuf/struct.proto";
+        message A { google.protobuf.Struct s = 1; }"#;
+    let list = r#"{"type": "object", "properties": {"s": {"type": "array"}}}"#;
+    for (schema_type, text, format, json) in [
+        (SchemaType::Protobuf, file, "PROTOBUF", r#"{"s": {"a": "x"}}"#),
+        (SchemaType::Json, list, "JSON_SR", r#"{"s": [1, {"a": "x"}]}"#),
+    ] {
+        let mut lab = Lab::with("t-value", schema_type, text);
+        lab.columns(&format!("CREATE STREAM s WITH (KAFKA_TOPIC='t', VALUE_FORMAT='{format}')"));
+        let row = lab.select(&lab.record(1, None, json), &[]);
+        assert!(row.contains(r#"{"a":"x"}"#) && !row.contains("cannot"), "{row}");
+
+        if schema_type == SchemaType::Protobuf {
+            assert_eq!(lab.insert(r#"INSERT INTO s (s) VALUES ('{"a": "x"}')"#), r#"1 {"s":{"a":"x"}}"#);
+        }
+    }
+}

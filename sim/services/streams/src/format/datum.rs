@@ -54,6 +54,12 @@ pub(super) fn to_value(datum: &Datum, shape: Option<&Shape>, ty: &Type) -> Resul
             let entry = |(k, v): &(Datum, Datum)| Ok((to_value(k, None, key)?, to_value(v, shape, item)?));
             Some(Value::map(entries.iter().map(entry).collect::<Result<_, DecodeError>>()?))
         }
+        // A field that may hold any JSON is a STRING.
+        (Datum::Record(_) | Datum::List(_) | Datum::Map(_), Type::String)
+            if shape.is_none_or(|it| *it == Shape::Any) =>
+        {
+            Some(datum.to_json().into())
+        }
         _ => to_scalar(datum, shape, ty),
     };
     value.ok_or_else(|| DecodeError::mismatch(ty, &datum.to_json()))
@@ -177,6 +183,10 @@ pub(super) fn from_value(value: &Value, ty: &Type, shape: &Shape) -> Result<Datu
         (Value::Decimal(number), _) => {
             Datum::Decimal { unscaled: number.wide(), scale: number.scale().into() }
         }
+        (Value::String(text), Shape::Any) => match serde_json::from_str::<serde_json::Value>(text) {
+            Ok(json) if json.is_object() || json.is_array() => Datum::from_json(&json),
+            _ => Datum::Text(text.to_string()),
+        },
         (Value::String(text), _) => Datum::Text(text.to_string()),
         (Value::Bytes(bytes), _) => Datum::Bytes(bytes.to_vec()),
         (Value::Timestamp(ms), _) => Datum::Timestamp(i128::from(*ms) * i128::from(NANOS_PER_MS)),

@@ -103,10 +103,14 @@ pub(super) fn read(
     // As in ksqlDB, the coercions of plain JSON apply. Only the schema can tell a union's branch.
     if found == SchemaType::Json && !ty.contains(&mut datum::is_json_union) {
         let text = if id_header.is_some() { bytes } else { Subject::after_id(bytes) };
-        // Kafka Connect writes some maps as lists of entries, which only the schema tells from other lists.
+        // Kafka Connect writes some maps as lists of entries, which only the schema tells from other lists. And a
+        // list without a type for its items may hold objects.
         let by_schema = || datum::to_value(&frame.decode(&writer.schema).ok()?, None, ty).ok();
         return json::decode(utf8(text)?, ty).or_else(|error| {
-            ty.contains(&mut |part| matches!(part, Type::Map(..))).then(by_schema).flatten().ok_or(error)
+            ty.contains(&mut |part| matches!(part, Type::Map(..) | Type::Array(_)))
+                .then(by_schema)
+                .flatten()
+                .ok_or(error)
         });
     }
     datum::to_value(&frame.decode(&writer.schema)?, writer.shape.as_deref(), ty)
