@@ -138,7 +138,7 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         if matches!(name, "NamedFile" | "SchemaFile") {
             files::take_in(self.node, &self.findings.folder)?;
             if name == "SchemaFile" {
-                references::take_in(self.node, &self.findings.folder);
+                references::take_in(self.node, &self.findings.folder)?;
             }
             if let Some(text) = self.node.text() {
                 return visitor.visit_map(MapDeserializer::new([("text", text)].into_iter()));

@@ -6,23 +6,30 @@ use std::path::{Path, PathBuf};
 use trial_formats::SchemaType;
 use trial_workloads::{SchemaFile, UserSchema};
 
-use super::files::read;
+use super::files::{read, read_for_scenario};
+use super::lenient::ReadError;
 use super::tree::{Content, Node};
 
 /// The most files of one folder that are searched for an Avro type.
 const SEARCHED_MAX: usize = 1_000;
 
 /// Gives a field whose schema needs others the entry `references`, unless it has that.
-pub(super) fn take_in(field: &mut Node, folder: &Path) {
+pub(super) fn take_in(field: &mut Node, folder: &Path) -> Result<(), ReadError> {
     let text_of = |key| field.child(key).and_then(Node::text);
     let Some(text) = field.text().or(text_of("text")).filter(|_| field.child("references").is_none()) else {
-        return;
+        return Ok(());
     };
     let file = SchemaFile { path: text_of("path"), text, format: text_of("format"), ..SchemaFile::default() };
 
-    let references = gather(&file, folder);
+    let mut refusal = None;
+    let references = gather(&file, folder, |path| {
+        read_for_scenario(path, folder).map_err(|error| refusal = Some(error)).ok()
+    });
+    if let Some(error) = refusal {
+        return Err(error);
+    }
     if references.is_empty() {
-        return;
+        return Ok(());
     }
 
     let at = field.at;
@@ -33,6 +40,7 @@ pub(super) fn take_in(field: &mut Node, folder: &Path) {
         let texts = references.iter().map(|(name, text)| Node::of_text(name, at, text));
         entries.push(Node::new("references", at, Content::Table(texts.collect())));
     }
+    Ok(())
 }
 
 /// Reads the schema in a file that no scenario names, with the files that it refers to.
@@ -42,10 +50,14 @@ pub(super) fn take_in(field: &mut Node, folder: &Path) {
 pub fn read_schema(path: &Path, text: String, message: Option<&str>) -> Result<UserSchema, String> {
     let path = Some(path.display().to_string());
     let file = SchemaFile { path, text, message: message.map(str::to_owned), ..SchemaFile::default() };
-    SchemaFile { references: gather(&file, Path::new("")), ..file }.try_into()
+    SchemaFile { references: gather(&file, Path::new(""), |path| read(path).ok()), ..file }.try_into()
 }
 
-fn gather(file: &SchemaFile, folder: &Path) -> BTreeMap<String, String> {
+fn gather(
+    file: &SchemaFile,
+    folder: &Path,
+    mut text_of: impl FnMut(&Path) -> Option<String>,
+) -> BTreeMap<String, String> {
     // Imports often start from a folder above their file's.
     let own_path = Path::new(file.path.as_deref().unwrap_or("."));
     let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
@@ -53,7 +65,7 @@ fn gather(file: &SchemaFile, folder: &Path) -> BTreeMap<String, String> {
     file.gather(&mut |schema_type, name| {
         let path = folders.iter().find_map(|folder| find(schema_type, name, folder))?;
         folders.extend(path.parent().map(Path::to_owned));
-        read(&path).ok()
+        text_of(&path)
     })
 }
 
