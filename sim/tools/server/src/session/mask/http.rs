@@ -1,6 +1,7 @@
 //! Hides the secret configs in requests to the REST proxy and to ksqlDB's API.
 
-use serde_json::Value;
+use serde::de::IgnoredAny;
+use serde_json::{Deserializer, Value};
 use trial_scenarios::secret::Mask;
 use trial_wire::http::HttpRequest;
 
@@ -9,6 +10,7 @@ pub fn mask_http(request: &mut HttpRequest) {
     let path = request.target.split('?').next().unwrap_or_default();
     let segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()));
     let masked = match segments[..] {
+        ["inserts-stream"] => inserts(&request.body),
         ["ksql" | "query" | "query-stream"] => changed(&request.body, statements),
         ["v3", .., "configs" | "broker-configs", name] => {
             changed(&request.body, |body| config(name, body.get_mut("value")))
@@ -25,12 +27,32 @@ pub fn mask_http(request: &mut HttpRequest) {
 }
 
 /// Returns a JSON body after `mask`, unless that leaves it as it is.
-fn changed(body: &[u8], mask: impl FnOnce(&mut Value)) -> Option<String> {
-    let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-    let sent: Value = serde_json::from_slice(body).ok()?;
+fn changed(body: &[u8], mask: impl FnOnce(&mut Value)) -> Option<Vec<u8>> {
+    let sent: Value = serde_json::from_slice(without_byte_order_mark(body)).ok()?;
     let mut masked = sent.clone();
     mask(&mut masked);
-    (masked != sent).then(|| masked.to_string())
+    (masked != sent).then(|| masked.to_string().into_bytes())
+}
+
+fn without_byte_order_mark(body: &[u8]) -> &[u8] {
+    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)
+}
+
+/// Masks the object that comes before the rows.
+fn inserts(body: &[u8]) -> Option<Vec<u8>> {
+    let body = without_byte_order_mark(body);
+    let mut values = Deserializer::from_slice(body).into_iter::<IgnoredAny>();
+    values.next()?.ok()?;
+    let (first, rows) = body.split_at(values.byte_offset());
+
+    let mut masked = changed(first, |first| {
+        // A later piece of the body starts with a row.
+        if first.get("target").is_some() {
+            settings(first);
+        }
+    })?;
+    masked.extend_from_slice(rows);
+    Some(masked)
 }
 
 fn statements(body: &mut Value) {
@@ -39,7 +61,11 @@ fn statements(body: &mut Value) {
             *script = Mask::default().sql(script);
         }
     }
-    for field in ["streamsProperties", "properties"] {
+    settings(body);
+}
+
+fn settings(body: &mut Value) {
+    for field in ["streamsProperties", "properties", "sessionVariables"] {
         if let Some(Value::Object(properties)) = body.get_mut(field) {
             for (name, value) in properties {
                 config(name, Some(value));

@@ -152,6 +152,7 @@ fn secret_configs_are_hidden_in_http_requests() {
     };
     let secrets = [
         ("/ksql", r#"{"ksql": "SET 'ssl.key.password' = 'right';"}"#),
+        ("/ksql", r#"{"sessionVariables": {"password": "right"}}"#),
         ("/query-stream", r#"{"properties": {"ssl.key.password": "right"}}"#),
         ("/v3/clusters/c/brokers/1/configs/ssl.key.password", r#"{"value": "right"}"#),
         (
@@ -165,4 +166,9 @@ fn secret_configs_are_hidden_in_http_requests() {
 
     let record = r#"{"value": "right", "properties": {"password": "right"}}"#;
     assert_eq!(masked("/v3/clusters/c/topics/configs/records", record), record);
+
+    let inserts = r#"{"target": "s", "properties": {"ssl.key.password": "right"}} {"b": 1, "a": 2}"#;
+    let inserts = masked("/inserts-stream", inserts);
+    assert!(!inserts.contains("right") && inserts.ends_with(r#"} {"b": 1, "a": 2}"#), "{inserts}");
+    assert_eq!(masked("/inserts-stream", record), record);
 }
