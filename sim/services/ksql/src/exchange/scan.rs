@@ -176,8 +176,15 @@ impl Scan {
             if !self.follows() && self.last_progress + PATIENCE < now {
                 return Poll::Ready(Err(ApiError::Stuck { action: action() }));
             }
-            if self.last_progress + TRANSACTION_WAIT < now {
-                reader.skip_open_transactions();
+            // A push query gets the skipped records later. A pull query would lack them.
+            if self.last_progress + TRANSACTION_WAIT < now
+                && let Some(partition) = reader.skip_open_transactions()
+                && !self.follows()
+            {
+                let why = format!(
+                    "an open transaction holds back records of {partition}; try again when it has ended"
+                );
+                return Poll::Ready(Err(ApiError::QueryFailed { id: self.id.clone(), why }));
             }
             return Poll::Pending;
         }
