@@ -161,6 +161,8 @@ fn a_stream_gets_a_report_for_each_record_in_order() {
         .map(|data| format!(r#"{{"value": {{"type": "JSON", "data": {data}}}}}"#));
     let (_, reports) = send(&[], &unreadable.concat(), false);
     assert_eq!(column(&reports, "error_code"), json!([400, 400, 200]));
+
+    assert_eq!(send(&[], &"{}".repeat(100_001), false).0, 422);
 }
 
 #[test]

@@ -85,8 +85,8 @@ fn read_stream(request: &Request) -> Result<Drafts, ApiError> {
     let mut start = 0;
     while let Some(value) = values.next() {
         if drafts.records.len() == RECORDS_MAX {
-            drafts.records.push(Err(too_many_records()));
-            break;
+            // Reports are matched to records by their order, so none may be left out.
+            return Err(too_many_records());
         }
         let end = values.byte_offset();
         let record = value.and_then(|_| serde_json::from_slice::<Record>(&request.bytes()[start..end]));
