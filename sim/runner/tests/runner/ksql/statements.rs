@@ -54,6 +54,11 @@ fn mistakes_get_their_codes_and_change_nothing() {
         ),
         (json!({ "ksql": ORDERS, "commandSequenceNumber": 0 }), 50301, "has not arrived"),
         (json!({ "ksql": "SHOW TYPES;".repeat(10_001) }), 40000, "at most 10000"),
+        (
+            json!({ "ksql": "SHOW ${x};", "sessionVariables": { "x": "TYPES; DROP STREAM s" } }),
+            40001,
+            "begins another",
+        ),
         (json!({ "sqll": "" }), 40000, "`ksql`"),
         (json!("text"), 40000, "a JSON object"),
     ];

@@ -35,6 +35,8 @@ pub(crate) enum ApiError {
     Partitions(#[from] PartitionError),
     #[error("the server reads no files; send the script's statements instead of RUN SCRIPT")]
     RunScript,
+    #[error("a variable ends the statement and begins another; remove the `;` from its value")]
+    StatementInVariable,
     #[error("this endpoint takes exactly one SELECT or PRINT; send other statements to /ksql")]
     NoQuery,
     #[error("the topic `{0}` is internal, so statements can only read it")]
@@ -99,7 +101,7 @@ impl ApiError {
             } => 40301,
             Refused { code, .. } if code.is_retriable() => 50000,
             Sql(_) | Partitions(_) | RunScript | NoQuery | ReadOnlyTopic(_) | Refused { .. } => 40001,
-            CommandTooLarge { .. } | TooManyPersistentQueries { .. } => 40001,
+            CommandTooLarge { .. } | TooManyPersistentQueries { .. } | StatementInVariable => 40001,
             QueryEndpoint => 40002,
             TooManyPushQueries { .. } => 40003,
             NotFound => 40400,

@@ -129,7 +129,13 @@ pub(super) fn outline(catalog: &Catalog, sql: &str) -> Result<Outline, ApiError>
     {
         return Err(ApiError::RunScript);
     }
-    Ok(catalog.outline(&statement(sql))?)
+
+    // The parser stops at the first semicolon.
+    let statement = statement(sql);
+    if trial_sql::split(&catalog.expand(&statement)).len() > 1 {
+        return Err(ApiError::StatementInVariable);
+    }
+    Ok(catalog.outline(&statement)?)
 }
 
 /// Returns the settings that a catalog's properties make, unless one is wrong or is not a request's to set.
