@@ -219,6 +219,16 @@ impl Checker<'_> {
     }
 
     fn check_row(&mut self, step: usize, expected: &ExpectedRow) -> Result<(), Stop> {
+        let mut listed = BTreeSet::new();
+        for (column, _) in &expected.cells {
+            if !listed.insert(&column.name) {
+                return Err(Stop::refused(format!(
+                    "the column `{}` is listed twice; remove one",
+                    column.name
+                )));
+            }
+        }
+
         let name = &expected.source;
         let is_new = self.current.insert(name.clone());
         let rows = if is_new { self.stage.new_rows(name)? } else { Vec::new() };

@@ -104,6 +104,12 @@ fn a_wrong_row_is_wrong_everywhere() {
 }
 
 #[test]
+fn a_column_cannot_be_asserted_twice() {
+    let test = "RUN SCRIPT 'visits.sql'; ASSERT VALUES visits (id, id) VALUES (2, 1);";
+    assert_eq!(objection(test), "t.sql:3: the column `ID` is listed twice; remove one");
+}
+
+#[test]
 fn a_query_sees_only_later_rows_and_a_tombstone_is_no_row() {
     let test = "CREATE TABLE t (id INT PRIMARY KEY, n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');
         INSERT INTO t VALUES (9, 9);
