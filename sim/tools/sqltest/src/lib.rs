@@ -9,6 +9,7 @@ mod faults;
 mod file;
 mod reference;
 mod stage;
+mod syntax;
 #[cfg(test)]
 mod tests;
 mod variation;

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use trial_prompt::PromptError;
-use trial_sql::{Assertion, ExpectedRow, Row, Source};
+use trial_sql::{Assertion, Catalog, ExpectedRow, Row, Source};
 use trial_text::format::counted;
 
 use crate::file::{ExpectedError, Place, Step, StepKind};
 use crate::stage::{Conditions, Stage};
+use crate::syntax::is_typo;
 use crate::{Failure, FailureKind, Outcome, Plan, Test};
 
 /// The rows that the assertions have seen, for other runs to compare theirs with.
@@ -86,7 +87,9 @@ pub(crate) fn run(test: &Test, outcome: &mut Outcome) -> Reference {
     let stopped = steps.find_map(|(index, step)| Some((index, checker.step(index, step).err()?)));
 
     let failed = match (stopped, &test.expected) {
-        (Some((index, stop)), Some(expected)) => judge_error(test, index, stop, expected, outcome),
+        (Some((index, stop)), Some(expected)) => {
+            judge_error(test, index, stop, expected, checker.stage.session.catalog(), outcome)
+        }
         (Some((index, stop)), None) => Some(failure(&test.steps[index].place, stop)),
         (None, Some(_)) => {
             let message = "the test expects an error, but every statement succeeded".to_owned();
@@ -129,6 +132,7 @@ fn judge_error(
     index: usize,
     mut stop: Stop,
     expected: &ExpectedError,
+    catalog: &Catalog,
     outcome: &mut Outcome,
 ) -> Option<Failure> {
     let place = &test.steps[index].place;
@@ -157,6 +161,11 @@ fn judge_error(
         None if index + 1 < test.steps.len() => {
             "this may not be the error that the test expects, since statements follow; \
              if it is, put some of its words after `--@trial.message:`"
+                .to_owned()
+        }
+        None if is_typo(catalog, &test.steps[index].sql, &stop.message, expected) => {
+            "this is a syntax error, and the test expects another kind; \
+             if it is meant, put some of its words after `--@trial.message:`"
                 .to_owned()
         }
         None => {

@@ -173,6 +173,13 @@ fn an_error_in_other_words_counts_only_at_the_end() {
 }
 
 #[test]
+fn a_syntax_error_passes_only_if_one_is_expected() {
+    let objection_to = |class: &str| objection(&format!("--@expected.error: a.{class}\nDORP STREAM visits;"));
+    assert!(objection_to("KsqlException").starts_with("this is a syntax error"));
+    assert_eq!(objection_to("ParseFailedException"), "");
+}
+
+#[test]
 fn a_wrong_row_does_not_pass_for_any_expected_message() {
     let test = "--@expected.message: Cannot drop\nASSERT VALUES visits (id) VALUES (1);";
     assert_eq!(kinds(&run(test, &Plan::default())), [FailureKind::Wrong]);
