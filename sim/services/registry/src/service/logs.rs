@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use trial_formats::SchemaId;
 use trial_node::Time;
 use trial_workloads::{SchemaEvent, SchemaLog};
 
@@ -41,6 +42,13 @@ impl ClientLogs {
         self.events.extend(new.map(|event| LoggedEvent { at, host: host.to_owned(), event: event.clone() }));
         let SchemaLog { encoded, decoded, unreadable, undecoded, .. } = *log;
         *seen = Seen { events: log.events.len(), encoded, decoded, unreadable, undecoded };
+    }
+
+    /// Returns true if any consumer has got a schema for this id.
+    pub fn has_resolved(&self, id: SchemaId) -> bool {
+        self.events
+            .iter()
+            .any(|logged| matches!(logged.event, SchemaEvent::Resolved { id: got, .. } if got == id))
     }
 
     /// Adds the clients' figures to a record.

@@ -57,7 +57,8 @@ impl RegistryWatcher {
     fn is_gone(&self, run: &dyn RunView, id: SchemaId) -> bool {
         match id {
             SchemaId::Number(id) if self.has_instances => healthy_instances(run).any(|it| !has(it, id)),
-            _ => awaited_schemas(run).any(|(_, awaited, _)| awaited == id),
+            // A consumer that has stopped awaits nothing, though it never got the schema.
+            _ => !self.logs.has_resolved(id) || awaited_schemas(run).any(|(_, awaited, _)| awaited == id),
         }
     }
 }
