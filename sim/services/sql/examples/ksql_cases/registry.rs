@@ -61,6 +61,7 @@ impl Registry {
             SchemaRequest::ById { .. } => true,
             SchemaRequest::Latest { subject }
             | SchemaRequest::Register { subject, .. }
+            | SchemaRequest::LookUp { subject, .. }
             | SchemaRequest::Delete { subject } => name == subject,
         };
         for (subject, schema) in Vec::from_iter(self.unnumbered.extract_if(.., is_needed)) {
