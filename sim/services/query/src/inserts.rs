@@ -8,9 +8,9 @@ use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Now, OpenError, Time};
 use trial_streams::Subject;
 use trial_wire::{ErrorCode, TopicName};
-use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig};
+use trial_workloads::{App, ClientConfig, ClientView, WorkloadConfig, conn_of};
 
-use crate::{SchemaLink, client_conn};
+use crate::SchemaLink;
 
 /// A record to insert.
 #[derive(Clone, Debug)]
@@ -116,7 +116,7 @@ impl App for Inserter {
     }
 
     fn step(&mut self, now: Now, mut input: Option<Input>, io: &mut Io<'_>) {
-        let own = input.take_if(|input| client_conn(input).is_some_and(|conn| self.link.owns(conn)));
+        let own = input.take_if(|input| conn_of(input).is_some_and(|conn| self.link.owns(conn)));
         self.link.step(now, own, io);
         self.producer.handle(now, input.unwrap_or(Input::Timeout), io);
 

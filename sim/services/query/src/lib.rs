@@ -33,7 +33,7 @@ pub use instance::{Instance, InstanceConfig, transactional_id};
 pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
 pub use report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
-pub use schema_link::{SchemaLink, client_conn};
+pub use schema_link::SchemaLink;
 pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs};
 pub use settings::Settings;
 pub use task::TaskId;

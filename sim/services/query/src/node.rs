@@ -1,10 +1,10 @@
 //! The processes of a scenario's queries.
 
 use trial_node::{DiskError, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
-use trial_workloads::App;
+use trial_workloads::{App, conn_of};
 
 use crate::pull::{self, PullClient};
-use crate::{Instance, InstanceConfig, PullConfig, PullStats, client_conn, state_directory};
+use crate::{Instance, InstanceConfig, PullConfig, PullStats, state_directory};
 
 /// The port on which servers answer pull queries.
 pub const QUERY_PORT: u16 = 8088;
@@ -127,7 +127,7 @@ impl Server {
             Input::Request { conn, .. } => io.close(conn),
             input => {
                 let owner =
-                    client_conn(&input).and_then(|conn| self.instances.iter_mut().find(|it| it.owns(conn)));
+                    conn_of(&input).and_then(|conn| self.instances.iter_mut().find(|it| it.owns(conn)));
                 if let Some(instance) = owner {
                     instance.step(now, Some(input), io);
                 }

@@ -248,11 +248,6 @@ impl SchemaLink {
     }
 }
 
-/// Returns the connection of an input for a client, whether it speaks Kafka's protocol or HTTP.
-pub fn client_conn(input: &Input) -> Option<ConnId> {
-    if let Input::HttpResponse { conn, .. } = input { Some(*conn) } else { trial_workloads::conn_of(input) }
-}
-
 fn send(client: &mut RegistryClient, request: &SchemaRequest) -> Poll<Result<SchemaAnswer, RegistryError>> {
     Poll::Ready(Ok(match request {
         SchemaRequest::Latest { subject } => {

@@ -175,12 +175,14 @@ fn open_workload(
 /// Returns the outgoing connection an input belongs to, if any.
 pub fn conn_of(input: &Input) -> Option<ConnId> {
     match input {
-        Input::Connected { conn } | Input::Closed { conn, .. } | Input::Response { conn, .. } => Some(*conn),
+        Input::Connected { conn }
+        | Input::Closed { conn, .. }
+        | Input::Response { conn, .. }
+        | Input::HttpResponse { conn, .. } => Some(*conn),
         Input::Timeout
         | Input::Accepted { .. }
         | Input::Request { .. }
         | Input::HttpRequest { .. }
-        | Input::HttpResponse { .. }
         | Input::Signal(_) => None,
     }
 }

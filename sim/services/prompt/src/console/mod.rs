@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 
 use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Time};
-use trial_query::{Instance, SchemaLink, client_conn};
+use trial_query::{Instance, SchemaLink};
 use trial_streams::KnownSchemas;
 use trial_wire::{ResponseKind, StrBytes};
-use trial_workloads::App;
+use trial_workloads::{App, conn_of};
 
 pub use reader::{Fetched, Reader};
 use writer::Writer;
@@ -63,7 +63,7 @@ impl Node for Console {
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        match client_conn(&input) {
+        match conn_of(&input) {
             Some(conn) => self.route(now, conn, input, io),
             None => self.wake(now, io),
         }

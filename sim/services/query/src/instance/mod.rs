@@ -15,7 +15,7 @@ use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_node::{ConnId, DecisionPace, Input, Io, Now, OpenError, ProducerId, Span, Time};
 use trial_streams::{Emitted, PartitionCounts, TopicId};
 use trial_wire::ErrorCode;
-use trial_workloads::{App, ClientView, topic_name};
+use trial_workloads::{App, ClientView, conn_of, topic_name};
 
 use crate::assignor::Placement;
 use crate::changelog_reader::ChangelogReader;
@@ -25,7 +25,7 @@ use crate::journal::{Entry, Journal};
 use crate::state_directory::StateDirectory;
 use crate::task::LocalTask;
 use crate::topics::{self, TopicSetup};
-use crate::{SchemaLink, TaskId, client_conn};
+use crate::{SchemaLink, TaskId};
 
 use commit::Commit;
 pub use config::{InstanceConfig, transactional_id};
@@ -132,7 +132,7 @@ impl Instance {
     }
 
     fn dispatch(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        match client_conn(&input) {
+        match conn_of(&input) {
             Some(conn) if self.consumer.owns(conn) => self.consumer.handle(now, input, io),
             Some(conn) if self.collector.producer.owns(conn) => {
                 self.collector.producer.handle(now, input, io)

@@ -12,11 +12,11 @@ use trial_serdes::{RegistryClient, RegistryConfig, Schemas};
 use trial_server::ServedCluster;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::{ErrorCode, RecordRef, StrBytes};
-use trial_workloads::topic_name;
+use trial_workloads::{conn_of, topic_name};
 use trial_world::HostCore;
 
 use super::schemas::{Decoder, RawRecord};
-use super::tap::{Tap, conn_of};
+use super::tap::Tap;
 use crate::encoding::stamp;
 use crate::input::Prepared;
 

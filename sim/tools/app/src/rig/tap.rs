@@ -9,6 +9,7 @@ use trial_server::{ControlCommand, ListenerState, Scrape, ServedCluster, ServedR
 use trial_wire::ApiKey;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
+use trial_workloads::conn_of;
 
 use crate::conduct::Conduct;
 
@@ -35,14 +36,6 @@ impl Tap {
 
     pub fn run(&self) -> &Run {
         &self.cluster.cluster().run
-    }
-}
-
-/// Returns the connection of an input for a client.
-pub(super) fn conn_of(input: &Input) -> Option<ConnId> {
-    match input {
-        Input::HttpResponse { conn, .. } => Some(*conn),
-        other => trial_workloads::conn_of(other),
     }
 }
 
