@@ -164,6 +164,7 @@ fn open(
         duration: args.duration,
         seed: args.seed.unwrap_or(1),
     };
+
     let named = args.scenario.as_ref().filter(|_| args.script().is_none());
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
@@ -172,6 +173,7 @@ fn open(
         input::refuse_app(&scenario)?;
         return Ok(trial_shell::simulate(scenario, args.at, options)?);
     }
+
     if let Some(named) = named {
         bail!(
             "{named}: a scenario is simulated, so it cannot go with --bootstrap; pass statements with -e or --file"

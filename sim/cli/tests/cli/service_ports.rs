@@ -86,6 +86,11 @@ fn a_stream_may_be_longer_than_a_body_but_its_values_may_not() {
         assert_eq!(reports.matches("\"error_code\":200").count(), 30, "{version}: {reports}");
         assert!(curl(&[version, &records], &padded(3 << 20)).contains("larger than 2 MiB"), "{version}");
 
+        assert!(
+            curl(&[version, "--head", "-w", "exit %{exitcode}", &records], "").ends_with("exit 0"),
+            "{version}"
+        );
+
         let foreign = [version, "-H", "Host: other.example", "-A", "Mozilla/5.0", &records];
         assert!(curl(&foreign, RECORD).contains("\"error_code\":403"), "{version}");
     }

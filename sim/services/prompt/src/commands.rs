@@ -30,7 +30,7 @@ pub struct Command {
     pub properties: BTreeMap<String, String>,
     /// The partition counts of the topics that it names.
     pub partitions: BTreeMap<String, u32>,
-    /// What the schema registry said.
+    /// The schema registry's answers.
     pub schemas: Vec<(SchemaRequest, SchemaAnswer)>,
 }
 

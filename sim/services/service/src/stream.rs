@@ -1,4 +1,4 @@
-//! How nodes, whose HTTP bodies are whole, exchange streamed bodies with real clients.
+//! Streamed HTTP bodies between real clients and nodes, which see only whole ones.
 //!
 //! The server's edge cuts a stream into whole messages on one simulated connection, one at a time. So faults hit a
 //! stream, and a recording replays it, like any other request.

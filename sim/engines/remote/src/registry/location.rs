@@ -55,7 +55,7 @@ pub fn without_logins(list: &str) -> String {
     Vec::from_iter(hidden).join(",")
 }
 
-/// Where there are passwords, which may hold commas, only a scheme starts the next URL.
+/// Splits a list of URLs. A password may hold commas, so in a list with passwords only a scheme starts the next URL.
 fn split(list: &str) -> Vec<&str> {
     let starts_url =
         |comma: &usize| !list.contains('@') || !scheme(list[comma + 1..].trim_start()).is_empty();

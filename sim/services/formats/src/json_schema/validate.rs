@@ -48,6 +48,7 @@ impl Validator<'_> {
             (Kind::Nothing, _) => Err(RecordError::mismatch("the schema allows no value here")),
             (Kind::Const(text), _) => self.listed(&IndexSet::from([text.clone()]), value),
             (Kind::Enum(texts), _) => self.listed(texts, value),
+
             (Kind::Not(inner), _) => {
                 require(!self.passes(*inner, value)?, || "the value fits the schema under `not`".into())
             }
@@ -57,6 +58,7 @@ impl Validator<'_> {
                 branch.map_or(Ok(()), |branch| self.check(branch, value))
             }
             (Kind::Combination(combination), _) => self.combination(combination, value),
+
             (Kind::String { .. }, Json::String(text)) => {
                 self.effort.spend(text.len() / 64)?;
                 count(node, "Length", text.chars().count(), "characters")?;
@@ -76,6 +78,7 @@ impl Validator<'_> {
                     rules.dependent_schemas.iter().filter(|(name, _)| object.contains_key(*name));
                 dependent.try_for_each(|(_, id)| self.check(*id, value))
             }
+
             _ if node.is_implied => Ok(()),
             (kind, _) => Err(expected(kind.name(), value)),
         }

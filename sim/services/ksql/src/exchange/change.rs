@@ -130,6 +130,7 @@ impl Change {
                 return self.wait(now.mono, "wait for earlier statements");
             }
             Step::AwaitTurn => {}
+
             Step::ListTopics => {
                 ready!(engine.cluster.list_topics(now, &mut self.calls))?;
                 session.prepare(engine);
@@ -139,6 +140,7 @@ impl Change {
                 self.plan(engine, session, sql, &compiled)?;
             }
             Step::CreateTopic(topic) => ready!(engine.cluster.create_topic(now, &mut self.calls, topic))?,
+
             Step::FindStart { group, inputs } => {
                 let inputs = inputs.iter().map(|(topic, count, end)| (topic.as_str(), *count, *end));
                 let offsets = ready!(engine.cluster.offsets(now, &mut self.calls, inputs))?;
@@ -162,6 +164,7 @@ impl Change {
                     result => result?,
                 }
             }
+
             Step::Write(ticket) => {
                 let ticket =
                     *ticket.get_or_insert_with(|| engine.writer.send(now, conn, self.command.to_record()));
@@ -172,6 +175,7 @@ impl Change {
                 Some(applied) if applied.command != self.command => self.start_over(),
                 Some(_) => {}
             },
+
             Step::AwaitStop if engine.queries.is_any_stopping() && now.mono < self.deadline => {
                 return Poll::Pending;
             }

@@ -33,7 +33,7 @@ pub(super) struct Session {
     pub catalog: Catalog,
     /// The number of commands that the catalog reflects.
     pub sequence: u64,
-    /// What the registry has said since [`Session::prepare`].
+    /// The registry's answers since [`Session::prepare`].
     pub schemas: Vec<(SchemaRequest, SchemaAnswer)>,
     /// The open question to the registry, and its deadline.
     asked: Option<(SchemaRequest, Time)>,

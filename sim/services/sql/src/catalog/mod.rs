@@ -158,6 +158,7 @@ impl Catalog {
             }
             ParsedStatement::Create(create, columns) => self.create_source(&create, columns, sql),
             ParsedStatement::CreateAs(create, select) => self.create_as(&create, &select, sql),
+
             ParsedStatement::InsertSelect { sink, properties, select } => {
                 self.insert_select(&sink, &properties, &select, sql)
             }
@@ -165,6 +166,7 @@ impl Catalog {
                 self.insert_values(&sink, columns, &values)
             }
             ParsedStatement::Select(select) => self.select(&select),
+
             ParsedStatement::Alter { kind, name, columns } => self.alter(kind, &name, columns),
             ParsedStatement::Drop { name, if_exists: true, .. } if !self.sources.contains_key(&name.text) => {
                 Ok(Statement::Done(format!("{} does not exist", name.text)))
@@ -173,6 +175,7 @@ impl Catalog {
                 self.drop_source(kind, &name, delete_topic)
             }
             ParsedStatement::Terminate(id) => self.terminate(id.as_ref()),
+
             ParsedStatement::CreateType { name, ty, if_not_exists } => {
                 self.create_type(name, ty, if_not_exists)
             }
@@ -186,6 +189,7 @@ impl Catalog {
                 assign(&mut self.variables, &name.to_uppercase(), value);
                 Ok(Statement::Done(message))
             }
+
             ParsedStatement::Show(subject) => Ok(Statement::Show(self.show(subject))),
             ParsedStatement::Describe { name, extended } => self.describe(&name, extended),
             ParsedStatement::DescribeFunction(name) => listings::describe_function(&name),

@@ -160,6 +160,7 @@ pub(super) fn from_value(value: &Value, ty: &Type, shape: &Shape) -> Result<Datu
             };
             Datum::Union(name.clone(), Box::new(from_value(member, &column.ty, shape)?))
         }
+
         (Value::Array(items), Shape::List(shape)) => Datum::List(
             items.iter().map(|item| from_value(item, ty.item(), shape)).collect::<Result<_, _>>()?,
         ),
@@ -170,6 +171,7 @@ pub(super) fn from_value(value: &Value, ty: &Type, shape: &Shape) -> Result<Datu
         (Value::Struct(_) | Value::Array(_) | Value::Map(_), _) => {
             return Err(format!("the schema has no place for {ty}"));
         }
+
         (Value::Boolean(truth), _) => Datum::Bool(*truth),
         (Value::Int(n), _) => Datum::Int((*n).into()),
         (Value::BigInt(n), Shape::Timestamp(unit)) => {
