@@ -335,8 +335,8 @@ fn workload_errors_point_at_the_right_workload() {
         "checkers = [\"lost-write\"]",
         second,
         expect![[r#"
-            s.toml:26: unknown field `grup`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `start`, `stop`, `user`, `enabled`, `config`; did you mean "group"?
-                   s.toml:27: unknown field `reached`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `start`, `stop`, `user`, `enabled`, `config`"#]],
+            s.toml:26: unknown field `grup`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`; did you mean "group"?
+                   s.toml:27: unknown field `reached`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`"#]],
     );
 }
 
