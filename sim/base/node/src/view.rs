@@ -2,6 +2,7 @@
 //! messages or traces.
 
 use crate::disk::{Disk, DiskError};
+use crate::history::RecordId;
 use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicIdPartition};
 use trial_wire::TopicName;
 
@@ -264,6 +265,8 @@ pub struct LogRecordView<'a> {
     pub key: Option<&'a [u8]>,
     /// The record's value.
     pub value: Option<&'a [u8]>,
+    /// The id in the record's header. A copy of a workload's record has it too.
+    pub id: Option<RecordId>,
 }
 
 /// A transaction that is open in a replica.

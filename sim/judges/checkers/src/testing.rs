@@ -255,6 +255,7 @@ impl BrokerView for FakeBroker {
                 value: content
                     .filter(|_| !replica.tombstones.contains(&offset.0))
                     .map(|(_, value)| &value[..]),
+                id: None,
             });
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Transaction support in the log: producer verification and queries for open and aborted transactions.
 
 use trial_node::view::{AbortedTransactionView, LogRecordView, OpenTransactionView};
-use trial_node::{Disk, DiskError, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId};
+use trial_node::{Disk, DiskError, LeaderEpoch, Now, Offset, ProducerEpoch, ProducerId, RecordId, RunMark};
 
 use super::{ProducerDescription, UnifiedLog};
 use crate::verification::{FirstWrite, VerificationGuard};
@@ -100,6 +100,7 @@ impl UnifiedLog {
         self.for_each_header(disk, from, |header, batch| {
             batch()?.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
                 if record.offset >= from.0 {
+                    let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
                     each(LogRecordView {
                         offset: Offset(record.offset),
                         timestamp: record.timestamp,
@@ -110,6 +111,7 @@ impl UnifiedLog {
                         control: header.is_control(),
                         key: record.key,
                         value: record.value,
+                        id: id.and_then(|id| RecordId::from_header(id, RunMark::default())),
                     });
                 }
             })?;
