@@ -1,0 +1,31 @@
+//! The API that Kafka Connect's connectors implement, with its converters and transforms.
+//!
+//! A [`Plugin`] stands for a connector class. It checks configs, and makes the [`Connector`] and its [`SourceTask`]s
+//! or [`SinkTask`]s. Each of those is a [`Machine`] inside a worker's node, with connections of its own.
+//!
+//! Architecture invariant: nothing here knows workers, their group or their topics.
+
+mod context;
+mod error;
+mod machine;
+mod offset;
+mod pattern;
+mod plugin;
+mod record;
+mod settings;
+
+use std::collections::BTreeMap;
+
+pub use context::{Cluster, Context, Environment, TaskId};
+pub use error::ConnectError;
+pub use machine::{
+    Connector, Errant, FixedTasks, Machine, MetricSink, PutResult, SinkOffsets, SinkTask, SourceTask,
+};
+pub use offset::{SourceOffset, SourceOffsets, SourcePartition};
+pub use pattern::Pattern;
+pub use plugin::{ConnectorType, Plugin, Plugins};
+pub use record::{Acknowledged, Data, Header, Record, SinkRecord, SourceRecord};
+pub use settings::{Definition, SettingType, Settings, Validation, with_prefix};
+
+/// The config of a worker, a connector or a task.
+pub type Properties = BTreeMap<String, String>;
