@@ -95,8 +95,7 @@ pub trait SourceTask: Machine {
     /// Hears that a record is acknowledged or dropped. Under exactly-once, that is after its transaction.
     fn commit_record(&mut self, _now: Now, _record: &Acknowledged, _io: &mut Io<'_>) {}
 
-    /// Hears that offsets are committed, also if there were none. They cover the acknowledged records before the
-    /// first that is not.
+    /// Hears that offsets are committed. They cover the acknowledged records before the first that is not.
     fn commit(&mut self, _now: Now, _committed: &crate::SourceOffsets, _io: &mut Io<'_>) {}
 }
 

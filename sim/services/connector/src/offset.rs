@@ -16,7 +16,14 @@ pub struct SourcePartition(Arc<str>);
 impl SourcePartition {
     /// Takes a JSON object.
     pub fn new(value: &Value) -> SourcePartition {
-        SourcePartition(value.to_string().into())
+        let Value::Object(fields) = value else { return SourcePartition(value.to_string().into()) };
+
+        // Real workers find an offset by the bytes of its key, which they write from a `HashMap`.
+        let mut fields: Vec<_> = fields.iter().collect();
+        fields.sort_by_key(|(name, _)| java_bucket(name));
+        let fields: Vec<_> =
+            fields.iter().map(|(name, value)| format!("{}:{value}", Value::from(name.as_str()))).collect();
+        SourcePartition(format!("{{{}}}", fields.join(",")).into())
     }
 
     /// Returns the JSON object.
@@ -30,7 +37,13 @@ impl SourcePartition {
     }
 }
 
-/// Prints compact JSON with sorted keys.
+/// Returns the bucket of a string in a Java `HashMap` of up to 12 entries.
+fn java_bucket(name: &str) -> u32 {
+    let hash = name.encode_utf16().fold(0u32, |hash, unit| hash.wrapping_mul(31).wrapping_add(unit.into()));
+    (hash ^ (hash >> 16)) % 16
+}
+
+/// Prints compact JSON.
 impl fmt::Display for SourcePartition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.0)
