@@ -1,6 +1,6 @@
 //! Lets Prometheus scrape a run's first cluster, in simulated time and for real.
 
-use trial_monitoring::prometheus::{Monitor, Probe, ScrapeTarget, Unanswered};
+use trial_monitoring::prometheus::{Monitor, Probe, ScrapeTarget, Unanswered, WorkerProbe};
 use trial_node::Time;
 use trial_world::{Engine, HostId, HostState};
 
@@ -23,7 +23,9 @@ impl<E: Engine<Member>> Run<E> {
     pub(crate) fn last_scrape(&mut self) -> Option<Box<Monitor>> {
         let mut monitor = self.watch.first_mut().monitor.take()?;
         let states = Vec::from_iter(self.watch.hosts.all().map(|(host, _)| self.world.core(host).state));
-        monitor.tick(self.world.now(), &self.probes(&|host| states[host.0 as usize]));
+        let state = |host: HostId| states[host.0 as usize];
+        let workers = self.worker_probes(&monitor, &state);
+        monitor.tick(self.world.now(), &self.probes(&state), &workers);
         Some(monitor)
     }
 
@@ -36,11 +38,22 @@ impl<E: Engine<Member>> Run<E> {
         });
         probes.collect()
     }
+
+    /// Looks at the workers of all clusters.
+    fn worker_probes(&self, monitor: &Monitor, state: &dyn Fn(HostId) -> HostState) -> Vec<WorkerProbe<'_>> {
+        let probes = monitor.worker_hosts().map(|name| {
+            let mut hosts = self.watch.hosts.all();
+            let (host, _) = hosts.find(|(_, row)| row.name == name).expect("a service names its own hosts");
+            let node = self.world.node(host).and_then(Member::service);
+            WorkerProbe::new(name, node, state(host), self.active.iter().map(|active| &active.fault))
+        });
+        probes.collect()
+    }
 }
 
 /// The interface for a real Prometheus. Requires [`RunOptions::monitoring`](crate::RunOptions::monitoring).
 impl Run {
-    /// Lists the exporter, the nodes, and the kubelet if there is one.
+    /// Lists the exporter, the nodes, the kubelet if there is one, and the workers.
     pub fn scrape_targets(&self) -> &[ScrapeTarget] {
         self.watch.first().monitor.as_deref().map_or(&[], Monitor::targets)
     }
@@ -51,6 +64,7 @@ impl Run {
     /// [`Unanswered`] if a fault keeps the target from answering.
     pub fn scrape(&self, target: usize) -> Result<String, Unanswered> {
         let monitor = self.watch.first().monitor.as_deref().ok_or(Unanswered::Refused)?;
-        monitor.exposition(target, self.now(), &self.probes(&|host| self.world.state(host)))
+        let state = |host| self.world.state(host);
+        monitor.exposition(target, self.now(), &self.probes(&state), &self.worker_probes(monitor, &state))
     }
 }

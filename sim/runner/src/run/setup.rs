@@ -9,7 +9,7 @@ use trial_node::Span;
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
-use trial_service::WatchOptions;
+use trial_service::{JmxExporter, WatchOptions};
 use trial_workloads::{Corpus, ValueSize};
 use trial_world::{ClusterId, Engine, HostTable, Latency, LinkProfile, MachineProfile, Wire, WorldConfig};
 
@@ -79,7 +79,9 @@ impl<E: Engine<Member>> Run<E> {
             .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
         let mut clusters = Vec::from_iter(clusters);
         let seed = options.seed;
-        add_optional_judges(&mut clusters[0], &table, options, wall_start_ms);
+        let services = clusters.iter().flat_map(|cluster| &cluster.scenario.services);
+        let exporters = services.filter_map(|service| service.deployment.exporter()).collect();
+        add_optional_judges(&mut clusters[0], &table, options, exporters, wall_start_ms);
         Ok(Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
     }
 
@@ -183,7 +185,13 @@ fn add_hosts<E: Engine<Member>>(
     Ok(())
 }
 
-fn add_optional_judges(watch: &mut ClusterWatch, table: &HostTable, options: RunOptions, wall_start_ms: i64) {
+fn add_optional_judges(
+    watch: &mut ClusterWatch,
+    table: &HostTable,
+    options: RunOptions,
+    exporters: Vec<JmxExporter>,
+    wall_start_ms: i64,
+) {
     watch.recorder = Recorder::new(options.detail, &watch.scenario, table, watch.id);
     watch.coverage = options.coverage.then(Box::default);
     watch.history = options.history.then(Vec::new);
@@ -192,7 +200,8 @@ fn add_optional_judges(watch: &mut ClusterWatch, table: &HostTable, options: Run
         let servers = Vec::from_iter(
             table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())),
         );
-        watch.monitor = Some(Box::new(Monitor::new(settings, &watch.scenario, &servers, wall_start_ms)));
+        watch.monitor =
+            Some(Box::new(Monitor::new(settings, &watch.scenario, &servers, exporters, wall_start_ms)));
         watch.story = options.outside.map(|_| Story::default());
     }
 }

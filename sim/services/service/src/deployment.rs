@@ -10,7 +10,7 @@ use trial_node::Endpoint;
 use trial_node::config::Value;
 use trial_workloads::WorkloadConfig;
 
-use crate::{Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
+use crate::{JmxExporter, Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
 
 /// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
 pub trait Deployment: Any + fmt::Debug + Send + Sync {
@@ -42,6 +42,11 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Returns true if it and its watcher can go on from the topics of an earlier session, as `--data-dir` asks.
     fn can_keep_data(&self) -> bool {
         false
+    }
+
+    /// Describes the metrics of its processes, for `--alerts` and `--metrics`.
+    fn exporter(&self) -> Option<JmxExporter> {
+        None
     }
 
     /// Creates the watcher for one run.

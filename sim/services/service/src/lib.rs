@@ -10,6 +10,7 @@
 //! [`RunView`]. `docs/dev/services.md` walks through a small one.
 
 mod deployment;
+mod exporter;
 mod process;
 mod scenario;
 pub mod stream;
@@ -23,6 +24,7 @@ use trial_reports::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use deployment::{Deployment, Inventory, ScenarioTopic, ServiceHost};
+pub use exporter::{JmxExporter, Reading, ReadingValue};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Remedy, ServiceSuspect};

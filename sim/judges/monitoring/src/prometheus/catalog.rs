@@ -261,4 +261,102 @@ metrics! {
         "Bytes in the replicas' logs.";
     VolumeAvailable: Gauge "kubelet_volume_stats_available_bytes"
         "Capacity that is not used.";
+    WorkerConnectors: Gauge "kafka_connect_worker_connector_count"
+        "Connectors that run on the worker.";
+    WorkerTasks: Gauge "kafka_connect_worker_task_count"
+        "Tasks that run on the worker.";
+    TasksTotal: Gauge "kafka_connect_worker_connector_total_task_count"
+        "A connector's tasks on the worker.";
+    TasksRunning: Gauge "kafka_connect_worker_connector_running_task_count"
+        "A connector's running tasks on the worker.";
+    TasksPaused: Gauge "kafka_connect_worker_connector_paused_task_count"
+        "A connector's paused tasks on the worker.";
+    TasksFailed: Gauge "kafka_connect_worker_connector_failed_task_count"
+        "A connector's failed tasks on the worker.";
+    TasksUnassigned: Gauge "kafka_connect_worker_connector_unassigned_task_count"
+        "A connector's tasks on the worker that start or stop.";
+    WorkerRebalances: Counter "kafka_connect_worker_rebalance_completed_rebalances_total"
+        "Rebalances that the worker has completed.";
+    WorkerEpoch: Gauge "kafka_connect_worker_rebalance_epoch"
+        "The generation of the workers' group.";
+    WorkerRebalancing: Gauge "kafka_connect_worker_rebalance_rebalancing"
+        "1 while the worker rebalances.";
+    WorkerSinceRebalance: Gauge "kafka_connect_worker_rebalance_time_since_last_rebalance_ms"
+        "The time since the worker's last rebalance.";
+    ConnectorStatus: Gauge "kafka_connect_connector_status"
+        "1, with a connector's state as status.";
+    TaskStatus: Gauge "kafka_connect_connector_task_status"
+        "1, with a task's state as status.";
+    SourcePolled: Counter "kafka_connect_source_task_source_record_poll_total"
+        "Records that a source task has yielded.";
+    SourcePollRate: Gauge "kafka_connect_source_task_source_record_poll_rate"
+        "Records that a source task yields per second.";
+    SourceWritten: Counter "kafka_connect_source_task_source_record_write_total"
+        "Records of a source task that Kafka has acknowledged.";
+    SourceWriteRate: Gauge "kafka_connect_source_task_source_record_write_rate"
+        "Records of a source task that Kafka acknowledges per second.";
+    SourceActive: Gauge "kafka_connect_source_task_source_record_active_count"
+        "Records of a source task that are on their way to Kafka.";
+    SinkRead: Counter "kafka_connect_sink_task_sink_record_read_total"
+        "Records read for a sink task.";
+    SinkReadRate: Gauge "kafka_connect_sink_task_sink_record_read_rate"
+        "Records read for a sink task per second.";
+    SinkSent: Counter "kafka_connect_sink_task_sink_record_send_total"
+        "Records given to a sink task, after transforms.";
+    SinkSendRate: Gauge "kafka_connect_sink_task_sink_record_send_rate"
+        "Records given to a sink task per second.";
+    SinkActive: Gauge "kafka_connect_sink_task_sink_record_active_count"
+        "Records read for a sink task whose offsets are not committed.";
+    SinkPartitions: Gauge "kafka_connect_sink_task_partition_count"
+        "Partitions assigned to a sink task.";
+    SinkCommits: Counter "kafka_connect_sink_task_offset_commit_completion_total"
+        "Offset commits of a sink task that were completed.";
+    SinkCommitsSkipped: Counter "kafka_connect_sink_task_offset_commit_skip_total"
+        "Offset commits of a sink task that were skipped.";
+    TaskFailures: Gauge "kafka_connect_task_error_total_record_failures"
+        "Failed attempts to convert or transform a record.";
+    TaskErrors: Gauge "kafka_connect_task_error_total_record_errors"
+        "Records that a task could not process.";
+    TaskSkipped: Gauge "kafka_connect_task_error_total_records_skipped"
+        "Records skipped under errors.tolerance=all.";
+    TaskRetries: Gauge "kafka_connect_task_error_total_retries"
+        "Attempts that a task has repeated.";
+    TaskLogged: Gauge "kafka_connect_task_error_total_errors_logged"
+        "Errors logged under errors.log.enable.";
+    DeadLetters: Gauge "kafka_connect_task_error_deadletterqueue_produce_requests"
+        "Records sent to the dead letter queue.";
+    DeadLettersFailed: Gauge "kafka_connect_task_error_deadletterqueue_produce_failures"
+        "Records that the dead letter queue did not take.";
+    MirroredRecords: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_count"
+        "Records copied to a partition.";
+    MirroredRecordRate: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_rate"
+        "Records copied to a partition per second.";
+    MirroredBytes: Gauge "kafka_connect_mirror_mirrorsourceconnector_byte_count"
+        "Bytes copied to a partition.";
+    MirroredByteRate: Gauge "kafka_connect_mirror_mirrorsourceconnector_byte_rate"
+        "Bytes copied to a partition per second.";
+    RecordAge: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_age_ms"
+        "The age of a record when the mirror reads it, for the last record.";
+    RecordAgeMax: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_age_ms_max"
+        "The age of a record when the mirror reads it: the recent maximum.";
+    RecordAgeMin: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_age_ms_min"
+        "The age of a record when the mirror reads it: the recent minimum.";
+    RecordAgeMean: Gauge "kafka_connect_mirror_mirrorsourceconnector_record_age_ms_avg"
+        "The age of a record when the mirror reads it: the recent mean.";
+    ReplicationLatency: Gauge "kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms"
+        "The age of a record when its copy is acknowledged, for the last record.";
+    ReplicationLatencyMax: Gauge "kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms_max"
+        "The age of a record when its copy is acknowledged: the recent maximum.";
+    ReplicationLatencyMin: Gauge "kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms_min"
+        "The age of a record when its copy is acknowledged: the recent minimum.";
+    ReplicationLatencyMean: Gauge "kafka_connect_mirror_mirrorsourceconnector_replication_latency_ms_avg"
+        "The age of a record when its copy is acknowledged: the recent mean.";
+    CheckpointLatency: Gauge "kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency_ms"
+        "The time to write a group's checkpoint, for the last record.";
+    CheckpointLatencyMax: Gauge "kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency_ms_max"
+        "The time to write a group's checkpoint: the recent maximum.";
+    CheckpointLatencyMin: Gauge "kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency_ms_min"
+        "The time to write a group's checkpoint: the recent minimum.";
+    CheckpointLatencyMean: Gauge "kafka_connect_mirror_mirrorcheckpointconnector_checkpoint_latency_ms_avg"
+        "The time to write a group's checkpoint: the recent mean.";
 }

@@ -19,6 +19,7 @@ mod store;
 mod targets;
 mod text;
 mod topics;
+mod workers;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -35,6 +36,7 @@ pub use probe::{Probe, Unanswered};
 pub use store::Samples;
 pub use targets::{Kubernetes, ScrapeTarget};
 pub use text::Exported;
+pub use workers::WorkerProbe;
 
 use crate::alerts::Rules;
 

@@ -6,12 +6,14 @@ use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Time, TraceEvent};
 use trial_scenarios::{Scenario, log_dirs};
+use trial_service::JmxExporter;
 use trial_world::{StepFacts, StepInput};
 
 use super::kubelet::{Pod, Volume};
 use super::lag::OffsetHistory;
 use super::node::NodeMetrics;
 use super::targets::{Source, targets};
+use super::workers::{WorkerExporter, WorkerProbe};
 use super::{Metric, Monitoring, Naming, Probe, SCRAPE_INTERVAL, Samples, Unanswered, exporter};
 
 /// Kafka's number for the state of a broker that serves.
@@ -30,6 +32,7 @@ pub struct Monitor {
 #[derive(Clone, Debug)]
 struct Exporters {
     nodes: BTreeMap<NodeId, NodeExporter>,
+    workers: Vec<WorkerExporter>,
     history: OffsetHistory,
     /// The highest epoch of each KIP-848 group on any node so far.
     group_epochs: BTreeMap<String, i32>,
@@ -42,12 +45,13 @@ struct NodeExporter {
 }
 
 impl Monitor {
-    /// Watches `nodes`, each with its host's name. The first scrape is at the end of the warm-up, so that
-    /// counters have a value from before any load.
+    /// Watches `nodes`, each with its host's name, and the workers of `services`. The first scrape is at the end of
+    /// the warm-up, so that counters have a value from before any load.
     pub fn new(
         settings: Monitoring,
         scenario: &Scenario,
         nodes: &[(NodeId, &str)],
+        services: Vec<JmxExporter>,
         wall_start_ms: i64,
     ) -> Monitor {
         let naming = Naming::new(settings.exporter.clone(), settings.rules.as_deref());
@@ -56,7 +60,9 @@ impl Monitor {
 
         let first = Time::ZERO + scenario.warmup;
         let interval = settings.interval.unwrap_or(SCRAPE_INTERVAL);
-        let mut samples = Samples::new(targets(&settings, nodes), first, interval, wall_start_ms, &wants);
+        let workers = WorkerExporter::all(services);
+        let targets = targets(&settings, nodes, &workers);
+        let mut samples = Samples::new(targets, first, interval, wall_start_ms, &wants);
         samples.naming = naming;
 
         // Without `log.dirs`, the whole disk is one volume.
@@ -68,6 +74,7 @@ impl Monitor {
 
         let exporters = Exporters {
             nodes: nodes.iter().map(|(id, _)| (*id, node.clone())).collect(),
+            workers,
             history: OffsetHistory::default(),
             group_epochs: BTreeMap::new(),
         };
@@ -110,8 +117,13 @@ impl Monitor {
         self.samples.time_of(self.samples.scrapes)
     }
 
+    /// Lists the hosts of the workers, in the order in which scrapes expect their probes.
+    pub fn worker_hosts(&self) -> impl Iterator<Item = &str> {
+        self.exporters.workers.iter().map(|worker| worker.host.as_str())
+    }
+
     /// Makes the next periodic scrape. `probes` has all servers, by node id.
-    pub fn tick(&mut self, now: Time, probes: &[Probe<'_>]) {
+    pub fn tick(&mut self, now: Time, probes: &[Probe<'_>], workers: &[WorkerProbe<'_>]) {
         let Monitor { settings, samples, exporters } = self;
         for (node, probe) in exporters.nodes.values_mut().zip(probes) {
             node.metrics.tick(now, probe.busy, probe.node, &mut exporters.group_epochs);
@@ -123,20 +135,23 @@ impl Monitor {
                 }
             }
         }
+        for (worker, probe) in exporters.workers.iter_mut().zip(workers) {
+            worker.tick(now, probe);
+        }
         if let Some(survey) = Probe::survey(probes) {
             exporters.history.tick(now, &survey);
         }
 
         if settings.export || settings.rules.is_some() {
             for target in 0..samples.targets.len() {
-                let is_up = exporters.scrape(settings, target, now, probes, samples).is_ok();
+                let is_up = exporters.scrape(settings, target, now, probes, workers, samples).is_ok();
                 samples.put(&[], &[(Metric::Up, is_up.into())]);
             }
         }
         samples.end_scrape();
     }
 
-    /// Lists the exporter, the nodes, and the kubelet if there is one.
+    /// Lists the exporter, the nodes, the kubelet if there is one, and the workers.
     pub fn targets(&self) -> &[super::ScrapeTarget] {
         &self.samples.targets
     }
@@ -145,13 +160,19 @@ impl Monitor {
     ///
     /// # Errors
     /// [`Unanswered`] if a fault keeps the target from answering.
-    pub fn exposition(&self, target: usize, now: Time, probes: &[Probe<'_>]) -> Result<String, Unanswered> {
+    pub fn exposition(
+        &self,
+        target: usize,
+        now: Time,
+        probes: &[Probe<'_>],
+        workers: &[WorkerProbe<'_>],
+    ) -> Result<String, Unanswered> {
         let Monitor { settings, samples, exporters } = self;
         let targets = vec![samples.targets[target].clone()];
         let mut out = Samples::new(targets, now, samples.interval, samples.wall_start_ms, &|_| true);
         out.naming = samples.naming.clone();
 
-        exporters.scrape(settings, 0, now, probes, &mut out)?;
+        exporters.scrape(settings, 0, now, probes, workers, &mut out)?;
         out.end_scrape();
         Ok(out.exposition())
     }
@@ -172,6 +193,7 @@ impl Exporters {
         target: usize,
         now: Time,
         probes: &[Probe<'_>],
+        workers: &[WorkerProbe<'_>],
         out: &mut Samples,
     ) -> Result<(), Unanswered> {
         out.begin_target(target);
@@ -193,6 +215,8 @@ impl Exporters {
                 );
             }
 
+            Source::Worker(index) => self.workers[index].scrape(now, &workers[index], out)?,
+
             Source::Kubelet => {
                 let kubernetes = settings.kubernetes.as_ref().expect("only Kubernetes has a kubelet");
                 for (probe, NodeExporter { metrics, volumes }) in probes.iter().zip(self.nodes.values()) {
@@ -208,6 +232,9 @@ impl Exporters {
                         faults: &probe.faults,
                     };
                     pod.scrape(now, out);
+                }
+                for (worker, probe) in self.workers.iter().zip(workers) {
+                    worker.scrape_pod(&kubernetes.worker_pod(worker), now, probe, out);
                 }
             }
         }

@@ -39,15 +39,13 @@ impl<'a> Probe<'a> {
         state: HostState,
         faults: impl Iterator<Item = &'a ResolvedFault>,
     ) -> Probe<'a> {
-        let names_host =
-            |fault: &&ResolvedFault| fault.hosts().names().iter().any(|name| name == engine.name(host));
         let busy =
             engine.work(host).map(|(work, profile)| Busy::new(work, profile.model.zip(engine.usage(host))));
         Probe {
             server,
             node,
             state,
-            faults: faults.filter(names_host).collect(),
+            faults: faults_on(engine.name(host), faults),
             busy: busy.unwrap_or_default(),
         }
     }
@@ -57,10 +55,7 @@ impl<'a> Probe<'a> {
     /// # Errors
     /// [`Unanswered`] otherwise.
     pub fn answer(&self) -> Result<&'a Broker, Unanswered> {
-        let isolates = |fault: &&ResolvedFault| {
-            matches!(fault, Fault::Partition(Links::Around(_) | Links::Into(_) | Links::OutOf(_)))
-        };
-        if matches!(self.state, HostState::Paused | HostState::Off) || self.faults.iter().any(isolates) {
+        if is_silent(self.state, &self.faults) {
             return Err(Unanswered::Silent);
         }
         self.node.ok_or(Unanswered::Refused)
@@ -72,4 +67,20 @@ impl<'a> Probe<'a> {
             probes.iter().filter(|probe| probe.server.is_broker).filter_map(|probe| probe.answer().ok()),
         )
     }
+}
+
+/// Returns the faults that name a host.
+pub(super) fn faults_on<'a>(
+    host: &str,
+    faults: impl Iterator<Item = &'a ResolvedFault>,
+) -> Vec<&'a ResolvedFault> {
+    faults.filter(|fault| fault.hosts().names().iter().any(|name| name == host)).collect()
+}
+
+/// Returns true if a host with these faults lets a scrape time out.
+pub(super) fn is_silent(state: HostState, faults: &[&ResolvedFault]) -> bool {
+    let isolates = |fault: &&ResolvedFault| {
+        matches!(fault, Fault::Partition(Links::Around(_) | Links::Into(_) | Links::OutOf(_)))
+    };
+    matches!(state, HostState::Paused | HostState::Off) || faults.iter().any(isolates)
 }

@@ -7,6 +7,7 @@ use std::str::FromStr;
 use trial_node::NodeId;
 
 use super::Monitoring;
+use super::workers::WorkerExporter;
 
 /// The place of a Strimzi cluster in Kubernetes, written as `NAMESPACE/CLUSTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,22 +50,35 @@ impl Kubernetes {
         format!("{}-kafka-{node}", self.cluster)
     }
 
+    /// Returns the name of a worker's pod. Its resource has the name of the cluster.
+    pub(super) fn worker_pod(&self, worker: &WorkerExporter) -> String {
+        format!("{}-{}-{}", self.cluster, worker.component, worker.number)
+    }
+
     /// Returns the labels that Strimzi's example PodMonitor gives a target.
-    fn labels(&self, source: Source) -> Vec<(&'static str, String)> {
+    fn labels(&self, source: Source, workers: &[WorkerExporter]) -> Vec<(&'static str, String)> {
         let mut labels = vec![("namespace", self.namespace.clone())];
         let (component, pod) = match source {
             Source::Node(node) => ("kafka", self.pod(node)),
             Source::Exporter => ("kafka-exporter", format!("{}-kafka-exporter", self.cluster)),
+            Source::Worker(index) => (workers[index].component, self.worker_pod(&workers[index])),
             Source::Kubelet => return labels,
         };
+        let name = format!("{}-{component}", self.cluster);
+        let (kind, component_type, container) = match component {
+            "connect" => ("KafkaConnect", "kafka-connect", name.as_str()),
+            "mirrormaker2" => ("KafkaMirrorMaker2", "kafka-mirror-maker-2", name.as_str()),
+            _ => ("Kafka", component, component),
+        };
+
         labels.extend([
-            ("container", component.to_owned()),
+            ("container", container.to_owned()),
             ("kubernetes_pod_name", pod.clone()),
             ("pod", pod),
             ("strimzi_io_cluster", self.cluster.clone()),
-            ("strimzi_io_component_type", component.to_owned()),
-            ("strimzi_io_kind", "Kafka".to_owned()),
-            ("strimzi_io_name", format!("{}-{component}", self.cluster)),
+            ("strimzi_io_component_type", component_type.to_owned()),
+            ("strimzi_io_kind", kind.to_owned()),
+            ("strimzi_io_name", name.clone()),
         ]);
         labels
     }
@@ -79,6 +93,8 @@ pub(super) enum Source {
     Node(NodeId),
     /// Kubernetes, for containers and volumes.
     Kubelet,
+    /// The JMX exporter inside the worker with this index.
+    Worker(usize),
 }
 
 /// An endpoint that Prometheus scrapes.
@@ -91,11 +107,15 @@ pub struct ScrapeTarget {
     pub labels: BTreeMap<String, String>,
 }
 
-/// Lists the exporter, then the nodes, then the kubelet if there is one.
-pub(super) fn targets(settings: &Monitoring, nodes: &[(NodeId, &str)]) -> Vec<ScrapeTarget> {
+/// Lists the exporter, then the nodes, then the kubelet if there is one, then the workers.
+pub(super) fn targets(
+    settings: &Monitoring,
+    nodes: &[(NodeId, &str)],
+    workers: &[WorkerExporter],
+) -> Vec<ScrapeTarget> {
     let target = |source, job: &str, name: &str, port: u16| {
         let mut labels = vec![("job", job.to_owned()), ("instance", format!("{name}:{port}"))];
-        labels.extend(settings.kubernetes.iter().flat_map(|kubernetes| kubernetes.labels(source)));
+        labels.extend(settings.kubernetes.iter().flat_map(|kubernetes| kubernetes.labels(source, workers)));
         let labels = labels.into_iter().map(|(name, value)| (name.to_owned(), value));
         // Rules count `up` by job to count brokers, so the other targets keep their own jobs.
         let chosen = settings
@@ -109,5 +129,8 @@ pub(super) fn targets(settings: &Monitoring, nodes: &[(NodeId, &str)]) -> Vec<Sc
     let mut targets = vec![target(Source::Exporter, "kafka-exporter", "kafka-exporter", 9308)];
     targets.extend(nodes.iter().map(|(node, name)| target(Source::Node(*node), "kafka", name, 9404)));
     targets.extend(settings.kubernetes.iter().map(|_| target(Source::Kubelet, "kubelet", "kubelet", 10250)));
+    for (index, WorkerExporter { component, host, .. }) in workers.iter().enumerate() {
+        targets.push(target(Source::Worker(index), &format!("kafka-{component}"), host, 9404));
+    }
     targets
 }

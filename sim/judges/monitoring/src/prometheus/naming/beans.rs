@@ -1,5 +1,6 @@
 //! The MBean behind each metric of a broker or controller. Every exporter derives its names from these.
 
+use super::connect;
 use crate::prometheus::Metric;
 use crate::prometheus::quantiles::QUANTILES;
 
@@ -47,7 +48,9 @@ pub(in crate::prometheus) struct Attribute {
 impl Attribute {
     /// Returns the attributes that a series gives. It has none unless it comes from JMX.
     pub fn of(metric: Metric, labels: &[(&'static str, String)]) -> Vec<Attribute> {
-        let Some((domain, kind, word, role)) = bean(metric) else { return Vec::new() };
+        let Some((domain, kind, word, role)) = bean(metric) else {
+            return Vec::from_iter(connect::attribute(metric, labels));
+        };
         let is_detail = |label: &str| matches!(label, "quantile" | "current_state");
         let detail = labels.iter().find(|(label, _)| is_detail(label)).map_or("", |(_, value)| value);
         let (bean, name) = match role {
@@ -98,7 +101,9 @@ impl Attribute {
 /// Returns true if the metric comes from JMX, so that its name depends on the exporter.
 pub(in crate::prometheus) fn is_of_jmx(metric: Metric) -> bool {
     use Metric::{HandlersIdleTimeTotal, NetworkIdleAlias, TimedRequestsTotal};
-    bean(metric).is_some() || matches!(metric, NetworkIdleAlias | HandlersIdleTimeTotal | TimedRequestsTotal)
+    bean(metric).is_some()
+        || connect::is_of_worker(metric)
+        || matches!(metric, NetworkIdleAlias | HandlersIdleTimeTotal | TimedRequestsTotal)
 }
 
 /// Returns the domain, the type, the name of the MBean or else of the attribute, and the role.
@@ -211,7 +216,7 @@ fn example_labels(metric: Metric) -> Vec<Vec<(&'static str, &'static str)>> {
         (Metric::Errors, _) => vec![request, ("error", "NONE")],
         (Metric::TimedRequests, _) => vec![request],
         (Metric::RaftState, _) => vec![("current_state", "leader")],
-        _ => Vec::new(),
+        _ => connect::example_labels(metric),
     };
     vec![labels]
 }

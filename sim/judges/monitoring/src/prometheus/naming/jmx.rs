@@ -61,6 +61,13 @@ impl JmxConfig {
         Some(named)
     }
 
+    /// Returns true if it is meant for the workers of Connect too.
+    pub fn knows_connect(&self) -> bool {
+        let names_connect = |text: &str| text.replace('\\', "").contains("kafka.connect");
+        self.included.iter().any(|pattern| names_connect(&pattern.domain))
+            || self.rules.iter().flat_map(|rule| &rule.pattern).any(|pattern| names_connect(pattern.as_str()))
+    }
+
     fn collects(&self, attribute: &Attribute) -> bool {
         let is_in = |patterns: &[ObjectName]| patterns.iter().any(|pattern| pattern.matches(attribute));
         let lists = |by_bean: &[(ObjectName, Vec<String>)]| {

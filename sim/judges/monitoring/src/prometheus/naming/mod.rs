@@ -4,6 +4,7 @@
 //! attributes into names and labels when the samples are written.
 
 mod beans;
+mod connect;
 mod file;
 mod jmx;
 mod presets;
@@ -20,6 +21,7 @@ use trial_scenarios::corpus::read_text;
 use trial_text::{folded, nearest};
 
 pub(super) use beans::{Attribute, Role, is_of_jmx};
+pub(super) use connect::metric_of_worker;
 pub(crate) use requested::{Advice, Naming};
 
 use jmx::JmxConfig;
@@ -224,6 +226,13 @@ impl Exporter {
             named
         };
         match &self.source {
+            // Workers have an exporter of their own, about which the brokers' says nothing.
+            Source::Config(config) if connect::is_of_worker(attribute.metric) && !config.knows_connect() => {
+                RuleSet::Strimzi.name(attribute, self.generation)
+            }
+            Source::Allowed(_) if connect::is_of_worker(attribute.metric) => {
+                RuleSet::Reporter.name(attribute, self.generation).map(cased)
+            }
             Source::Preset(rules) => rules.name(attribute, self.generation).map(cased),
             Source::Config(config) => Some(self.generation.finish(cased(config.name(attribute)?))),
             Source::Allowed(allowed) => {

@@ -1,7 +1,7 @@
 //! The names that the usual exporters and rule sets give to an attribute.
 
 use super::beans::{Attribute, Role};
-use super::{Generation, Named};
+use super::{Generation, Named, connect};
 use crate::prometheus::Metric;
 
 /// A way to name attributes.
@@ -28,7 +28,11 @@ pub(super) enum RuleSet {
 impl RuleSet {
     /// Returns the name in the case of the MBean, or `None` if the attribute is not exported.
     pub fn name(self, attribute: &Attribute, generation: Generation) -> Option<Named> {
+        let is_of_worker = connect::is_of_worker(attribute.metric);
         let named = match self {
+            RuleSet::Strimzi if is_of_worker => Some(connect::strimzi(attribute)),
+            RuleSet::Kafka2 | RuleSet::Kraft if is_of_worker => connect::example(attribute),
+            RuleSet::Confluent if is_of_worker => connect::confluent(attribute),
             RuleSet::Strimzi => strimzi(attribute),
             RuleSet::Kafka2 => example(attribute),
             RuleSet::Kraft => kraft(attribute),
@@ -43,7 +47,7 @@ impl RuleSet {
 }
 
 /// Joins the domain, the type and `words`, and makes labels of the tags.
-fn joined(attribute: &Attribute, words: &[&str]) -> Named {
+pub(super) fn joined(attribute: &Attribute, words: &[&str]) -> Named {
     let name = [&[attribute.domain, attribute.kind], words].concat().join("_");
     let mut named = Named::new(&name, attribute.tags.iter().map(|(name, value)| (*name, value.as_str())));
     if attribute.role == Role::Percentile {
@@ -52,11 +56,11 @@ fn joined(attribute: &Attribute, words: &[&str]) -> Named {
     named
 }
 
-fn counter(named: Named) -> Named {
+pub(super) fn counter(named: Named) -> Named {
     Named { is_counter: true, ..named }
 }
 
-fn with_text(mut named: Named, label: &str, attribute: &Attribute) -> Named {
+pub(super) fn with_text(mut named: Named, label: &str, attribute: &Attribute) -> Named {
     named.labels.push((label.to_owned(), attribute.detail.clone()));
     named
 }
@@ -142,7 +146,7 @@ fn reporter(attribute: &Attribute) -> Option<Named> {
         Role::Events => counter(joined(attribute, &[bean, "total"])),
         Role::Samples => joined(attribute, &[bean, "count"]),
         Role::Number => joined(attribute, &[name]),
-        Role::Text => with_text(joined(attribute, &[name, "info"]), "current_state", attribute),
+        Role::Text => with_text(joined(attribute, &[name, "info"]), &name.replace('-', "_"), attribute),
         Role::MeanRate | Role::Rate { .. } => return None,
     })
 }
