@@ -11,6 +11,7 @@
 
 mod deployment;
 mod exporter;
+pub mod http;
 mod process;
 mod scenario;
 pub mod stream;

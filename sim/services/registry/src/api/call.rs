@@ -1,7 +1,7 @@
 //! A request, taken apart.
 
-use percent_encoding::percent_decode_str;
 use serde::de::DeserializeOwned;
+use trial_service::http::{Target, without_byte_order_mark};
 use trial_wire::http::HttpRequest;
 
 use super::ApiError;
@@ -18,8 +18,7 @@ pub(super) struct Call<'a> {
     pub pattern: &'static str,
     /// The context of a path that starts with `/contexts/NAME`, or else the default one.
     pub context: String,
-    segments: Vec<String>,
-    query: Vec<(String, String)>,
+    target: Target,
     body: &'a [u8],
 }
 
@@ -32,40 +31,32 @@ pub(super) enum Wanted {
 
 impl<'a> Call<'a> {
     pub fn new(state: &'a State, request: &'a HttpRequest) -> Call<'a> {
-        let (path, query) = request.target.split_once('?').unwrap_or((&request.target, ""));
-        let mut segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()).map(decode));
+        let mut target = Target::new(&request.target);
 
         let mut context = DEFAULT_CONTEXT.to_owned();
-        if let [first, name, _, ..] = segments.as_slice()
+        if let [first, name, _, ..] = target.segments.as_slice()
             && first == "contexts"
         {
             context.push_str(
                 name.trim_matches(':').trim_start_matches('.').split(':').next().unwrap_or_default(),
             );
-            segments.drain(..2);
+            target.segments.drain(..2);
         }
 
-        let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
-        let query = pairs.map(|(name, value)| (decode(name), decode(&value.replace('+', " ")))).collect();
-        Call { state, pattern: "", context, segments, query, body: &request.body }
+        Call { state, pattern: "", context, target, body: &request.body }
     }
 
     pub fn fits(&self, pattern: &str) -> bool {
-        let parts = pattern.split_terminator('/');
-        parts.clone().count() == self.segments.len()
-            && parts.zip(&self.segments).all(|(part, segment)| part.starts_with('{') || part == segment)
+        self.target.fits(pattern)
     }
 
     /// Returns the segment in the place of `placeholder`, if the route has that.
     pub fn segment(&self, placeholder: &str) -> Option<&str> {
-        self.pattern
-            .split('/')
-            .position(|part| part == placeholder)
-            .map(|index| self.segments[index].as_str())
+        self.target.segment(self.pattern, placeholder)
     }
 
     pub fn parameters(&self, name: &'static str) -> impl Iterator<Item = &str> {
-        self.query.iter().filter(move |(given, _)| given == name).map(|(_, value)| value.as_str())
+        self.target.parameters(name)
     }
 
     pub fn parameter(&self, name: &'static str) -> Option<&str> {
@@ -77,8 +68,7 @@ impl<'a> Call<'a> {
     }
 
     pub fn body<T: DeserializeOwned>(&self) -> Result<T, ApiError> {
-        let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(self.body);
-        serde_json::from_slice(body).map_err(ApiError::Body)
+        serde_json::from_slice(without_byte_order_mark(self.body)).map_err(ApiError::Body)
     }
 
     /// Applies `offset` and `limit`.
@@ -161,8 +151,4 @@ impl Wanted {
             .visible(subject, with_deleted)
             .rfind(|(number, _)| self == Wanted::Latest || self == Wanted::Number(*number))
     }
-}
-
-fn decode(text: &str) -> String {
-    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }

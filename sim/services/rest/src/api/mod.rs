@@ -138,13 +138,13 @@ pub(crate) fn route(request: &mut Request) -> Result<Handler, ApiError> {
         (Media::V3, IN_CLUSTER),
     ];
     let all = tables.into_iter().flat_map(|(media, routes)| routes.iter().map(move |route| (media, route)));
-    let fitting = Vec::from_iter(all.filter(|(_, Route(_, pattern, _))| request.fits(pattern)));
+    let fitting = Vec::from_iter(all.filter(|(_, Route(_, pattern, _))| request.target.fits(pattern)));
     let found = fitting.iter().find(|(_, Route(method, ..))| method == request.method());
     let Some((media, Route(_, pattern, handler))) = found else {
         return Err(if fitting.is_empty() { ApiError::NoRoute } else { ApiError::WrongMethod });
     };
 
-    if request.segments.iter().any(|segment| segment.len() > NAME_MAX) {
+    if request.target.segments.iter().any(|segment| segment.len() > NAME_MAX) {
         return Err(ApiError::bad(format!("a name in a path can have at most {NAME_MAX} bytes")));
     }
     request.pattern = pattern;

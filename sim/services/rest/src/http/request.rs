@@ -2,15 +2,12 @@
 
 use std::str::FromStr;
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use serde::de::DeserializeOwned;
+use trial_service::http::{Target, without_byte_order_mark};
 use trial_wire::http::{HeaderValue, HttpRequest, Method, header};
 
 use super::{ApiError, JSON, V2};
 use crate::PORT;
-
-const RESERVED: &AsciiSet =
-    &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~').remove(b'*');
 
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
@@ -25,14 +22,11 @@ pub(crate) struct Request {
     pub accepted: Vec<String>,
     /// True if the request before it was a piece of the same body.
     pub continues_stream: bool,
-    pub segments: Vec<String>,
-    query: Vec<(String, String)>,
+    pub target: Target,
 }
 
 impl Request {
     pub fn new(http: HttpRequest, own_host: &str) -> Request {
-        let (path, query) = http.target.split_once('?').unwrap_or((&http.target, ""));
-        let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
         let host = http.headers.get(header::HOST).and_then(|host| host.to_str().ok());
         let media_types = |name| Vec::from_iter(http.headers.get_all(name).into_iter().flat_map(media_types));
 
@@ -42,8 +36,7 @@ impl Request {
             content_type: media_types(header::CONTENT_TYPE).pop(),
             accepted: media_types(header::ACCEPT),
             continues_stream: false,
-            segments: path.split('/').filter(|segment| !segment.is_empty()).map(decode).collect(),
-            query: pairs.map(|(name, value)| (decode(name), decode(&value.replace('+', " ")))).collect(),
+            target: Target::new(&http.target),
             http,
         }
     }
@@ -53,7 +46,7 @@ impl Request {
     }
 
     pub fn is_v3(&self) -> bool {
-        self.segments.first().is_some_and(|first| first == "v3")
+        self.target.segments.first().is_some_and(|first| first == "v3")
     }
 
     /// The media type of its response, unless that holds records.
@@ -66,16 +59,9 @@ impl Request {
         self.accepted.is_empty() || self.accepted.iter().any(covers)
     }
 
-    pub fn fits(&self, pattern: &str) -> bool {
-        let parts = pattern.split_terminator('/');
-        parts.clone().count() == self.segments.len()
-            && parts.zip(&self.segments).all(|(part, segment)| part.starts_with('{') || part == segment)
-    }
-
     /// Returns the segment in the place of `placeholder`, if the route has that.
     pub fn segment(&self, placeholder: &str) -> Option<&str> {
-        let index = self.pattern.split('/').position(|part| part == placeholder)?;
-        Some(&self.segments[index])
+        self.target.segment(self.pattern, placeholder)
     }
 
     /// Returns a segment that the route is known to have.
@@ -90,8 +76,7 @@ impl Request {
 
     /// Returns a parameter of the query, unless it is empty.
     pub fn parameter(&self, name: &str) -> Option<&str> {
-        let found = self.query.iter().find(|(given, value)| given == name && !value.is_empty());
-        found.map(|(_, value)| value.as_str())
+        self.target.parameters(name).find(|value| !value.is_empty())
     }
 
     pub fn numeric_parameter<T: FromStr>(&self, name: &str) -> Result<Option<T>, ApiError> {
@@ -102,7 +87,7 @@ impl Request {
 
     /// The body without a byte order mark.
     pub fn bytes(&self) -> &[u8] {
-        self.http.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.http.body)
+        without_byte_order_mark(&self.http.body)
     }
 
     pub fn has_body(&self) -> bool {
@@ -137,15 +122,6 @@ impl From<serde_json::Error> for ApiError {
             ApiError::BadRequest(message)
         }
     }
-}
-
-/// Prepares a name for a place in a URL.
-pub(crate) fn encode(name: &str) -> String {
-    utf8_percent_encode(name, RESERVED).to_string()
-}
-
-fn decode(text: &str) -> String {
-    percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
 
 fn media_types(field: &HeaderValue) -> impl Iterator<Item = String> {
