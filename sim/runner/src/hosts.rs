@@ -182,6 +182,7 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
     let first = ClientNumbers::of(scenario).1.consumer;
     let workloads = topics.iter().zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
         Arc::new(ConsumeWorkload {
+            more_topics: Vec::new(),
             schemas: None,
             poll_loop: Default::default(),
             topic: topic.clone(),

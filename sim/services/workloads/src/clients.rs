@@ -1,8 +1,12 @@
 //! The fields that every kind of workload has.
 
+use std::sync::Arc;
+
 use serde::Deserialize;
 use trial_node::Span;
 use trial_text::quantity;
+
+use super::steering::Steering;
 
 /// The clients of a workload. In a scenario file, these fields stand among those of the workload's kind.
 #[derive(Clone, Debug, Deserialize)]
@@ -21,6 +25,9 @@ pub struct ClientSet {
     pub user: Option<String>,
     /// With `false`, the clients keep their hosts and numbers but do nothing. Defaults to `true`.
     pub enabled: bool,
+    /// Set if a service decides when the clients run.
+    #[serde(skip)]
+    pub steering: Option<Arc<dyn Steering>>,
 }
 
 impl ClientSet {
@@ -30,7 +37,7 @@ impl ClientSet {
 
 impl Default for ClientSet {
     fn default() -> ClientSet {
-        ClientSet { count: one(), start: None, stop: None, user: None, enabled: true }
+        ClientSet { count: one(), start: None, stop: None, user: None, enabled: true, steering: None }
     }
 }
 

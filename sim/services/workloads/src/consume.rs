@@ -27,6 +27,9 @@ use super::view::ClientView;
 pub struct ConsumeEntry {
     /// The topic to read.
     pub topic: String,
+    /// Further topics to read, such as the other copies in an aggregate cluster. It needs a `group`.
+    #[serde(default)]
+    pub more_topics: Vec<String>,
     /// The `group.id` to subscribe with. Without it, each client gets a fixed share of the partitions.
     pub group: Option<String>,
     /// The clients.
@@ -67,7 +70,7 @@ impl ConsumeEntry {
 
 impl Kind for ConsumeEntry {
     fn topics(&self) -> Vec<&str> {
-        vec![&self.topic]
+        [&self.topic].into_iter().chain(&self.more_topics).map(String::as_str).collect()
     }
 
     fn processing_time(&self) -> Span {
@@ -83,6 +86,10 @@ impl Kind for ConsumeEntry {
             let what = "decode = false: leaves the reader's schema unused; remove one of them".to_owned();
             return Err(InvalidField { needle: "decode", what });
         }
+        if self.group.is_none() && !self.more_topics.is_empty() {
+            let what = "more_topics: needs a `group`; add one, or write a workload for each topic".to_owned();
+            return Err(InvalidField { needle: "more_topics", what });
+        }
         Ok(())
     }
 
@@ -92,11 +99,13 @@ impl Kind for ConsumeEntry {
             None => namespace.begin_at_the_end(&self.topic, &mut self.config),
         }
         namespace.move_topic(&mut self.topic);
+        self.more_topics.iter_mut().for_each(|topic| namespace.move_topic(topic));
     }
 
     fn config(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
         Ok(Arc::new(ConsumeWorkload {
             topic: topic_name(&self.topic),
+            more_topics: self.more_topics.iter().map(|topic| topic_name(topic)).collect(),
             poll_loop: PollLoop {
                 rebalance_listener: self.rebalance_listener,
                 processing_time: self.processing_time,
@@ -122,6 +131,8 @@ impl Kind for ConsumeEntry {
 pub struct ConsumeWorkload {
     /// The topic to read. It may be created later.
     pub topic: TopicName,
+    /// The other topics that a group subscribes to.
+    pub more_topics: Vec<TopicName>,
     /// The consumers that this process hosts.
     pub share: Share,
     /// The way each client uses its consumer.
@@ -238,12 +249,12 @@ impl Reader {
                 Role::Member { manual }
             }
         };
-        Ok(Reader {
-            source: Source::new(process, config, plan.poll_loop, number, &plan.topic)?,
-            role,
-            deserializer: None,
-            closing: false,
-        })
+
+        let mut source = Source::new(process, config, plan.poll_loop, number, &plan.topic)?;
+        if !plan.more_topics.is_empty() {
+            source.subscribe(&[std::slice::from_ref(&plan.topic), &plan.more_topics].concat());
+        }
+        Ok(Reader { source, role, deserializer: None, closing: false })
     }
 
     /// Reports batches instead of records; see [`Source::measure`].

@@ -63,6 +63,7 @@ impl DrainWorkload {
             schemas: None,
             poll_loop: Default::default(),
             topic: self.topic.clone(),
+            more_topics: Vec::new(),
             share: self.share,
             group: self.group.clone(),
             config: self.config.clone(),

@@ -47,9 +47,15 @@ macro_rules! kinds {
                 }
             }
 
-            fn client_set(&self) -> &ClientSet {
+            pub(super) fn client_set(&self) -> &ClientSet {
                 match self {
                     $(Workload::$kind(entry) => &entry.clients,)*
+                }
+            }
+
+            pub(super) fn client_set_mut(&mut self) -> &mut ClientSet {
+                match self {
+                    $(Workload::$kind(entry) => &mut entry.clients,)*
                 }
             }
         }
@@ -110,6 +116,10 @@ impl Workload {
     /// # Errors
     /// If the rate cannot be parsed.
     pub fn client(&self, context: &ClientContext<'_>) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
+        if let Some(steering) = &self.client_set().steering {
+            return steering.client(&self.steered_by(None), context);
+        }
+
         let start_at = self.lifetime().load_start(context.start_at);
         let config = self.config(&ClientContext { start_at, ..context.clone() })?;
         Ok(if self.is_enabled() {

@@ -24,6 +24,7 @@ mod schemas;
 mod setup;
 mod skipped;
 mod source;
+mod steering;
 mod stream;
 mod timing;
 mod transactor;
@@ -58,6 +59,7 @@ pub use schemas::{
 pub use setup::SetupWorkload;
 pub use skipped::SkippedRecord;
 pub use source::PollLoop;
+pub use steering::Steering;
 pub use stream::StreamWorkload;
 pub use timing::Lifetime;
 pub use value_size::ValueSize;

@@ -33,12 +33,11 @@ impl Default for PollLoop {
     }
 }
 
-/// A consumer of one topic. Joins a group if `group.id` is set.
+/// A consumer of one topic. Joins a group if `group.id` is set, and can then read several.
 #[derive(Clone, Debug)]
 pub(super) struct Source {
     number: u32,
     mark: RunMark,
-    topic_name: TopicName,
     topic: TopicSlot,
     group: Option<StrBytes>,
     consumer: Consumer,
@@ -54,8 +53,8 @@ pub(super) struct Source {
     restart_at: Option<Time>,
     /// The last error of the consumers that this one replaced.
     earlier_error: Option<(&'static str, Time)>,
-    /// Partition numbers, by the consumer's partition index.
-    partitions: Vec<i32>,
+    /// The partitions, by the consumer's partition index.
+    partitions: Vec<TopicPartition>,
     /// The generation or member epoch of the last assignment; `None` if not a member.
     epoch: Option<i32>,
     /// Nothing has been revoked or lost since the last assignment.
@@ -104,7 +103,6 @@ impl Source {
         Ok(Source {
             number,
             mark: process.mark,
-            topic_name: topic.clone(),
             topic: slot,
             group,
             fresh: Box::new(consumer.clone()),
@@ -120,6 +118,12 @@ impl Source {
             revoking: Vec::new(),
             measured: None,
         })
+    }
+
+    /// Replaces a group member's subscription, before its first step.
+    pub fn subscribe(&mut self, topics: &[TopicName]) {
+        self.consumer.subscribe(topics);
+        self.fresh.subscribe(topics);
     }
 
     pub fn number(&self) -> u32 {
@@ -225,7 +229,8 @@ impl Source {
     }
 
     pub fn tp(&self, index: usize) -> TopicPartition {
-        TopicPartition { topic: self.topic_name.clone(), partition: self.consumer.partition(index).1 }
+        let (topic, partition) = self.consumer.partition(index);
+        TopicPartition { topic: self.consumer.metadata().topic(topic).name.clone(), partition }
     }
 
     fn tps(&self, indexes: &[usize]) -> Vec<TopicPartition> {
@@ -269,14 +274,13 @@ impl Source {
         self.learn_partitions();
         let number = self.number;
         let mark = self.mark;
-        let topic = &self.topic_name;
         let partitions = &self.partitions;
         // Records arrive grouped by partition. Log one event per group, ahead of any events that `each`
         // causes.
         let mut current: Option<OpenEvent> = None;
         let mut hand = |index: usize, record: &RecordRef<'_>| {
             if current.as_ref().is_none_or(|open| open.partition != index) {
-                let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
+                let tp = partitions[index].clone();
                 current = Some(OpenEvent { partition: index, at: io.effects.len(), tp: tp.clone() });
                 io.history(ClientEvent::Polled { consumer: number, tp, records: Vec::new() });
             }
@@ -307,10 +311,9 @@ impl Source {
         let Some(decode) = self.measured else { return self.read(now, io, &mut |_, _, _, _| {}) };
         self.learn_partitions();
         let consumer = self.number;
-        let topic = &self.topic_name;
         let partitions = &self.partitions;
         self.consumer.take_batches(now, decode, &mut |index, batch| {
-            let tp = TopicPartition { topic: topic.clone(), partition: partitions[index] };
+            let tp = partitions[index].clone();
             let FetchedBatch { base_offset, records, size } = batch;
             io.measure(Measure::Read { consumer, tp, base_offset, records, size });
         })
@@ -318,7 +321,7 @@ impl Source {
 
     fn learn_partitions(&mut self) {
         while self.partitions.len() < self.consumer.assigned() {
-            self.partitions.push(self.consumer.partition(self.partitions.len()).1);
+            self.partitions.push(self.tp(self.partitions.len()));
         }
     }
 

@@ -51,6 +51,7 @@ fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
 fn consume(share: Share) -> Arc<dyn WorkloadConfig> {
     let config = BTreeMap::new();
     Arc::new(ConsumeWorkload {
+        more_topics: Vec::new(),
         schemas: None,
         poll_loop: Default::default(),
         topic: topic_name("orders"),

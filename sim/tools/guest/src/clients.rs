@@ -106,6 +106,7 @@ impl ClientSettings {
         let topics = scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
         let workloads = topics.zip(first..).map(|(topic, number)| -> Arc<dyn WorkloadConfig> {
             Arc::new(ConsumeWorkload {
+                more_topics: Vec::new(),
                 schemas: None,
                 poll_loop: Default::default(),
                 topic: topic_name(topic),

@@ -153,6 +153,7 @@ fn load(
         Arc::new(SetupWorkload { brokers: 3, topics: vec![new], config: config.clone() }),
         Arc::new(produce),
         Arc::new(ConsumeWorkload {
+            more_topics: Vec::new(),
             schemas: None,
             poll_loop: Default::default(),
             topic,
