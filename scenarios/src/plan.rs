@@ -60,6 +60,11 @@ pub fn workload_host_names(scenario: &Scenario) -> Vec<String> {
     let mut names = Vec::new();
     let mut counts = BTreeMap::new();
     for workload in scenario.workloads.iter().map(|w| w.get_ref()) {
+        if let Some(hosts) = workload.standby_hosts() {
+            names.extend_from_slice(hosts);
+            continue;
+        }
+
         let count = counts.entry(workload.name()).or_insert(0);
         let numbers = *count..*count + workload.clients();
         *count = numbers.end;
@@ -137,7 +142,9 @@ pub fn client_workload(
 
 /// Counts the scheduled records. Excludes transactions and pipelines, whose output is not known in advance.
 pub fn scheduled_records(scenario: &Scenario) -> u64 {
-    let workloads = scenario.workloads.iter().map(|w| w.get_ref()).filter(|w| !w.transacts());
+    // A standby sends the records that its original has on its schedule.
+    let workloads = scenario.workloads.iter().map(|w| w.get_ref());
+    let workloads = workloads.filter(|w| !w.transacts() && w.standby_hosts().is_none());
     let scheduled: u64 =
         workloads.map(|workload| workload.scheduled(scenario.warmup, scenario.duration)).sum();
     scheduled - scenario.skipped_records()

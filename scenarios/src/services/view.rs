@@ -89,6 +89,13 @@ impl ScenarioView for Scenario {
         Scenario::wrong_login(self, user, logs_in)
     }
 
+    fn hosted_workloads(&self) -> Vec<(&Workload, Vec<String>)> {
+        let known = self.hosts_are_known().then(|| plan::workload_host_names(self));
+        let mut names = known.unwrap_or_default().into_iter();
+        let workloads = self.workloads.iter().map(|workload| workload.get_ref());
+        workloads.map(|it| (it, names.by_ref().take(it.clients() as usize).collect())).collect()
+    }
+
     fn host_names(&self) -> Option<Vec<String>> {
         self.hosts_are_known().then(|| plan::host_names(self))
     }

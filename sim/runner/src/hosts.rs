@@ -263,7 +263,8 @@ pub fn load(scenario: &Scenario) -> DeclaredLoad {
         if let Some(role) = workload.consumer() {
             let consumers = numbers.consumer..numbers.consumer + workload.clients();
             add_readers(&mut load.readers, &role, consumers.clone());
-            load.leaving.extend(consumers.clone().filter(|_| workload.lifetime().stop.is_some()));
+            let may_leave = workload.lifetime().stop.is_some() || workload.is_steered();
+            load.leaving.extend(consumers.clone().filter(|_| may_leave));
             load.read_uncommitted.extend(consumers.filter(|_| !role.reads_committed()));
         }
     }

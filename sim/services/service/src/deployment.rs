@@ -6,9 +6,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use toml::{Spanned, Table};
-use trial_node::Endpoint;
 use trial_node::config::Value;
-use trial_workloads::WorkloadConfig;
+use trial_node::{Endpoint, Span};
+use trial_workloads::{Workload, WorkloadConfig};
 
 use crate::{JmxExporter, Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
 
@@ -26,6 +26,16 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Returns work for the operator, which also creates the topics.
     fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
         Vec::new()
+    }
+
+    /// Returns the workloads that it steers. They take their places once all services are deployed.
+    fn placed_workloads(&self) -> Vec<PlacedWorkload> {
+        Vec::new()
+    }
+
+    /// Asks a campaign to keep the scenario's faults, and to delay them and the `at` of its own entries by up to this long.
+    fn rehearsal_spread(&self) -> Option<Span> {
+        None
     }
 
     /// Lists the HTTP ports that `trial serve` and `trial test` may open to real clients.
@@ -84,6 +94,19 @@ pub struct Inventory {
     pub ignored_configs: BTreeSet<String>,
     /// Sentences to show before a run.
     pub notes: Vec<String>,
+}
+
+/// A workload that replaces one of the file, or stands by for it in another cluster.
+#[derive(Clone, Debug)]
+pub struct PlacedWorkload {
+    /// The cluster of the file's workload.
+    pub home: String,
+    /// The place of that workload in [`ScenarioView::hosted_workloads`].
+    pub index: usize,
+    /// The cluster in which this one runs.
+    pub cluster: String,
+    /// The workload, with its steering.
+    pub workload: Workload,
 }
 
 /// A host of a service.

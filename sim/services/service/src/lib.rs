@@ -19,12 +19,13 @@ mod suspect;
 mod watcher;
 
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 pub use toml::Spanned;
 use trial_node::PropertyInfo;
 use trial_reports::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
 
-pub use deployment::{Deployment, Inventory, ScenarioTopic, ServiceHost};
+pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
 pub use exporter::{JmxExporter, Reading, ReadingValue};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
@@ -67,6 +68,8 @@ pub struct Manifest {
     pub properties: &'static [PropertyInfo],
     /// Set if its entries have a `config` table of Kafka properties, which `--set` then reaches.
     pub configs: Option<ConfigNames>,
+    /// Set if a campaign should report the worst case of some of its figures. Reads them from its record.
+    pub costs: Option<fn(&ServiceRecord) -> Vec<Cost>>,
     /// Set if its results should be the same for every seed. Reads them from its record, each with a name, so
     /// that a campaign can compare them.
     pub results: Option<ResultReader>,
@@ -84,11 +87,23 @@ impl Manifest {
             table,
             plural,
             properties: &[],
+            costs: None,
             configs: None,
             results: None,
             on_a_real_cluster: "only runs beside a simulated cluster; remove it",
         }
     }
+}
+
+/// A figure of one run, of which less is better.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Cost {
+    /// Its name, which is the same in every run.
+    pub name: String,
+    /// Its size, unless it could not be measured.
+    pub size: Option<u64>,
+    /// The size with its unit, or the reason why there is none.
+    pub found: String,
 }
 
 /// The names in a service's `config` table, which also takes those of producers and consumers.

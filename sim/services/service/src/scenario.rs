@@ -47,6 +47,8 @@ pub trait ScenarioView {
     /// properties have a login.
     fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)>;
 
+    /// All workloads in the order of the file, each with the hosts of its clients.
+    fn hosted_workloads(&self) -> Vec<(&trial_workloads::Workload, Vec<String>)>;
     /// The names of all hosts, unless a wrong count leaves them unknown.
     fn host_names(&self) -> Option<Vec<String>>;
 }

@@ -41,6 +41,7 @@ impl Service for Queries {
     type Expected = ExpectedQuery;
 
     const MANIFEST: Manifest = Manifest {
+        costs: None,
         table: "query",
         plural: "queries",
         properties: crate::properties::ALL,
