@@ -49,6 +49,10 @@ pub struct CampaignArgs {
     /// Draw every plan from its seed alone, instead of varying those that reached new states.
     #[arg(long)]
     pub unguided: bool,
+    /// Replace the faults with random ones even if a [[failover]] answers them. Without it, a campaign keeps such
+    /// faults and varies their moment.
+    #[arg(long)]
+    pub nemesis: bool,
     /// Start the scenario's [[app]], and judge it with each seed as `trial test` does.
     #[arg(long)]
     pub allow_apps: bool,

@@ -9,7 +9,8 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use trial_campaign::Pool;
 use trial_campaign::campaign::{
-    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Shard, alerts_digest, with_random_faults,
+    Campaign, CampaignSetup, CampaignSummary, FailureGroup, Rehearsal, Shard, alerts_digest,
+    with_random_faults,
 };
 use trial_campaign::command::absolute;
 use trial_campaign::shrink::Shrinker;
@@ -85,7 +86,16 @@ fn open(args: &CampaignArgs) -> Result<Campaign> {
         format!("trial-report/{}-campaign{shard}", input::report_name(named, &scenario.name)).into()
     });
 
-    let (scenario, dropped) = with_random_faults(scenario, spec.variant);
+    let (scenario, dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {
+        Some(Rehearsal { spread, .. }) => {
+            let spread = spread.in_words();
+            complain!(
+                "note: {named}: each seed delays the faults by up to {spread}; --nemesis draws random ones"
+            );
+            (Rehearsal::text(&scenario, spec.variant), Vec::new())
+        }
+        None => with_random_faults(scenario, spec.variant),
+    };
     if !dropped.is_empty() {
         complain!(
             "note: {named}: random faults replace {}; add a [nemesis] table to keep that",

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use trial_campaign::campaign::{AllowedHarm, Area, BuildRuns, Campaign, CampaignSummary, FailureGroup};
+use trial_campaign::campaign::{
+    AllowedHarm, Area, BuildRuns, Campaign, CampaignSummary, FailureGroup, WorstCase,
+};
 use trial_text::format::counted;
 
 use crate::out::{self, say};
@@ -19,6 +21,7 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     };
 
     say!("{}: {verdict} ({}, {} failed)", summary.scenario, counted(summary.runs, "run"), summary.failed);
+    print_worst_cases(&summary.worst_cases);
     print_totals(summary);
     say!("  results       {}", campaign.folder().display());
 
@@ -28,6 +31,20 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
     summary.results.values().flatten().for_each(|totals| say!("\n{totals}"));
     print_alerts(summary);
     print_coverage(summary);
+}
+
+fn print_worst_cases(cases: &[WorstCase]) {
+    for WorstCase { cost, unmeasured_runs, repeat } in cases {
+        let runs = if *unmeasured_runs > 0 {
+            format!(", in {}", counted(*unmeasured_runs, "run"))
+        } else {
+            String::new()
+        };
+        say!("  worst         {}: {}{runs}", cost.name, cost.found);
+        if cost.size != Some(0) {
+            say!("                {repeat}");
+        }
+    }
 }
 
 fn print_totals(summary: &CampaignSummary) {

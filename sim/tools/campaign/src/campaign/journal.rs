@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
 use trial_reports::JunitCase;
 use trial_runner::spec::Build;
+use trial_service::Cost;
 
 use super::alerts::RunAlerts;
 use super::plans::SeedPlan;
@@ -48,6 +49,8 @@ pub(super) struct Facts {
     pub(super) tolerated: Vec<String>,
     pub(super) reached: Reached,
     pub(super) alerts: Option<RunAlerts>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) costs: Vec<Cost>,
     #[serde(flatten)]
     pub(super) results: RunResults,
 }
@@ -78,6 +81,7 @@ impl Entry {
 impl Facts {
     fn new(crate::Completed { record, output }: crate::Completed, results: RunResults) -> Facts {
         let failed_at = record.violations.first().map_or(u64::MAX, |violation| violation.at_ns);
+        let costs = super::rehearsal::costs_of(&record);
         let tolerated = record.causes.into_iter().filter(|cause| cause.allowed || cause.violations == 0);
         Facts {
             trace_hash: record.trace_hash,
@@ -87,6 +91,7 @@ impl Facts {
             tolerated: tolerated.map(|cause| cause.name).collect(),
             reached: output.reached,
             alerts: record.alerts.as_ref().map(RunAlerts::new),
+            costs,
             results,
         }
     }

@@ -11,6 +11,7 @@ mod alerts;
 mod journal;
 mod merge;
 mod plans;
+mod rehearsal;
 mod results;
 mod setup;
 mod stored;
@@ -26,6 +27,7 @@ use std::time::{Duration, Instant};
 pub use alerts::{AlertTotals, RuleTotals};
 use journal::{Entry, JOURNAL, Journal, Reader};
 use plans::{Planner, SeedPlan};
+pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
@@ -294,11 +296,12 @@ impl Campaign {
         let file = self.plan_file(*seed, plan);
         let is_missed = entry.facts.alerts.as_ref().is_some_and(alerts::RunAlerts::missed);
         let is_example = entry.facts.allowed.is_some() && self.summary.allowed.is_none();
-        if (is_kept || is_missed || is_example || entry.failure.is_some()) && !file.exists() {
+        let repeat = run_command(&file, plan.seed, &self.setup.alerts);
+        let is_worst = rehearsal::keep_worst(&mut self.summary.worst_cases, &entry.facts.costs, &repeat);
+        if (is_kept || is_missed || is_example || is_worst || entry.failure.is_some()) && !file.exists() {
             self.save_plan(*seed, plan)?;
         }
 
-        let repeat = run_command(&file, plan.seed, &self.setup.alerts);
         self.summary.plans_kept += u64::from(is_kept);
         let made_by = self.build_of(entry).clone();
         self.summary.add(entry, &repeat, &made_by, &self.build);

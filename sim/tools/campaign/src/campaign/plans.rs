@@ -12,6 +12,8 @@ use trial_text::quantity::format_span;
 
 use trial_scenarios::write::{pin_variant, render, section};
 
+use super::Rehearsal;
+
 /// The number of runs before the first variation.
 const FRESH_RUNS: u64 = 32;
 /// From then on, one run in this many is a variation.
@@ -52,6 +54,8 @@ pub(super) struct Planner {
 impl Planner {
     pub(super) fn new(scenario: Scenario, guided: bool) -> Planner {
         let counts = vec![0; coverage::points().len()];
+        // Only a nemesis has other faults to draw.
+        let guided = guided && scenario.nemesis.is_some();
         Planner { file: scenario.file(), scenario, guided, counts, kept: Vec::new(), learned: 0 }
     }
 
@@ -110,6 +114,9 @@ impl Planner {
     pub(super) fn text(&self, plan: &SeedPlan) -> String {
         let mut file = self.file.clone();
         pin_variant(&mut file, plan.variant);
+        if let Some(rehearsal) = Rehearsal::of(&self.scenario) {
+            rehearsal.delay(&mut file, plan.seed);
+        }
         if !plan.branches.is_empty() {
             let table = |Branch { at, seed }: &Branch| {
                 Table::from_iter([

@@ -9,6 +9,7 @@ use trial_runner::spec::Build;
 use super::alerts::AlertTotals;
 use super::journal::Entry;
 use super::plans::SeedPlan;
+use super::rehearsal::WorstCase;
 use super::results::ResultTotals;
 use crate::RunFailure;
 use crate::shrink::Saved;
@@ -41,6 +42,9 @@ pub struct CampaignSummary {
     pub allowed: Option<AllowedHarm>,
     /// The number of runs in which each known cause struck without failing the run.
     pub tolerated: BTreeMap<String, u64>,
+    /// The worst case of each figure of a failover.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub worst_cases: Vec<WorstCase>,
     /// The failures by cause, in order of discovery.
     pub groups: Vec<FailureGroup>,
     /// The coverage of each state machine, and of the trace events.
