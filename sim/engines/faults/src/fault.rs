@@ -149,6 +149,15 @@ impl<T> Links<T> {
 }
 
 impl Links<Hosts> {
+    /// Returns the same links with the names of regions in place of hosts, if every side is a whole region.
+    pub fn between_regions(&self) -> Option<Links<Hosts>> {
+        let region = &mut |hosts: &Hosts| match hosts.place() {
+            Some(Target::Region(name)) => Ok(Hosts::new(vec![name.clone()])),
+            _ => Err(()),
+        };
+        self.map(region).ok()
+    }
+
     /// Lists the affected links as (from, to) pairs of host numbers below `hosts`. A link that several groups
     /// select appears once for each.
     pub fn directed(&self, hosts: u32, find: impl Fn(&str) -> Option<u32>) -> Vec<(u32, u32)> {

@@ -23,6 +23,8 @@ use crate::target::{Hosts, Target};
 pub struct FaultEntry<T = Target> {
     /// The time of the first injection, from the start of the run. With a trigger, the time at which that is armed.
     pub at: Span,
+    /// The cluster in which its roles, topics and groups are looked up. `None` means the first.
+    pub cluster: Option<String>,
     /// The request at which the fault strikes. `lasts` then counts from the firing.
     pub when: Option<Trigger>,
     /// The fault to inject.
@@ -113,7 +115,7 @@ impl<T> Default for FaultPlan<T> {
 impl<T> FaultEntry<T> {
     /// A fault that happens once.
     pub fn once(at: Span, fault: Fault<T>, lasts: Option<Span>) -> FaultEntry<T> {
-        FaultEntry { at, when: None, fault, lasts, repeats: None }
+        FaultEntry { at, cluster: None, when: None, fault, lasts, repeats: None }
     }
 }
 
@@ -171,7 +173,7 @@ impl<T: Clone + Serialize> FaultPlan<T> {
         for entry in &self.entries {
             let table = toml::Table::try_from(entry).expect("a fault is made of tables, text and numbers");
             let kind = entry.fault.kind().name();
-            let lines = ["at", "when", kind, "heal", "for", "every", "times"].into_iter();
+            let lines = ["at", "cluster", "when", kind, "heal", "for", "every", "times"].into_iter();
             let lines = lines.filter_map(|key| Some(format!("{key} = {}\n", table.get(key)?)));
             let blank = if text.is_empty() { "" } else { "\n" };
             text.push_str(&format!("{blank}[[fault]]\n{}", lines.collect::<String>()));
@@ -183,12 +185,16 @@ impl<T: Clone + Serialize> FaultPlan<T> {
 impl From<FaultPlan<Hosts>> for FaultPlan<Target> {
     fn from(plan: FaultPlan<Hosts>) -> Self {
         let target = |hosts: &Hosts| -> Result<Target, std::convert::Infallible> {
+            if let Some(place) = hosts.place() {
+                return Ok(place.clone());
+            }
             let mut names: Vec<_> = hosts.names().iter().cloned().map(Target::Host).collect();
             Ok(if names.len() == 1 { names.remove(0) } else { Target::Many(names) })
         };
         let entries = plan.entries.into_iter().map(|entry| {
             let Ok(fault) = entry.fault.map(target);
-            FaultEntry { at: entry.at, when: entry.when, fault, lasts: entry.lasts, repeats: entry.repeats }
+            let FaultEntry { at, cluster, when, lasts, repeats, .. } = entry;
+            FaultEntry { at, cluster, when, fault, lasts, repeats }
         });
         FaultPlan { entries: entries.collect() }
     }
@@ -268,6 +274,7 @@ impl<T: Default> TryFrom<EntryForm<T>> for FaultEntry<T> {
         }
         Ok(FaultEntry {
             at: form.at.unwrap_or(Span::ZERO),
+            cluster: form.cluster,
             when: form.when,
             fault,
             lasts: form.lasts,
@@ -283,6 +290,7 @@ impl<T> From<FaultEntry<T>> for EntryForm<T> {
         let at = (entry.when.is_none() || entry.at > Span::ZERO).then_some(entry.at);
         EntryForm {
             at,
+            cluster: entry.cluster,
             when: entry.when,
             heal,
             lasts: entry.lasts,

@@ -77,11 +77,13 @@ macro_rules! faults {
             pub times: Option<u32>,
             #[serde(skip_serializing_if = "Option::is_none")]
             pub when: Option<Trigger>,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            pub cluster: Option<String>,
         }
 
         impl<T> EntryForm<T> {
             pub(crate) fn new(fault: Fault<T>) -> Self {
-                let mut form = Self { at: None, when: None, $($key: None,)* heal: None, lasts: None, every: None, times: None };
+                let mut form = Self { at: None, cluster: None, when: None, $($key: None,)* heal: None, lasts: None, every: None, times: None };
                 match fault { $($fault => form.$key = Some($write),)* }
                 form
             }

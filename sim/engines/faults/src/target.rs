@@ -14,8 +14,8 @@ use trial_wire::StrBytes;
 /// - a host name, such as `"broker-1"` or `"produce-0"`;
 /// - `"controller"`, `"all_controllers"`, `"all_brokers"` or `"all_clients"`;
 /// - `"sender"`, in a fault that has a trigger;
-/// - a table with one key: `leader_of`, `followers_of`, `broker`, `rack`, `group_coordinator_of`,
-///   `transaction_coordinator_of` or `instance_of`;
+/// - a table with one key: `leader_of`, `followers_of`, `broker`, `rack`, `region`, `cluster`,
+///   `group_coordinator_of`, `transaction_coordinator_of` or `instance_of`;
 /// - a list of the above.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
@@ -43,6 +43,10 @@ pub enum Target {
     AllControllers,
     /// The brokers and controllers in a rack or zone.
     Rack(String),
+    /// Every server, client and service in a region.
+    Region(String),
+    /// The brokers and controllers of a cluster.
+    Cluster(String),
     /// The client whose request fired the trigger. Faults that name no target have this one.
     #[default]
     Sender,
@@ -53,25 +57,35 @@ pub enum Target {
 /// Names of the hosts a fault affects: sorted, unique and never empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 #[serde(transparent)]
-pub struct Hosts(Vec<String>);
+pub struct Hosts {
+    names: Vec<String>,
+    /// The region or cluster that they make up, if the plan named one.
+    #[serde(skip)]
+    place: Option<Box<Target>>,
+}
 
 impl Hosts {
     /// Sorts and deduplicates `names`.
     pub fn new(mut names: Vec<String>) -> Hosts {
         names.sort_unstable();
         names.dedup();
-        Hosts(names)
+        Hosts { names, place: None }
     }
 
     /// The host names, sorted.
     pub fn names(&self) -> &[String] {
-        &self.0
+        &self.names
+    }
+
+    /// The [`Target::Region`] or [`Target::Cluster`] that was resolved to these hosts.
+    pub fn place(&self) -> Option<&Target> {
+        self.place.as_deref()
     }
 }
 
 impl fmt::Display for Hosts {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.join(", "))
+        f.write_str(&self.names.join(", "))
     }
 }
 
@@ -87,6 +101,14 @@ pub trait Roles {
     }
     /// The brokers and controllers in a rack, if they are known.
     fn rack(&self, _name: &str) -> Vec<String> {
+        Vec::new()
+    }
+    /// The servers, clients and services in a region.
+    fn region(&self, _name: &str) -> Vec<String> {
+        Vec::new()
+    }
+    /// The brokers and controllers of a cluster.
+    fn cluster(&self, _name: &str) -> Vec<String> {
         Vec::new()
     }
     /// The hosts on which a service is processing a partition.
@@ -140,7 +162,8 @@ impl Target {
     pub fn resolve(&self, roles: &impl Roles) -> Result<Hosts, ResolveError> {
         let mut names = Vec::new();
         self.collect(roles, &mut names)?;
-        Ok(Hosts::new(names))
+        let place = matches!(self, Target::Region(_) | Target::Cluster(_)).then(|| Box::new(self.clone()));
+        Ok(Hosts { place, ..Hosts::new(names) })
     }
 
     fn collect(&self, roles: &impl Roles, names: &mut Vec<String>) -> Result<(), ResolveError> {
@@ -165,6 +188,8 @@ impl Target {
             Target::AllClients => names.extend(roles.clients()),
             Target::AllControllers => names.extend(roles.controllers()),
             Target::Rack(rack) => names.extend(roles.rack(rack)),
+            Target::Region(region) => names.extend(roles.region(region)),
+            Target::Cluster(cluster) => names.extend(roles.cluster(cluster)),
             Target::Sender => {}
             Target::Many(targets) => targets.iter().try_for_each(|target| target.collect(roles, names))?,
         }
@@ -213,6 +238,8 @@ impl fmt::Display for Target {
             Target::AllControllers => f.write_str("all controllers"),
             Target::Sender => f.write_str("the sender"),
             Target::Rack(rack) => write!(f, "rack {rack}"),
+            Target::Region(region) => write!(f, "region {region}"),
+            Target::Cluster(cluster) => write!(f, "cluster {cluster}"),
             Target::Many(targets) => {
                 for (i, target) in targets.iter().enumerate() {
                     write!(f, "{}{target}", if i == 0 { "" } else { ", " })?;
@@ -224,13 +251,15 @@ impl fmt::Display for Target {
 }
 
 const EXPECTED: &str = "a host name, \"controller\", \"all_controllers\", \"all_brokers\", \"all_clients\", a table \
-                        with one of leader_of, followers_of, broker, rack, instance_of, group_coordinator_of and \
-                        transaction_coordinator_of, or a list of these";
+                        with one of leader_of, followers_of, broker, rack, region, cluster, instance_of, \
+                        group_coordinator_of and transaction_coordinator_of, or a list of these";
 const KEYS: &[&str] = &[
     "leader_of",
     "followers_of",
     "broker",
     "rack",
+    "region",
+    "cluster",
     "instance_of",
     "group_coordinator_of",
     "transaction_coordinator_of",
@@ -295,6 +324,8 @@ impl<'de> Deserialize<'de> for Target {
                     "instance_of" => Target::InstanceOf(partition(map.next_value()?)?),
                     "broker" => Target::Broker(map.next_value()?),
                     "rack" | "zone" => Target::Rack(map.next_value()?),
+                    "region" => Target::Region(map.next_value()?),
+                    "cluster" => Target::Cluster(map.next_value()?),
                     "group_coordinator_of" => Target::GroupCoordinatorOf(map.next_value()?),
                     "transaction_coordinator_of" => Target::TransactionCoordinatorOf(map.next_value()?),
                     other => return Err(de::Error::unknown_field(other, KEYS)),
@@ -335,6 +366,8 @@ impl Serialize for Target {
             Target::GroupCoordinatorOf(group) => entry("group_coordinator_of", group),
             Target::TransactionCoordinatorOf(id) => entry("transaction_coordinator_of", id),
             Target::Rack(rack) => entry("rack", rack),
+            Target::Region(region) => entry("region", region),
+            Target::Cluster(cluster) => entry("cluster", cluster),
             Target::InstanceOf(tp) => entry("instance_of", tp),
             Target::LeaderOf(tp) => entry("leader_of", tp),
             Target::FollowersOf(tp) => entry("followers_of", tp),

@@ -22,7 +22,7 @@ pub trait Victims {
 
 impl Victims for Hosts {
     fn each_in_words(&self) -> Vec<String> {
-        self.names().to_vec()
+        self.place().map_or_else(|| self.names().to_vec(), Target::each_in_words)
     }
 }
 
@@ -44,7 +44,8 @@ impl Victims for Target {
 impl<T: Victims> FaultEntry<T> {
     /// Describes the fault, and its trigger if it has one.
     pub fn in_words(&self) -> String {
-        let fault = self.fault.in_words();
+        let cluster = self.cluster.as_ref().map(|cluster| format!(" in cluster {cluster}"));
+        let fault = self.fault.in_words() + &cluster.unwrap_or_default();
         self.when.as_ref().map_or(fault.clone(), |when| format!("{fault}, {when}"))
     }
 }
@@ -91,7 +92,7 @@ impl ResolvedFault {
     /// Describes the fault as a clause about the past: `broker-2 lost power`.
     pub fn in_past_tense(&self) -> String {
         let was = |on: &Hosts, what: &str| {
-            format!("{} {} {what}", on.in_words(), if on.names().len() == 1 { "was" } else { "were" })
+            format!("{} {} {what}", on.in_words(), if on.each_in_words().len() == 1 { "was" } else { "were" })
         };
         match self {
             Fault::Kill(on) => was(on, "killed"),
@@ -190,7 +191,7 @@ fn disk_past(what: &DiskFault, part: &DiskPart, hosts: &Hosts) -> String {
         }
         DiskFault::MisdirectedWrite => format!("a write to a log {place} went to the wrong place"),
         DiskFault::FileLost { file } => {
-            let all = if hosts.names().len() == 1 { "its files" } else { "their files" };
+            let all = if hosts.each_in_words().len() == 1 { "its files" } else { "their files" };
             let files = if file == EVERY_FILE { all.to_owned() } else { one_file(file) };
             match part {
                 DiskPart::Everything => format!("{on} lost {files}"),

@@ -179,6 +179,7 @@ fn roles_become_names_and_the_resolved_plan_replays() {
         let fault = fault.resolve(&Cluster).unwrap();
         FaultEntry {
             at: entry.at,
+            cluster: None,
             when: entry.when.clone(),
             fault,
             lasts: entry.lasts,

@@ -27,11 +27,23 @@ pub struct WorldConfig {
     pub checkpoint_every: u64,
     /// The default link profile. Override it per link with [`crate::World::set_link`].
     pub link: LinkProfile,
+    /// The regions and the links between them. Empty if all hosts stand in one place.
+    pub regions: RegionMap,
     /// Latency from a host to itself.
     pub loopback: Span,
     /// Maximum bytes in flight or unread per connection and direction. Models socket buffers and the TCP
     /// window. A larger message is sent on its own.
     pub window_bytes: u32,
+}
+
+/// The regions of a world, and the links between them. Regions are numbered by their place in `names`.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct RegionMap {
+    /// The names, which match in any letter case.
+    pub names: Vec<String>,
+    /// The links. Their latency replaces that of [`WorldConfig::link`], and all hosts share their bandwidth in
+    /// each direction.
+    pub links: Vec<([usize; 2], LinkProfile)>,
 }
 
 /// One-way latency distribution, excluding transfer time.
@@ -150,6 +162,7 @@ impl WorldConfig {
             wall_start_ms: 1_735_689_600_000,
             checkpoint_every: 65_536,
             link: LinkProfile::default(),
+            regions: RegionMap::default(),
             loopback: Span::from_micros(20),
             window_bytes: 1 << 20,
         }

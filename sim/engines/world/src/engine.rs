@@ -38,6 +38,15 @@ pub trait Engine<N: Node>: HostControl<N> {
     /// If the name is already in use.
     fn add_host(&mut self, spec: HostSpec<N::Config>) -> HostId;
 
+    /// Puts a host into a region of [`WorldConfig::regions`](crate::WorldConfig::regions), before it starts. Only
+    /// an engine that models costs knows regions.
+    fn place(&mut self, _host: HostId, _region: usize) {}
+
+    /// The bytes that a host has sent from its region to another, retransmissions included.
+    fn bytes_to_region(&self, _host: HostId, _region: usize) -> u64 {
+        0
+    }
+
     /// Processes all events up to and including `until`, and advances the clock to it. If the observer stops
     /// the run, the clock stays at the last step and the next call resumes there.
     ///

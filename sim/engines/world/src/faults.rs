@@ -96,9 +96,10 @@ pub(crate) fn set<N: Node>(
         (Fault::LinkDelay { on, add, jitter }, _) => {
             set_links(engine, on, LinkFault::Delay(*add, *jitter), active)
         }
-        (Fault::LinkBandwidth { on, limit }, _) => {
-            set_links(engine, on, LinkFault::Bandwidth(*limit), active)
-        }
+        (Fault::LinkBandwidth { on, limit }, _) => match on.between_regions() {
+            Some(links) => engine.set_shared_limit(&links, *limit, active),
+            None => set_links(engine, on, LinkFault::Bandwidth(*limit), active),
+        },
 
         (Fault::SlowDisk { on, factor }, _) => each(engine, on, |engine, host| {
             let slow = &mut engine.core(host).holds.slow;

@@ -37,7 +37,7 @@ mod world;
 pub use aim::{Aim, Firing};
 pub use clock::WallClock;
 pub use config::{
-    CpuProfile, DiskProfile, HostSpec, Latency, LinkProfile, MachineProfile, Wire, WorldConfig,
+    CpuProfile, DiskProfile, HostSpec, Latency, LinkProfile, MachineProfile, RegionMap, Wire, WorldConfig,
 };
 pub use engine::Engine;
 pub use error::{Unsendable, WorldError};

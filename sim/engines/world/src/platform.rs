@@ -1,6 +1,7 @@
 //! The primitives that an engine provides for host control and fault injection, and the world's version of
 //! them.
 
+use trial_faults::{Hosts, Links};
 use trial_node::{CloseReason, Node, OpenError, Signal, Span, Time};
 
 use crate::host::HostCore;
@@ -47,6 +48,9 @@ pub trait Platform<N: Node>: Sized {
 
     /// Adds a fault to one direction of a link, or removes it.
     fn set_link_fault(&mut self, from: HostId, to: HostId, fault: LinkFault, active: bool);
+
+    /// Adds a limit that all traffic on the `links` between regions shares, or removes it.
+    fn set_shared_limit(&mut self, _links: &Links<Hosts>, _limit: u64, _active: bool) {}
 }
 
 /// The way a process ended.
@@ -160,5 +164,9 @@ impl<N: Node> Platform<N> for World<N> {
             (LinkFault::Bandwidth(limit), true) => link.add_limit(limit),
             (LinkFault::Bandwidth(limit), false) => link.remove_limit(limit),
         }
+    }
+
+    fn set_shared_limit(&mut self, links: &Links<Hosts>, limit: u64, active: bool) {
+        self.sim.regions.set_limit(links, limit, active);
     }
 }

@@ -7,7 +7,7 @@ use trial_node::{Span, Time};
 use crate::aim::Triggers;
 use crate::config::WorldConfig;
 use crate::machine::{Machine, Pending};
-use crate::net::Network;
+use crate::net::{Network, Regions};
 use crate::queue::{Event, EventQueue};
 use crate::trace::TraceHash;
 use crate::world::Counters;
@@ -22,6 +22,7 @@ pub(crate) struct Sim {
     pub(crate) machines: Vec<Machine>,
     pub(crate) names: BTreeMap<String, u32>,
     pub(crate) net: Network,
+    pub(crate) regions: Regions,
     pub(crate) trace: TraceHash,
     pub(crate) counters: Counters,
     pub(crate) loopback: Span,
@@ -39,6 +40,7 @@ impl Sim {
             machines: Vec::new(),
             names: BTreeMap::new(),
             net: Network::default(),
+            regions: Regions::new(&config.regions),
             trace: TraceHash::new(config.seed, config.checkpoint_every),
             counters: Counters::default(),
             loopback: config.loopback,

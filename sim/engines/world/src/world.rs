@@ -228,6 +228,20 @@ impl<N: Node> Engine<N> for World<N> {
         self.add_machine(machine, Some(config))
     }
 
+    fn place(&mut self, host: HostId, region: usize) {
+        self.sim.regions.place(host.0, region);
+        for other in (0..self.nodes.len() as u32).map(HostId) {
+            if let Some(profile) = self.sim.regions.profile(host.0, other.0, self.config.link) {
+                self.set_link(host, other, profile);
+                self.set_link(other, host, profile);
+            }
+        }
+    }
+
+    fn bytes_to_region(&self, host: HostId, region: usize) -> u64 {
+        self.sim.regions.sent_bytes(host.0, region)
+    }
+
     fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
         if let Some(host) = self.stopped_at.take() {
             self.wake(host, observer);

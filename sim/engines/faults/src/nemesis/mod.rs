@@ -15,7 +15,7 @@ use trial_wire::ApiKey;
 pub use attack::Attack;
 
 use crate::aim::AIMED_APIS;
-use crate::fault::Fault;
+use crate::fault::{Fault, Links};
 use crate::plan::{FaultEntry, FaultPlan};
 use crate::target::Target;
 
@@ -70,6 +70,12 @@ pub struct NemesisConfig {
     pub lasts_max: Span,
     /// The most attacks under way at once; at least 1.
     pub at_once_max: u32,
+    /// The cluster's name, unless it is the first.
+    pub cluster: Option<String>,
+    /// The other clusters. Only their hosts, roles, partitions and directories count.
+    pub others: Vec<NemesisConfig>,
+    /// The pairs of regions or clusters between which the network can fail as a whole.
+    pub links: Vec<[Target; 2]>,
 }
 
 /// A source of random faults. The same seed, config and cues give the same faults.
@@ -87,28 +93,45 @@ pub struct Nemesis {
     aimed: Option<Attack>,
     /// The end times of the attacks under way.
     ends: Vec<Time>,
-    /// The only broker whose stored data is damaged, so that intact replicas remain.
-    damaged: Target,
+    /// The only broker of each cluster whose stored data is damaged, so that intact replicas remain.
+    damaged: Vec<Target>,
     /// The kinds of request that each client has sent since the last aimed attack.
     requests: Vec<(String, ApiKey)>,
 }
 
 impl NemesisConfig {
+    fn clusters(&self) -> impl Iterator<Item = &NemesisConfig> {
+        [self].into_iter().chain(&self.others)
+    }
+
+    /// Returns the cluster at an index of [`NemesisConfig::clusters`].
+    fn cluster_at(&self, index: usize) -> &NemesisConfig {
+        index.checked_sub(1).map_or(self, |index| &self.others[index])
+    }
+
+    fn is_client(&self, host: &str) -> bool {
+        self.clusters().flat_map(|cluster| &cluster.clients).any(|client| client == host)
+    }
+
+    /// Returns true if the cluster has the clients or the replicas that the attack needs.
+    fn suits(&self, attack: Attack) -> bool {
+        if attack.is_aimed() {
+            return !self.clients.is_empty();
+        }
+        !self.replicated.is_empty() || !(attack == Attack::SlowFollower || attack.damages_data())
+    }
+
     /// Leaves out the attacks that the engine does not support, or that would destroy a sole replica.
     fn retain(&mut self, supports: impl Fn(&Fault) -> bool) {
         let config = self.clone();
         let mut rng = Rng::named(0, "sample");
         self.attacks.retain(|attack| {
-            if attack.is_aimed() {
-                return !config.clients.is_empty();
-            }
-            if *attack == Attack::SlowFollower && config.replicated.is_empty() {
+            let Some(cluster) = config.clusters().find(|cluster| cluster.suits(*attack)) else {
                 return false;
-            }
+            };
             let mut sample =
-                || attack.entries(Target::Controller, (Span::ZERO, LASTS_MIN), &config, &mut rng);
-            !(attack.damages_data() && config.replicated.is_empty())
-                && sample().iter().all(|entry| supports(&entry.fault))
+                || attack.entries(Target::Controller, (Span::ZERO, LASTS_MIN), cluster, &mut rng);
+            attack.is_aimed() || sample().iter().all(|entry| supports(&entry.fault))
         });
     }
 }
@@ -125,7 +148,7 @@ impl Nemesis {
         }
         left_out.retain(|attack| !config.attacks.contains(attack));
         config.at_once_max = rng.between(1, config.at_once_max.into()) as u32;
-        let damaged = Target::Host(rng.pick(&config.brokers).clone());
+        let damaged = config.clusters().map(|it| Target::Host(rng.pick(&it.brokers).clone())).collect();
         let due = config.start + Span::from_millis(rng.below(config.every.as_millis()));
         Nemesis {
             config,
@@ -156,7 +179,7 @@ impl Nemesis {
     /// Notes that a host has sent a request, which makes more of its kind likely.
     pub fn note_request(&mut self, host: &str, api: ApiKey) {
         let is_known = self.requests.iter().any(|(known, of)| (known.as_str(), *of) == (host, api));
-        if !is_known && AIMED_APIS.contains(&api) && self.config.clients.iter().any(|client| client == host) {
+        if !is_known && AIMED_APIS.contains(&api) && self.config.is_client(host) {
             self.requests.push((host.to_owned(), api));
         }
     }
@@ -194,7 +217,7 @@ impl Nemesis {
     /// unless the host is a client.
     pub fn handle_cue(&mut self, now: Time, host: &str) -> Vec<FaultEntry> {
         if self.aimed == Some(Attack::LateWrite) {
-            let is_client = self.config.clients.iter().any(|client| client == host);
+            let is_client = self.config.is_client(host);
             return if is_client { self.attack(now + Span::from_micros(1), Some(host)) } else { Vec::new() };
         }
         let delay = Span::from_micros(1 << self.rng.below(14));
@@ -204,33 +227,66 @@ impl Nemesis {
 
     fn attack(&mut self, at: Time, cued: Option<&str>) -> Vec<FaultEntry> {
         let attack = self.aimed.take().unwrap_or_else(|| *self.rng.pick(&self.config.attacks));
-        let victim = self.victim(attack, cued);
+        let index = self.choose_cluster(attack, cued);
+        let victim = self.victim(attack, index, cued);
         // Halving at random makes blips as likely as outages that outlast a session. A follower needs time to fall behind.
         let halvings = if attack == Attack::SlowFollower { 0 } else { self.rng.below(5) };
         let longest = self.config.lasts_max.min(self.config.end.since(at)).as_millis() >> halvings;
         let lasts = Span::from_millis(self.rng.between(longest / 2, longest)).max(LASTS_MIN);
         self.cues.clear();
         self.due = at + Span::from_millis(self.rng.between(1, self.config.every.as_millis()));
+
+        let cluster = self.config.cluster_at(index);
         if let Attack::Aimed(kind) = attack {
             let request = match std::mem::take(&mut self.requests) {
-                none if none.is_empty() => (self.rng.pick(&self.config.clients).clone(), ApiKey::Metadata),
+                none if none.is_empty() => (self.rng.pick(&cluster.clients).clone(), ApiKey::Metadata),
                 requests => self.rng.pick(&requests).clone(),
             };
             self.ends.push(at + lasts);
             return vec![aimed::entry(kind, request, (Span(at.0), lasts), &mut self.rng)];
         }
 
-        let plan =
-            FaultPlan { entries: attack.entries(victim, (Span(at.0), lasts), &self.config, &mut self.rng) };
+        let mut plan =
+            FaultPlan { entries: attack.entries(victim, (Span(at.0), lasts), cluster, &mut self.rng) };
+        for entry in &mut plan.entries {
+            entry.cluster.clone_from(&cluster.cluster);
+        }
+        self.widen_to_link(attack, &mut plan);
         self.ends.push(plan.last_heal().max(at));
         plan.entries
     }
 
-    fn victim(&mut self, attack: Attack, cued: Option<&str>) -> Target {
-        let NemesisConfig { brokers, clients, roles, .. } = &self.config;
+    /// Returns the index of the cued host's cluster, or else of any that suits the attack. Where there is no
+    /// choice it draws nothing, so that a seed's faults in a single cluster stay the same.
+    fn choose_cluster(&mut self, attack: Attack, cued: Option<&str>) -> usize {
+        let suited = Vec::from_iter(self.config.clusters().enumerate().filter(|(_, it)| it.suits(attack)));
+        let has_cued =
+            |it: &NemesisConfig| it.brokers.iter().chain(&it.clients).any(|host| Some(host.as_str()) == cued);
+        let (index, _) = match suited.iter().find(|(_, cluster)| has_cued(cluster) || suited.len() == 1) {
+            Some(found) => found,
+            None => self.rng.pick(&suited),
+        };
+        *index
+    }
+
+    /// Turns half of the plain network faults on a host into faults on a whole link.
+    fn widen_to_link(&mut self, attack: Attack, plan: &mut FaultPlan) {
+        let (Attack::Fault(_), [entry]) = (attack, &mut plan.entries[..]) else { return };
+        if let Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } =
+            &mut entry.fault
+            && !self.config.links.is_empty()
+            && self.rng.chance(1, 2)
+        {
+            *on = Links::Between(self.rng.pick(&self.config.links).to_vec());
+            entry.cluster = None;
+        }
+    }
+
+    fn victim(&mut self, attack: Attack, cluster: usize, cued: Option<&str>) -> Target {
+        let NemesisConfig { brokers, clients, roles, .. } = self.config.cluster_at(cluster);
         let clients = if attack.suits_clients() { &clients[..] } else { &[] };
         if attack.damages_data() {
-            return self.damaged.clone();
+            return self.damaged[cluster].clone();
         }
         if let Some(host) = brokers.iter().chain(clients).find(|host| Some(host.as_str()) == cued) {
             return Target::Host(host.clone());

@@ -16,6 +16,9 @@ fn config() -> NemesisConfig {
         every: Span::from_secs(1),
         lasts_max: Span::from_secs(10),
         at_once_max: 2,
+        cluster: None,
+        others: Vec::new(),
+        links: Vec::new(),
     }
 }
 

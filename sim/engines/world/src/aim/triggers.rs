@@ -16,6 +16,8 @@ use crate::world::HostId;
 pub struct Aim {
     /// The request to wait for.
     pub when: Trigger,
+    /// The hosts whose requests count, if not all do.
+    pub hosts: Option<Vec<HostId>>,
     /// The fault of the message itself, which the engine carries out.
     pub fault: Option<RequestFault>,
     /// True if that fault also hits every later match, until the trigger is disarmed.
@@ -169,12 +171,18 @@ impl Triggers {
 
         let mut verdict = Verdict::default();
         self.armed.retain(|id, Armed { aim, matches }| {
-            let Aim { when, fault, persists } = aim;
+            let Aim { when, hosts, fault, persists } = aim;
             let topics = TopicFilter { wanted: when.topic.as_deref(), names: &self.topics };
             // A message suffers one fault at most. The other waits for the next.
             let is_possible =
                 fault.is_none_or(|fault| verdict.hit.is_none() && call.can_suffer(fault, point));
-            if !(when.point == point && call.matches(when, name) && is_possible && counts(topics, *fault)) {
+            let is_watched = hosts.as_ref().is_none_or(|hosts| hosts.contains(&host));
+            if !(when.point == point
+                && is_watched
+                && call.matches(when, name)
+                && is_possible
+                && counts(topics, *fault))
+            {
                 return true;
             }
 

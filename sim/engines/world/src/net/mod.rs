@@ -4,6 +4,7 @@ mod conn;
 mod latency;
 mod link;
 mod nic;
+mod regions;
 mod setup;
 #[cfg(test)]
 mod tests;
@@ -12,3 +13,4 @@ mod transport;
 pub(crate) use conn::{ConnTable, EndState, Network, Segment, SegmentKind};
 pub(crate) use link::Link;
 pub(crate) use nic::Nic;
+pub(crate) use regions::Regions;

@@ -129,6 +129,7 @@ impl Sim {
             true => self.now,
             false => self.net.links[from as usize][to as usize].carry(first, self.now, segment.bytes),
         };
+        left = left.max(self.regions.carry((from, to), first, self.now, segment.bytes));
         let latency = self.latency(from, to);
         if self.machines[to as usize].threads.is_some() {
             left = left.max(self.pace(pipe, segment.bytes, first, latency));
