@@ -77,6 +77,7 @@ impl JunitCase {
             moment(record.simulated_ns),
             record.kind_of_time()
         );
+        output.extend(record.clusters.iter().map(|it| format!("cluster {}: {}\n", it.name, it.in_words())));
         output.extend(record.caveat().map(|caveat| format!("pass, {}\n", caveat.in_words())));
 
         let result = CaseResult::Ended {

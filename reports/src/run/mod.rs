@@ -1,6 +1,7 @@
 //! The record of a run, and its forms: page, summary, JSON, CSV, JUnit and histories.
 
 pub(crate) mod alerts;
+mod clusters;
 mod findings;
 mod guest;
 mod history;
@@ -22,10 +23,12 @@ mod tables;
 mod trouble;
 mod verdict;
 mod violations;
+mod whole;
 mod why;
 mod write;
 
 pub use alerts::{AlertRecord, Alerts, Firing};
+pub use clusters::{ClusterRecord, LinkTraffic};
 pub use history::{history_edn, history_ndjson};
 pub use impact::*;
 pub use impact_words::RecordCount;

@@ -76,6 +76,9 @@ fn story(record: &RunRecord) -> String {
 
     let cluster = match &record.guest {
         Some(guest) => guest.cluster(),
+        None if !record.clusters.is_empty() => {
+            format!("{} Kafka clusters with {} in all", record.clusters.len(), counted(brokers, "broker"))
+        }
         None if record.in_real_time() => {
             format!("A Kafka cluster of {} on loopback sockets", counted(brokers, "broker"))
         }

@@ -3,10 +3,13 @@
 use trial_text::format::{bytes, count, counted, moment, seconds_fine, span};
 
 use super::overview::{self, command};
-use super::{alerts, findings, guest, impact_lanes, impact_sections, latency, why};
+use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, why};
 use crate::draw::{TimeAxis, timeline};
 use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, blocks_to_html, page_start, shortened};
-use crate::{OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, RunRecord, Transactions};
+use crate::{
+    ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, RunRecord,
+    Transactions,
+};
 
 /// Row limits for tables and lists. The JSON and CSV files hold the full data.
 const FAULTS_MAX: usize = 40;
@@ -21,7 +24,11 @@ pub fn to_html(record: &RunRecord) -> String {
     let mut out = page_start(&title, "");
     out += &overview::header(record);
 
-    let findings = [
+    let mut sections = Vec::new();
+    for (service, own) in record.all_presentations() {
+        sections.extend(service.lead_sections(own, time));
+    }
+    sections.extend([
         over_time(record, time),
         why::other_chains(record),
         why::faults(record),
@@ -32,28 +39,59 @@ pub fn to_html(record: &RunRecord) -> String {
         findings::expectations(record),
         impact_sections::records(record),
         overview::figures(record),
+        clusters::section(record),
+    ]);
+
+    if record.clusters.is_empty() {
+        sections.extend(work(record, time));
+        sections.extend([
+            alerts::page::section(record),
+            impact_sections::outages(record, time),
+            impact_sections::groups(record),
+            faults(record),
+            latency::distributions(record),
+            compression(record),
+        ]);
+    } else {
+        sections.extend([alerts::page::section(record), faults(record)]);
+        add_clusters(&mut sections, record, time);
+    }
+    sections.push(details(record));
+
+    out.extend(sections.iter().map(Section::to_html));
+    out + &footer(record) + PAGE_END
+}
+
+/// Renders what the clients and services of one cluster did.
+fn work(record: &RunRecord, time: TimeAxis) -> Vec<Section> {
+    let mut sections = vec![
         guest::section(record),
         outside(record),
         pipelines(record),
         load(record, time),
         why::slider(record),
     ];
-    out.extend(findings.iter().map(Section::to_html));
     for service in record.services.presentations() {
-        out.extend(service.sections(record, time).iter().map(Section::to_html));
+        sections.extend(service.sections(record, time));
     }
+    sections
+}
 
-    let particulars = [
-        alerts::page::section(record),
-        impact_sections::outages(record, time),
-        impact_sections::groups(record),
-        faults(record),
-        latency::distributions(record),
-        compression(record),
-        details(record),
-    ];
-    out.extend(particulars.iter().map(Section::to_html));
-    out + &footer(record) + PAGE_END
+/// Adds the sections of each of several clusters, with its name in their titles.
+fn add_clusters(sections: &mut Vec<Section>, record: &RunRecord, time: TimeAxis) {
+    for ClusterRecord { name, record, .. } in &record.clusters {
+        let particulars = [
+            impact_sections::outages(record, time),
+            impact_sections::groups(record),
+            latency::distributions(record),
+        ];
+        for Section { id, title, blocks } in work(record, time).into_iter().chain(particulars) {
+            // An anchor leads to the first section of its kind.
+            let is_taken = sections.iter().any(|earlier| earlier.id == id && !earlier.blocks.is_empty());
+            let title = Text::from(format!("Cluster {name}: ")).and(title);
+            sections.push(Section::new(if is_taken { "" } else { id }, title, blocks));
+        }
+    }
 }
 
 /// Renders the timeline. It starts with its drawing, which belongs on the first screen.

@@ -122,6 +122,12 @@ pub struct RunRecord {
     /// The figures of each service.
     #[serde(flatten)]
     pub services: crate::ServiceRecords,
+    /// Each cluster's own results, if there are several. The other fields are then about all of them together.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clusters: Vec<crate::ClusterRecord>,
+    /// The traffic between regions, for each direction that had any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub links: Vec<crate::LinkTraffic>,
     /// External client traffic, for a `trial serve` session or its replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outside: Option<OutsideTraffic>,

@@ -12,6 +12,14 @@ use crate::layout::{Section, Summary};
 
 /// Shows a service's figures to people.
 pub trait Presentation: fmt::Debug + Send + Sync {
+    /// Adds the lines that answer a scenario's main question. They stand right below the verdict.
+    fn lead(&self, _summary: &mut Summary) {}
+
+    /// Like [`Presentation::sections`], for the top of the page.
+    fn lead_sections(&self, _run: &RunRecord, _time: TimeAxis) -> Vec<Section> {
+        Vec::new()
+    }
+
     /// Adds lines to the summary that a run prints.
     fn summarize(&self, summary: &mut Summary);
 
@@ -64,6 +72,20 @@ impl ServiceRecords {
     /// Returns the record under `key`.
     pub fn get(&self, key: &str) -> Option<&ServiceRecord> {
         self.0.iter().find(|record| record.key == key)
+    }
+
+    /// Adds the figures of another cluster. Lists under the same key are joined; of other figures, the first stay.
+    /// They bring no presentation, because each cluster shows its own.
+    pub(crate) fn join(&mut self, other: &ServiceRecords) {
+        for ServiceRecord { key, json, .. } in &other.0 {
+            match (self.0.iter_mut().find(|own| own.key == *key).map(|own| &mut own.json), json) {
+                (Some(Json::List(own)), Json::List(more)) => own.extend_from_slice(more),
+                (Some(_), _) => {}
+                (None, _) => {
+                    self.0.push(ServiceRecord { key: key.clone(), json: json.clone(), presentation: None })
+                }
+            }
+        }
     }
 
     pub(crate) fn presentations(&self) -> impl Iterator<Item = &dyn Presentation> {

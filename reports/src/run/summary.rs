@@ -4,6 +4,7 @@ use std::path::Path;
 
 use trial_text::format::{count, counted, moment, span};
 
+use super::clusters;
 use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
@@ -31,6 +32,9 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         record.verdict_in_words(),
         record.seed
     ));
+    for (service, _) in record.all_presentations() {
+        service.lead(&mut out);
+    }
     chains(&mut out, record);
     if !record.about.trim().is_empty() {
         out.unlabelled(format!("  {}", record.about));
@@ -38,23 +42,18 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     }
     failures(&mut out, record);
 
-    traffic(&mut out, record);
-    record_counts(&mut out, record);
-    remarks(&mut out, record);
-    for event in &record.timeline.events {
-        let failure = event.admin_failure.as_ref();
-        out.each(
-            "admin failed",
-            failure.map(|why| format!("at {}: {}", moment(event.at_ns), why.trim_end())),
-        );
+    if record.clusters.is_empty() {
+        figures(&mut out, record, true);
+    } else {
+        for cluster in &record.clusters {
+            out.unlabelled(format!("  cluster {}: {}", cluster.name, cluster.in_words()));
+            figures(&mut out, &cluster.record, false);
+            out.blank();
+        }
+        drawn_faults(&mut out, record);
+        aimed_faults(&mut out, record);
     }
-
-    latencies(&mut out, record);
-    groups(&mut out, record);
-    if record.compression.is_measured() {
-        out.line("compression", format!("{:.2} record bytes per batch byte", record.compression.ratio()));
-    }
-    outages(&mut out, record);
+    clusters::summarize_links(&mut out, record);
     if record.has_unproved_causes() {
         let folder = html.and_then(Path::parent).map(|folder| shell_word(&folder.to_string_lossy()));
         let folder = folder.map_or(String::new(), |folder| format!(" {folder}"));
@@ -80,6 +79,30 @@ pub fn failure_summary(record: &RunRecord) -> Summary {
     failures(&mut out, record);
     cures(&mut out, record);
     out
+}
+
+/// Adds the figures of one cluster, and the faults too if it is the run's only one.
+fn figures(out: &mut Summary, record: &RunRecord, is_whole_run: bool) {
+    traffic(out, record);
+    record_counts(out, record);
+    remarks(out, record);
+    if is_whole_run {
+        aimed_faults(out, record);
+    }
+    for event in &record.timeline.events {
+        let failure = event.admin_failure.as_ref();
+        out.each(
+            "admin failed",
+            failure.map(|why| format!("at {}: {}", moment(event.at_ns), why.trim_end())),
+        );
+    }
+
+    latencies(out, record);
+    groups(out, record);
+    if record.compression.is_measured() {
+        out.line("compression", format!("{:.2} record bytes per batch byte", record.compression.ratio()));
+    }
+    outages(out, record);
 }
 
 fn chains(out: &mut Summary, record: &RunRecord) {
@@ -160,10 +183,7 @@ fn traffic(out: &mut Summary, record: &RunRecord) {
         let read = record.has_readers().then(|| format!("; {} read", count(record.read_records)));
         out.line("records", record.sends_in_words() + &read.unwrap_or_default());
     }
-    if record.drawn_scenario.is_some() {
-        let faults = counted(record.timeline.faults.len() as u64, "fault");
-        out.line("nemesis", format!("{faults}; see scenario.toml in the report"));
-    }
+    drawn_faults(out, record);
 
     if record.transactions != Transactions::default() {
         out.line("transactions", record.transactions.in_words());
@@ -191,6 +211,13 @@ fn traffic(out: &mut Summary, record: &RunRecord) {
     }
     if let Some(traffic) = &record.outside {
         outside(out, traffic);
+    }
+}
+
+fn drawn_faults(out: &mut Summary, record: &RunRecord) {
+    if record.drawn_scenario.is_some() {
+        let faults = counted(record.timeline.faults.len() as u64, "fault");
+        out.line("nemesis", format!("{faults}; see scenario.toml in the report"));
     }
 }
 
@@ -270,7 +297,9 @@ fn remarks(out: &mut Summary, record: &RunRecord) {
     out.each("allowed", record.notes.iter().map(|note| &note.what));
     out.each("failed", record.failures_in_words());
     first_few(out, "fenced", record.fenced.iter().map(Fencing::in_words).collect());
+}
 
+fn aimed_faults(out: &mut Summary, record: &RunRecord) {
     // Those that never fired are on the timeline, as faults without effect.
     let written = record.aimed.iter().filter(|_| record.drawn_scenario.is_none());
     let fired = written.filter_map(|aimed| {

@@ -74,6 +74,10 @@ impl RunRecord {
             caveat.add(true, counted(self.failed_records, "failed record"));
         }
 
+        for cluster in self.clusters.iter().filter(|cluster| cluster.lost_at_ns.is_some()) {
+            caveat.add(false, format!("cluster {} lost", cluster.name));
+        }
+
         if caveat.expected.is_empty() && expects(&ExpectedHarm::KafkaFault) {
             let shown = self.causes.iter().filter(|cause| cause.kafka_fault.is_some() && cause.allowed);
             caveat.expected.extend(shown.map(|cause| format!("Kafka's fault {}", cause.name)));
