@@ -17,6 +17,15 @@ const UNITS: [&[&str]; 3] = [
 impl Scenario {
     /// Returns the notes to show before a run, one sentence each.
     pub fn notes(&self) -> Vec<String> {
+        let mut notes = self.own_notes();
+        for other in self.each_cluster().filter(|it| it.place.index != self.place.index) {
+            let new = Vec::from_iter(other.own_notes().into_iter().filter(|note| !notes.contains(note)));
+            notes.extend(new);
+        }
+        notes
+    }
+
+    fn own_notes(&self) -> Vec<String> {
         let of_clients =
             [self.ignored_note(), self.idle_note(), self.fencing_note(), self.new_partitions_note()];
         let of_servers = self.outranked_notes().chain(self.unused_configs_note());

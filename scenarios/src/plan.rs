@@ -106,7 +106,7 @@ impl ClientNumbers {
 
     /// Returns each workload's numbers, and the first unused ones.
     pub fn of(scenario: &Scenario) -> (Vec<ClientNumbers>, ClientNumbers) {
-        let mut free = ClientNumbers::default();
+        let mut free = scenario.place.first_numbers;
         let numbers = scenario.workloads.iter().map(|workload| {
             let next = free.after(workload.get_ref());
             std::mem::replace(&mut free, next)

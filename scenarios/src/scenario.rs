@@ -13,7 +13,8 @@ use crate::services::DeployedService;
 use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
 use crate::{
-    AdminEntry, AppEntry, Cluster, Expect, Machine, NemesisEntry, Network, Topic, Variant, Variants,
+    AdminEntry, AppEntry, Cluster, Expect, Link, Machine, NemesisEntry, Network, Region, Topic, Variant,
+    Variants,
 };
 
 // `read/` knows this type and those of the tables by their names; search there before renaming one.
@@ -38,8 +39,17 @@ pub struct Scenario {
     /// the longest client timeout, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
     #[serde(default, with = "quantity::span::option")]
     pub settle: Option<Span>,
-    /// The brokers.
+    /// The brokers. Write `[[cluster]]` for each of several.
     pub cluster: Cluster,
+    /// The place of `cluster` among those of the file.
+    #[serde(skip)]
+    pub(crate) place: crate::clusters::Place,
+    /// Regions, such as one that has only clients.
+    #[serde(rename = "region", default)]
+    pub regions: Vec<Spanned<Region>>,
+    /// The network between regions.
+    #[serde(rename = "link", default)]
+    pub links: Vec<Spanned<Link>>,
     /// CPU, disk and NIC costs of the brokers' machines. Zero by default.
     #[serde(default)]
     pub machine: Machine,

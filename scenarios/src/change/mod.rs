@@ -1,6 +1,7 @@
 //! Changes a scenario as if its file had been edited: `--set` and `--without-fault`.
 
 mod assignments;
+mod clusters;
 mod set;
 #[cfg(test)]
 mod tests;
@@ -11,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
 
 use crate::Scenario;
-use crate::write::section;
+use crate::write::{section, tables_mut};
 pub use set::{Setting, UNSET};
 
 /// A change that does not fit the scenario.
@@ -77,13 +78,12 @@ impl Scenario {
         let mut file: Table = self.source.parse().expect("the scenario was parsed from this text");
         let mend: Vec<&str> = self.cluster.mend.iter().map(|fault| fault.name()).collect();
         let allow: Vec<&str> = self.expect.allow.iter().map(|cause| cause.name()).collect();
-        for (table, key, names) in [("cluster", "mend", mend), ("expect", "allow", allow)] {
-            if !names.is_empty() {
-                section(&mut file, table).insert(key.to_owned(), names.into());
-            }
+        for cluster in tables_mut(&mut file, "cluster") {
+            cluster.extend((!mend.is_empty()).then(|| ("mend".to_owned(), mend.clone().into())));
+            cluster.extend(self.cluster.bug.map(|bug| ("bug".to_owned(), bug.name().into())));
         }
-        if let Some(bug) = self.cluster.bug {
-            section(&mut file, "cluster").insert("bug".to_owned(), bug.name().into());
+        if !allow.is_empty() {
+            section(&mut file, "expect").insert("allow".to_owned(), allow.into());
         }
         if let Some(path) = &self.machine.machines {
             section(&mut file, "machine")
@@ -98,8 +98,10 @@ impl Scenario {
     /// [`ChangeError`].
     pub fn with_settings(&self, settings: &[Setting]) -> Result<Scenario, ChangeError> {
         let mut file = self.file();
-        settings.iter().try_for_each(|setting| setting.apply(self, &mut file))?;
-        assignments::fit(self, &mut file);
+        settings.iter().try_for_each(|setting| setting.apply_to_clusters(self, &mut file))?;
+        for cluster in self.each_cluster() {
+            cluster.edit_own_part(&mut file, |part| assignments::fit(cluster, part));
+        }
         if settings.iter().any(Setting::is_unset) {
             set::remove_unset(&mut file);
         }

@@ -20,7 +20,7 @@ use crate::write::section;
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];
-const LISTS: [&str; 5] = ["topic", "workload", "fault", "admin", "acl"];
+const LISTS: [&str; 7] = ["topic", "workload", "fault", "admin", "acl", "region", "link"];
 /// The tables whose keys have dots in them.
 const PROPERTY_TABLES: [&str; 5] = ["config", "features", "producer", "consumer", "users"];
 const CLIENTS: [&str; 2] = ["producer", "consumer"];
@@ -31,8 +31,8 @@ const KEY_BYTES_MAX: usize = 500;
 /// A key with its new value. The key is the name of a Kafka config, or a path in the scenario file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    key: String,
-    text: String,
+    pub(super) key: String,
+    pub(super) text: String,
 }
 
 impl FromStr for Setting {
@@ -62,7 +62,9 @@ impl Setting {
             PROPERTY_TABLES.contains(&field) || ["properties", "broker_config"].contains(&field);
         let holds_lines = holds_configs && self.text.parse::<Value>().is_err();
         let text = match self.key.as_str() {
-            key if key.starts_with("cluster.users") => self.text.clone(),
+            key if key.starts_with("cluster.") && key.split('.').take(3).any(|it| it == "users") => {
+                self.text.clone()
+            }
             _ if field == "sql" => mask.sql(&self.text),
             _ if holds_lines && !is_secret(&self.key) => mask.properties(&self.text),
             key => mask.config(key, &self.text),

@@ -117,6 +117,7 @@ impl Scenario {
         problems.of_each(&self.workloads, |index, workload, problems| {
             self.check_workload(index, workload, problems)
         });
+        self.check_regions(&mut problems);
         if self.hosts_are_known() {
             problems.of_each(&self.topics, |_, topic, problems| self.check_assignments(topic, problems));
             problems.of_each(&self.admin, |_, step, problems| {
@@ -144,9 +145,14 @@ impl Scenario {
 
     /// Returns true if the numbers of hosts are valid, so that references to hosts can be checked.
     pub(crate) fn hosts_are_known(&self) -> bool {
-        (1..=NODES_MAX).contains(&self.cluster.nodes)
-            && self.cluster.wrong_quorum().is_none()
-            && self.workloads.iter().all(|workload| (1..=CLIENTS_MAX).contains(&workload.get_ref().clients()))
+        self.each_cluster().all(|it| {
+            (1..=NODES_MAX).contains(&it.cluster.nodes)
+                && it.cluster.wrong_quorum().is_none()
+                && it
+                    .workloads
+                    .iter()
+                    .all(|workload| (1..=CLIENTS_MAX).contains(&workload.get_ref().clients()))
+        })
     }
 }
 

@@ -6,11 +6,13 @@ use trial_faults::{DiskPart, Fault, FaultEntry, Leadership, Target};
 use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
+use trial_service::ScenarioView;
 use trial_text::nearest;
 
 use crate::Scenario;
 use crate::admin::most_partitions;
 use crate::check::{Basis, Mistake};
+use crate::tables::region::unknown_place;
 use crate::text::meant;
 
 /// The topics that brokers create for their coordinators, and the configs with their partition counts.
@@ -23,16 +25,25 @@ impl Scenario {
     /// Returns the names that this scenario's faults may refer to.
     pub fn names(&self) -> KnownNames {
         let mut hosts = crate::plan::host_names(self);
+        let mut instances = Vec::new();
+        for cluster in self.each_cluster() {
+            instances
+                .extend(cluster.service_hosts().filter(|host| host.has_disk).map(|host| host.name.clone()));
+            if cluster.place.index != self.place.index {
+                hosts.extend(crate::plan::host_names(cluster));
+                instances
+                    .extend((0..cluster.cluster.servers()).map(|server| cluster.cluster.host_name(server)));
+            }
+        }
         hosts.push(crate::plan::OUTSIDE.to_owned());
+
         KnownNames {
             hosts,
             brokers: self.cluster.nodes,
             controllers: self.cluster.controllers,
-            instances: self
-                .service_hosts()
-                .filter(|host| host.has_disk)
-                .map(|host| host.name.clone())
-                .collect(),
+            instances,
+            clusters: ScenarioView::clusters(self),
+            regions: self.region_names(),
             racks: self.cluster.all_racks(),
             topics: self
                 .app_topics()
@@ -72,8 +83,12 @@ pub struct KnownNames {
     pub brokers: u32,
     /// The number of dedicated controllers, which follow the brokers.
     pub controllers: u32,
-    /// The hosts of services that have disks too.
+    /// The other hosts that have disks: those of services, and the servers of other clusters.
     pub instances: Vec<String>,
+    /// The names of the clusters.
+    pub clusters: Vec<String>,
+    /// The names of the regions.
+    pub regions: Vec<String>,
     /// Rack names.
     pub racks: Vec<String>,
     /// Partition count by topic.
@@ -89,6 +104,10 @@ pub struct KnownNames {
 impl KnownNames {
     /// Finds the first name in a fault that is unknown, or that this fault cannot have.
     pub fn wrong_name(&self, entry: &FaultEntry) -> Option<Mistake> {
+        if let Some(what) = entry.cluster.as_ref().and_then(|it| unknown_place("cluster", it, &self.clusters))
+        {
+            return Some(("cluster", what).into());
+        }
         let fault = &entry.fault;
         self.unknown_name(fault).or_else(|| self.without_disk(fault)).or_else(|| self.wrong_aim(entry))
     }
@@ -187,6 +206,10 @@ impl KnownNames {
                 Some((rack.clone(), format!("there is no rack {rack:?}; set racks in [cluster]")).into())
             }
             Target::Rack(rack) => absent(rack, "rack", &self.racks, None),
+            Target::Region(name) => Some(("region", unknown_place("region", name, &self.regions)?).into()),
+            Target::Cluster(name) => {
+                Some(("cluster", unknown_place("cluster", name, &self.clusters)?).into())
+            }
             Target::GroupCoordinatorOf(group) => {
                 absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))
             }

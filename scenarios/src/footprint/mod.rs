@@ -60,37 +60,45 @@ impl Footprint {
     /// Estimates a whole run. `corpus` is the source of record values, if it is not the built-in text.
     pub fn of(scenario: &Scenario, corpus: Option<&(String, Bytes)>) -> Footprint {
         let mut footprint = Footprint::idle(scenario);
-        for workload in scenario.workloads.iter().map(|workload| workload.get_ref()) {
-            match workload {
-                Workload::Produce(entry) => footprint.add_records(scenario, workload, entry, corpus),
-                _ if workload.transacts() => footprint.add_transactions(scenario, workload),
-                _ => {}
+        for cluster in scenario.each_cluster() {
+            for workload in cluster.workloads.iter().map(|workload| workload.get_ref()) {
+                match workload {
+                    Workload::Produce(entry) => footprint.add_records(cluster, workload, entry, corpus),
+                    _ if workload.transacts() => footprint.add_transactions(cluster, workload),
+                    _ => {}
+                }
             }
         }
         footprint
     }
 
-    /// Estimates a scenario's cluster and clients before any record is sent.
+    /// Estimates a scenario's clusters and clients before any record is sent.
     pub fn idle(scenario: &Scenario) -> Footprint {
         let mut footprint = Footprint::default();
+        let hosts = scenario.each_cluster().map(|cluster| footprint.add_cluster(cluster)).sum();
+        footprint.set_hosts(hosts);
+        footprint
+    }
+
+    /// Counts one cluster's partitions, and returns the number of its hosts.
+    fn add_cluster(&mut self, scenario: &Scenario) -> u64 {
         let servers = f64::from(scenario.cluster.servers());
         let mut partitions = BTreeMap::new();
         for topic in scenario.initial_topics() {
             let replicas = f64::from(topic.replication_factor);
             let each = PARTITION_BYTES + replicas * REPLICA_BYTES + servers * BROKER_PARTITION_BYTES;
-            footprint.partitions += f64::from(topic.partitions) * each;
+            self.partitions += f64::from(topic.partitions) * each;
             partitions.insert(topic.name.as_str(), u64::from(topic.partitions));
         }
 
         let mut clients = 0;
         for workload in scenario.workloads.iter().map(|workload| workload.get_ref()) {
             let known: u64 = workload.topics().iter().filter_map(|topic| partitions.get(topic)).sum();
-            footprint.add_metadata(workload.clients().into(), known);
+            self.add_metadata(workload.clients().into(), known);
             clients += u64::from(workload.clients());
         }
 
-        footprint.set_hosts(u64::from(scenario.cluster.servers()) + clients);
-        footprint
+        u64::from(scenario.cluster.servers()) + clients
     }
 
     /// Sets the number of brokers and clients.

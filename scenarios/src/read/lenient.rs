@@ -60,7 +60,7 @@ fn integer(text: &str) -> Option<Value> {
     text.parse().ok().or_else(|| parse_count(text)?.try_into().ok()).map(Value::Integer)
 }
 
-fn boolean(text: &str) -> Option<Value> {
+pub(super) fn boolean(text: &str) -> Option<Value> {
     match text.trim().to_ascii_lowercase().as_str() {
         "true" | "yes" | "on" => Some(true.into()),
         "false" | "no" | "off" => Some(false.into()),

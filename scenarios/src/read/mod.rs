@@ -2,6 +2,7 @@
 
 mod app;
 mod client_set;
+mod clusters;
 mod configs;
 mod doubts;
 mod fields;
@@ -80,8 +81,6 @@ impl ScenarioError {
 pub struct ReadOptions {
     /// The services that it may use. Defaults to the built-in ones.
     pub services: Services,
-    /// Sets its cluster apart from others in the same world. With `west`, its hosts are `west-broker-1` and so on.
-    pub cluster_name: Option<String>,
 }
 
 /// The use of a scenario, which decides what it must contain.
@@ -105,7 +104,7 @@ impl Scenario {
         read(file, text, Purpose::Run, &ReadOptions::default())
     }
 
-    /// Like [`Scenario::from_toml`], with other services or for a world with several clusters.
+    /// Like [`Scenario::from_toml`], with other services.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
@@ -119,7 +118,7 @@ impl Scenario {
     /// [`ScenarioError`] with every problem found.
     pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
         let root = Node::of_value("", draft.to_table().into(), &mut 0);
-        let source = TreeOrigin { file: origin, text: "", left_out: LeftOut::default() };
+        let source = TreeOrigin { file: origin, text: "", left_out: Vec::new() };
         read_tree(source, root, Purpose::Run, &ReadOptions::default()).map_err(|error| {
             let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
             ScenarioError { line: 0, more, ..error }
@@ -178,7 +177,8 @@ struct TreeOrigin<'a> {
     file: &'a str,
     /// The file's text. A draft has none.
     text: &'a str,
-    left_out: LeftOut,
+    /// The part of each cluster's `properties` that was left out.
+    left_out: Vec<LeftOut>,
 }
 
 fn read_tree(
@@ -198,22 +198,27 @@ fn read_tree(
     let services = options.services.manifests().collect();
     let folder = Path::new(file).with_file_name("");
     let mut findings = Findings { source: text.to_owned(), folder, services, ..Findings::default() };
-    let Some((mut scenario, services)) = deserialize(&mut root, &options.services, &mut findings) else {
+    let Some(read) = clusters::read_each(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
     };
-    scenario.source = text.to_owned();
-    scenario.read_with = options.clone();
-    scenario.cluster.name.clone_from(&options.cluster_name);
-    scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
-    scenario.cluster.adopt_properties(scenario.behavior(), left_out);
+    let (mut clusters, services): (Vec<Scenario>, Vec<_>) = read.into_iter().unzip();
 
     let nodes = root.descendants();
-    if let Err(error) = scenario.machine.load(file) {
-        let table = place(text, &nodes, 0, "machine");
-        findings.problems.push((place(text, &nodes, table, error.culprit()), format!("machine: {error}")));
+    let mut left_out = left_out.into_iter();
+    for scenario in &mut clusters {
+        scenario.source = text.to_owned();
+        scenario.read_with = options.clone();
+        scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
+        scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
+        if let Err(error) = scenario.machine.load(file) {
+            let table = place(text, &nodes, 0, "machine");
+            findings
+                .problems
+                .push((place(text, &nodes, table, error.culprit()), format!("machine: {error}")));
+        }
     }
     for CheckError { from, mistake: Mistake { needle, what, basis } } in
-        check(&mut scenario, services, purpose)
+        check(&mut clusters, services, purpose)
     {
         if findings.problems.len() < PROBLEMS_MAX
             && !basis.is_some_and(|basis| is_unread(basis, &findings.services, &nodes, from))
@@ -233,16 +238,21 @@ fn read_tree(
 
     // Code that edits a scenario's text then needs to know only one spelling.
     let mut standard = root.to_value();
-    if let (Purpose::Test(_), Some(app), Some(table)) = (purpose, scenario.app(), standard.as_table_mut()) {
+    if let (Purpose::Test(_), Some(app), Some(table)) = (purpose, clusters[0].app(), standard.as_table_mut())
+    {
         // An edited copy is read without the flags, and must still have the same hosts and topics.
         table.insert("app".to_owned(), vec![app.outline()].into());
     }
     if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
-        scenario.source = table.to_string();
+        let source = table.to_string();
+        clusters.iter_mut().for_each(|scenario| scenario.source.clone_from(&source));
     }
 
+    Scenario::acquaint(&mut clusters);
+    let mut scenario = clusters.swap_remove(0);
     findings.notes.extend(doubts.notes);
     findings.notes.sort();
+    findings.notes.dedup();
     scenario.doubts = findings.notes.into_iter().map(|(_, note)| note).collect();
     scenario.ignored_properties = findings.ignored.into_iter().collect();
     Ok(scenario)
@@ -305,22 +315,26 @@ fn deserialize(
 }
 
 /// Checks every variant, the default one last so that it stays selected.
-fn check(scenario: &mut Scenario, services: Vec<Undeployed>, purpose: Purpose<'_>) -> Vec<CheckError> {
-    if let Err(error) = scenario.deploy_all(services) {
+fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Purpose<'_>) -> Vec<CheckError> {
+    if let Err(error) = Scenario::deploy_all(clusters, services) {
         // The rest of the file may refer to the topics and hosts that the service would have had.
         return vec![error.into()];
     }
 
-    scenario.introduce_writers();
-    let mut errors = scenario.check_written_app();
+    clusters.iter_mut().for_each(Scenario::introduce_writers);
+    let mut errors = clusters[0].check_written_app();
     if let Purpose::Test(amend) = purpose {
-        scenario.amend_app(amend);
+        clusters[0].amend_app(amend);
     }
-    for variant in scenario.variants.all().into_iter().rev() {
-        scenario.variant = variant;
-        errors.extend(scenario.check());
+    Scenario::acquaint(clusters);
+    for scenario in clusters.iter_mut() {
+        for variant in scenario.variants.all().into_iter().rev() {
+            scenario.variant = variant;
+            errors.extend(scenario.check());
+        }
     }
-    if matches!(purpose, Purpose::Run) && scenario.topics.is_empty() && scenario.apps.is_empty() {
+    if matches!(purpose, Purpose::Run) && clusters.iter().all(|it| it.topics.is_empty() && it.apps.is_empty())
+    {
         errors.push(CheckError {
             from: 0,
             mistake: Mistake::based_on(Basis::Topics, "topic", NO_TOPIC.to_owned()),

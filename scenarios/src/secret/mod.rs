@@ -51,8 +51,8 @@ pub struct Mask {
 
 impl Mask {
     /// Hides all secrets but the passwords of these users.
-    fn keeping(users: &BTreeMap<String, String>) -> Mask {
-        Mask { passwords: users.values().map(|password| (password.clone(), password.clone())).collect() }
+    fn keeping<'a>(passwords: impl Iterator<Item = &'a String>) -> Mask {
+        Mask { passwords: passwords.map(|password| (password.clone(), password.clone())).collect() }
     }
 
     /// Hides all secrets, and gives these users other passwords, so that the same logins succeed.

@@ -19,7 +19,7 @@ impl Scenario {
 
     /// Returns the mask that hides all secrets but the passwords of the scenario's users.
     pub fn mask(&self) -> Mask {
-        Mask::keeping(&self.cluster.users)
+        Mask::keeping(self.each_cluster().flat_map(|it| it.cluster.users.values()))
     }
 
     /// Returns the scenario as a file without comments, and with `mask` applied to its secrets.

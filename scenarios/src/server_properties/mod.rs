@@ -2,9 +2,10 @@
 
 mod sort;
 
+use std::ops::Range;
 use std::path::Path;
 
-use toml::de::DeTable;
+use toml::de::{DeTable, DeValue};
 use trial_metadata::config::ConfigScope;
 use trial_node::Behavior;
 use trial_node::config::Value;
@@ -28,24 +29,46 @@ pub fn parse(bytes: &[u8]) -> Result<Configs, Malformed> {
 
 /// Turns a scenario into plain TOML that needs no other file, keeping its line numbers. Reports and recorded
 /// sessions save this text, so it gets only the usable part of `cluster.properties`, whose path starts in
-/// the folder of `file`. Also returns what was left out.
+/// the folder of `file`. Also returns what was left out in each cluster.
 ///
 /// # Errors
 /// [`ScenarioError`] if the properties cannot be read.
-pub(crate) fn embed(text: &str, file: &str) -> Result<(String, LeftOut), ScenarioError> {
+pub(crate) fn embed(text: &str, file: &str) -> Result<(String, Vec<LeftOut>), ScenarioError> {
     let mut text = quote_pasted(text);
-    let mut left_out = LeftOut::default();
     if !text.contains("properties") {
-        return Ok((text, left_out));
+        return Ok((text, Vec::new()));
     }
 
     let root = DeTable::parse_recoverable(&text).0.into_inner();
-    let cluster = root.iter().find(|(key, _)| spelled(key.get_ref(), &["cluster"]).is_some());
-    let field = cluster.and_then(|(_, cluster)| cluster.get_ref().get("properties"));
-    let field = field.and_then(|field| Some((field.span(), field.get_ref().as_str()?.to_owned())));
+    let found = root.iter().find(|(key, _)| spelled(key.get_ref(), &["cluster"]).is_some());
+    let clusters = found.map_or(&[][..], |(_, value)| match value.get_ref() {
+        DeValue::Array(clusters) => &clusters[..],
+        _ => std::slice::from_ref(value),
+    });
+    let fields = Vec::from_iter(clusters.iter().map(|cluster| {
+        let field = cluster.get_ref().get("properties")?;
+        Some((field.span(), field.get_ref().as_str()?.to_owned()))
+    }));
     drop(root);
-    let Some((span, given)) = field else { return Ok((text, left_out)) };
 
+    // From the end, so that the spans before each replacement stay valid.
+    let mut left_out = Vec::new();
+    for field in fields.into_iter().rev() {
+        left_out.insert(
+            0,
+            field.map_or_else(|| Ok(LeftOut::default()), |field| embed_one(&mut text, field, file))?,
+        );
+    }
+    Ok((text, left_out))
+}
+
+/// Replaces the value of one cluster's `properties`.
+fn embed_one(
+    text: &mut String,
+    (span, given): (Range<usize>, String),
+    file: &str,
+) -> Result<LeftOut, ScenarioError> {
+    let mut left_out = LeftOut::default();
     let line = 1 + text[..span.start].matches('\n').count();
     let usable = if given.contains('\n') {
         usable(given.as_bytes(), &mut left_out)
@@ -66,7 +89,7 @@ pub(crate) fn embed(text: &str, file: &str) -> Result<(String, LeftOut), Scenari
     let padding = "\n".repeat(text[span.clone()].matches('\n').count());
     let escaped = quoted(&format!("\n{lines}"));
     text.replace_range(span, &format!("\"\"\"{padding}{}\"\"", &escaped[1..]));
-    Ok((text, left_out))
+    Ok(left_out)
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {

@@ -14,7 +14,7 @@ use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Serv
 
 pub use self::http::HttpService;
 use crate::read::{ReadError, ServiceTables};
-use crate::{Scenario, Topic};
+use crate::{Scenario, Topic, plan};
 
 /// The services that a scenario file can use.
 #[derive(Clone)]
@@ -120,15 +120,27 @@ impl Scenario {
         self.ports_of(HttpService::Registry)
     }
 
-    /// Deploys the registry first, so that the other services find it. The list keeps its order, which is that of the hosts.
-    pub(crate) fn deploy_all(&mut self, mut services: Vec<Undeployed>) -> Result<(), Problem> {
-        let registry = services.iter().position(|service| service.table == Registry::MANIFEST.table);
-        let up_to_registry = ..registry.map_or(0, |index| index + 1);
-        let turn = usize::from(registry.is_some());
+    /// Deploys the services of each cluster: the registry first, so that the others find it, and each service in all
+    /// clusters before the next. A cluster's list keeps the order of [`Services`], which is that of the hosts.
+    pub(crate) fn deploy_all(
+        clusters: &mut [Scenario],
+        services: Vec<Vec<Undeployed>>,
+    ) -> Result<(), Problem> {
+        let tables = Vec::from_iter(clusters[0].read_with.services.manifests().map(|service| service.table));
+        let rank = |table: &str| tables.iter().position(|known| *known == table);
+        let mut turns = Vec::new();
+        for (index, services) in services.into_iter().enumerate() {
+            turns.extend(services.into_iter().map(|service| (index, service)));
+        }
+        turns.sort_by_key(|(_, service)| (service.table != Registry::MANIFEST.table, rank(service.table)));
 
-        services[up_to_registry].rotate_right(turn);
-        services.into_iter().try_for_each(|service| self.deploy(service))?;
-        self.services[up_to_registry].rotate_left(turn);
+        for (index, service) in turns {
+            Scenario::acquaint(clusters);
+            clusters[index].deploy(service)?;
+        }
+        for cluster in clusters.iter_mut() {
+            cluster.services.sort_by_key(|service| rank(service.manifest.table));
+        }
         Ok(())
     }
 
@@ -147,7 +159,8 @@ impl Scenario {
 
     /// Finds a host of `service` whose name another host has too.
     pub(crate) fn taken_host(&self, service: &DeployedService) -> Option<Problem> {
-        let all = ScenarioView::host_names(self)?;
+        let all =
+            self.hosts_are_known().then(|| Vec::from_iter(self.each_cluster().flat_map(plan::host_names)))?;
         let is_taken = |host: &&ServiceHost| all.iter().filter(|name| **name == host.name).count() > 1;
         let name = &service.inventory.hosts.iter().find(is_taken)?.name;
 

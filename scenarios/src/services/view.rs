@@ -1,11 +1,12 @@
 //! Shows a scenario to its services.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
-use trial_service::{ScenarioTopic, ScenarioView, UserSchema};
+use trial_service::{Deployment, ScenarioTopic, ScenarioView, UserSchema};
 use trial_workloads::Workload;
 use trial_world::WorldConfig;
 
@@ -37,6 +38,14 @@ impl ScenarioView for Scenario {
         !self.workloads.is_empty()
     }
 
+    fn enabled_workloads(&self) -> Vec<&Workload> {
+        Scenario::enabled_workloads(self).collect()
+    }
+
+    fn group_ids(&self) -> Vec<String> {
+        self.groups().map(str::to_owned).collect()
+    }
+
     fn first_schema(&self, subject: &str) -> Option<UserSchema> {
         let (topic, part) = subject.rsplit_once('-')?;
         self.workloads.iter().find_map(|workload| match (workload.get_ref(), part) {
@@ -44,6 +53,30 @@ impl ScenarioView for Scenario {
             (Workload::Produce(entry), "value") if entry.topic == topic => entry.first_schemas().value,
             _ => None,
         })
+    }
+
+    fn cluster_name(&self) -> Option<&str> {
+        self.cluster.name.as_deref()
+    }
+
+    fn own_name(&self, name: &str) -> String {
+        self.cluster.own_name(name)
+    }
+
+    fn clusters(&self) -> Vec<String> {
+        self.each_cluster().filter_map(|it| it.cluster.name.clone()).collect()
+    }
+
+    fn cluster(&self, name: &str) -> Option<&dyn ScenarioView> {
+        Some(self.each_cluster().find(|it| it.cluster.is_called(name))?)
+    }
+
+    fn deployments(&self, table: &str) -> Vec<(String, Arc<dyn Deployment>)> {
+        let deployments = self.each_cluster().filter_map(|it| {
+            let service = it.services.iter().find(|service| service.manifest.table == table)?;
+            Some((it.cluster.name.clone().unwrap_or_default(), service.deployment.clone()))
+        });
+        deployments.collect()
     }
 
     fn broker_count(&self) -> u32 {

@@ -1,6 +1,6 @@
 //! The `[[fault]]` table. Its entries are those of a fault plan.
 
-use trial_faults::{Fault, FaultPlan, Repeats};
+use trial_faults::{Fault, FaultEntry, FaultPlan, Repeats, Target};
 
 use crate::Scenario;
 use crate::check::Problems;
@@ -12,14 +12,23 @@ pub const NO_SLOW_DISK: &str = "slow_disk needs disk costs; set fsync, disk or p
 impl Scenario {
     /// Builds the fault plan.
     pub fn plan(&self) -> FaultPlan {
-        FaultPlan {
-            entries: self.faults.iter().map(|entry| self.cluster.supervise(entry.get_ref())).collect(),
-        }
+        FaultPlan { entries: self.faults.iter().map(|entry| self.supervised(entry.get_ref())).collect() }
+    }
+
+    /// Returns the fault as it acts under the supervisor of the cluster that it hits.
+    fn supervised(&self, entry: &FaultEntry) -> FaultEntry {
+        let mut has_roles = false;
+        entry.fault.for_each_target(&mut |target| has_roles |= !matches!(target, Target::Host(_)));
+        let clusters = self.each_cluster().filter(|it| !has_roles || it.is_cluster_of(entry));
+        clusters.fold(entry.clone(), |entry, it| it.cluster.supervise(&entry))
     }
 
     pub(crate) fn check_faults(&self, problems: &mut Problems) {
         let names = self.names();
         problems.of_each(&self.faults, |_, entry, problems| {
+            if !self.is_cluster_of(entry) && self.cluster_index(entry.cluster.as_deref()).is_some() {
+                return;
+            }
             let is_free = matches!(entry.fault, Fault::SlowDisk { .. }) && !self.machine.has_disk();
             let errors = [
                 entry.repeats.and_then(too_often).map(|what| ("times".to_owned(), what)),

@@ -9,6 +9,7 @@ pub(crate) mod fault;
 pub(crate) mod machine;
 pub(crate) mod nemesis;
 pub(crate) mod network;
+pub(crate) mod region;
 pub(crate) mod topic;
 pub(crate) mod variants;
 pub(crate) mod workload;

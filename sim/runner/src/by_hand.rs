@@ -4,9 +4,7 @@ use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
-use trial_scenarios::{
-    KnownNames, Mistake, NO_SLOW_DISK, OUTSIDE, culprit, explain, log_dirs, of_key, plan, too_often,
-};
+use trial_scenarios::{KnownNames, Mistake, NO_SLOW_DISK, culprit, explain, of_key, too_often};
 use trial_world::{Engine, HostId, HostState};
 
 use crate::run::Run;
@@ -177,7 +175,7 @@ impl Run {
     /// Validates a fault against the current state of the cluster.
     fn check_by_hand(&self, entry: &FaultEntry) -> Result<(), String> {
         let fault = &entry.fault;
-        let names = self.names();
+        let names = self.names(entry);
         if let Some(Mistake { what, .. }) = names.wrong_name(entry) {
             return Err(format!("fault: {what}"));
         }
@@ -195,26 +193,17 @@ impl Run {
             // Its roles are resolved when it fires.
             return Ok(());
         }
-        let roles = self.first_cluster();
+        let roles = self.cluster_of(entry);
         fault.resolve(&roles).map(drop).map_err(|error| format!("fault: {error}"))
     }
 
     /// Returns the names a fault may currently refer to.
-    fn names(&self) -> KnownNames {
-        let mut hosts = plan::host_names(&self.scenario);
-        hosts.push(OUTSIDE.to_owned());
-        let mut names = KnownNames {
-            hosts,
-            brokers: self.scenario.cluster.nodes,
-            controllers: self.scenario.cluster.controllers,
-            instances: self.scenario.names().instances,
-            racks: self.scenario.cluster.all_racks(),
-            topics: Default::default(),
-            groups: None,
-            transactional_ids: None,
-            log_dirs: log_dirs(&self.scenario.cluster.config),
-        };
-        if let Some(broker) = self.first_cluster().newest() {
+    fn names(&self, entry: &FaultEntry) -> KnownNames {
+        let cluster = self.cluster_of(entry);
+        let written = cluster.watch.scenario.names();
+        let mut names =
+            KnownNames { topics: Default::default(), groups: None, transactional_ids: None, ..written };
+        if let Some(broker) = cluster.newest() {
             broker.partitions(&mut |p| {
                 let count = names.topics.entry(p.topic.as_str().to_owned()).or_insert(0);
                 *count = (*count).max(p.id.partition as u32 + 1);

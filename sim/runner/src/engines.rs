@@ -88,6 +88,7 @@ impl PreparedRun {
             history,
             all_rows,
             detail,
+            cluster: 0,
             outside: None,
         };
         Ok(PreparedRun { scenario, engine: spec.engine.clone(), options })

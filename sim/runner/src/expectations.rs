@@ -1,11 +1,13 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
 use trial_reports::{Expectation, LostRecords, Outage, RunRecord, Subject};
-use trial_scenarios::ExpectedPipeline;
+use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
 use trial_world::Engine;
 
+use crate::causes;
 use crate::member::Member;
+use crate::run::Run;
 use crate::view::ClusterView;
 
 /// The number of lost ranges listed in an expectation. The run record has them all.
@@ -20,10 +22,12 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         let mut workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
         let has_whole_load = scenario.skipped_records() == 0
             && workloads.all(|workload| workload.is_enabled() || workload.producer().is_none());
-        let needs_work =
-            has_whole_load && record.violations.iter().all(|violation| violation.cause.is_none());
+        let needs_work = has_whole_load
+            && self.lost_at().is_none()
+            && record.violations.iter().all(|violation| violation.cause.is_none());
 
-        let mut list = self.of_events(record);
+        let is_alone = !scenario.has_several_clusters();
+        let mut list = if is_alone { self.run.of_events(record) } else { Vec::new() };
         list.extend(self.of_pipelines(record, needs_work));
         if needs_work && self.could_transact(record) {
             let committed = record.transactions.committed;
@@ -34,7 +38,14 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
             ));
         }
         list.extend(of_services);
-        list.extend(self.of_sends(record, needs_work));
+        // A run in which nothing was acknowledged proves nothing.
+        let expect = &scenario.expect;
+        let produces = scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
+        let least = u64::from(produces && needs_work && expect.failed_min.is_empty());
+        list.extend(acked(expect.acked_min.map_or(least, |min| if is_alone { min } else { 0 }), record));
+        if is_alone {
+            list.extend(failed(expect, record));
+        }
         list.extend(self.of_harm(record));
         list
     }
@@ -52,29 +63,6 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         };
         let was_prevented = scenario.nemesis.is_some() && record.outages.iter().any(prevents);
         !topics.is_empty() && !was_prevented
-    }
-
-    /// Judges whether the violations, faults and trace events occurred that the scenario is about.
-    fn of_events(&self, record: &RunRecord) -> Vec<Expectation> {
-        let ClusterView { run, watch } = self;
-        let mut list = Vec::new();
-        for property in watch.scenario.expect.violations.iter().filter(|_| run.demands_violations) {
-            let count = watch.checkers.counts().get(property.as_str()).copied().unwrap_or(0);
-            let met = record.violations.iter().any(|violation| &violation.property == property);
-            list.push(other(format!("{property} is violated"), met, counted(count, "time")));
-        }
-
-        if watch.scenario.nemesis.is_some() && !run.has_attacked() {
-            let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
-            list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
-        }
-
-        for kind in &watch.scenario.expect.reached {
-            let met = watch.reached.contains(kind.as_str());
-            let found = if met { "reached" } else { "never happened after load began" };
-            list.push(other(format!("reaches {kind}"), met, found.to_owned()));
-        }
-        list
     }
 
     fn of_pipelines(&self, record: &RunRecord, needs_work: bool) -> Vec<Expectation> {
@@ -100,38 +88,6 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         list
     }
 
-    fn of_sends(&self, record: &RunRecord, needs_work: bool) -> Vec<Expectation> {
-        let scenario = &self.watch.scenario;
-        let expect = &scenario.expect;
-        let mut list = Vec::new();
-
-        // A run in which nothing was acknowledged proves nothing.
-        let produces = scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
-        let acked_min =
-            expect.acked_min.unwrap_or(u64::from(produces && needs_work && expect.failed_min.is_empty()));
-        if acked_min > 0 {
-            list.push(Expectation {
-                what: format!(
-                    "acknowledges at least {acked_min} {}",
-                    if acked_min == 1 { "record" } else { "records" }
-                ),
-                met: record.acked_records >= acked_min,
-                found: counted(record.acked_records, "record"),
-                subject: Subject::Acked,
-            });
-        }
-
-        for (error, min) in &expect.failed_min {
-            let failed = self.watch.load.failed.get(error.as_str()).copied().unwrap_or(0);
-            list.push(other(
-                format!("at least {min} records fail with {error}"),
-                failed >= *min,
-                counted(failed, "record"),
-            ));
-        }
-        list
-    }
-
     fn of_harm(&self, record: &RunRecord) -> Vec<Expectation> {
         let expect = &self.watch.scenario.expect;
         let lost = expect.lost_max.map(|max| Expectation {
@@ -152,6 +108,62 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         });
         lost.into_iter().chain(latency).collect()
     }
+}
+
+impl<E: Engine<Member>> Run<E> {
+    /// Judges the things that must happen in the `whole` of a run with several clusters, no matter in which.
+    pub(crate) fn expectations_of_any(&self, whole: &RunRecord) -> Vec<Expectation> {
+        let expect = &self.scenario.expect;
+        let mut list = self.of_events(whole);
+        list.extend(acked(expect.acked_min.unwrap_or(0), whole));
+        list.extend(failed(expect, whole));
+        list.extend(causes::expectations(&self.scenario, &whole.causes));
+        list
+    }
+
+    /// Judges whether the violations, faults and trace events occurred that the scenario is about.
+    fn of_events(&self, record: &RunRecord) -> Vec<Expectation> {
+        let Run { scenario, watch, .. } = self;
+        let mut list = Vec::new();
+        for property in scenario.expect.violations.iter().filter(|_| self.demands_violations) {
+            let count = watch
+                .clusters
+                .iter()
+                .filter_map(|it| it.checkers.counts().get(property.as_str()).copied())
+                .sum();
+            let met = record.violations.iter().any(|violation| &violation.property == property);
+            list.push(other(format!("{property} is violated"), met, counted(count, "time")));
+        }
+
+        if scenario.nemesis.is_some() && !self.has_attacked() {
+            let found = "none of the kinds that this seed picked fits the cluster, engine and duration";
+            list.push(other("the nemesis injects a fault".to_owned(), false, found.to_owned()));
+        }
+
+        for kind in &scenario.expect.reached {
+            let met = watch.clusters.iter().any(|it| it.reached.contains(kind.as_str()));
+            let found = if met { "reached" } else { "never happened after load began" };
+            list.push(other(format!("reaches {kind}"), met, found.to_owned()));
+        }
+        list
+    }
+}
+
+fn acked(min: u64, record: &RunRecord) -> Option<Expectation> {
+    (min > 0).then(|| Expectation {
+        what: format!("acknowledges at least {min} {}", if min == 1 { "record" } else { "records" }),
+        met: record.acked_records >= min,
+        found: counted(record.acked_records, "record"),
+        subject: Subject::Acked,
+    })
+}
+
+fn failed(expect: &Expect, record: &RunRecord) -> Vec<Expectation> {
+    let judge = |(error, min): (&String, &u64)| {
+        let failed = record.failures.get(error).copied().unwrap_or(0);
+        other(format!("at least {min} records fail with {error}"), failed >= *min, counted(failed, "record"))
+    };
+    expect.failed_min.iter().map(judge).collect()
 }
 
 /// Makes an expectation that `why` has no inquiry for.

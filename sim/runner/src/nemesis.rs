@@ -116,8 +116,8 @@ impl<E: Engine<Member>> Run<E> {
         }
         self.advance(at, progress)?;
 
-        let stragglers =
-            self.watch.first().starting.iter().filter(|(_, since)| at.since(**since) > STARTUP_MAX);
+        let starting = self.watch.clusters.iter().flat_map(|cluster| &cluster.starting);
+        let stragglers = starting.filter(|(_, since)| at.since(**since) > STARTUP_MAX);
         let kills = stragglers.map(|(host, _)| Fault::Kill(Target::Host(self.world.name(*host).to_owned())));
         self.add_attack(kills.map(|kill| FaultEntry::once(Span(at.0), kill, Some(STRAGGLER_DOWN))).collect());
         Ok(())
@@ -126,8 +126,8 @@ impl<E: Engine<Member>> Run<E> {
     /// Schedules an attack, unless the engine lacks one of its faults or no host has its victim's role. The
     /// role is resolved now, so that a restart hits the host that needs it.
     fn add_attack(&mut self, entries: Vec<FaultEntry>) {
-        let roles = self.first_cluster();
         let resolve = |entry: FaultEntry| {
+            let roles = self.cluster_of(&entry);
             let fault =
                 entry.fault.resolve(&roles).ok().filter(|fault| self.world.refuses(fault).is_none())?;
             Some(FaultEntry { when: entry.when, ..FaultEntry::once(entry.at, fault, entry.lasts) })

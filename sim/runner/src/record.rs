@@ -5,8 +5,9 @@ use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
 use trial_reports::{
-    CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord, ProducerIds,
-    Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts, ViolationRecord,
+    ClusterRecord, CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord,
+    ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts,
+    ViolationRecord,
 };
 use trial_scenarios::Expect;
 use trial_world::{ClusterId, Engine};
@@ -22,7 +23,37 @@ impl<E: Engine<Member>> Run<E> {
     /// # Errors
     /// [`RunError::Disk`] if a log cannot be read.
     pub fn record(mut self) -> Result<RunRecord, RunError> {
-        self.record_of(ClusterId::FIRST)
+        let records =
+            self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
+        Ok(self.whole_record(records))
+    }
+
+    /// Joins the `records` of the clusters, and judges the expectations that any of them can meet.
+    pub(crate) fn whole_record(&self, mut records: Vec<RunRecord>) -> RunRecord {
+        if !self.scenario.has_several_clusters() {
+            return RunRecord { links: self.links.clone(), ..records.swap_remove(0) };
+        }
+
+        let clusters =
+            self.watch.cluster_ids().map(|id| self.cluster(id)).zip(records).map(|(view, mut record)| {
+                record.timeline.lanes.retain(|lane| view.hosts().any(|(_, row)| row.name == lane.host));
+                let cluster = &view.watch.scenario.cluster;
+                ClusterRecord {
+                    name: cluster.name.clone().unwrap_or_default(),
+                    regions: cluster.regions.clone(),
+                    lost_at_ns: view.lost_at().map(|at| at.0),
+                    record,
+                }
+            });
+        let mut whole = RunRecord { links: self.links.clone(), ..RunRecord::of_clusters(clusters.collect()) };
+
+        if self.stopped.is_none() {
+            whole.expectations.splice(..0, self.expectations_of_any(&whole));
+        }
+        if whole.expectations.iter().any(|expectation| !expectation.met) {
+            whole.verdict = Verdict::Fail;
+        }
+        whole
     }
 
     /// Judges one cluster. That uses up its judges, so it can be done only once.
@@ -58,8 +89,13 @@ impl<E: Engine<Member>> Run<E> {
 
         let view = self.cluster(cluster);
         let watch = view.watch;
+        if let Some(at) = view.lost_at() {
+            end_at_loss(&mut record, at, watch.scenario.has_several_clusters());
+        }
         record.expectations = view.expectations(&record, expectations);
-        record.expectations.extend(causes::expectations(&watch.scenario, &record.causes));
+        if !watch.scenario.has_several_clusters() {
+            record.expectations.extend(causes::expectations(&watch.scenario, &record.causes));
+        }
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
 
         if let Some(reason) = self.stopped {
@@ -247,6 +283,20 @@ fn pipelines(watch: &ClusterWatch) -> Vec<PipelineRecord> {
             early: counts.early,
         })
         .collect()
+}
+
+/// Removes what a cluster that was lost for good cannot tell: the outages without an end, and the final counts.
+fn end_at_loss(record: &mut RunRecord, at: Time, is_one_of_several: bool) {
+    record.outages.retain(|outage| outage.to_ns.is_some());
+    record.unavailability.retain(|gap| gap.to_ns.is_some());
+    record.leaderless.take_if(|leaderless| leaderless.ongoing);
+    record.pipelines.clear();
+    record.compression.partial = true;
+    if !is_one_of_several {
+        record
+            .remarks
+            .push(format!("the cluster was lost at {}, and not judged from then on", at.in_words()));
+    }
 }
 
 /// Marks the record of a run that reached the memory budget, and removes what only a whole run can tell.

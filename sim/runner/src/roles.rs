@@ -67,6 +67,14 @@ impl<E: Engine<Member>> Roles for ClusterView<'_, E> {
         (0..cluster.servers()).filter(in_rack).map(|server| cluster.host_name(server)).collect()
     }
 
+    fn region(&self, name: &str) -> Vec<String> {
+        self.run.hosts_in(name)
+    }
+
+    fn cluster(&self, name: &str) -> Vec<String> {
+        self.run.cluster_called(name).map_or(Vec::new(), |cluster| cluster.names_of(|_| true))
+    }
+
     fn clients(&self) -> Vec<String> {
         // The operator is not part of the load.
         let clients = self.hosts().filter(|(_, row)| !matches!(row.role, Role::Server(_) | Role::Operator));

@@ -4,7 +4,9 @@ mod aimed;
 mod audit;
 mod destruction;
 mod faults;
+mod loss;
 mod recovery;
+mod regions;
 mod setup;
 mod supervisor;
 
@@ -19,7 +21,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, Span, Time};
-use trial_reports::{FaultSpan, GuestRecord, RunRecord};
+use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_world::{ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
@@ -54,6 +56,8 @@ pub struct RunOptions {
     pub all_rows: bool,
     /// The amount that the run records about itself.
     pub detail: Detail,
+    /// The position of the cluster whose recording and history are kept.
+    pub cluster: usize,
     /// Enables external clients. The value is the wall-clock start time in milliseconds since the Unix epoch,
     /// so the cluster's clock agrees with theirs.
     pub outside: Option<i64>,
@@ -64,8 +68,6 @@ pub struct RunOptions {
 pub struct Finished {
     /// The results.
     pub record: RunRecord,
-    /// The results of the clusters from [`Run::with_clusters`] after the first.
-    pub other_clusters: Vec<RunRecord>,
     /// The protocol states that the run reached. Empty unless requested.
     pub reached: Reached,
     /// The metrics, with [`RunOptions::monitoring`].
@@ -166,8 +168,12 @@ pub struct Run<E = World<Member>> {
     pub watch: RunObserver,
     /// The faults to inject.
     pub plan: FaultPlan,
-    /// The cluster in which each of the scenarios' entries looks for its roles. Later ones use the first.
-    pub(crate) entry_clusters: Vec<ClusterId>,
+    /// The region of each host that has one.
+    regions: BTreeMap<HostId, usize>,
+    /// The traffic between regions, once the run has drained.
+    pub(crate) links: Vec<LinkTraffic>,
+    /// See [`RunOptions::cluster`].
+    chosen: ClusterId,
     /// The number of plan entries from the scenario. Later entries were drawn, or injected by hand.
     pub(crate) planned: usize,
     /// The plan entries that were injected by hand.
@@ -214,21 +220,8 @@ impl Run {
     /// # Errors
     /// [`RunError::Corpus`], [`RunError::NeedsOutside`].
     pub fn new(scenario: Scenario, options: RunOptions) -> Result<Run, RunError> {
-        Run::with_clusters(scenario, Vec::new(), options)
-    }
-
-    /// Like [`Run::new`], with more clusters in the same world. Each has its own load, faults, checkers and record.
-    /// Read their scenarios with a [`cluster_name`](trial_scenarios::ReadOptions::cluster_name) each.
-    ///
-    /// # Errors
-    /// As for [`Run::new`], and [`RunError::Refused`] if two hosts have one name or a later cluster has a nemesis.
-    pub fn with_clusters(
-        first: Scenario,
-        others: Vec<Scenario>,
-        options: RunOptions,
-    ) -> Result<Run, RunError> {
         let has_outside = options.outside.is_some();
-        let mut run = Run::with_others_on(first, others, options, World::new)?;
+        let mut run = Run::on(scenario, options, World::new)?;
         if has_outside {
             run.add_outside_hosts();
         }
@@ -289,8 +282,9 @@ impl<E: Engine<Member>> Run<E> {
         let pending = self.drain(progress)?;
         // The audit's reads are no part of the incident.
         let monitor = self.last_scrape();
+        self.links = self.link_traffic();
         for (cluster, pending) in self.watch.cluster_ids().zip(&pending) {
-            self.check_services(cluster, pending.is_empty());
+            self.check_services(cluster, pending.is_empty() && self.cluster(cluster).lost_at().is_none());
         }
         for (cluster, pending) in self.watch.cluster_ids().zip(pending) {
             self.audit_and_finish(cluster, pending, progress)?;
@@ -313,36 +307,37 @@ impl<E: Engine<Member>> Run<E> {
 
         // Part of a history would look like lost writes to whoever checks it.
         let is_whole = self.stopped.is_none();
-        let watch = self.watch.first_mut();
-        let history = watch.history.take().filter(|_| is_whole).unwrap_or_default();
-        let recorder = watch.recorder.take().filter(|_| is_whole);
-        let reached = watch.coverage.take().map(|coverage| coverage.finish()).unwrap_or_default();
-        let read_uncommitted = hosts::load(&self.scenario).read_uncommitted;
+        let chosen = self.chosen;
+        let history = self.watch.of_mut(chosen).history.take().filter(|_| is_whole).unwrap_or_default();
+        let read_uncommitted = hosts::load(&self.watch.of(chosen).scenario).read_uncommitted;
+        let reached =
+            self.watch.first_mut().coverage.take().map(|coverage| coverage.finish()).unwrap_or_default();
 
-        let others = self.watch.cluster_ids().skip(1).map(|cluster| self.record_of(cluster));
-        let other_clusters = others.collect::<Result<_, _>>()?;
-        let mut record = self.record_of(ClusterId::FIRST)?;
-        if let Some(monitor) = &monitor {
-            alerts::judge(monitor, &self.scenario.expect, &mut record)?;
+        let mut records = Vec::new();
+        let mut recording = None;
+        for cluster in self.watch.cluster_ids() {
+            let recorder = self.watch.of_mut(cluster).recorder.take().filter(|_| is_whole);
+            let mut record = self.record_of(cluster)?;
+            if let Some(monitor) = monitor.as_ref().filter(|_| !self.scenario.has_several_clusters()) {
+                alerts::judge(monitor, &self.scenario.expect, &mut record)?;
+            }
+            let own = recorder.and_then(|recorder| recorder.finish(&mut record));
+            recording = if cluster == chosen { own } else { recording };
+            records.push(record);
         }
 
+        let mut record = self.whole_record(records);
+        if let Some(monitor) = monitor.as_ref().filter(|_| self.scenario.has_several_clusters()) {
+            alerts::judge(monitor, &self.scenario.expect, &mut record)?;
+        }
         let samples = monitor.map(|monitor| monitor.samples);
-        let recording = recorder.and_then(|recorder| recorder.finish(&mut record));
-        Ok(Finished {
-            record,
-            other_clusters,
-            samples,
-            reached,
-            recorded,
-            recording,
-            history,
-            read_uncommitted,
-        })
+        Ok(Finished { record, samples, reached, recorded, recording, history, read_uncommitted })
     }
 
     /// Starts every host. Later calls do nothing.
     pub fn begin(&mut self) {
         if !std::mem::replace(&mut self.begun, true) {
+            self.place_hosts();
             if self.may_aim() {
                 self.tap_clients();
             }
@@ -405,14 +400,13 @@ impl<E: Engine<Member>> Run<E> {
         self.sample_producer_ids(false);
 
         let now = self.world.now();
-        let is_due = |recorder: &mut Box<Recorder>| recorder.wants_sample(now, self.scenario.duration);
-        if let Some(mut recorder) = self.watch.first_mut().recorder.take_if(is_due) {
-            let brokers = self.first_cluster().running().map(|(host, broker)| (host, broker as _));
-            recorder.sample(now, &Vec::from_iter(brokers));
-            self.watch.first_mut().recorder = Some(recorder);
-        }
-
         for cluster in self.watch.cluster_ids() {
+            let is_due = |recorder: &mut Box<Recorder>| recorder.wants_sample(now, self.scenario.duration);
+            if let Some(mut recorder) = self.watch.of_mut(cluster).recorder.take_if(is_due) {
+                let brokers = self.cluster(cluster).running().map(|(host, broker)| (host, broker as _));
+                recorder.sample(now, &Vec::from_iter(brokers));
+                self.watch.of_mut(cluster).recorder = Some(recorder);
+            }
             self.ask_services(cluster, |watcher, run| watcher.sample(run));
         }
     }

@@ -14,8 +14,12 @@ use crate::view::ClusterView;
 /// A run as one service sees it.
 pub(crate) struct ServiceView<'a, E> {
     cluster: ClusterView<'a, E>,
-    /// The service's index in its scenario.
-    index: usize,
+    /// The service's index in the cluster's scenario, if the cluster has it.
+    index: Option<usize>,
+    /// The service's table.
+    table: &'static str,
+    /// The cluster of the watcher that asks.
+    home: ClusterId,
 }
 
 impl<'a, E: Engine<Member>> ClusterView<'a, E> {
@@ -25,9 +29,19 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     ) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a, E>)> + use<'a, E> {
         let ClusterView { run, watch } = *self;
         let watchers = watch.services.iter().enumerate();
-        watchers.map(move |(index, watcher)| {
-            (&**watcher, ServiceView { cluster: ClusterView { run, watch }, index })
-        })
+        watchers.map(move |(index, watcher)| (&**watcher, ClusterView { run, watch }.of_service(index)))
+    }
+
+    fn of_service(self, index: usize) -> ServiceView<'a, E> {
+        let table = self.watch.scenario.services[index].manifest.table;
+        ServiceView { index: Some(index), table, home: self.watch.id, cluster: self }
+    }
+
+    /// Lists what its services are still waiting for.
+    pub(crate) fn pending_of_services(&self) -> Vec<Pending> {
+        let is_lost = self.lost_at().is_some();
+        let asked = self.services().filter(|(watcher, _)| !is_lost || watcher.follows_all_clusters());
+        asked.flat_map(|(watcher, view)| watcher.pending(&view)).collect()
     }
 }
 
@@ -45,9 +59,10 @@ impl<E: Engine<Member>> Run<E> {
     ) -> Vec<T> {
         // A watcher cannot change while it is part of the run that it looks at.
         let mut watchers = std::mem::take(&mut self.watch.of_mut(cluster).services);
-        let answers = watchers.iter_mut().enumerate().map(|(index, watcher)| {
-            ask(&mut **watcher, &ServiceView { cluster: self.cluster(cluster), index })
-        });
+        let answers = watchers
+            .iter_mut()
+            .enumerate()
+            .map(|(index, watcher)| ask(&mut **watcher, &self.cluster(cluster).of_service(index)));
         let answers = answers.collect();
 
         self.watch.of_mut(cluster).services = watchers;
@@ -56,12 +71,15 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Lists what a cluster's services are still waiting for.
     pub fn pending_of_services(&self, cluster: ClusterId) -> Vec<Pending> {
-        self.cluster(cluster).services().flat_map(|(watcher, view)| watcher.pending(&view)).collect()
+        self.cluster(cluster).pending_of_services()
     }
 
     /// Has the services check their properties, and hands the violations to the checkers, which find their causes.
     pub fn check_services(&mut self, cluster: ClusterId, is_drained: bool) {
-        let found = self.ask_services(cluster, |watcher, run| watcher.violations(run, is_drained));
+        let found = self.ask_services(cluster, |watcher, run| {
+            let is_asked = !run.is_lost() || watcher.follows_all_clusters();
+            if is_asked { watcher.violations(run, is_drained) } else { Vec::new() }
+        });
         let checkers = &mut self.watch.of_mut(cluster).checkers;
         for ServiceViolation { property, at, evidence, causes } in found.into_iter().flatten() {
             match causes {
@@ -82,7 +100,7 @@ impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
 
     fn processes(&self) -> Vec<RunningProcess<'_>> {
         let run = self.cluster.run;
-        let hosts = self.cluster.hosts().filter(|(_, row)| row.role == Role::Service(self.index));
+        let hosts = self.cluster.hosts().filter(|(_, row)| Some(row.role) == self.index.map(Role::Service));
         let processes = hosts.filter_map(|(host, row)| {
             let node = run.world.node(host)?.service()?;
             Some(RunningProcess { host: &row.name, node, is_struck: run.is_struck(host) })
@@ -101,6 +119,20 @@ impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
 
     fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
         self.cluster.log_ends()
+    }
+
+    fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
+        self.cluster.committed_offsets()
+    }
+
+    fn cluster(&self, name: &str) -> Option<Box<dyn RunView + '_>> {
+        let cluster = self.cluster.run.cluster_called(name)?;
+        let index = cluster.watch.scenario.services.iter().position(|it| it.manifest.table == self.table);
+        Some(Box::new(ServiceView { cluster, index, table: self.table, home: self.home }))
+    }
+
+    fn is_lost(&self) -> bool {
+        self.cluster.lost_at().is_some() || self.cluster.is_cut_off_from(&self.cluster.run.cluster(self.home))
     }
 
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_broker::Broker;
+use trial_faults::FaultEntry;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{NodeId, Offset, TopicPartition};
 use trial_service::LogEnds;
@@ -21,6 +22,21 @@ pub(crate) struct ClusterView<'a, E> {
 impl<E> Run<E> {
     pub(crate) fn cluster(&self, id: ClusterId) -> ClusterView<'_, E> {
         ClusterView { run: self, watch: self.watch.of(id) }
+    }
+
+    /// Finds a cluster by its name in any letter case.
+    pub(crate) fn cluster_called(&self, name: &str) -> Option<ClusterView<'_, E>> {
+        let watch = self.watch.clusters.iter().find(|watch| watch.scenario.cluster.is_called(name))?;
+        Some(ClusterView { run: self, watch })
+    }
+
+    /// The cluster in which a fault's roles are looked up.
+    pub(crate) fn cluster_of(&self, fault: &FaultEntry) -> ClusterView<'_, E> {
+        fault
+            .cluster
+            .as_ref()
+            .and_then(|name| self.cluster_called(name))
+            .unwrap_or_else(|| self.first_cluster())
     }
 
     /// See [`RunObserver::first`](crate::RunObserver::first).
@@ -65,10 +81,13 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
         self.run.watch.hosts.servers(self.watch.id)
     }
 
-    /// Lists the brokers and controllers whose processes exist.
+    /// Lists the brokers and controllers whose processes exist, but not those that are cut off for good.
     pub fn running(&self) -> impl Iterator<Item = (HostId, &'a Broker)> + use<'a, E> {
         let world = &self.run.world;
-        self.servers().filter_map(move |(host, _)| Some((host, world.node(host)?.broker()?)))
+        let stranded = self.stranded();
+        self.servers()
+            .filter(move |(host, _)| !stranded.contains(host))
+            .filter_map(move |(host, _)| Some((host, world.node(host)?.broker()?)))
     }
 
     /// The one among them with the newest metadata.

@@ -286,7 +286,10 @@ pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
     let plan = scenario.plan();
     let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
     for moment in plan.schedule().into_iter().filter(|moment| moment.what == FaultAction::Inject) {
-        if let Fault::TransferLeadership(Leadership::Partition(tp)) = &plan.entries[moment.entry].fault {
+        let entry = &plan.entries[moment.entry];
+        if let Fault::TransferLeadership(Leadership::Partition(tp)) = &entry.fault
+            && scenario.is_cluster_of(entry)
+        {
             elections.entry(moment.at).or_default().push(tp.clone());
         }
     }

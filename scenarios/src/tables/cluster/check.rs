@@ -11,6 +11,7 @@ use super::Cluster;
 use crate::Scenario;
 use crate::check::Basis;
 use crate::check::Problems;
+use crate::tables::region::wrong_name;
 
 pub(crate) const NODES_MAX: u32 = 99;
 
@@ -34,6 +35,9 @@ impl Cluster {
 
 impl Scenario {
     pub(crate) fn check_cluster(&self, problems: &mut Problems) {
+        problems.from = self.place.at;
+        self.check_place(problems);
+
         let nodes = self.cluster.nodes;
         let racks = self.cluster.racks.len();
         if !(1..=NODES_MAX).contains(&nodes) {
@@ -53,6 +57,28 @@ impl Scenario {
         }
         self.check_broker_configs(problems);
         self.check_features(problems);
+        problems.from = 0;
+    }
+
+    /// Checks the cluster's name and regions.
+    fn check_place(&self, problems: &mut Problems) {
+        let Cluster { name, regions, nodes, controllers, .. } = &self.cluster;
+        problems.extend_about("cluster: ", name.as_deref().and_then(wrong_name).map(|what| ("name", what)));
+        problems.extend_about(
+            "region: ",
+            regions.iter().find_map(|it| wrong_name(it)).map(|what| ("regions", what)),
+        );
+
+        if regions.len() > *nodes.max(controllers).max(&1) as usize {
+            let what =
+                format!("regions: {} for {nodes} nodes; each needs a broker or a controller", regions.len());
+            problems.add_based_on(Basis::NodeCount, "regions", what);
+        }
+        if !self.apps.is_empty() && self.has_several_clusters() {
+            problems.from = self.apps[0].span().start;
+            problems.add("", "app: an application runs against one cluster; remove the others".to_owned());
+            problems.from = self.place.at;
+        }
     }
 
     /// Checks each config, and then the valid ones together.

@@ -11,6 +11,7 @@ use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
 use trial_node::{KafkaFault, KnownBug, NodeId};
+use trial_text::dashed;
 
 use crate::Scenario;
 
@@ -21,9 +22,12 @@ pub use supervisor::Supervisor;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cluster {
-    /// See [`ReadOptions::cluster_name`](crate::ReadOptions::cluster_name).
-    #[serde(skip)]
-    pub(crate) name: Option<String>,
+    /// Its name, which each of several clusters needs. In cluster `A`, hosts are named `a-broker-1` and so on.
+    pub name: Option<String>,
+    /// Its region, or the regions over which it is stretched. Brokers take them in turn, also as their racks. Each
+    /// of several clusters has a region of its own name by default.
+    #[serde(default)]
+    pub regions: Vec<String>,
     /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
     pub nodes: u32,
     /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
@@ -89,7 +93,12 @@ impl Cluster {
 
     /// Makes `name` unique among the clusters of a world.
     pub fn own_name(&self, name: &str) -> String {
-        self.name.as_ref().map_or_else(|| name.to_owned(), |cluster| format!("{cluster}-{name}"))
+        self.name.as_ref().map_or_else(|| name.to_owned(), |cluster| format!("{}-{name}", dashed(cluster)))
+    }
+
+    /// Returns true if it has this name, in any letter case.
+    pub fn is_called(&self, name: &str) -> bool {
+        self.name.as_ref().is_some_and(|own| own.eq_ignore_ascii_case(name))
     }
 
     /// The servers that vote in the metadata quorum.

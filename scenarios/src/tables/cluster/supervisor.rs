@@ -76,6 +76,8 @@ impl Cluster {
             }
             Target::Many(targets) => targets.iter().all(|target| self.has_only_servers(target)),
             Target::InstanceOf(_) | Target::AllClients | Target::Sender => false,
+            // No supervisor brings back a whole region or cluster.
+            Target::Region(_) | Target::Cluster(_) => false,
             Target::LeaderOf(_)
             | Target::FollowersOf(_)
             | Target::GroupCoordinatorOf(_)

@@ -110,8 +110,14 @@ impl Scenario {
         }
     }
 
-    /// Describes the cluster and the limits to the nemesis, if the scenario has one.
+    /// Describes the clusters and the limits to the nemesis, if the scenario has one.
     pub fn nemesis_config(&self) -> Option<NemesisConfig> {
+        let mut clusters = self.each_cluster().filter_map(Scenario::own_nemesis_config);
+        let first = clusters.next()?;
+        Some(NemesisConfig { others: clusters.collect(), links: self.region_pairs(), ..first })
+    }
+
+    fn own_nemesis_config(&self) -> Option<NemesisConfig> {
         let entry = self.nemesis.as_ref()?;
         let mut brokers = host_names(self);
         let clients = self.without_feeds(brokers.split_off(self.cluster.servers() as usize));
@@ -150,6 +156,9 @@ impl Scenario {
             every: entry.every.unwrap_or(Span::from_secs(2)).min(Span(load.0 / 3)).max(LASTS_MIN),
             lasts_max: entry.lasts_max.unwrap_or(Span::from_secs(15)),
             at_once_max: entry.at_once_max.unwrap_or(3),
+            cluster: self.cluster.name.clone().filter(|_| self.place.index > 0),
+            others: Vec::new(),
+            links: Vec::new(),
         })
     }
 

@@ -78,23 +78,34 @@ impl Scenario {
         let first = if drops_bounds { self.edited(bounds::drop_and_attack_producers) } else { self };
 
         aspects.into_iter().fold(first, |scenario, aspect| {
+            // The clusters draw from one stream, one after the other.
             let rng = &mut Rng::named(seed, &format!("vary {aspect:?}"));
-            scenario.edited(|file| match aspect {
-                Aspect::Topology => vary_topology(&scenario, file, rng),
-                Aspect::Latency => vary_latency(file, models_costs, rng),
-                Aspect::Settings => vary_settings(&scenario, section(file, "cluster"), rng),
-                Aspect::Quorum => optional::vary_quorum(section(file, "cluster"), rng),
-                Aspect::Logs => optional::vary_logs(file, rng),
-                Aspect::Clients => optional::vary_clients(file, rng),
-                Aspect::Operations => optional::vary_operations(&scenario, file, rng),
-                Aspect::Records => clients::vary_records(file, rng),
-                Aspect::Groups => clients::vary_groups(&scenario, file, rng),
-                Aspect::Readers => clients::vary_readers(&scenario, file, rng),
-                Aspect::Quotas => operator::vary_quotas(&scenario, file, rng),
-                Aspect::Topics => operator::vary_topics(&scenario, file, rng),
-                Aspect::Expiry => expiry::vary_expiry(&scenario, file, rng),
+            (0..scenario.each_cluster().count()).fold(scenario, |scenario, index| {
+                let cluster = &scenario.split()[index];
+                scenario.edited(|file| {
+                    cluster.edit_own_part(file, |part| cluster.vary(aspect, part, models_costs, rng))
+                })
             })
         })
+    }
+
+    /// Draws one aspect of this cluster into a `file` that has no other.
+    fn vary(&self, aspect: Aspect, file: &mut Table, models_costs: bool, rng: &mut Rng) {
+        match aspect {
+            Aspect::Topology => vary_topology(self, file, rng),
+            Aspect::Latency => vary_latency(file, models_costs, rng),
+            Aspect::Settings => vary_settings(self, section(file, "cluster"), rng),
+            Aspect::Quorum => optional::vary_quorum(section(file, "cluster"), rng),
+            Aspect::Logs => optional::vary_logs(file, rng),
+            Aspect::Clients => optional::vary_clients(file, rng),
+            Aspect::Operations => optional::vary_operations(self, file, rng),
+            Aspect::Records => clients::vary_records(file, rng),
+            Aspect::Groups => clients::vary_groups(self, file, rng),
+            Aspect::Readers => clients::vary_readers(self, file, rng),
+            Aspect::Quotas => operator::vary_quotas(self, file, rng),
+            Aspect::Topics => operator::vary_topics(self, file, rng),
+            Aspect::Expiry => expiry::vary_expiry(self, file, rng),
+        }
     }
 
     /// Writes a scenario without a nemesis that injects `plan`. Unlike a seed, it keeps its meaning when Trial
@@ -190,7 +201,7 @@ fn vary_latency(file: &mut Table, models_costs: bool, rng: &mut Rng) {
 
 fn vary_settings(scenario: &Scenario, cluster: &mut Table, rng: &mut Rng) {
     let config = section(cluster, "config");
-    let is_quick = scenario.network.latency + scenario.network.jitter < SLOW_NETWORK;
+    let is_quick = scenario.latency_within_cluster() < SLOW_NETWORK;
     draw_configs(config, TIMEOUTS.iter().filter(|_| is_quick).chain(SETTINGS), rng);
     if rng.chance(1, 4) {
         section(cluster, "features").entry("eligible.leader.replicas.version").or_insert(0.into());

@@ -622,6 +622,11 @@ impl Checkers {
             self.findings.of(*property);
             checker.finish(at, &self.history, &mut self.findings);
         }
+        self.check_liveness(at, state);
+    }
+
+    /// Reports each entry of `state` as a violation of `liveness`. It is part of [`Checkers::finish`].
+    pub fn check_liveness(&mut self, at: Time, state: &[Pending]) {
         if self.liveness && !self.excused.contains(&liveness::INFO.property) {
             self.findings.of(liveness::INFO.property);
             for pending in state {

@@ -79,6 +79,12 @@ impl ClusterWatch {
     ) -> ClusterWatch {
         let mut checkers = Checkers::new(&scenario.checked_properties());
         checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
+        let mut deployments = scenario.services.iter().map(|service| &service.deployment);
+        if scenario.has_several_clusters() && deployments.any(|it| it.writes_for_outside_clients()) {
+            // Copies of another cluster's records carry ids that this one's clients never sent.
+            checkers.admit_outside_clients(scenario.enabled_workloads().any(|it| it.producer().is_some()));
+        }
+
         let services = scenario.services.iter().map(|service| service.deployment.clone().watcher(options));
         let is_probe = |index: usize| matches!(scenario.workloads[index].get_ref(), Workload::Probe(_));
         let mut hosts = table.of(id).filter(|_| scenario.has_probe());
@@ -121,6 +127,19 @@ impl ClusterWatch {
         self.outside.requested(request);
         if let RequestKind::Produce(produce) = request {
             self.checkers.outside_produce(produce);
+        }
+    }
+
+    pub(super) fn writes_for_outside_clients(&self, service: usize) -> bool {
+        self.scenario.services[service].deployment.writes_for_outside_clients()
+    }
+
+    /// Sees a request that a service sends to this cluster.
+    pub(super) fn service_request(&mut self, request: &RequestKind, is_for_outside_clients: bool) {
+        if is_for_outside_clients {
+            self.outside_request(request);
+        } else {
+            tell_checkers(request, &mut self.checkers);
         }
     }
 
@@ -265,10 +284,10 @@ impl ClusterWatch {
                     self.checkers.isr_proposed(step.at, proposal);
                 }
             }
-            (Effect::Send { message: Message::Request(request), .. }, Role::Service(index))
-                if self.scenario.services[index].deployment.writes_for_outside_clients() =>
-            {
-                self.outside_request(&request.body)
+            // It may be for another cluster, so `Across` passes it on.
+            (Effect::Send { .. }, Role::Service(_)) if self.scenario.has_several_clusters() => {}
+            (Effect::Send { message: Message::Request(request), .. }, Role::Service(index)) => {
+                self.service_request(&request.body, self.writes_for_outside_clients(index))
             }
             (Effect::Send { message: Message::Request(request), .. }, _) => {
                 tell_checkers(&request.body, &mut self.checkers)

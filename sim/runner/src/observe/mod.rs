@@ -1,11 +1,13 @@
 //! Hands each step of a run to the judges of its host's cluster, and stops the run when something needs it.
 
+mod across;
 mod announce;
 mod cluster;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
+use trial_explain::Recorder;
 use trial_net::pushback::Pushback;
 use trial_node::{DiskError, HaltReason, Input, Signal, Time};
 use trial_wire::ApiKey;
@@ -13,6 +15,7 @@ use trial_world::{
     ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
 };
 
+use across::Across;
 use announce::tell_checkers;
 pub use cluster::ClusterWatch;
 
@@ -25,6 +28,7 @@ pub struct RunObserver {
     pub hosts: HostTable,
     /// The judges of each cluster, by its id. There is at least one.
     pub(crate) clusters: Vec<ClusterWatch>,
+    across: Option<Box<Across>>,
     /// Hosts that halted or failed to start, with the time and reason.
     pub(crate) halted: BTreeMap<HostId, (Time, String)>,
     /// The failures of processes that nobody has been told of, if anybody wants to know.
@@ -47,6 +51,7 @@ impl RunObserver {
     pub(crate) fn new(hosts: HostTable, clusters: Vec<ClusterWatch>) -> RunObserver {
         RunObserver {
             hosts,
+            across: Across::new(&clusters),
             clusters,
             halted: BTreeMap::new(),
             untold: None,
@@ -59,7 +64,7 @@ impl RunObserver {
         }
     }
 
-    /// The judges of the first cluster. It is the one that external clients, monitoring and the nemesis reach.
+    /// The judges of the first cluster. It is the one that external clients reach.
     pub fn first(&self) -> &ClusterWatch {
         self.of(ClusterId::FIRST)
     }
@@ -81,9 +86,13 @@ impl RunObserver {
         (0..self.clusters.len() as u32).map(ClusterId)
     }
 
+    pub(crate) fn recorders(&mut self) -> impl Iterator<Item = &mut Recorder> {
+        self.clusters.iter_mut().filter_map(|cluster| cluster.recorder.as_deref_mut())
+    }
+
     /// Registers a host that joins mid-run.
     pub(crate) fn add_host(&mut self, row: HostRow) -> HostId {
-        for recorder in self.clusters.iter_mut().filter_map(|cluster| cluster.recorder.as_mut()) {
+        for recorder in self.recorders() {
             recorder.add_host(&row);
         }
         self.hosts.add(row)
@@ -101,7 +110,11 @@ impl Observer<Member> for RunObserver {
     fn step(&mut self, step: Step<'_, Member>) -> ControlFlow<()> {
         let facts = step.facts();
         let cluster = &mut self.clusters[self.hosts[step.host].cluster.0 as usize];
-        if let Err(error) = cluster.step(&self.hosts, &facts, step.node, step.disk) {
+        let mut seen = cluster.step(&self.hosts, &facts, step.node, step.disk);
+        if let (Some(across), Ok(())) = (&mut self.across, &seen) {
+            seen = across.step((&self.hosts, &mut self.clusters), &facts, step.node, step.disk);
+        }
+        if let Err(error) = seen {
             self.disk_error.get_or_insert(error);
             return ControlFlow::Break(());
         }

@@ -57,7 +57,9 @@ impl<E: Engine<Member>> Run<E> {
     pub(super) fn arm(&mut self, id: usize, when: Trigger) {
         let entry = &self.plan.entries[id];
         let fault = if let Fault::Request { what, .. } = entry.fault { Some(what) } else { None };
-        self.world.arm(id, Aim { when, fault, persists: fault.is_some() && entry.lasts.is_some() });
+        let is_narrowed = when.client.is_none() && self.scenario.has_several_clusters();
+        let hosts = is_narrowed.then(|| self.cluster_of(entry).hosts().map(|(host, _)| host).collect());
+        self.world.arm(id, Aim { when, hosts, fault, persists: fault.is_some() && entry.lasts.is_some() });
 
         let armed = self.world.now();
         let aimed =
@@ -179,6 +181,7 @@ impl<E: Engine<Member>> Run<E> {
         for (id, aimed) in &self.aimed {
             if let Some(index) = aimed.injected {
                 plan.entries[index].at = Span(aimed.armed.0);
+                plan.entries[index].cluster.clone_from(&self.plan.entries[*id].cluster);
                 plan.entries[index].when.clone_from(&self.plan.entries[*id].when);
             }
         }

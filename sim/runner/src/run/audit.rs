@@ -29,6 +29,11 @@ impl<E: Engine<Member>> Run<E> {
         mut pending: Vec<Pending>,
         progress: &mut dyn FnMut(Time),
     ) -> Result<(), RunError> {
+        if self.cluster(cluster).lost_at().is_some() {
+            self.watch.of_mut(cluster).checkers.check_liveness(self.world.now(), &pending);
+            return Ok(());
+        }
+
         // Leader balancing may be moving a coordinator when the audit ends.
         let mut committed = self.cluster(cluster).committed_offsets();
         pending.extend(self.audit(cluster, progress)?);
@@ -45,6 +50,7 @@ impl<E: Engine<Member>> Run<E> {
         self.watch.of_mut(cluster).checkers.audit(first_consumer);
         self.watch.add_host(auditor.row(cluster));
         let host = self.world.add_host(auditor.on(MachineProfile::default()));
+        self.place_beside_cluster(host, cluster);
         self.world.start(host, &mut self.watch);
         host
     }

@@ -1,5 +1,7 @@
 //! Injects and heals the faults of a run.
 
+use std::collections::BTreeSet;
+
 use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveError, ResolvedFault};
 use trial_node::{KafkaFault, Span, Time};
 use trial_reports::FaultSpan;
@@ -29,7 +31,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     pub(super) fn resolve_and_strike(&mut self, moment: Moment, fault: &Fault) -> Result<(), RunError> {
-        let fault = match fault.resolve(&self.cluster(self.cluster_of(moment))) {
+        let fault = match fault.resolve(&self.cluster_of(&self.plan.entries[moment.entry])) {
             Ok(fault) => fault,
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
@@ -44,7 +46,13 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Injects a fault whose targets have been resolved to hosts.
     pub fn strike(&mut self, moment: Moment, fault: ResolvedFault) -> Result<(), RunError> {
-        self.warn_judges(self.cluster_of(moment), &fault);
+        self.report_corrupted(&fault);
+        let hosts = fault.hosts();
+        let hit =
+            hosts.names().iter().filter_map(|name| Some(self.watch.hosts[self.world.find(name)?].cluster));
+        for cluster in BTreeSet::from_iter(hit) {
+            self.warn_judges(cluster, &fault);
+        }
 
         // The operator's admin client requests partition leadership transfers on its own schedule.
         if !matches!(fault, Fault::TransferLeadership(Leadership::Partition(_))) {
@@ -80,7 +88,7 @@ impl<E: Engine<Member>> Run<E> {
         let injected = self.injected.entries.len();
         self.injected.entries.push(FaultEntry::once(Span(moment.at.0), fault.clone(), written));
 
-        if let Some(recorder) = &mut self.watch.first_mut().recorder {
+        for recorder in self.watch.recorders() {
             // A nemesis's faults are numbered as in the scenario that it leaves in the report.
             let number = match self.scenario.nemesis {
                 Some(_) => self.injected.entries.len(),
@@ -93,18 +101,13 @@ impl<E: Engine<Member>> Run<E> {
         }
         if !is_instant {
             self.active.push(Active { moment, fault, span, injected });
-            self.report_slow_clocks(self.cluster_of(moment));
+            self.watch.cluster_ids().for_each(|cluster| self.report_slow_clocks(cluster));
         }
         Ok(())
     }
 
-    fn cluster_of(&self, moment: Moment) -> ClusterId {
-        self.entry_clusters.get(moment.entry).copied().unwrap_or(ClusterId::FIRST)
-    }
-
     /// Tells a cluster's judges of a fault that changes what they may expect.
     fn warn_judges(&mut self, cluster: ClusterId, fault: &ResolvedFault) {
-        self.report_corrupted(fault);
         let watch = self.watch.of_mut(cluster);
         if fault.kind().harms_disks() {
             watch.checkers.enable_checksum_checks();
@@ -157,9 +160,9 @@ impl<E: Engine<Member>> Run<E> {
     /// Heals the active fault at `index`.
     pub fn heal_active(&mut self, index: usize) -> Result<(), RunError> {
         let Active { moment, fault, span, injected } = self.active.remove(index);
-        self.report_slow_clocks(self.cluster_of(moment));
+        self.watch.cluster_ids().for_each(|cluster| self.report_slow_clocks(cluster));
         let now = self.world.now();
-        if let Some(recorder) = &mut self.watch.first_mut().recorder {
+        for recorder in self.watch.recorders() {
             recorder.healed(now, span);
         }
         self.disarm(moment.entry);

@@ -64,7 +64,9 @@ impl<E: Engine<Member>> Run<E> {
             let mut pending = Vec::from_iter(clusters.map(|(id, samples)| self.cluster(id).pending(samples)));
             let is_drained = pending.iter().all(Vec::is_empty)
                 && !self.may_be_in_crash_loop()
-                && self.watch.clusters.iter().all(|cluster| cluster.checkers.all_acked_are_read());
+                && self.watch.cluster_ids().map(|id| self.cluster(id)).all(|cluster| {
+                    cluster.lost_at().is_some() || cluster.watch.checkers.all_acked_are_read()
+                });
             if is_drained || self.world.now() >= deadline {
                 for (id, pending) in self.watch.cluster_ids().zip(&mut pending).filter(|_| !is_drained) {
                     pending.splice(..0, self.running_in_crash_loop(id, end));
@@ -106,6 +108,11 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
     /// Lists everything that has not recovered yet.
     pub(crate) fn pending(&self, samples: &mut MetadataSamples) -> Vec<Pending> {
+        let mut unfinished = self.pending_of_services();
+        if self.lost_at().is_some() {
+            return unfinished;
+        }
+
         let mut state =
             ClusterState { metadata_due: samples.due(self.metadata_applied()), ..ClusterState::default() };
         // External clients may reassign partitions too.
@@ -118,8 +125,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         let run = self.run;
         let ends = self.log_ends();
-        let mut unfinished =
-            Vec::from_iter(self.services().flat_map(|(watcher, view)| watcher.pending(&view)));
+        let stranded = self.stranded();
         for (host, row) in self.hosts() {
             if let Some(server) = row.server().filter(|server| !server.is_broker) {
                 state.controllers.extend([(server.node, row.name.as_str())]);
@@ -127,17 +133,19 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
             // A fault that never ends excuses a server that stays down, but not one that keeps trying.
             let awaits_restart = self.watch.supervision.as_ref().is_some_and(|it| it.awaits_restart(host));
-            match (run.world.node(host), row.role) {
+            let is_stranded = stranded.contains(&host);
+            let is_struck = is_stranded || run.is_struck(host);
+            match (run.world.node(host).filter(|_| !is_stranded), row.role) {
                 (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
                 (Some(Member::Client(client)), _) => {
                     unfinished.extend(self.note_client(&client.view(), &ends, &mut state))
                 }
                 (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
-                (None, Role::Server(server)) if run.is_struck(host) && !awaits_restart => {
+                (None, Role::Server(server)) if is_struck && !awaits_restart => {
                     state.struck.push(server.node)
                 }
                 (None, Role::Server(server)) => state.down.push((server.node, run.why_down(host))),
-                (None, _) if run.is_struck(host) => {}
+                (None, _) if is_struck => {}
                 (None, _) => state.clients_down.push((row.name.clone(), run.why_down(host))),
             }
         }

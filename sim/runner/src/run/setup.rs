@@ -5,15 +5,14 @@ use trial_explain::Recorder;
 use trial_faults::{Fault, FaultPlan, Target};
 use trial_impact::{Story, Traffic};
 use trial_monitoring::prometheus::Monitor;
-use trial_node::Span;
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
 use trial_service::{JmxExporter, WatchOptions};
 use trial_workloads::{Corpus, ValueSize};
-use trial_world::{ClusterId, Engine, HostTable, Latency, LinkProfile, MachineProfile, Wire, WorldConfig};
+use trial_world::{ClusterId, Engine, HostTable, MachineProfile, Wire, WorldConfig};
 
-use super::{Run, RunError, RunOptions};
+use super::{Run, RunError, RunOptions, regions};
 use crate::hosts::{self, HostPlan};
 use crate::member::Member;
 use crate::observe::{ClusterWatch, RunObserver};
@@ -28,32 +27,17 @@ impl<E: Engine<Member>> Run<E> {
         options: RunOptions,
         make: impl FnOnce(WorldConfig) -> E,
     ) -> Result<Run<E>, RunError> {
-        Run::with_others_on(scenario, Vec::new(), options, make)
-    }
-
-    pub(super) fn with_others_on(
-        first: Scenario,
-        others: Vec<Scenario>,
-        options: RunOptions,
-        make: impl FnOnce(WorldConfig) -> E,
-    ) -> Result<Run<E>, RunError> {
-        if first.nemesis.is_some() && options.outside.is_some() && first.app().is_none() {
+        if scenario.nemesis.is_some() && options.outside.is_some() && scenario.app().is_none() {
             return Err(RunError::ServedNemesis);
         }
-        if others.iter().any(|other| other.nemesis.is_some()) {
-            return Err(RunError::Refused {
-                engine: E::NAME,
-                what: "only the first cluster can have a [nemesis]".to_owned(),
-            });
-        }
-        let scenarios = [first].into_iter().chain(others);
-        let scenarios =
-            Vec::from_iter(scenarios.map(|scenario| scenario.varied(options.seed, E::MODELS_COSTS)));
+        let scenarios = scenario.varied(options.seed, E::MODELS_COSTS).split();
+        let network = &scenarios[0].network;
 
         let mut config = WorldConfig::new(options.seed);
         // Contracts and the probe read fields that the old versions in its requests would not carry as bytes.
         config.wire = if scenarios.iter().any(Scenario::has_probe) { Wire::Typed } else { options.wire };
-        config.link = link(&scenarios[0]);
+        config.link = regions::profile(network.latency, network.jitter, network.bandwidth);
+        config.regions = regions::map(&scenarios[0]);
         config.wall_start_ms = options.outside.unwrap_or(config.wall_start_ms);
         let wall_start_ms = config.wall_start_ms;
         let mut world = make(config);
@@ -61,16 +45,12 @@ impl<E: Engine<Member>> Run<E> {
             world.record_events(first, last);
         }
 
+        let plan = scenarios[0].plan();
+        admit(&world, &scenarios[0], &plan, &options)?;
         let ids = (0..).map(ClusterId);
         let mut table = HostTable::default();
-        let mut plan = FaultPlan::default();
-        let mut entry_clusters = Vec::new();
         for (cluster, scenario) in ids.clone().zip(&scenarios) {
-            let faults = scenario.plan();
-            admit(&world, scenario, &faults, &options)?;
             add_hosts(&mut world, &mut table, cluster, scenario, &options)?;
-            plan.entries.extend(faults.entries);
-            entry_clusters.resize(plan.entries.len(), cluster);
         }
 
         let wanted = WatchOptions { all_rows: options.all_rows };
@@ -78,11 +58,16 @@ impl<E: Engine<Member>> Run<E> {
             .zip(scenarios)
             .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
         let mut clusters = Vec::from_iter(clusters);
+        for watch in &mut clusters {
+            watch.recorder = Recorder::new(options.detail, &watch.scenario, &table, watch.id);
+        }
+        let chosen = ClusterId(options.cluster as u32);
+        clusters[options.cluster].history = options.history.then(Vec::new);
         let seed = options.seed;
         let services = clusters.iter().flat_map(|cluster| &cluster.scenario.services);
         let exporters = services.filter_map(|service| service.deployment.exporter()).collect();
         add_optional_judges(&mut clusters[0], &table, options, exporters, wall_start_ms);
-        Ok(Run { entry_clusters, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
+        Ok(Run { chosen, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
@@ -118,7 +103,9 @@ impl<E: Engine<Member>> Run<E> {
             moments: plan.schedule().into(),
             begun: false,
             outside: Vec::new(),
-            entry_clusters: Vec::new(),
+            regions: Default::default(),
+            links: Vec::new(),
+            chosen: ClusterId::FIRST,
             planned: plan.entries.len(),
             manual: Default::default(),
             aimed: Default::default(),
@@ -192,9 +179,7 @@ fn add_optional_judges(
     exporters: Vec<JmxExporter>,
     wall_start_ms: i64,
 ) {
-    watch.recorder = Recorder::new(options.detail, &watch.scenario, table, watch.id);
     watch.coverage = options.coverage.then(Box::default);
-    watch.history = options.history.then(Vec::new);
 
     if let Some(settings) = options.monitoring {
         let servers = Vec::from_iter(
@@ -230,6 +215,11 @@ fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan)
     if !E::MODELS_COSTS && scenario.network.bandwidth.is_some() {
         return Some("bandwidth limits are not supported; remove bandwidth from [network]".to_owned());
     }
+    if !E::MODELS_COSTS && !scenario.links.is_empty() {
+        return Some(
+            "links between regions are not supported; remove [[link]], or use the engine world".to_owned(),
+        );
+    }
     plan.entries.iter().find_map(|entry| {
         if entry.when.is_some() && !E::AIMS {
             return Some(format!(
@@ -246,14 +236,4 @@ fn names(fault: &Fault, host: &str) -> bool {
     let mut found = false;
     fault.for_each_target(&mut |target| found |= matches!(target, Target::Host(name) if name == host));
     found
-}
-
-fn link(scenario: &Scenario) -> LinkProfile {
-    let network = &scenario.network;
-    let latency = if network.jitter == Span::ZERO {
-        Latency::Constant(network.latency)
-    } else {
-        Latency::Uniform { low: network.latency, high: network.latency + network.jitter }
-    };
-    LinkProfile { latency, bytes_per_s: network.bandwidth.unwrap_or(0) }
 }

@@ -1,77 +1,190 @@
-//! Two clusters in one world. They have the same node ids, topics and client numbers.
+//! Several clusters in one file, and regions. The clusters have the same node ids and topics.
+
+use std::collections::BTreeSet;
 
 use trial_reports::{LaneState, RunRecord, Verdict};
-use trial_runner::{Run, RunError, RunOptions};
-use trial_scenarios::{ReadOptions, Scenario};
+use trial_runner::{Detail, Run, RunOptions};
+use trial_scenarios::Scenario;
 
-fn cluster(name: &str, rate: u32, acks: &str, faults: &str) -> Scenario {
-    let text = format!(
-        r#"
+const PAIR: &str = r#"
 duration = "19s"
-cluster = {{ nodes = 3, config = {{ "min.insync.replicas" = 1 }} }}
+cluster = [
+    { name = "A", region = "east", nodes = 3, config = { "min.insync.replicas" = 1 } },
+    { name = "B", region = "west", nodes = 3, config = { "min.insync.replicas" = 1 } },
+]
+link = [{ between = ["east", "west"], latency = "35ms" }]
+topic = [
+    { name = "orders", partitions = 1, replication_factor = 3, assignments = [["a-broker-1", "a-broker-2", "a-broker-3"]] },
+    { cluster = "B", name = "orders", partitions = 1, replication_factor = 3, assignments = [["b-broker-1", "b-broker-2", "b-broker-3"]] },
+]
+workload = [
+    { kind = "produce", topic = "orders", rate = "10/s" },
+    { cluster = "B", kind = "produce", topic = "orders", rate = "20/s" },
+]
+"#;
 
-[[topic]]
-name = "orders"
-partitions = 1
-replication_factor = 3
-assignments = [["{name}-broker-1", "{name}-broker-2", "{name}-broker-3"]]
+const STRETCHED: &str = r#"
+duration = "25s"
+cluster = { regions = ["x", "y", "z"], nodes = 3, config = { "min.insync.replicas" = 2, "offsets.topic.num.partitions" = 1 } }
+link = [
+    { between = ["x", "y"], latency = "10ms" },
+    { between = ["x", "z"], latency = "10ms" },
+    { between = ["y", "z"], latency = "10ms" },
+]
+topic = [{ name = "orders", partitions = 3, replication_factor = 3 }]
+workload = [
+    { kind = "produce", topic = "orders", rate = "10/s", region = "y" },
+    { kind = "consume", topic = "orders", group = "g", region = "z" },
+]
+"#;
 
-[[workload]]
-kind = "produce"
-topic = "orders"
-rate = "{rate}/s"
-config = {{ acks = "{acks}" }}
-
-[expect]
-lost_max = 0
-{faults}"#
-    );
-    let options = ReadOptions { cluster_name: Some(name.to_owned()), ..ReadOptions::default() };
-    Scenario::from_toml_with(name, &text, &options).unwrap()
-}
-
-fn run(east: Scenario, west: Scenario) -> [RunRecord; 2] {
-    let run = Run::with_clusters(east, vec![west], RunOptions::default()).unwrap();
-    let mut finished = run.finish(&mut |_| {}).unwrap();
-    [finished.record, finished.other_clusters.remove(0)]
-}
-
-#[test]
-fn a_loss_in_one_cluster_fails_only_that_one() {
-    // The leader and its producer are cut off from the others, which elect a new leader.
-    let cut = r#"
+/// The leader of B and its producer are cut off from the others, which elect a new leader.
+const CUT_IN_B: &str = r#"
 [[fault]]
 at = "7s"
-partition = { between = [[{ leader_of = "orders-0" }, "west-produce-0"], ["west-broker-2", "west-broker-3"]] }
+cluster = "B"
+partition = { between = [[{ leader_of = "orders-0" }, "b-produce-0"], ["b-broker-2", "b-broker-3"]] }
 for = "11s"
 "#;
-    let [east, west] = run(cluster("east", 10, "1", ""), cluster("west", 20, "1", cut));
 
-    assert_eq!((east.verdict, east.acked_records, east.lost_records), (Verdict::Pass, 140, 0));
-    assert_eq!((west.verdict, west.acked_records), (Verdict::Fail, 280));
-    assert!(west.lost_records > 50, "{}", west.lost_records);
-    assert_eq!(east.trace_hash, west.trace_hash);
+fn scenario(text: &str, settings: &[&str]) -> Scenario {
+    let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
+    Scenario::from_toml("test.toml", text).unwrap().with_settings(&settings).unwrap()
+}
+
+fn run_with(scenario: Scenario, options: RunOptions) -> RunRecord {
+    Run::new(scenario, options).unwrap().finish(&mut |_| {}).unwrap().record
+}
+
+fn run(text: &str, settings: &[&str]) -> RunRecord {
+    run_with(scenario(text, settings), RunOptions::default())
+}
+
+fn hosts_that_were_down(record: &RunRecord) -> Vec<&str> {
+    let lanes = record.timeline.lanes.iter();
+    let down = lanes.filter(|lane| lane.states.iter().any(|span| span.state == LaneState::Down));
+    down.map(|lane| lane.host.as_str()).collect()
 }
 
 #[test]
-fn a_role_names_a_host_of_the_faults_own_cluster() {
-    let kill = "[[fault]]\nat = '7s'\nkill = { leader_of = 'orders-0' }\nfor = '11s'";
-    let [east, west] = run(cluster("east", 10, "all", ""), cluster("west", 10, "all", kill));
-    assert_eq!((east.verdict, west.verdict), (Verdict::Pass, Verdict::Pass));
+fn a_loss_in_one_cluster_fails_the_run_and_is_explained_there() {
+    let losing =
+        scenario(&format!("{PAIR}{CUT_IN_B}"), &["acks=1", "expect.lost_max=0", "expect.acked_min=420"]);
+    let record = run_with(losing, RunOptions { detail: Detail::Full, ..RunOptions::default() });
 
-    let was_down = |lane: &&trial_reports::Lane| lane.states.iter().any(|span| span.state == LaneState::Down);
-    let down = Vec::from_iter(west.timeline.lanes.iter().filter(was_down).map(|lane| lane.host.as_str()));
-    assert_eq!(down, ["west-broker-1"]);
-    assert!(east.outages.is_empty(), "{:?}", east.outages);
-    assert!(!west.outages.is_empty());
-}
+    let [a, b] = [0, 1].map(|index| &record.clusters[index].record);
+    assert_eq!((a.verdict, a.acked_records, a.lost_records), (Verdict::Pass, 140, 0));
+    assert_eq!((b.verdict, b.acked_records), (Verdict::Fail, 280));
+    assert!(b.lost_records > 50 && b.lost[0].producer == 1, "{:?}", b.lost);
 
-#[test]
-fn clusters_need_names_of_their_own() {
-    let twins = Run::with_clusters(
-        cluster("east", 1, "1", ""),
-        vec![cluster("east", 1, "1", "")],
-        RunOptions::default(),
+    assert_eq!((record.verdict, record.lost_records), (Verdict::Fail, b.lost_records));
+    let met = Vec::from_iter(record.expectations.iter().map(|it| (it.what.as_str(), it.met)));
+    assert_eq!(
+        met,
+        [("acknowledges at least 420 records", true), ("loses at most 0 acknowledged records", false)]
     );
-    assert!(matches!(twins, Err(RunError::Refused { what, .. }) if what.contains("east-broker-1")));
+    let chain = &record.why.as_ref().unwrap().chains[0];
+    assert!(chain.harm.starts_with("in cluster B, ") && chain.faults == [1], "{chain:?}");
+
+    let read: RunRecord = serde_json::from_str(&trial_reports::to_json(&record)).unwrap();
+    assert_eq!(read.clusters[1].record.lost, b.lost);
+    assert!(trial_reports::to_html(&record).contains("Cluster B: Load and latency"));
+}
+
+#[test]
+fn roles_and_triggers_belong_to_the_cluster_of_their_fault() {
+    let faults = "[[fault]]\nat = '7s'\ncluster = 'b'\nkill = { leader_of = 'orders-0' }\nfor = '11s'\n\
+                  [[fault]]\ncluster = 'B'\nwhen = { before = 'Produce' }\nkill = 'sender'\nfor = '1s'";
+    let record = run(&format!("{PAIR}{faults}"), &[]);
+
+    assert_eq!(record.verdict, Verdict::Pass);
+    assert_eq!(hosts_that_were_down(&record), ["b-broker-1", "b-produce-0"]);
+    assert!(record.clusters[0].record.outages.is_empty());
+    assert!(!record.clusters[1].record.outages.is_empty());
+}
+
+#[test]
+fn a_lost_region_is_neither_waited_for_nor_blamed() {
+    let record = run(&format!("{PAIR}[[fault]]\nat = '10s'\npower_off = {{ region = 'east' }}"), &[]);
+
+    assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]));
+    assert_eq!(Vec::from_iter(record.clusters.iter().map(|it| it.lost_at_ns)), [Some(10_000_000_000), None]);
+    assert_eq!(hosts_that_were_down(&record), ["a-broker-1", "a-broker-2", "a-broker-3", "a-produce-0"]);
+    assert!(record.simulated_ns < 21_000_000_000, "{}", record.simulated_ns);
+    assert!(record.fault_plan.contains("power_off = { region = \"east\" }"), "{}", record.fault_plan);
+    let summary = trial_reports::run_summary(&record, None).to_string();
+    assert!(summary.contains("lost at 10 s, and not judged from then on"), "{summary}");
+}
+
+#[test]
+fn a_cluster_that_keeps_a_broker_must_still_recover() {
+    let fault = "[[fault]]\nat = '10s'\npower_off = ['a-broker-1', 'a-broker-2']";
+    let record = run(&format!("{PAIR}{fault}"), &["settle=5s"]);
+
+    assert_eq!((record.verdict, record.clusters[0].lost_at_ns), (Verdict::Fail, None));
+    assert!(record.violations.iter().any(|it| it.property == "liveness"));
+}
+
+#[test]
+fn clients_in_another_region_share_the_link() {
+    let remote = ["workload.2.region=east", "workload.2.clients=4", "workload.2.value_bytes=1000"];
+    let free = run(PAIR, &remote);
+    let p50_ms = |record: &RunRecord, cluster: usize| {
+        record.clusters[cluster].record.latency_ns.produce.p50 / 1_000_000
+    };
+    assert!(p50_ms(&free, 0) < 10 && (70..80).contains(&p50_ms(&free, 1)), "{:?}", free.latency_ns.produce);
+
+    let link = &free.links[0];
+    assert_eq!((link.from.as_str(), link.to.as_str()), ("east", "west"));
+    assert!((280_000..350_000).contains(&link.bytes) && link.bytes_by_cluster["B"] == link.bytes, "{link:?}");
+
+    // Each producer alone would fit into the limit.
+    let narrow = run(PAIR, &[&remote[..], &["link.bandwidth=10kB/s"]].concat());
+    let fault = "[[fault]]\nat = '1s'\nfor = '60s'\n\
+                 link_bandwidth = { on = { between = [{ region = 'east' }, { region = 'west' }] }, limit = '10kB/s' }";
+    let narrowed = run(&format!("{PAIR}{fault}"), &remote);
+    assert!(p50_ms(&narrow, 1) > 3_000 && p50_ms(&narrowed, 1) > 3_000);
+}
+
+#[test]
+fn a_stretched_cluster_outlives_one_site() {
+    for fault in ["power_off = { region = 'x' }", "partition = { around = { region = 'x' } }"] {
+        let record = run(&format!("{STRETCHED}[[fault]]\nat = '10s'\n{fault}"), &[]);
+
+        assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]), "{fault}");
+        assert_eq!((record.acked_records, record.links.len()), (200, 6), "{fault}");
+        assert!(record.latency_ns.produce.min >= 20_000_000);
+        assert!(record.simulated_ns < 60_000_000_000, "{fault}: {}", record.simulated_ns);
+    }
+}
+
+#[test]
+fn a_stretched_cluster_does_not_wait_for_the_clients_of_a_lost_site() {
+    for fault in ["power_off = { region = 'z' }", "partition = { around = { region = 'z' } }"] {
+        let record = run(&format!("{STRETCHED}[[fault]]\nat = '10s'\n{fault}"), &["settle=60s"]);
+        assert_eq!((record.verdict, &record.violations[..]), (Verdict::Pass, &[][..]), "{fault}");
+    }
+}
+
+#[test]
+fn the_nemesis_hits_every_cluster_and_the_link() {
+    let random = scenario(
+        PAIR,
+        &["nemesis.kinds=['kill', 'partition']", "nemesis.every=500ms", "nemesis.lasts_max=1s"],
+    );
+    let mut hit = BTreeSet::new();
+    for seed in 1..=3 {
+        let record = run_with(random.clone(), RunOptions { seed, ..RunOptions::default() });
+        assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.violations);
+        let faults = &record.timeline.faults;
+        let places = ["of a-", "of b-", "region east and region west"].into_iter();
+        hit.extend(places.filter(|place| faults.iter().any(|it| it.what.contains(place))));
+
+        let drawn = Scenario::from_toml("drawn.toml", record.drawn_scenario.as_ref().unwrap()).unwrap();
+        assert_eq!(
+            run_with(drawn, RunOptions { seed, ..RunOptions::default() }).trace_hash,
+            record.trace_hash
+        );
+    }
+    assert_eq!(hit.len(), 3, "{hit:?}");
 }

@@ -44,7 +44,7 @@ pub trait Service: Send + Sync + 'static {
     /// Its names, and the facts that do not depend on a scenario.
     const MANIFEST: Manifest;
 
-    /// Prepares a scenario's entries. It is called only if the scenario has any, or expectations about them.
+    /// Prepares the entries of one cluster. It is called only if the cluster has any, or expectations about them.
     ///
     /// # Errors
     /// A problem that leaves its hosts or topics unknown, so that the rest of the file cannot be checked. All
@@ -73,6 +73,9 @@ pub struct Manifest {
     /// Set if its results should be the same for every seed. Reads them from its record, each with a name, so
     /// that a campaign can compare them.
     pub results: Option<ResultReader>,
+    /// True if every cluster of a file gets all of its entries and expectations, and picks its own. Otherwise each
+    /// goes to the cluster that its key `cluster` names, which the service never sees, or else to the first.
+    pub in_every_cluster: bool,
     /// The end of the message that refuses it under `--bootstrap`, after the table's name.
     pub on_a_real_cluster: &'static str,
 }
@@ -90,6 +93,7 @@ impl Manifest {
             costs: None,
             configs: None,
             results: None,
+            in_every_cluster: false,
             on_a_real_cluster: "only runs beside a simulated cluster; remove it",
         }
     }

@@ -1,13 +1,15 @@
 //! A scenario as a service sees it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, Span};
+use trial_workloads::Workload;
 
-use crate::{ScenarioTopic, UserSchema};
+use crate::{Deployment, ScenarioTopic, UserSchema};
 
-/// The rest of the scenario in which a service is deployed.
+/// The rest of the scenario in which a service is deployed. Brokers, topics and clients are those of one cluster.
 pub trait ScenarioView {
     /// The text of the file, for finding the place of a [`Problem`].
     fn source(&self) -> &str;
@@ -21,8 +23,24 @@ pub trait ScenarioView {
     fn behavior(&self) -> Behavior;
     /// Returns true if any `[[workload]]` runs.
     fn has_workloads(&self) -> bool;
+    /// The workloads that run.
+    fn enabled_workloads(&self) -> Vec<&Workload>;
+    /// The consumer groups of the workloads and of the services that are deployed so far.
+    fn group_ids(&self) -> Vec<String>;
     /// The first schema that a workload will register under a subject, if any does.
     fn first_schema(&self, subject: &str) -> Option<UserSchema>;
+
+    /// The cluster's name as the file spells it, if it has one.
+    fn cluster_name(&self) -> Option<&str>;
+    /// Makes the name of a host unique among the clusters: `worker-0` becomes `a-worker-0` in cluster `A`.
+    fn own_name(&self, name: &str) -> String;
+    /// The names of all clusters that have one, in the order of the file.
+    fn clusters(&self) -> Vec<String>;
+    /// Another cluster, or this one, by its name in any letter case.
+    fn cluster(&self, name: &str) -> Option<&dyn ScenarioView>;
+    /// The deployments so far of the service with this table, each with its cluster's name or an empty one.
+    /// Services are deployed in the order of their list, each in all clusters before the next.
+    fn deployments(&self, table: &str) -> Vec<(String, Arc<dyn Deployment>)>;
 
     /// The number of brokers.
     fn broker_count(&self) -> u32;

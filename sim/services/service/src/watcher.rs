@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_node::view::BrokerView;
-use trial_node::{Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
+use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
 use trial_reports::{Account, Expectation, Mishandled, ServiceRecord};
 use trial_workloads::ClientNode;
 
@@ -27,6 +27,28 @@ pub trait Watcher: Send {
         Ok(())
     }
 
+    /// Returns true to have [`Watcher::other_broker_stepped`] and [`Watcher::client_event`] called. It is asked once.
+    fn follows_all_clusters(&self) -> bool {
+        false
+    }
+
+    /// Like [`Watcher::broker_stepped`], for a broker of another cluster.
+    ///
+    /// # Errors
+    /// If its logs cannot be read, which ends the run.
+    fn other_broker_stepped(
+        &mut self,
+        _cluster: &str,
+        _broker: &dyn BrokerView,
+        _disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        Ok(())
+    }
+
+    /// Sees each entry in the history of the clients of every cluster, its own included, but not the audit's.
+    /// A cluster without a name has an empty one.
+    fn client_event(&mut self, _cluster: &str, _at: Time, _host: &str, _event: &ClientEvent) {}
+
     /// Takes samples for charts. It is called at least once per simulated second.
     fn sample(&mut self, _run: &dyn RunView) {}
 
@@ -37,6 +59,8 @@ pub trait Watcher: Send {
 
     /// Lists what has not recovered since the last fault. The run goes on until nothing is left or `settle` is
     /// over; what remains then violates `liveness`.
+    ///
+    /// In a cluster that is lost, this and `violations` are called only if the watcher follows all clusters.
     fn pending(&self, _run: &dyn RunView) -> Vec<Pending> {
         Vec::new()
     }
@@ -67,6 +91,13 @@ pub trait RunView {
     fn healthy_clients(&self) -> Vec<(&str, &ClientNode)>;
     /// The ends of every partition that has a running leader.
     fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds>;
+    /// The offsets that groups have committed, according to the running coordinators.
+    fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset>;
+    /// Another cluster, or this one, by its name in any letter case. Its processes are those of the same service.
+    fn cluster(&self, name: &str) -> Option<Box<dyn RunView + '_>>;
+    /// Returns true if faults that never heal have stopped all of the cluster's servers, or cut them off from the
+    /// service that asks.
+    fn is_lost(&self) -> bool;
     /// Returns true if retention, compaction or a request may have removed the record.
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool;
     /// Returns true if a log was compacted since the load began.

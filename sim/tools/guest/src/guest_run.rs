@@ -492,7 +492,6 @@ impl GuestRun<'_> {
         }
 
         Ok(Finished {
-            other_clusters: Vec::new(),
             record,
             samples: None,
             reached: Vec::new(),

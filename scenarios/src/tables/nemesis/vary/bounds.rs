@@ -13,7 +13,8 @@ pub(super) const SPARE_PRODUCERS: &str = "spare_producers";
 
 /// Picks the bounds on work done from `expect`, as far as a sound cluster meets them under any faults that heal.
 pub(super) fn that_outlast_faults(scenario: &Scenario, expect: &Table) -> Table {
-    let workloads = || scenario.workloads.iter().map(|workload| workload.get_ref());
+    let workloads =
+        || scenario.each_cluster().flat_map(|it| &it.workloads).map(|workload| workload.get_ref());
     let is_sound = |workload: &Workload| match workload {
         Workload::Pipeline(pipeline) => pipeline.semantics != Semantics::AtMostOnce,
         // These skip the transactions that fall due while one is stuck.

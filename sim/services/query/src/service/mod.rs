@@ -47,6 +47,7 @@ impl Service for Queries {
         properties: crate::properties::ALL,
         configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
         results: Some(results),
+        in_every_cluster: false,
         on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
     };
 

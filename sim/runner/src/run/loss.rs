@@ -1,0 +1,78 @@
+//! Finds the clusters and regions that faults have taken away for good. Nobody waits for them to recover.
+
+use std::collections::BTreeSet;
+
+use trial_faults::{Fault, Links};
+use trial_node::Time;
+use trial_world::{Engine, HostId};
+
+use super::{Active, Run};
+use crate::member::Member;
+use crate::view::ClusterView;
+
+impl<E: Engine<Member>> Run<E> {
+    /// Lists the faults that never heal. A file without regions has none that count: its only cluster must recover.
+    fn lasting_faults(&self) -> impl Iterator<Item = &Active> {
+        let has_regions = !self.scenario.cluster.regions.is_empty();
+        self.active.iter().filter(move |active| has_regions && self.spans[active.span].to_ns == Time::MAX.0)
+    }
+
+    /// Lists the pairs of hosts between which those faults have cut either direction.
+    fn lasting_cuts(
+        &self,
+        counts: impl Fn(&Links<trial_faults::Hosts>) -> bool,
+    ) -> BTreeSet<(HostId, HostId)> {
+        let mut cuts = BTreeSet::new();
+        for active in self.lasting_faults() {
+            if let Fault::Partition(links) = &active.fault
+                && counts(links)
+            {
+                let directed =
+                    links.directed(self.world.host_count() as u32, |name| Some(self.world.find(name)?.0));
+                cuts.extend(
+                    directed.into_iter().flat_map(|(a, b)| [(HostId(a), HostId(b)), (HostId(b), HostId(a))]),
+                );
+            }
+        }
+        cuts
+    }
+}
+
+impl<E: Engine<Member>> ClusterView<'_, E> {
+    /// Returns the time from which all of the cluster's servers are down for good, if they are.
+    pub(crate) fn lost_at(&self) -> Option<Time> {
+        let stopped_at = |host: HostId| {
+            let stops = self.run.lasting_faults().filter(|active| match &active.fault {
+                Fault::Kill(on) | Fault::PowerOff(on) | Fault::Pause(on) => {
+                    on.names().iter().any(|name| name == self.run.world.name(host))
+                }
+                _ => false,
+            });
+            stops.map(|active| active.moment.at).min()
+        };
+        self.servers().try_fold(Time::ZERO, |latest, (host, _)| Some(latest.max(stopped_at(host)?)))
+    }
+
+    /// Returns true if no server of the cluster can ever talk to one of `other` again.
+    pub(crate) fn is_cut_off_from(&self, other: &Self) -> bool {
+        let cuts = self.run.lasting_cuts(|_| true);
+        self.servers().all(|(own, _)| other.servers().all(|(theirs, _)| cuts.contains(&(own, theirs))))
+    }
+
+    /// Lists the hosts that faults on whole regions have cut off for good from most of the cluster's voters, while
+    /// those can still form a quorum.
+    pub(crate) fn stranded(&self) -> Vec<HostId> {
+        let cuts = self.run.lasting_cuts(|links| links.between_regions().is_some());
+        if cuts.is_empty() {
+            return Vec::new();
+        }
+
+        let voters =
+            Vec::from_iter(self.servers().filter(|(_, server)| server.is_voter).map(|(host, _)| host));
+        let reaches_most = |host: &HostId| {
+            voters.iter().filter(|voter| !cuts.contains(&(*host, **voter))).count() > voters.len() / 2
+        };
+        let has_quorum = voters.iter().any(reaches_most);
+        self.hosts().map(|(host, _)| host).filter(|host| has_quorum && !reaches_most(host)).collect()
+    }
+}
