@@ -72,9 +72,19 @@ impl Environment {
         id: &str,
         given: &Properties,
     ) -> Result<Producer, ConnectError> {
+        let config = self.producer_config(cluster, given)?;
+        Ok(Producer::new(config, StrBytes::from_string(id.to_owned()), cluster.bootstrap.clone())?)
+    }
+
+    /// Reads a producer's config, like [`Environment::producer`].
+    pub fn producer_config(
+        &self,
+        cluster: &Cluster,
+        given: &Properties,
+    ) -> Result<ProducerConfig, ConnectError> {
         let mut config = ProducerConfig::from_properties(&translated(ClientKind::Producer, cluster, given)?)?;
         config.network.set_behavior(self.behavior);
-        Ok(Producer::new(config, StrBytes::from_string(id.to_owned()), cluster.bootstrap.clone())?)
+        Ok(config)
     }
 
     /// Reads a consumer's config, like [`Environment::producer`].

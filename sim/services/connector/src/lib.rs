@@ -2,10 +2,12 @@
 //!
 //! A [`Plugin`] stands for a connector class. It checks configs, and makes the [`Connector`] and its [`SourceTask`]s
 //! or [`SinkTask`]s. Each of those is a [`Machine`] inside a worker's node, with connections of its own.
+//! Between a task and Kafka, a [`Record`] passes its [`Transforms`] and a [`Converter`] for each of its parts.
 //!
 //! Architecture invariant: nothing here knows workers, their group or their topics.
 
 mod context;
+mod convert;
 mod error;
 mod machine;
 mod offset;
@@ -13,10 +15,12 @@ mod pattern;
 mod plugin;
 mod record;
 mod settings;
+mod transform;
 
 use std::collections::BTreeMap;
 
 pub use context::{Cluster, Context, Environment, TaskId};
+pub use convert::{Converter, ConverterRole};
 pub use error::ConnectError;
 pub use machine::{
     Connector, Errant, FixedTasks, Machine, MetricSink, PutResult, SinkOffsets, SinkTask, SourceTask,
@@ -26,6 +30,7 @@ pub use pattern::Pattern;
 pub use plugin::{ConnectorType, Plugin, Plugins};
 pub use record::{Acknowledged, Data, Header, Record, SinkRecord, SourceRecord};
 pub use settings::{Definition, SettingType, Settings, Validation, with_prefix};
+pub use transform::Transforms;
 
 /// The config of a worker, a connector or a task.
 pub type Properties = BTreeMap<String, String>;

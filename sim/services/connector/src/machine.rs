@@ -97,6 +97,12 @@ pub trait SourceTask: Machine {
 
     /// Hears that offsets are committed. They cover the acknowledged records before the first that is not.
     fn commit(&mut self, _now: Now, _committed: &crate::SourceOffsets, _io: &mut Io<'_>) {}
+
+    /// Says goodbye to the other system, after the last commit of a task that stops or has failed. It is called in
+    /// each step until it returns true, or the task's time is up.
+    fn finish(&mut self, _now: Now, _io: &mut Io<'_>) -> bool {
+        true
+    }
 }
 
 /// The next offset to read in each partition.

@@ -27,4 +27,41 @@ impl Pattern {
     pub fn matches(&self, name: &str) -> bool {
         self.0.is_match(name).unwrap_or(false)
     }
+
+    /// Returns `replacement` with the groups of the match filled in, if it matches all of `name`.
+    ///
+    /// As in Java, `$1` and `${name}` stand for groups, and a backslash quotes the next character.
+    pub fn replace(&self, name: &str, replacement: &str) -> Result<Option<String>, String> {
+        let Ok(Some(groups)) = self.0.captures(name) else { return Ok(None) };
+        let mut replaced = String::new();
+        let mut rest = replacement.chars().peekable();
+
+        while let Some(next) = rest.next() {
+            let group = match next {
+                '$' if rest.next_if_eq(&'{').is_some() => {
+                    groups.name(&rest.by_ref().take_while(|c| *c != '}').collect::<String>())
+                }
+                '$' => {
+                    let digit = |c: &char| c.to_digit(10).map(|digit| digit as usize);
+                    let mut number = rest.next().as_ref().and_then(digit).ok_or("Illegal group reference")?;
+                    while let Some(longer) = rest.peek().and_then(digit).map(|last| number * 10 + last)
+                        && longer < groups.len()
+                    {
+                        number = longer;
+                        rest.next();
+                    }
+                    if number >= groups.len() {
+                        return Err(format!("No group {number}"));
+                    }
+                    groups.get(number)
+                }
+                _ => {
+                    replaced.extend(if next == '\\' { rest.next() } else { Some(next) });
+                    None
+                }
+            };
+            replaced += group.map_or("", |group| group.as_str());
+        }
+        Ok(Some(replaced))
+    }
 }

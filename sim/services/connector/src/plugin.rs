@@ -3,7 +3,10 @@
 use std::fmt::Debug;
 use std::sync::Arc;
 
-use crate::{ConnectError, Connector, Context, Properties, SinkTask, SourceOffsets, SourceTask, Validation};
+use crate::{
+    ConnectError, Connector, Context, Properties, SinkTask, SourceOffset, SourceOffsets, SourcePartition,
+    SourceTask, Validation,
+};
 
 /// The direction of a connector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,6 +54,15 @@ pub trait Plugin: Debug + Send + Sync {
     /// Returns true if its tasks set [`crate::SourceRecord::ends_transaction`].
     fn defines_transactions(&self, _config: &Properties) -> bool {
         false
+    }
+
+    /// Checks a source's offsets before they are altered or reset: Java's `alterOffsets`. Returns true if it keeps
+    /// no offsets elsewhere.
+    fn check_offsets(
+        &self,
+        _offsets: &[(SourcePartition, Option<SourceOffset>)],
+    ) -> Result<bool, ConnectError> {
+        Ok(false)
     }
 
     /// Makes the connector.

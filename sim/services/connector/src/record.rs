@@ -1,5 +1,6 @@
 //! Records in Connect's data model.
 
+use std::fmt;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -7,6 +8,7 @@ use trial_formats::{Datum, Shape};
 use trial_node::{Offset, TopicPartition};
 use trial_wire::TopicName;
 
+use crate::convert::java_text;
 use crate::{SourceOffset, SourcePartition};
 
 /// A key, a value or a header's value: Connect's `SchemaAndValue`.
@@ -66,9 +68,40 @@ impl Data {
         }
     }
 
+    /// Names the type of its value, as Connect's messages do.
+    pub fn type_name(&self) -> &'static str {
+        match self.datum() {
+            None if matches!(self, Data::Bytes(_)) => "BYTES",
+            None | Some(Datum::Null) => "null",
+            Some(Datum::Bool(_)) => "BOOLEAN",
+            Some(Datum::Int(_) | Datum::UInt(_)) => "INT64",
+            Some(Datum::Float(_)) => "FLOAT32",
+            Some(Datum::Double(_)) => "FLOAT64",
+            Some(Datum::Text(_)) => "STRING",
+            Some(Datum::Bytes(_)) => "BYTES",
+            Some(Datum::Decimal { .. }) => "Decimal",
+            Some(Datum::Date(_)) => "Date",
+            Some(Datum::Time(_)) => "Time",
+            Some(Datum::Timestamp(_)) => "Timestamp",
+            Some(Datum::List(_)) => "ARRAY",
+            Some(Datum::Record(_) | Datum::Union(..)) if self.shape().is_some() => "STRUCT",
+            Some(Datum::Map(_) | Datum::Record(_) | Datum::Union(..)) => "MAP",
+        }
+    }
+
     /// Returns the schema of [`Data::Typed`].
     pub fn shape(&self) -> Option<&Arc<Shape>> {
         if let Data::Typed(shape, _) = self { Some(shape) } else { None }
+    }
+}
+
+/// Prints it as Java's `toString` does, except that bytes are read as UTF-8.
+impl fmt::Display for Data {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Data::Bytes(bytes) => f.write_str(&String::from_utf8_lossy(bytes)),
+            _ => f.write_str(&java_text(self.datum().unwrap_or(&Datum::Null), self.shape().is_some())),
+        }
     }
 }
 

@@ -151,6 +151,20 @@ impl<'a> Settings<'a> {
         inside
     }
 
+    /// Returns true if no setting starts with the prefix of [`Settings::within`].
+    pub fn has_none_within(&self) -> bool {
+        !self.given.keys().any(|name| name.starts_with(&self.prefix))
+    }
+
+    /// Reads a list that must have an item.
+    pub fn required_list(&mut self, name: &str) -> Vec<String> {
+        let items = self.list(name, "");
+        if !self.required(name).is_empty() && items.is_empty() {
+            self.invalid(name, "Empty list");
+        }
+        items
+    }
+
     /// Notes a mistake in the setting `name`.
     pub fn error(&mut self, name: &str, message: impl ToString) {
         self.validation.errors.entry(self.full_name(name)).or_default().push(message.to_string());

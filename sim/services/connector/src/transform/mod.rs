@@ -1,0 +1,210 @@
+//! Single message transforms and their predicates (KIP-66, KIP-585).
+
+mod cast;
+mod date_format;
+mod debezium;
+mod fields;
+mod headers;
+mod object;
+mod predicate;
+mod routing;
+mod structure;
+mod timestamp;
+
+use std::fmt;
+use std::sync::Arc;
+
+use trial_node::Offset;
+
+use self::predicate::Predicate;
+use crate::convert::simple_name;
+use crate::{ConnectError, Data, Record, Settings};
+
+/// The most transforms or predicates of one connector.
+const MAX_ALIASES: usize = 100;
+
+/// A configured transform. It gets a sink record's offset, and returns false to drop the record.
+type Apply = Arc<dyn Fn(&mut Record, Option<Offset>) -> Result<bool, ConnectError> + Send + Sync>;
+
+/// Reads a transform's settings.
+type Reader = fn(&mut Settings<'_>, Side) -> Apply;
+
+/// The part of a record that a transform changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Side {
+    Key,
+    Value,
+}
+
+impl Side {
+    fn of(self, record: &mut Record) -> &mut Data {
+        match self {
+            Side::Key => &mut record.key,
+            Side::Value => &mut record.value,
+        }
+    }
+
+    /// Makes a transform that replaces this part, unless it is null.
+    fn replacing(self, change: impl Fn(Data) -> Result<Data, ConnectError> + Send + Sync + 'static) -> Apply {
+        Arc::new(move |record, _| {
+            let data = self.of(record);
+            if !data.is_null() {
+                *data = change(std::mem::take(data))?;
+            }
+            Ok(true)
+        })
+    }
+}
+
+/// Lists Kafka's classes. Those before the semicolon exist for keys and for values.
+macro_rules! kafka_classes {
+    ($($sided:literal => $read_sided:path),*; $($whole:literal => $read_whole:path),*) => {
+        &[
+            $((concat!("org.apache.kafka.connect.transforms.", $sided, "$Key"), $read_sided as Reader),)*
+            $((concat!("org.apache.kafka.connect.transforms.", $sided, "$Value"), $read_sided as Reader),)*
+            $((concat!("org.apache.kafka.connect.transforms.", $whole), $read_whole as Reader),)*
+        ]
+    };
+}
+
+const KAFKA: &[(&str, Reader)] = kafka_classes!(
+    "Cast" => cast::cast,
+    "ExtractField" => structure::extract_field,
+    "Flatten" => structure::flatten,
+    "HeaderFrom" => headers::header_from,
+    "HoistField" => structure::hoist_field,
+    "InsertField" => fields::insert_field,
+    "MaskField" => fields::mask_field,
+    "ReplaceField" => fields::replace_field,
+    "SetSchemaMetadata" => structure::set_schema_metadata,
+    "TimestampConverter" => timestamp::timestamp_converter;
+    "DropHeaders" => headers::drop_headers,
+    "Filter" => routing::filter,
+    "InsertHeader" => headers::insert_header,
+    "RegexRouter" => routing::regex_router,
+    "TimestampRouter" => routing::timestamp_router,
+    "ValueToKey" => structure::value_to_key
+);
+
+const DEBEZIUM: &[(&str, Reader)] =
+    &[("io.debezium.transforms.ExtractNewRecordState", debezium::extract_new_record_state)];
+
+/// The transforms of a connector, in order.
+#[derive(Clone, Debug, Default)]
+pub struct Transforms(Vec<Step>);
+
+#[derive(Clone)]
+struct Step {
+    class: &'static str,
+    apply: Apply,
+    /// The predicate, and the result for which the transform applies.
+    condition: Option<(Predicate, bool)>,
+}
+
+impl fmt::Debug for Step {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.class)
+    }
+}
+
+impl Transforms {
+    /// Lists the classes of all transforms.
+    pub fn classes() -> impl Iterator<Item = &'static str> {
+        KAFKA.iter().chain(DEBEZIUM).map(|(class, _)| *class)
+    }
+
+    /// Lists the classes of all predicates.
+    pub fn predicate_classes() -> impl Iterator<Item = &'static str> {
+        predicate::CLASSES.iter().map(|(class, _)| *class)
+    }
+
+    /// Reads `transforms` and `predicates`, with the settings below them.
+    pub fn read(settings: &mut Settings<'_>) -> Transforms {
+        let mut predicates = Vec::new();
+        for alias in read_aliases(settings, "predicates") {
+            let predicate = settings.within(&format!("predicates.{alias}."), Predicate::read);
+            predicates.push((alias, predicate));
+        }
+
+        let aliases = read_aliases(settings, "transforms");
+        let read = |alias: &String| {
+            settings.within(&format!("transforms.{alias}."), |settings| read_step(settings, &predicates))
+        };
+        Transforms(aliases.iter().filter_map(read).collect())
+    }
+
+    /// Changes a record, which has an `offset` if a sink has read it. Returns false if the record is dropped.
+    ///
+    /// # Errors
+    /// The class of the transform that failed, and its error. The record is then of no use.
+    pub fn apply(
+        &self,
+        record: &mut Record,
+        offset: Option<Offset>,
+    ) -> Result<bool, (&'static str, ConnectError)> {
+        for step in &self.0 {
+            let applies =
+                step.condition.as_ref().is_none_or(|(predicate, wanted)| predicate.test(record) == *wanted);
+            if applies && !(step.apply)(record, offset).map_err(|error| (step.class, error))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    }
+}
+
+fn read_aliases(settings: &mut Settings<'_>, name: &str) -> Vec<String> {
+    let aliases = settings.list(name, "");
+    if aliases.len() > MAX_ALIASES {
+        settings.invalid(name, format!("Trial takes at most {MAX_ALIASES}"));
+        return Vec::new();
+    }
+    if aliases.iter().enumerate().any(|(index, alias)| aliases[..index].contains(alias)) {
+        settings.invalid(name, "Duplicate alias provided.");
+    }
+    aliases
+}
+
+fn read_step(settings: &mut Settings<'_>, predicates: &[(String, Option<Predicate>)]) -> Option<Step> {
+    let (class, read) = read_class(settings, KAFKA.iter().chain(DEBEZIUM).copied())?;
+    let apply = read(settings, if class.ends_with("$Key") { Side::Key } else { Side::Value });
+
+    let is_negated = settings.flag("negate", false);
+    let Some(alias) = settings.optional("predicate") else {
+        if settings.optional("negate").is_some() {
+            settings.error("negate", "`negate` needs a `predicate` beside it");
+        }
+        return Some(Step { class, apply, condition: None });
+    };
+
+    let Some((_, predicate)) = predicates.iter().find(|(known, _)| known == alias) else {
+        settings.invalid("predicate", "`predicates` does not list it");
+        return None;
+    };
+    Some(Step { class, apply, condition: Some((predicate.clone()?, !is_negated)) })
+}
+
+/// Finds the class that `type` names, in full or without its package.
+fn read_class<T>(
+    settings: &mut Settings<'_>,
+    classes: impl Iterator<Item = (&'static str, T)> + Clone,
+) -> Option<(&'static str, T)> {
+    let name = settings.required("type");
+    let is_named = |class: &str, name: &str| class == name || simple_name(class) == name;
+    let found = classes.clone().find(|(class, _)| is_named(class, name));
+    if found.is_some() || name.is_empty() {
+        return found;
+    }
+
+    let why = if classes.clone().any(|(class, _)| is_named(class, &format!("{name}$Value"))) {
+        format!("This class is abstract and cannot be instantiated. Did you mean {name}$Key or {name}$Value?")
+    } else {
+        let known = classes.filter(|(class, _)| !class.ends_with("$Key"));
+        let mut known: Vec<_> =
+            known.map(|(class, _)| simple_name(class).trim_end_matches("$Value")).collect();
+        known.sort_unstable();
+        format!("Class {name:.200} could not be found. Trial has {}", known.join(", "))
+    };
+    settings.invalid("type", why);
+    None
+}
