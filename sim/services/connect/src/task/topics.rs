@@ -1,0 +1,214 @@
+//! Creates the topics that a task misses, and lists those that exist.
+
+use std::collections::BTreeMap;
+
+use trial_client::NewTopic;
+use trial_client::admin::{Admin, AdminCall, CallId, RawCall, Recipient};
+use trial_client::network::{Metadata, TopicSlot};
+use trial_connector::{ConnectError, Pattern, Settings};
+use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_wire::messages::MetadataRequest;
+use trial_wire::messages::metadata_request::MetadataRequestTopic;
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
+
+/// The time between two attempts to create the same topic.
+const ATTEMPT_INTERVAL: Span = Span::from_secs(1);
+
+/// A source's rules for new topics, `topic.creation.*` (KIP-158). Without any, the brokers' defaults apply.
+#[derive(Clone, Debug, Default)]
+pub(super) struct CreationGroups {
+    groups: Vec<CreationGroup>,
+    default: Option<NewTopic>,
+}
+
+#[derive(Clone, Debug)]
+struct CreationGroup {
+    include: Vec<Pattern>,
+    exclude: Vec<Pattern>,
+    template: NewTopic,
+}
+
+impl CreationGroups {
+    pub fn read(settings: &mut Settings<'_>) -> CreationGroups {
+        settings.within("topic.creation.", |settings| {
+            if settings.has_none_within() {
+                return CreationGroups::default();
+            }
+
+            let names = settings.list("groups", "");
+            let default = settings.within("default.", |settings| {
+                settings.required("partitions");
+                settings.required("replication.factor");
+                read_template(settings, &template(-1, -1))
+            });
+            let read_group = |settings: &mut Settings<'_>| CreationGroup {
+                include: read_patterns(settings, "include"),
+                exclude: read_patterns(settings, "exclude"),
+                template: read_template(settings, &default),
+            };
+
+            let names = names.iter().filter(|name| *name != "default");
+            let groups = names.map(|name| settings.within(&format!("{name}."), read_group)).collect();
+            CreationGroups { groups, default: Some(default) }
+        })
+    }
+
+    /// Returns the topic as its first group defines it, if there are groups.
+    pub fn new_topic(&self, name: &TopicName) -> Option<NewTopic> {
+        let matches = |patterns: &[Pattern]| patterns.iter().any(|pattern| pattern.matches(name));
+        let group = self.groups.iter().find(|group| matches(&group.include) && !matches(&group.exclude));
+        let template = group.map(|group| &group.template).or(self.default.as_ref())?;
+        Some(NewTopic { name: name.clone(), ..template.clone() })
+    }
+}
+
+/// Describes a topic without a name or configs.
+pub(super) fn template(partitions: i32, replication_factor: i16) -> NewTopic {
+    let (name, assignments, configs) = Default::default();
+    NewTopic { name, partitions, replication_factor, assignments, configs }
+}
+
+fn read_template(settings: &mut Settings<'_>, default: &NewTopic) -> NewTopic {
+    let partitions = settings.number("partitions", default.partitions, -1..=i32::MAX);
+    let replication_factor = settings.number("replication.factor", default.replication_factor, -1..=i16::MAX);
+    for (name, is_zero) in [("partitions", partitions == 0), ("replication.factor", replication_factor == 0)]
+    {
+        if is_zero {
+            settings.invalid(name, "Value must be positive, or -1 to use the broker's default");
+        }
+    }
+
+    let mut configs = settings.all_within("");
+    configs.retain(|name, _| !["partitions", "replication.factor", "include", "exclude"].contains(&&**name));
+    NewTopic { configs, ..template(partitions, replication_factor) }
+}
+
+fn read_patterns(settings: &mut Settings<'_>, name: &str) -> Vec<Pattern> {
+    let texts = settings.list(name, "");
+    texts
+        .iter()
+        .filter_map(|text| Pattern::new(text).map_err(|why| settings.invalid(name, why)).ok())
+        .collect()
+}
+
+/// Returns true if the brokers have said that a topic does not exist.
+pub(super) fn is_missing(metadata: &Metadata, slot: TopicSlot) -> bool {
+    metadata.topic(slot).error == Some(ErrorCode::UnknownTopicOrPartition)
+}
+
+/// A task's admin client. It connects only once it has a call to make.
+#[derive(Clone, Debug)]
+pub(super) struct TopicAdmin {
+    admin: Admin,
+    is_used: bool,
+    creating: BTreeMap<CallId, TopicName>,
+    /// The earliest time for another attempt at each topic.
+    next_attempts: BTreeMap<TopicName, Time>,
+    listing: Option<CallId>,
+    listed: Option<Vec<TopicName>>,
+    error: Option<ConnectError>,
+}
+
+impl TopicAdmin {
+    pub fn new(admin: Admin) -> TopicAdmin {
+        let (creating, next_attempts) = Default::default();
+        TopicAdmin {
+            admin,
+            is_used: false,
+            creating,
+            next_attempts,
+            listing: None,
+            listed: None,
+            error: None,
+        }
+    }
+
+    /// Creates `topic`, unless an attempt is under way or has just been made.
+    pub fn create(&mut self, now: Now, topic: NewTopic) {
+        self.attempt(now, topic.name.clone(), AdminCall::CreateTopics(vec![topic]));
+    }
+
+    /// Lets a broker create a topic under `auto.create.topics.enable`, as the requests of Java's clients do.
+    pub fn auto_create(&mut self, now: Now, name: &TopicName) {
+        let topics = vec![MetadataRequestTopic::default().with_name(Some(name.clone()))];
+        let request =
+            MetadataRequest::default().with_topics(Some(topics)).with_allow_auto_topic_creation(true);
+        let call = RawCall { to: Recipient::AnyBroker, request: RequestKind::Metadata(request) };
+        self.attempt(now, name.clone(), AdminCall::Raw(Box::new(call)));
+    }
+
+    fn attempt(&mut self, now: Now, name: TopicName, call: AdminCall) {
+        self.next_attempts.retain(|_, at| *at > now.mono);
+        if !self.next_attempts.contains_key(&name) && !self.creating.values().any(|other| *other == name) {
+            self.is_used = true;
+            self.next_attempts.insert(name.clone(), now.mono + ATTEMPT_INTERVAL);
+            self.creating.insert(self.admin.call(now, call), name);
+        }
+    }
+
+    /// Asks for the names of all topics but Kafka's own. It asks again until [`TopicAdmin::take_listed`] has them.
+    pub fn list(&mut self, now: Now) {
+        self.is_used = true;
+        self.listing.get_or_insert_with(|| self.admin.call(now, AdminCall::ListTopics(None)));
+    }
+
+    pub fn take_listed(&mut self) -> Option<Vec<TopicName>> {
+        self.listed.take()
+    }
+
+    /// Returns the reason why a topic could not be created.
+    pub fn take_error(&mut self) -> Option<ConnectError> {
+        self.error.take()
+    }
+
+    pub fn owns(&self, conn: ConnId) -> bool {
+        self.is_used && self.admin.owns(conn)
+    }
+
+    pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
+        self.admin.handle(now, input, io);
+        self.poll(now, io);
+    }
+
+    pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
+        if !self.is_used {
+            return;
+        }
+
+        self.admin.poll(now, io);
+        for (id, answer) in self.admin.answers().collect::<Vec<_>>() {
+            let is_listing = self.listing.take_if(|listing| *listing == id).is_some();
+            self.creating.remove(&id);
+            match answer {
+                Ok(ResponseKind::Metadata(response)) if is_listing => {
+                    let topics = response.topics.into_iter().filter(|topic| !topic.is_internal);
+                    self.listed = Some(topics.filter_map(|topic| topic.name).collect());
+                }
+                _ if is_listing => {
+                    self.list(now);
+                    self.admin.poll(now, io);
+                }
+                Ok(ResponseKind::CreateTopics(response)) => {
+                    let is_refusal = |code| code != 0 && code != ErrorCode::TopicAlreadyExists.code();
+                    if let Some(topic) = response.topics.iter().find(|topic| is_refusal(topic.error_code)) {
+                        let why = topic.error_message.as_deref().unwrap_or("the cluster refuses it");
+                        let message = format!("cannot create the topic {}: {why}", &*topic.name.0);
+                        self.error = Some(ConnectError::fatal(message));
+                    }
+                }
+                _ => {}
+            }
+        }
+    }
+
+    pub fn poll_timeout(&self) -> Option<Time> {
+        if self.listed.is_some() || self.error.is_some() {
+            return Some(Time::ZERO);
+        }
+        self.admin.poll_timeout().filter(|_| self.is_used)
+    }
+
+    pub fn close(&mut self, io: &mut Io<'_>) {
+        self.admin.close(io);
+    }
+}

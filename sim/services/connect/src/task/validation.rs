@@ -1,0 +1,110 @@
+//! Checks the whole config of a connector, and a worker's settings for its tasks.
+
+use trial_connector::{ConnectError, ConnectorType, Environment, Plugin, Properties, Settings, Validation};
+
+use super::TaskSettings;
+use super::clients::{self, ClientProperties};
+use super::config::{
+    BOUNDARY, Boundary, CommonSettings, OverridePolicy, SinkSettings, SourceSettings, WorkerSettings,
+    read_plugin,
+};
+
+/// The most tasks of one connector. Each costs a record, a status and a client.
+const MAX_TASKS: u32 = 1_000;
+
+/// Checks the settings that all connectors have, and those of the connector's class.
+pub fn validate(config: &Properties, task_settings: &TaskSettings) -> Validation {
+    let worker = WorkerSettings::read(&mut Settings::new(&task_settings.worker));
+    let mut settings = Settings::new(config);
+
+    if config.get("name").is_some_and(|name| name.trim().is_empty()) {
+        settings.text("name", "");
+        settings.invalid("name", "String may not be empty");
+    } else if settings.required("name").contains(char::is_control) {
+        settings
+            .error("name", "Invalid value for configuration name: String may not contain control characters");
+    }
+    let plugin = read_plugin(&mut settings, &task_settings.plugins);
+    settings.number("tasks.max", 1, 1..=MAX_TASKS);
+
+    let common = CommonSettings::read(&mut settings, &worker);
+    check_policy(&mut settings, &common.overrides, worker.override_policy);
+    check_clients(&mut settings, &worker.clients, &common.overrides, "override.");
+
+    let Some(plugin) = plugin else { return settings.finish() };
+    match plugin.connector_type() {
+        ConnectorType::Source => check_source(&mut settings, &worker, &*plugin, config),
+        ConnectorType::Sink => drop(SinkSettings::read(&mut settings)),
+    }
+
+    let mut validation = settings.finish();
+    validation.merge(plugin.validate(config));
+    validation
+}
+
+/// Checks the settings of a worker that its tasks use.
+pub fn validate_worker(worker: &Properties) -> Validation {
+    Settings::validate(worker, |settings| {
+        let worker = WorkerSettings::read(settings);
+        check_clients(settings, &ClientProperties::default(), &worker.clients, "");
+    })
+}
+
+fn check_source(
+    settings: &mut Settings<'_>,
+    worker: &WorkerSettings,
+    plugin: &dyn Plugin,
+    config: &Properties,
+) {
+    const SUPPORT: &str = "exactly.once.support";
+    let source = SourceSettings::read(settings, worker);
+
+    if source.requires_exactly_once && !worker.is_exactly_once {
+        settings.error(SUPPORT, "This worker does not have exactly-once source support enabled.");
+    }
+    if source.requires_exactly_once && !plugin.supports_exactly_once(config) {
+        settings.error(
+            SUPPORT,
+            "The connector does not support exactly-once semantics with the provided configuration.",
+        );
+    }
+    if source.boundary == Boundary::Connector && !plugin.defines_transactions(config) {
+        settings
+            .error(BOUNDARY, "The connector does not define transaction boundaries; use poll or interval.");
+    }
+}
+
+fn check_policy(settings: &mut Settings<'_>, overrides: &ClientProperties, policy: OverridePolicy) {
+    const PRINCIPAL: [&str; 3] = ["security.protocol", "sasl.jaas.config", "sasl.mechanism"];
+    let clients =
+        [("producer", &overrides.producer), ("consumer", &overrides.consumer), ("admin", &overrides.admin)];
+
+    for (client, properties) in clients {
+        for name in properties.keys() {
+            let is_allowed = policy == OverridePolicy::All
+                || (policy == OverridePolicy::Principal && PRINCIPAL.contains(&name.as_str()));
+            if !is_allowed {
+                let message = format!("The '{policy:?}' policy does not allow '{name}' to be overridden.");
+                settings.error(&format!("{client}.override.{name}"), message);
+            }
+        }
+    }
+}
+
+/// Reads each client's config with `own` on top of `base`, and blames the setting that a mistake names.
+fn check_clients(settings: &mut Settings<'_>, base: &ClientProperties, own: &ClientProperties, infix: &str) {
+    let environment = Environment::default();
+    let cluster = &environment.cluster;
+    let mut blame = |client: &str, own: &Properties, error: Option<ConnectError>| {
+        let Some(error) = error else { return };
+        if let Some(name) = own.keys().find(|name| error.message.contains(*name)).or(own.keys().next()) {
+            settings.error(&format!("{client}.{infix}{name}"), error.message);
+        }
+    };
+
+    let producer = clients::producer_properties(&base.producer, &own.producer);
+    blame("producer", &own.producer, environment.producer_config(cluster, &producer).err());
+    let consumer = clients::consumer_properties("", &base.consumer, &own.consumer);
+    blame("consumer", &own.consumer, environment.consumer_config(cluster, &consumer).err());
+    blame("admin", &own.admin, environment.consumer_config(cluster, &own.admin).err());
+}
