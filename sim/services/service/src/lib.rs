@@ -12,6 +12,7 @@
 mod deployment;
 mod exporter;
 pub mod http;
+mod member;
 mod process;
 mod scenario;
 pub mod stream;
@@ -27,6 +28,7 @@ pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
 pub use exporter::{JmxExporter, Reading, ReadingValue};
+pub use member::{GroupMember, MemberConfig, MemberProtocol};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Remedy, ServiceSuspect};

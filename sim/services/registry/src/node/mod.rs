@@ -110,13 +110,13 @@ impl Node for Instance {
         self.advance_writes(now, io);
         self.store.poll(now, io);
 
-        if self.halt_at.is_some_and(|at| at <= now.mono || self.election.has_left()) {
+        if self.halt_at.is_some_and(|at| at <= now.mono || self.election.member.has_left()) {
             io.halt(HaltReason::Shutdown);
         }
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let election = self.election.poll_timeout().filter(|_| self.store.is_loaded());
+        let election = self.election.member.poll_timeout().filter(|_| self.store.is_loaded());
         timeout::first([self.store.poll_timeout(), election, self.writes.poll_timeout(), self.halt_at])
     }
 }
@@ -145,7 +145,9 @@ impl Instance {
             // A Kafka client has the wrong port.
             (_, Input::Request { conn, .. }) => io.close(conn),
             (Some(conn), input) if self.store.owns(conn) => self.store.handle(now, conn, input, io),
-            (Some(conn), input) if self.election.owns(conn) => self.election.handle(now, input, io),
+            (Some(conn), input) if self.election.member.owns(conn) => {
+                self.election.member.handle(now, input, io)
+            }
             (_, input) => self.follow_forwarding(input, io),
         }
     }

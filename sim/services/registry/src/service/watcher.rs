@@ -94,9 +94,9 @@ impl Watcher for RegistryWatcher {
             if !store.is_loaded() {
                 let summary = format!("{host} is still loading {TOPIC}");
                 Some(Pending::new(Symptom::ServiceStarting, summary).remarking(store.holdup()))
-            } else if !election.is_stable() {
+            } else if !election.member.is_stable() {
                 let summary = format!("{host} is still electing a leader");
-                Some(Pending::new(Symptom::ServiceRebalancing, summary).remarking(election.holdup()))
+                Some(Pending::new(Symptom::ServiceRebalancing, summary).remarking(election.member.holdup()))
             } else {
                 (store.position() < end)
                     .then(|| Pending::new(Symptom::ServiceBehind, format!("{host} is behind in {TOPIC}")))
