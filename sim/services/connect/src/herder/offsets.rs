@@ -1,0 +1,181 @@
+//! Reads, changes and resets a connector's offsets (KIP-875).
+
+use trial_client::admin::{AdminCall, OffsetCall, RawCall, Recipient};
+use trial_connector::{ConnectorType, SourceOffset, SourcePartition};
+use trial_node::{Now, Offset, TopicPartition};
+use trial_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
+use trial_wire::messages::{DeleteGroupsRequest, GroupId, OffsetDeleteRequest};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+
+use super::operations::{NOT_FOUND, Outcome, Progress, Wait, failed};
+use super::{ConnectorOffsets, Herder, HerderError, Reply};
+use crate::store::{Entry, Log, TargetState};
+use crate::task;
+
+type SinkChanges = [(TopicPartition, Option<Offset>)];
+
+impl Herder {
+    pub(super) fn read_offsets(&mut self, name: &str, progress: &mut Progress, now: Now) -> Outcome {
+        let offsets = match (self.sink_group(name)?, progress.responses.first()) {
+            (None, _) if !std::mem::replace(&mut progress.has_read_offsets, true) => {
+                return Ok(Wait::Read(self.stores.read_to_end(Log::Offsets), None));
+            }
+            (None, _) => {
+                let offsets = self.offsets().of(name).into_iter();
+                ConnectorOffsets::Source(
+                    offsets.map(|(partition, offset)| (partition, Some(offset))).collect(),
+                )
+            }
+            (Some(group), None) => {
+                return Ok(Wait::Call(self.stores.call(now, AdminCall::Offsets(OffsetCall::Fetch(group)))));
+            }
+            (Some(_), Some(response)) => {
+                refusal(response)
+                    .map_or(Ok(()), |error| Err(failed("list the offsets of the consumer group", error)))?;
+                ConnectorOffsets::Sink(committed(response))
+            }
+        };
+        Ok(Wait::Done(Reply::Offsets(offsets)))
+    }
+
+    /// Without `changes`, it removes all offsets.
+    pub(super) fn alter_offsets(
+        &mut self,
+        name: &str,
+        changes: Option<&ConnectorOffsets>,
+        progress: &mut Progress,
+        now: Now,
+    ) -> Outcome {
+        if !self.stored(name, NOT_FOUND)?.tasks.is_empty()
+            || self.configs().target_state(name) != TargetState::Stopped
+        {
+            return Err(HerderError::BadRequest(format!(
+                "Connectors must be in the STOPPED state before their offsets can be modified; send PUT to \
+                 /connectors/{name}/stop first"
+            )));
+        }
+
+        match (self.sink_group(name)?, changes) {
+            (None, None) => self.alter_source(name, None, progress),
+            (None, Some(ConnectorOffsets::Source(changes))) => {
+                self.alter_source(name, Some(changes), progress)
+            }
+            (Some(group), None) => self.alter_sink(group, None, progress, now),
+            (Some(group), Some(ConnectorOffsets::Sink(changes))) => {
+                self.alter_sink(group, Some(changes), progress, now)
+            }
+            _ => Err(HerderError::BadRequest(format!("These offsets are not for a connector like {name}"))),
+        }
+    }
+
+    /// Returns `None` for a source.
+    fn sink_group(&self, name: &str) -> Result<Option<StrBytes>, HerderError> {
+        let config = &self.stored(name, NOT_FOUND)?.config;
+        let is_sink = self.connector_type(name) == Some(ConnectorType::Sink);
+        Ok(is_sink.then(|| StrBytes::from_string(task::sink_group(name, config))))
+    }
+
+    fn alter_source(
+        &mut self,
+        name: &str,
+        changes: Option<&[(SourcePartition, Option<SourceOffset>)]>,
+        progress: &mut Progress,
+    ) -> Outcome {
+        if self.is_exactly_once(name)
+            && let Some(wait) = self.fence(name, progress)?
+        {
+            return Ok(wait);
+        }
+        if !std::mem::replace(&mut progress.has_read_offsets, true) {
+            return Ok(Wait::Read(self.stores.read_to_end(Log::Offsets), None));
+        }
+
+        let entries = match changes {
+            Some(changes) => changes
+                .iter()
+                .map(|(partition, offset)| Entry::offset(name, partition, offset.as_ref()))
+                .collect(),
+            None => {
+                self.offsets().of(name).keys().map(|partition| Entry::offset(name, partition, None)).collect()
+            }
+        };
+        Ok(Wait::Write(Log::Offsets, self.stores.write(Log::Offsets, entries), Some(Reply::Done)))
+    }
+
+    fn alter_sink(
+        &mut self,
+        group: StrBytes,
+        changes: Option<&SinkChanges>,
+        progress: &Progress,
+        now: Now,
+    ) -> Outcome {
+        match progress.responses.last().and_then(refusal) {
+            None | Some(ErrorCode::GroupIdNotFound) => {}
+            Some(
+                ErrorCode::UnknownMemberId | ErrorCode::GroupSubscribedToTopic | ErrorCode::NonEmptyGroup,
+            ) => {
+                let what = "Failed to modify the offsets because the connector's tasks have not stopped yet; try again";
+                return Err(HerderError::Internal(what.to_owned()));
+            }
+            Some(error) => return Err(failed("modify the offsets of the consumer group", error)),
+        }
+
+        let next = sink_calls(&group, changes).into_iter().nth(progress.responses.len());
+        Ok(next.map_or(Wait::Done(Reply::Done), |call| Wait::Call(self.stores.call(now, call))))
+    }
+}
+
+fn sink_calls(group: &StrBytes, changes: Option<&SinkChanges>) -> Vec<AdminCall> {
+    let id = GroupId(group.clone());
+    let raw = |request: RequestKind| {
+        AdminCall::Raw(Box::new(RawCall { to: Recipient::CoordinatorOf(group.clone()), request }))
+    };
+    let Some(changes) = changes else {
+        return vec![raw(DeleteGroupsRequest::default().with_groups_names(vec![id]).into())];
+    };
+
+    let mut moved: Vec<_> =
+        changes.iter().filter_map(|(tp, offset)| Some((tp.clone(), (*offset)?))).collect();
+    moved.sort();
+    let commit = (!moved.is_empty()).then(|| AdminCall::Offsets(OffsetCall::Commit(group.clone(), moved)));
+
+    let removals = changes.iter().filter(|(_, offset)| offset.is_none()).map(|(tp, _)| {
+        let partition = OffsetDeleteRequestPartition::default().with_partition_index(tp.partition);
+        let topic =
+            OffsetDeleteRequestTopic::default().with_name(tp.topic.clone()).with_partitions(vec![partition]);
+        raw(OffsetDeleteRequest::default().with_group_id(id.clone()).with_topics(vec![topic]).into())
+    });
+    commit.into_iter().chain(removals).collect()
+}
+
+fn committed(response: &ResponseKind) -> Vec<(TopicPartition, Option<Offset>)> {
+    let ResponseKind::OffsetFetch(fetched) = response else { return Vec::new() };
+    let mut offsets = Vec::new();
+    for topic in fetched.groups.iter().flat_map(|group| &group.topics) {
+        for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
+            let tp = TopicPartition { topic: topic.name.clone(), partition: partition.partition_index };
+            offsets.push((tp, Some(Offset(partition.committed_offset))));
+        }
+    }
+    offsets
+}
+
+/// Returns the first error in a response about a group's offsets.
+fn refusal(response: &ResponseKind) -> Option<ErrorCode> {
+    let codes: Vec<i16> = match response {
+        ResponseKind::OffsetFetch(it) => it.groups.iter().map(|group| group.error_code).collect(),
+        ResponseKind::DeleteGroups(it) => it.results.iter().map(|group| group.error_code).collect(),
+        ResponseKind::OffsetCommit(it) => {
+            it.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()
+        }
+        ResponseKind::OffsetDelete(it) => it
+            .topics
+            .iter()
+            .flat_map(|it| &it.partitions)
+            .map(|it| it.error_code)
+            .chain([it.error_code])
+            .collect(),
+        _ => Vec::new(),
+    };
+    codes.into_iter().find_map(ErrorCode::try_from_code)
+}

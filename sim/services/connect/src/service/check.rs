@@ -1,0 +1,124 @@
+//! Checks the properties of workers and the configs of connectors.
+
+use std::collections::BTreeMap;
+
+use trial_connector::{Plugins, Properties, Validation};
+use trial_node::Span;
+use trial_node::config::Value;
+use trial_service::ScenarioView;
+use trial_text::format::counted;
+
+use crate::task::{self, TaskSettings};
+use crate::{DeclaredConnector, ExactlyOnce, StorageTopic, WorkerSettings};
+
+/// A key and a message.
+pub type Mistake = (String, String);
+
+/// Returns the mistakes in the properties of workers that are to run in `scenario`'s cluster.
+pub fn wrong_worker_properties(properties: &Properties, scenario: &dyn ScenarioView) -> Vec<Mistake> {
+    let mut mistakes = listed(WorkerSettings::validate(properties));
+    let settings = WorkerSettings::new(properties, scenario);
+
+    let [least, most] = ["group.min.session.timeout.ms", "group.max.session.timeout.ms"]
+        .map(|name| Span::from_millis(scenario.broker_limit(name)));
+    if !(least..=most).contains(&settings.session_timeout) {
+        let what = format!(
+            "the brokers allow a session.timeout.ms from {least} to {most}, not {}",
+            settings.session_timeout
+        );
+        mistakes.push(("session.timeout.ms".to_owned(), what));
+    }
+
+    let needs_transactions = settings.exactly_once != ExactlyOnce::Disabled;
+    let of_transactions = needs_transactions.then_some("transaction.state.log.replication.factor");
+    for name in ["offsets.topic.replication.factor"].into_iter().chain(of_transactions) {
+        let (replicas, brokers) = (scenario.broker_limit(name), u64::from(scenario.broker_count()));
+        if replicas > brokers {
+            let what = format!(
+                "workers get no coordinator while {name} is {replicas}; set it to {brokers} for the brokers"
+            );
+            mistakes.push((String::new(), what));
+        }
+    }
+
+    for (index, topic) in settings.topics.iter().enumerate() {
+        mistakes.extend(wrong_topic(topic, scenario));
+        if settings.topics[..index].iter().any(|other| other.name == topic.name) {
+            let what = "configs, offsets and statuses each need a topic of their own".to_owned();
+            mistakes.push((format!("{}topic", topic.prefix), what));
+        }
+    }
+    mistakes
+}
+
+fn wrong_topic(topic: &StorageTopic, scenario: &dyn ScenarioView) -> Vec<Mistake> {
+    let StorageTopic { prefix, name, .. } = topic;
+    let mistake = |key: &str, what: String| vec![(format!("{prefix}{key}"), what)];
+    let is_legal = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+
+    if let Some(declared) = scenario.topics().into_iter().find(|declared| declared.name == *name) {
+        // Kafka's workers refuse to start on such a topic.
+        let is_compacted =
+            declared.config.get("cleanup.policy").is_some_and(|policy| policy.text() == "compact");
+        if !is_compacted {
+            return mistake("topic", format!("the topic {name} needs \"cleanup.policy\" = \"compact\""));
+        } else if *prefix == "config.storage." && declared.partitions != 1 {
+            return mistake("topic", format!("the topic {name} must have one partition"));
+        }
+    } else if !name.chars().all(is_legal) || name.len() > 249 || matches!(name.as_str(), "." | "..") {
+        return mistake(
+            "topic",
+            format!("{prefix}topic takes up to 249 letters, digits, dots, dashes and underscores"),
+        );
+    } else if i64::from(topic.replication_factor) > scenario.broker_count().into() {
+        let brokers = counted(scenario.broker_count().into(), "broker");
+        let what = format!(
+            "{prefix}replication.factor is {}, but the cluster has {brokers}",
+            topic.replication_factor
+        );
+        return mistake("replication.factor", what);
+    }
+
+    let configs: BTreeMap<_, _> =
+        topic.configs.iter().map(|(key, value)| (key.clone(), Value::Text(value.clone()))).collect();
+    scenario
+        .wrong_topic_configs(&configs)
+        .into_iter()
+        .map(|(key, what)| (format!("{prefix}{key}"), what))
+        .collect()
+}
+
+/// Returns the mistakes in a connector's config. An unknown class is the only one then.
+pub(super) fn wrong_connector(connector: &DeclaredConnector, settings: &TaskSettings) -> Vec<Mistake> {
+    let key = "connector.class";
+    let what = match connector.config.get(key) {
+        Some(class) if settings.plugins.find(class).is_some() => {
+            return listed(task::validate(&connector.config, settings));
+        }
+        Some(class) => format!(
+            "Trial has no connector class {class:?}; it has {}. To try another, run real Connect under `trial test`",
+            simple_names(&settings.plugins)
+        ),
+        None => format!("{key} is missing; Trial has {}", simple_names(&settings.plugins)),
+    };
+    vec![(key.to_owned(), what)]
+}
+
+fn simple_names(plugins: &Plugins) -> String {
+    Vec::from_iter(plugins.iter().filter_map(|plugin| plugin.class().rsplit('.').next())).join(", ")
+}
+
+fn listed(validation: Validation) -> Vec<Mistake> {
+    let each = validation.errors.into_iter().flat_map(|(key, errors)| {
+        errors
+            .into_iter()
+            .map(move |what| (key.clone(), if what.contains(&key) { what } else { format!("{key}: {what}") }))
+    });
+    each.collect()
+}
+
+/// Returns a note on the settings that nothing has read, if there are any.
+pub(super) fn left_out_note(of: &str, validation: &Validation, config: &Properties) -> Option<String> {
+    let names = validation.left_out(config).join(", ");
+    (!names.is_empty()).then(|| format!("{of}: these settings have no effect here: {names}"))
+}

@@ -1,0 +1,151 @@
+//! Follows the workers of one group through a run, for the watcher of any service that runs them.
+
+mod failures;
+mod pending;
+mod placement;
+mod record;
+
+use std::collections::BTreeMap;
+
+use trial_node::{Span, Time, TopicPartition};
+use trial_service::{RunView, ServiceNode};
+
+use self::failures::LastFailure;
+pub(crate) use self::failures::PROPERTIES;
+pub use self::failures::{FAILED_TASK, LastingFailure};
+use self::placement::Placement;
+pub use self::record::{ConnectRecord, ConnectorRecord};
+use crate::store::{Job, State};
+use crate::{Herder, HerderEvent, Worker};
+
+/// The part of a watcher that knows workers. Its methods have the names of those that have to call them.
+#[derive(Debug)]
+pub struct WorkersWatch {
+    hosts: Vec<String>,
+    connectors: BTreeMap<String, ConnectorRecord>,
+    tasks: BTreeMap<Job, Placement>,
+    failures: BTreeMap<Job, LastFailure>,
+    record: ConnectRecord,
+}
+
+impl WorkersWatch {
+    /// Follows the workers on these hosts, and ignores all other nodes.
+    pub fn new(hosts: Vec<String>) -> WorkersWatch {
+        WorkersWatch {
+            record: ConnectRecord { workers: hosts.len() as u64, ..ConnectRecord::default() },
+            hosts,
+            connectors: BTreeMap::new(),
+            tasks: BTreeMap::new(),
+            failures: BTreeMap::new(),
+        }
+    }
+
+    /// Sees a node after its step.
+    pub fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
+        let Some(Worker { herder, .. }) = node.downcast() else { return };
+        if herder.events().is_empty() && herder.is_ready() {
+            return;
+        }
+        let Some(host) = self.hosts.iter().position(|host| *host == herder.config().host) else { return };
+
+        // The process is new, so any tasks on its host have died with the last one.
+        if !herder.is_ready() {
+            self.tasks.values_mut().for_each(|task| task.remove(at, host));
+        }
+        for event in herder.events() {
+            self.take_event(at, host, herder, event);
+        }
+    }
+
+    /// Notices the workers that have died.
+    pub fn sample(&mut self, run: &dyn RunView) {
+        let processes = run.processes();
+        for (host, name) in self.hosts.iter().enumerate() {
+            if processes.iter().all(|process| process.host != name) {
+                self.tasks.values_mut().for_each(|task| task.remove(run.now(), host));
+            }
+        }
+    }
+
+    /// Names the workers whose sink tasks read a partition.
+    pub fn hosts_reading(&self, run: &dyn RunView, partition: &TopicPartition) -> Vec<String> {
+        let reads = |herder: &&Herder| {
+            herder.tasks().flat_map(|task| task.sink_positions()).any(|(tp, _)| tp == *partition)
+        };
+        self.herders(run, true).into_iter().filter(reads).map(|herder| herder.config().host.clone()).collect()
+    }
+
+    /// Returns the figures so far.
+    pub fn record(&self, run: &dyn RunView) -> ConnectRecord {
+        let herders = self.herders(run, true);
+        let mut connectors = self.connectors.clone();
+        for (job, task) in &self.tasks {
+            let Some(connector) = connectors.get_mut(job.connector()) else { continue };
+            let exists = herders.iter().all(|herder| !herder.is_ready() || herder.configs().has(job));
+            let (down, twice) = task.longest(exists.then(|| run.now()));
+
+            connector.tasks += u64::from(exists);
+            connector.longest_down_ns = connector.longest_down_ns.max(down.0);
+            connector.longest_twice_ns = connector.longest_twice_ns.max(twice.0);
+        }
+        ConnectRecord { connectors: connectors.into_values().collect(), ..self.record.clone() }
+    }
+
+    /// Lists the workers that exist. Those that a fault never lets go need not recover.
+    fn herders<'a>(&self, run: &'a dyn RunView, with_struck: bool) -> Vec<&'a Herder> {
+        let own =
+            run.processes().into_iter().filter(|process| self.hosts.iter().any(|host| host == process.host));
+        let workers = own.filter(|process| with_struck || !process.is_struck);
+        workers.filter_map(|process| Some(&process.node.downcast::<Worker>()?.herder)).collect()
+    }
+
+    fn connector(&mut self, name: &str) -> &mut ConnectorRecord {
+        if !self.connectors.contains_key(name) {
+            self.connectors.insert(
+                name.to_owned(),
+                ConnectorRecord { name: name.to_owned(), ..ConnectorRecord::default() },
+            );
+        }
+        self.connectors.get_mut(name).expect("it was just added")
+    }
+
+    fn take_event(&mut self, at: Time, host: usize, herder: &Herder, event: &HerderEvent) {
+        match event {
+            HerderEvent::Assigned { is_leader, delay } => {
+                self.record.rebalances += u64::from(*is_leader);
+                self.record.longest_delay_ns = Span(self.record.longest_delay_ns).max(*delay).0;
+            }
+            HerderEvent::LostCoordinator => self.record.coordinator_losses += 1,
+            HerderEvent::Moved(name, counts) => {
+                let connector = self.connector(name);
+                connector.records += counts.records;
+                connector.skipped += counts.skipped;
+                connector.first_skipped_ns =
+                    connector.first_skipped_ns.or((counts.skipped > 0).then_some(at.0));
+            }
+            HerderEvent::Reported { job, state, trace } => {
+                let connector = self.connector(job.connector());
+                if let Some(trace) = trace {
+                    let failure = LastFailure::new(at, herder, job, trace);
+                    connector.failures += 1;
+                    connector.last_error = Some(failure.error.clone());
+                    self.failures.insert(job.clone(), failure);
+                }
+                if let Job::Task(_) = job {
+                    self.place(at, host, herder, job, *state);
+                }
+            }
+        }
+    }
+
+    fn place(&mut self, at: Time, host: usize, herder: &Herder, job: &Job, state: State) {
+        let task = self.tasks.entry(job.clone()).or_default();
+        if matches!(state, State::Running | State::Paused) {
+            return task.add(at, host);
+        }
+        task.remove(at, host);
+        if !herder.configs().has(job) {
+            task.retire();
+        }
+    }
+}
