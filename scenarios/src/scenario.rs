@@ -123,13 +123,15 @@ impl Scenario {
 
     /// The time allowed for recovery; see [`Scenario::settle`](#structfield.settle).
     pub fn settle(&self) -> Span {
-        const TIMEOUTS: [&str; 8] = [
+        const TIMEOUTS: [&str; 10] = [
             "commit.interval.ms",
             "max.task.idle.ms",
             "delivery.timeout.ms",
             "max.poll.interval.ms",
             "metadata.max.age.ms",
+            "offset.flush.interval.ms",
             "request.timeout.ms",
+            "scheduled.rebalance.max.delay.ms",
             "session.timeout.ms",
             "transaction.timeout.ms",
         ];

@@ -240,7 +240,7 @@ fn name_of(cluster: &mut Node) -> Option<String> {
 }
 
 /// Finds an entry of a table in any spelling.
-fn child<'a>(table: &'a mut Node, key: &'static str) -> Option<&'a mut Node> {
+pub(super) fn child<'a>(table: &'a mut Node, key: &'static str) -> Option<&'a mut Node> {
     let Content::Table(fields) = &mut table.content else { return None };
     fields.iter_mut().find(|field| spelled(&field.key, &[key]).is_some())
 }

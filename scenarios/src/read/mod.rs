@@ -4,6 +4,7 @@ mod app;
 mod client_set;
 mod clusters;
 mod configs;
+mod connectors;
 mod doubts;
 mod fields;
 mod files;
@@ -198,6 +199,7 @@ fn read_tree(
     let services = options.services.manifests().collect();
     let folder = Path::new(file).with_file_name("");
     let mut findings = Findings { source: text.to_owned(), folder, services, ..Findings::default() };
+    connectors::complete(&mut root, &mut findings);
     let Some(read) = clusters::read_each(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
     };

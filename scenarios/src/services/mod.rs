@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use toml::Spanned;
+use trial_connector::Plugins;
 use trial_node::Endpoint;
 use trial_registry::Registry;
 use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost};
@@ -28,6 +29,8 @@ impl Services {
             .with(Registry)
             .with(trial_rest::RestProxy)
             .with(trial_ksql::Ksql)
+            .with(trial_connect::ConnectorEntries)
+            .with(trial_connect::Connect::new(plugins))
     }
 
     /// Adds a service, in place of any that has the same table.
@@ -47,6 +50,11 @@ impl Services {
     pub(crate) fn read(&self, file: &mut ServiceTables<'_>) -> Result<Vec<Undeployed>, ReadError> {
         self.0.iter().filter_map(|service| Arc::clone(service).read(file).transpose()).collect()
     }
+}
+
+/// Returns the connector classes of `[connect]`'s workers.
+fn plugins(_: &dyn ScenarioView) -> Plugins {
+    trial_mirror::plugins().into_iter().collect()
 }
 
 impl Default for Services {
