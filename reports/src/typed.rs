@@ -99,6 +99,8 @@ pub struct TypedFacts {
     violations: Vec<ViolationFacts>,
     subjects: Vec<Subject>,
     slowest_writes_ns: BTreeMap<String, u64>,
+    #[serde(default)]
+    clusters: Vec<TypedFacts>,
 }
 
 impl RunRecord {
@@ -107,6 +109,7 @@ impl RunRecord {
         TypedFacts {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
+            clusters: self.clusters.iter().map(|cluster| cluster.record.typed_facts()).collect(),
             subjects: self.expectations.iter().map(|expectation| expectation.subject.clone()).collect(),
         }
     }
@@ -121,6 +124,9 @@ impl RunRecord {
             expectation.subject.clone_from(subject);
         }
         self.slowest_writes_ns.clone_from(&typed.slowest_writes_ns);
+        for (cluster, typed) in self.clusters.iter_mut().zip(&typed.clusters) {
+            cluster.record = std::mem::take(&mut cluster.record).with_typed_facts(typed);
+        }
         self
     }
 }

@@ -69,6 +69,31 @@ impl Scenario {
         name.map_or(Some(0), |name| self.each_cluster().position(|it| it.cluster.is_called(name)))
     }
 
+    /// Finds the entries of one of the file's lists in their clusters: each cluster, and the index within it.
+    /// `--set` numbers the entries in this order, from 1.
+    pub fn locate(&self, list: &str) -> Vec<(&Scenario, usize)> {
+        let mut counts = vec![0; self.each_cluster().count()];
+        let mut places = Vec::new();
+        for entry in entries(&self.file(), list) {
+            if let Some((cluster, count)) =
+                self.each_cluster().zip(&mut counts).find(|(it, _)| it.owns(entry))
+            {
+                places.push((cluster, *count));
+                *count += 1;
+            }
+        }
+        places
+    }
+
+    /// Returns the number by which `--set` finds this cluster's workload at `index`, unless a service added it.
+    pub fn workload_number(&self, index: usize) -> Option<usize> {
+        if !self.has_several_clusters() {
+            return Some(index + 1);
+        }
+        let mut places = self.locate("workload").into_iter();
+        Some(1 + places.position(|(cluster, own)| (cluster.place.index, own) == (self.place.index, index))?)
+    }
+
     /// Returns true if a fault's roles are looked up in this cluster.
     pub(crate) fn is_cluster_of(&self, fault: &FaultEntry) -> bool {
         fault.cluster.as_ref().map_or(self.place.index == 0, |name| self.cluster.is_called(name))
@@ -95,7 +120,7 @@ impl Scenario {
     /// Lets `edit` see and change `file` as if it had only this cluster. The entries of others keep their places.
     pub(crate) fn edit_own_part<T>(&self, file: &mut Table, edit: impl FnOnce(&mut Table) -> T) -> T {
         let Some(Value::Array(mut clusters)) =
-            file.get("cluster").filter(|_| self.has_several_clusters()).cloned()
+            file.get("cluster").filter(|it| it.get(self.place.index).is_some()).cloned()
         else {
             return edit(file);
         };

@@ -26,11 +26,39 @@ pub(super) fn button(text: &str, subject: &str, route: &str, body: &str, is_enab
 }
 
 pub(super) fn nodes(live: &Live) -> String {
-    let cards: String = live.nodes.iter().enumerate().map(|(index, node)| card(live, index, node)).collect();
-    format!(r#"<section id="brokers"><h2>Brokers</h2><div class="cards">{cards}</div></section>"#)
+    let mut out = String::new();
+    let mut indexes = 0..;
+    for nodes in live.clusters() {
+        let cards = nodes.iter().zip(&mut indexes).map(|(node, index)| card(live, node, &work(live, index)));
+        let id = if out.is_empty() { r#" id="brokers""# } else { "" };
+        let of = nodes[0].cluster.as_ref().map_or(String::new(), |name| format!(" of cluster {}", esc(name)));
+        let cards = String::from_iter(cards);
+        out += &format!(r#"<section{id}><h2>Brokers{of}</h2><div class="cards">{cards}</div></section>"#);
+    }
+
+    if !live.services.is_empty() {
+        let cards = live.services.iter().map(|node| {
+            let beside = node.cluster.as_ref().map(|name| format!("Beside cluster {name}"));
+            card(live, node, &beside.unwrap_or_default())
+        });
+        let cards = String::from_iter(cards);
+        out +=
+            &format!(r#"<section id="services"><h2>Services</h2><div class="cards">{cards}</div></section>"#);
+    }
+    out
 }
 
-fn card(live: &Live, index: usize, node: &LiveNode) -> String {
+/// Describes the job of the server at `index`.
+fn work(live: &Live, index: usize) -> String {
+    if !live.nodes[index].is_broker {
+        return "Votes on metadata; holds no partitions".to_owned();
+    }
+    let leads = live.partitions.iter().filter(|partition| partition.leader == Some(index)).count();
+    let in_sync = live.partitions.iter().filter(|partition| partition.isr.contains(&index)).count();
+    format!("Leads {}, in the ISR of {in_sync}", counted(leads as u64, "partition"))
+}
+
+fn card(live: &Live, node: &LiveNode, work: &str) -> String {
     let (class, state) = match node.state {
         NodeState::Running if node.is_fenced => ("warn", "fenced"),
         NodeState::Running => ("good", "running"),
@@ -39,19 +67,10 @@ fn card(live: &Live, index: usize, node: &LiveNode) -> String {
         NodeState::Down => ("bad", "stopped"),
         NodeState::Off => ("bad", "no power"),
     };
-    let leads = live.partitions.iter().filter(|partition| partition.leader == Some(index)).count();
-    let in_sync = live.partitions.iter().filter(|partition| partition.isr.contains(&index)).count();
-    let work = match &node.halted {
-        Some(why) => why.clone(),
-        None if node.is_broker => {
-            format!("Leads {}, in the ISR of {in_sync}", counted(leads as u64, "partition"))
-        }
-        None => "Votes on metadata; holds no partitions".to_owned(),
-    };
     let role = if node.is_controller { r#"<span class="tag role">active controller</span>"# } else { "" };
     format!(
         r#"<div class="card {class}" id="{name}"><h3>{name} <span class="tag {class}">{state}</span>{role}</h3><p class="note">{}</p><div class="buttons">{}</div></div>"#,
-        esc(&work),
+        esc(node.halted.as_deref().unwrap_or(work)),
         buttons(live, node),
         name = esc(&node.name),
     )
@@ -99,7 +118,7 @@ fn partition_row(live: &Live, partition: &LivePartition) -> String {
         format!(
             r#"<i class="replica {class}{gone}" role="img" title="{}{gone}, {role}">{}</i>"#,
             esc(&live.nodes[node].name),
-            node + 1
+            live.nodes[..=node].iter().filter(|it| it.cluster == live.nodes[node].cluster).count()
         )
     };
     let mut replicas = partition.replicas.clone();

@@ -1,6 +1,6 @@
 //! Judges partitions and the whole cluster, in words for people who are new to Kafka.
 
-use super::{Live, LivePartition, NodeState};
+use super::{Live, LiveNode, LivePartition, NodeState};
 use trial_text::format::counted;
 
 /// The condition of a partition, from best to worst.
@@ -50,6 +50,11 @@ impl Health {
 }
 
 impl Live {
+    /// Lists the servers of each cluster.
+    pub(super) fn clusters(&self) -> impl Iterator<Item = &[LiveNode]> {
+        self.nodes.chunk_by(|one, next| one.cluster == next.cluster)
+    }
+
     pub(super) fn is_gone(&self, node: usize) -> bool {
         self.nodes[node].state != NodeState::Running
     }
@@ -67,9 +72,13 @@ impl Live {
 
     /// Returns the CSS class, headline and explanation of the cluster's worst problem.
     pub(super) fn status(&self) -> (&'static str, String, &'static str) {
-        if !self.nodes.iter().any(|node| node.is_controller) {
+        let headless = self.clusters().find(|nodes| !nodes.iter().any(|node| node.is_controller));
+        if headless.is_some() || self.nodes.is_empty() {
+            let name = headless.and_then(|nodes| nodes[0].cluster.as_ref());
+            let place =
+                name.map_or(String::new(), |name| format!(" in cluster {}", crate::layout::esc(name)));
             let meaning = "No leader or ISR can change until a majority of the controllers can talk to each other and elect one.";
-            return ("bad", "There is no active controller.".to_owned(), meaning);
+            return ("bad", format!("There is no active controller{place}."), meaning);
         }
         let healths = || self.partitions.iter().map(|partition| self.health(partition));
         match healths().max().unwrap_or(Health::Healthy) {

@@ -17,13 +17,17 @@ pub const STYLE: &str = concat!(include_str!("../layout/style.css"), include_str
 /// The page's script.
 pub const SCRIPT: &str = include_str!("live.js");
 
-/// A served cluster at one moment.
+/// The served clusters at one moment.
 #[derive(Clone, Debug, Default)]
 pub struct Live {
     /// The name, the time, the series and the timeline so far. Other fields are empty.
     pub record: RunRecord,
-    /// The brokers, then the dedicated controllers. Other fields refer to them by index.
+    /// Each cluster's brokers, then its dedicated controllers. Other fields refer to them by index.
     pub nodes: Vec<LiveNode>,
+    /// The hosts of services, such as Connect's workers.
+    pub services: Vec<LiveNode>,
+    /// The names of the regions.
+    pub regions: Vec<String>,
     /// The partitions of users' topics.
     pub partitions: Vec<LivePartition>,
     /// The groups that have a coordinator.
@@ -43,6 +47,8 @@ pub struct Live {
 pub struct LiveNode {
     /// The host's name.
     pub name: String,
+    /// The name of its cluster, if there are several.
+    pub cluster: Option<String>,
     /// The rack, if the cluster has racks.
     pub rack: Option<String>,
     /// The state of the process and its machine.

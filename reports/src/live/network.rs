@@ -22,8 +22,23 @@ pub(super) fn splitter(live: &Live) -> String {
         r#"<section id="network"><h2>Network</h2><p class="note">A split separates the ticked nodes from the others. Clients still reach both sides.</p><div class="buttons" id="sides">{}{}</div><div class="buttons">{}</div></section>"#,
         live.nodes.iter().enumerate().map(checkbox).collect::<String>(),
         button("Split network", "ticked nodes", "POST /fault", "", live.nodes.len() > 1),
-        racks.into_iter().map(|rack| rack_button(live, rack)).collect::<String>(),
+        racks
+            .into_iter()
+            .map(|rack| rack_button(live, rack))
+            .chain(live.regions.iter().map(|it| region_buttons(it)))
+            .collect::<String>(),
     )
+}
+
+fn region_buttons(region: &str) -> String {
+    let orders = [
+        ("Cut power in", json!({ "power_off": { "region": region } })),
+        ("Cut off", json!({ "partition": { "around": { "region": region } } })),
+    ];
+    let render = |(verb, order): (&str, serde_json::Value)| {
+        button(&format!("{verb} region {region}"), region, "POST /fault", &order.to_string(), true)
+    };
+    orders.map(render).concat()
 }
 
 fn rack_button(live: &Live, rack: &str) -> String {

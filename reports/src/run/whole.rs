@@ -171,10 +171,7 @@ impl RunRecord {
     /// Adds a cluster's chains. Those that explain a failure come before those that explain none.
     fn add_explanation(&mut self, cluster: &str, own: Option<Explanation>) {
         let Some(mut own) = own else { return };
-        for chain in &mut own.chains {
-            chain.headline = in_cluster(cluster, &chain.headline);
-            chain.harm = in_cluster(cluster, &chain.harm);
-        }
+        own.place_in(cluster);
         let Some(why) = &mut self.why else {
             self.why = Some(own);
             return;
@@ -185,6 +182,19 @@ impl RunRecord {
         }
         why.chains.append(&mut own.chains);
         why.chains.sort_by_key(|chain| chain.explains.is_empty());
+    }
+}
+
+impl Explanation {
+    /// Marks all chains as those of one of several clusters.
+    pub fn place_in(&mut self, cluster: &str) {
+        for chain in &mut self.chains {
+            chain.cluster = Some(cluster.to_owned());
+            chain.headline = in_cluster(cluster, &chain.headline);
+            if !chain.harm.is_empty() {
+                chain.harm = in_cluster(cluster, &chain.harm);
+            }
+        }
     }
 }
 

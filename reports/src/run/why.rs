@@ -37,6 +37,9 @@ pub struct Explanation {
 pub struct Chain {
     /// The harm and its proved causes, or else a guess that is called one.
     pub headline: String,
+    /// The cluster in which the harm came about, if there are several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cluster: Option<String>,
     /// The harm alone, as a clause.
     #[serde(default)]
     pub harm: String,

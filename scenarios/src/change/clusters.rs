@@ -1,11 +1,13 @@
 //! Finds the clusters that `--set` means: the one in `cluster.NAME.KEY`, or else all that have the key.
 
 use toml::Table;
+use trial_service::ScenarioView;
 
 use super::{ChangeError, Setting};
 use crate::Scenario;
 use crate::clusters::{entries, own_lists};
 use crate::read::spelled;
+use crate::tables::region::unknown_place;
 
 /// The fields of `[cluster]`, which `cluster.NAME.FIELD` sets.
 const CLUSTER_FIELDS: [&str; 13] = [
@@ -25,17 +27,15 @@ const CLUSTER_FIELDS: [&str; 13] = [
 ];
 
 impl Setting {
-    /// Returns the same setting for one cluster only. Entries of lists are then numbered within that cluster.
-    #[must_use]
-    pub fn in_cluster(&self, name: &str) -> Setting {
-        self.with_key(format!("cluster.{name}.{}", self.key.strip_prefix("cluster.").unwrap_or(&self.key)))
-    }
-
     pub(super) fn apply_to_clusters(&self, scenario: &Scenario, file: &mut Table) -> Result<(), ChangeError> {
         if let Some((cluster, setting)) =
             self.of_named_cluster(scenario).or_else(|| self.of_entry(scenario, file))
         {
             return cluster.edit_own_part(file, |part| setting.apply(cluster, part));
+        }
+
+        if let Some(unknown) = self.unknown_cluster(scenario) {
+            return Err(ChangeError::Invalid(unknown));
         }
 
         let apply = |cluster: &Scenario| cluster.edit_own_part(file, |part| self.apply(cluster, part));
@@ -50,6 +50,13 @@ impl Setting {
         let (first, rest) = key.split_at(key.find('.').unwrap_or(key.len()));
         let field = spelled(first, &CLUSTER_FIELDS).filter(|it| rest.is_empty() || *it == first);
         Some((cluster, self.with_key(field.map_or(key.to_owned(), |field| format!("cluster.{field}{rest}")))))
+    }
+
+    /// Returns a message if the key has the form `cluster.NAME.KEY`, and no cluster has that name.
+    fn unknown_cluster(&self, scenario: &Scenario) -> Option<String> {
+        let (name, _) = self.key.strip_prefix("cluster.")?.split_once('.')?;
+        let is_name = scenario.has_several_clusters() && spelled(name, &CLUSTER_FIELDS).is_none();
+        unknown_place("cluster", name, &ScenarioView::clusters(scenario)).filter(|_| is_name)
     }
 
     /// Turns `LIST.NUMBER.KEY`, which counts the entries of the whole file, into a setting of that entry's cluster.

@@ -173,7 +173,14 @@ impl Scenario {
         let name = &service.inventory.hosts.iter().find(is_taken)?.name;
 
         let table = service.manifest.table;
-        let what = format!("there is another host {name}; give each [[{table}]] a name of its own");
+        let is_foreign = plan::host_names(self).iter().filter(|own| *own == name).count() == 1;
+        let what = if is_foreign {
+            format!(
+                "another cluster has a host {name} too; give each [[{table}]] a name of its own, or keep one"
+            )
+        } else {
+            format!("there is another host {name}; give each [[{table}]] a name of its own")
+        };
         let from = self.source.find(&format!("[[{table}]]")).unwrap_or(0);
         Some(Problem::new(from, format!("\"{name}\""), what))
     }

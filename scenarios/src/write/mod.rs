@@ -22,7 +22,7 @@ pub use edit::{pin_variant, section, tables, tables_mut};
 pub use sections::{ClusterSpec, DraftSection, FaultTarget};
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
-const LEADING: [&str; 15] = [
+const LEADING: [&str; 17] = [
     "name",
     "about",
     "kind",
@@ -33,6 +33,8 @@ const LEADING: [&str; 15] = [
     "nodes",
     "variants",
     "cluster",
+    "region",
+    "link",
     "topic",
     "from",
     "to",

@@ -29,8 +29,11 @@ pub struct DebugArgs {
 
 /// Steps through a run with commands from standard input.
 pub fn debug(args: &DebugArgs) -> Result<bool> {
-    let (recording, record) = PastRun::find(&args.source)?.load()?;
-    let mut debugger = Debugger::new(&recording, &record);
+    let run = PastRun::find(&args.source)?;
+    run.note_cluster(&args.source)?;
+    let (recording, whole) = run.load()?;
+    let record = whole.clusters.get(run.cluster).map_or(&whole, |cluster| &cluster.record);
+    let mut debugger = Debugger::new(&recording, record);
     if let Some(at) = &args.at {
         debugger.goto(at).context("--at")?;
     }

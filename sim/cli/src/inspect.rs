@@ -38,6 +38,7 @@ pub struct InspectArgs {
 /// Shows the cluster at the given times.
 pub fn inspect(args: &InspectArgs) -> Result<bool> {
     let run = PastRun::find(&args.source)?;
+    run.note_cluster(&args.source)?;
     for time in &args.at {
         let snapshot = run.read(&|archive| match view(args, archive.roster(), time) {
             Ok((at, selection)) => {

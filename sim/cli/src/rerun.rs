@@ -16,9 +16,15 @@ use crate::version::BUILD;
 
 /// Carries out a run to its end, with the inputs of its session if it has one.
 pub fn run(spec: &RunSpec, detail: Detail) -> Result<Finished> {
+    run_recording(spec, detail, 0)
+}
+
+/// Like [`run`], and keeps the recording of the cluster at this position.
+pub fn run_recording(spec: &RunSpec, detail: Detail, cluster: usize) -> Result<Finished> {
     let began = Instant::now();
     let files = Preloaded { corpus: input::corpus(spec)?, exporter: None };
-    let prepared = PreparedRun::new(spec, files, Capture { detail, ..Capture::default() })?;
+    let mut prepared = PreparedRun::new(spec, files, Capture { detail, ..Capture::default() })?;
+    prepared.options.cluster = cluster;
 
     let mut finished = match &spec.session {
         Some(file) => replay(spec, file, prepared)?,
@@ -42,6 +48,9 @@ pub fn explain_if_red(spec: &RunSpec, record: &mut RunRecord) {
         Ok(again) => {
             record.why = again.why;
             record.frames = again.frames;
+            for (cluster, again) in record.clusters.iter_mut().zip(again.clusters) {
+                cluster.record.frames = again.record.frames;
+            }
         }
         Err(error) => complain!("note: no explanation: {error:#}"),
     }

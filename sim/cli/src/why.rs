@@ -87,8 +87,23 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     let run = PastRun::find(&args.source)?;
     let (recording, mut record) = run.load()?;
     let question = question(args, &recording.roster)?;
-    if let Some(question) = &question {
-        record.why = Some(trial_explain::answer(&recording, &record, question)?);
+    let cluster = record.clusters.get(run.cluster);
+    match (&question, cluster) {
+        (Some(question), _) => {
+            run.note_cluster(&args.source)?;
+            let mut why =
+                trial_explain::answer(&recording, cluster.map_or(&record, |it| &it.record), question)?;
+            if let Some(cluster) = cluster {
+                why.place_in(&cluster.name);
+            }
+            record.why = Some(why);
+        }
+        (None, Some(cluster)) if args.source.cluster.is_some() => {
+            let mut why = trial_explain::explain(&recording, &cluster.record);
+            why.place_in(&cluster.name);
+            record.why = Some(why);
+        }
+        (None, _) => {}
     }
 
     // The folder may get the scenario that the commands of cures name.
@@ -105,7 +120,11 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
 
     if let Some(folder) = folder {
         let links = why.chains.iter().flat_map(|chain| &chain.steps);
-        record.frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
+        let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
+        match record.clusters.get_mut(run.cluster) {
+            Some(cluster) => cluster.record.frames = frames,
+            None => record.frames = frames,
+        }
         report::attach(Some(&run.spec), Some(folder))?;
         trial_reports::write(&record, folder).context("--report")?;
     }

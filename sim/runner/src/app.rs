@@ -88,8 +88,10 @@ impl Run {
             self.outside.push(host);
         }
 
-        let produces = self.scenario.enabled_workloads().any(|workload| workload.producer().is_some());
-        self.watch.first_mut().checkers.admit_outside_clients(produces);
+        for watch in &mut self.watch.clusters {
+            let produces = watch.scenario.enabled_workloads().any(|workload| workload.producer().is_some());
+            watch.checkers.admit_outside_clients(produces);
+        }
     }
 
     /// Returns `None` if the run has no such host.

@@ -1,11 +1,13 @@
 //! Manual control of a live run: inspects its state, and injects and heals faults.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
 use trial_scenarios::{KnownNames, Mistake, NO_SLOW_DISK, culprit, explain, of_key, too_often};
-use trial_world::{Engine, HostId, HostState};
+use trial_world::{ClusterId, Engine, HostId, HostState};
 
 use crate::run::Run;
 
@@ -216,10 +218,6 @@ impl Run {
     /// violations and external traffic.
     pub fn state(&self) -> Value {
         let hosts: Vec<Value> = self.watch.hosts.all().map(|(host, _)| self.host(host)).collect();
-        let controller = self
-            .first_cluster()
-            .quorum_leader()
-            .map(|(host, broker)| json!({ "host": self.world.name(host), "epoch": broker.quorum().epoch.0 }));
 
         let faults: Vec<Value> = self
             .active
@@ -250,21 +248,34 @@ impl Run {
             .collect();
 
         let counters = self.world.counters();
-        json!({
+        let mut state = json!({
             "scenario": self.scenario.name,
             "variant": self.scenario.variant().to_string(),
             "seed": self.seed,
             "time_ns": self.now().0,
             "trace": { "events": counters.events, "hash": format!("{:032x}", self.world.hash()) },
             "hosts": hosts,
-            "controller": controller,
-            "partitions": self.partitions(),
+            "controller": self.controller(ClusterId::FIRST),
+            "partitions": self.partitions(ClusterId::FIRST),
             "faults": faults,
             "planned": planned,
             "aimed": Vec::from_iter(self.aimed.keys().map(|id| self.aimed_state(*id))),
             "violations": self.violations_so_far(),
             "outside": self.outside_traffic(),
-        })
+        });
+        if self.scenario.has_several_clusters() {
+            let clusters = self.watch.cluster_ids().map(|id| {
+                let name = &self.watch.of(id).scenario.cluster.name;
+                json!({ "name": name, "controller": self.controller(id), "partitions": self.partitions(id) })
+            });
+            state["clusters"] = clusters.collect();
+        }
+        state
+    }
+
+    fn controller(&self, cluster: ClusterId) -> Option<Value> {
+        let (host, broker) = self.cluster(cluster).quorum_leader()?;
+        Some(json!({ "host": self.world.name(host), "epoch": broker.quorum().epoch.0 }))
     }
 
     fn host(&self, host: HostId) -> Value {
@@ -289,10 +300,10 @@ impl Run {
     }
 
     /// Describes every non-internal partition, using the newest metadata and the leader's log.
-    fn partitions(&self) -> Vec<Value> {
-        let ends = self.first_cluster().log_ends();
+    fn partitions(&self, cluster: ClusterId) -> Vec<Value> {
+        let ends = self.cluster(cluster).log_ends();
         let mut partitions = Vec::new();
-        if let Some(broker) = self.first_cluster().newest() {
+        if let Some(broker) = self.cluster(cluster).newest() {
             broker.partitions(&mut |p| {
                 if trial_coordinator::is_internal(p.topic.as_str()) {
                     return;
@@ -316,11 +327,17 @@ impl Run {
     }
 
     fn violations_so_far(&self) -> Value {
-        let violations = self.watch.first().checkers.violations();
+        let mut counts = BTreeMap::new();
+        let mut violations = Vec::new();
+        for checkers in self.watch.clusters.iter().map(|cluster| &cluster.checkers) {
+            checkers.counts().iter().for_each(|(name, count)| *counts.entry(*name).or_insert(0) += count);
+            violations.extend(checkers.violations());
+        }
+
         let latest = violations.iter().rev().take(VIOLATIONS_SHOWN).map(|violation| {
             json!({ "property": violation.property.name(), "at_ns": violation.at.0, "evidence": violation.evidence })
         });
-        json!({ "counts": self.watch.first().checkers.counts(), "latest": latest.collect::<Vec<_>>() })
+        json!({ "counts": counts, "latest": latest.collect::<Vec<_>>() })
     }
 }
 

@@ -66,6 +66,10 @@ impl PreparedRun {
     pub fn new(spec: &RunSpec, files: Preloaded, capture: Capture) -> Result<PreparedRun, SpecError> {
         let Capture { detail, coverage, history, metrics, all_rows, events } = capture;
         let scenario = spec.scenario()?;
+        if history && scenario.has_several_clusters() {
+            // Topics and offsets repeat between clusters, so whoever checks one history would find false anomalies.
+            return Err(SpecError::SeveralClusters("--history"));
+        }
         let corpus = spec
             .corpus
             .as_ref()

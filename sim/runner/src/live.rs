@@ -1,61 +1,129 @@
 //! Describes a served run for its live page.
 
+use std::cmp::Reverse;
+
+use trial_faults::{Fault, Links};
 use trial_monitoring::live::ClusterNow;
 use trial_node::{Span, Time};
-use trial_reports::live::{Live, LiveFault, LiveNode};
-use trial_reports::{FaultSpan, RunRecord};
+use trial_reports::live::{Live, LiveFault, LiveGroup, LiveNode, LivePartition, NodeState, StoryKind};
+use trial_reports::{FaultSpan, Lane, RunRecord, Timeline};
+use trial_scenarios::Scenario;
+use trial_world::{Engine, HostId, HostState, Role};
 
+use crate::observe::ClusterWatch;
 use crate::run::{Active, Run};
 
 impl Run {
     /// Describes the run as it is now, without changing its course. Groups and the story require
     /// [`RunOptions::monitoring`](crate::RunOptions::monitoring).
     pub fn live(&mut self) -> Live {
-        let record = self.record_so_far();
-        let watch = self.watch.first();
-        let probes = self.probes(&|host| self.world.state(host));
-        let cluster = ClusterNow::new(&probes);
-
-        let servers = self.first_cluster().servers().zip(&probes);
-        let nodes = (0..).zip(servers).map(|(index, ((host, _), probe))| LiveNode {
-            name: self.watch.hosts[host].name.clone(),
-            rack: self.scenario.cluster.rack(index).cloned(),
-            halted: self.watch.halted.get(&host).map(|(_, why)| why.clone()),
-            ..cluster.node(probe)
-        });
-
-        let produces = self.scenario.enabled_workloads().any(|workload| workload.producer().is_some());
-        Live {
-            nodes: nodes.collect(),
-            partitions: cluster.partitions(),
-            groups: watch
-                .monitor
-                .as_ref()
-                .map(|monitor| cluster.groups(monitor, self.now()))
-                .unwrap_or_default(),
+        let produces = |cluster: &Scenario| cluster.enabled_workloads().any(|it| it.producer().is_some());
+        let produces = self.scenario.each_cluster().any(produces);
+        let mut live = Live {
+            record: self.record_so_far(),
+            regions: self.scenario.region_names(),
             faults: self.active.iter().map(live_fault).collect(),
-            story: watch.story.as_ref().map(|story| story.tell(self.now(), &self.spans)).unwrap_or_default(),
-            violations: watch.checkers.counts().keys().map(ToString::to_string).collect(),
             load_ends_ns: produces.then_some(self.scenario.duration.0),
-            record,
+            ..Live::default()
+        };
+
+        for watch in &self.watch.clusters {
+            self.add_cluster(&mut live, watch);
+        }
+        live.story.sort_by_key(|line| Reverse(line.at_ns));
+        live.violations.sort();
+        live.violations.dedup();
+        live
+    }
+
+    fn add_cluster(&self, live: &mut Live, watch: &ClusterWatch) {
+        let view = self.cluster(watch.id);
+        let probes = self.probes(watch.id, &|host| self.world.state(host));
+        let now = ClusterNow::new(&probes);
+        let cluster = watch.scenario.cluster.name.clone().filter(|_| self.scenario.has_several_clusters());
+        let placed =
+            |name: &str| cluster.as_ref().map_or(name.to_owned(), |cluster| format!("{cluster}: {name}"));
+        let named = |host: HostId, node: LiveNode| LiveNode {
+            name: self.watch.hosts[host].name.clone(),
+            cluster: cluster.clone(),
+            halted: self.watch.halted.get(&host).map(|(_, why)| why.clone()),
+            ..node
+        };
+
+        // The cluster counts its servers from 0, and the page those of all clusters in one row.
+        let first = live.nodes.len();
+        for (index, ((host, _), probe)) in (0..).zip(view.servers().zip(&probes)) {
+            let rack = watch.scenario.cluster.rack(index).cloned();
+            live.nodes.push(named(host, LiveNode { rack, ..now.node(probe) }));
+        }
+        for (host, _) in view.hosts().filter(|(_, row)| matches!(row.role, Role::Service(_))) {
+            live.services
+                .push(named(host, LiveNode { state: self.state_of_service(host), ..LiveNode::default() }));
+        }
+
+        for mut partition in now.partitions() {
+            let nodes = partition.leader.iter_mut().chain(&mut partition.replicas).chain(&mut partition.isr);
+            nodes.for_each(|node| *node += first);
+            live.partitions.push(LivePartition { name: placed(&partition.name), ..partition });
+        }
+        for group in watch.monitor.iter().flat_map(|monitor| now.groups(monitor, self.now())) {
+            live.groups.push(LiveGroup {
+                name: placed(&group.name),
+                coordinator: first + group.coordinator,
+                ..group
+            });
+        }
+
+        // The first cluster's story tells the faults for all.
+        let faults = if first == 0 { &self.spans[..] } else { &[] };
+        for mut line in watch.story.iter().flat_map(|story| story.tell(self.now(), faults)) {
+            if line.kind == StoryKind::Reaction {
+                line.text = placed(&line.text);
+            }
+            live.story.push(line);
+        }
+        live.violations.extend(watch.checkers.counts().keys().map(ToString::to_string));
+    }
+
+    fn state_of_service(&self, host: HostId) -> NodeState {
+        let isolates = |active: &Active| match &active.fault {
+            Fault::Partition(Links::Around(on)) => {
+                on.names().iter().any(|name| name == self.world.name(host))
+            }
+            _ => false,
+        };
+        match self.world.state(host) {
+            HostState::Running if self.active.iter().any(isolates) => NodeState::CutOff,
+            HostState::Running => NodeState::Running,
+            HostState::Paused => NodeState::Paused,
+            HostState::Down => NodeState::Down,
+            HostState::Off => NodeState::Off,
         }
     }
 
     /// Returns a record with what the charts need.
     fn record_so_far(&mut self) -> RunRecord {
         let now = self.now();
-        // The current second stays open, so that the final report does not depend on who watched.
-        let mut series = self.watch.first_mut().load.series(Time(now.0 - now.0 % Span::from_secs(1).0));
-        self.traffic.add_to(&mut series);
-        let faults = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
-        RunRecord {
+        let mut record = RunRecord {
             scenario: self.scenario.name.clone(),
             about: self.scenario.about.clone(),
             simulated_ns: now.0,
-            series,
-            timeline: self.watch.first().timeline.clone().finish(now, faults.collect()),
             ..RunRecord::default()
+        };
+
+        for watch in &mut self.watch.clusters {
+            // The current second stays open, so that the final report does not depend on who watched.
+            record.series.add(&watch.load.series(Time(now.0 - now.0 % Span::from_secs(1).0)));
+            let Timeline { lanes, events, .. } = watch.timeline.clone().finish(now, Vec::new());
+            let own = |lane: &Lane| self.watch.hosts.of(watch.id).any(|(_, row)| row.name == lane.host);
+            record.timeline.lanes.extend(lanes.into_iter().filter(own));
+            record.timeline.events.extend(events);
         }
+        self.traffic.add_to(&mut record.series);
+
+        let faults = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
+        record.timeline.faults = faults.collect();
+        record
     }
 }
 

@@ -10,23 +10,25 @@ use trial_scenarios::plan;
 use trial_scenarios::properties;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
-use trial_world::Engine;
+use trial_world::{ClusterId, Engine};
 
 use crate::OutsideHost;
 use crate::member::Member;
+use crate::observe::ClusterWatch;
 use crate::run::{Run, RunError};
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
 impl Run {
-    /// Returns the brokers' advertised endpoints in node id order.
+    /// Returns the brokers' advertised endpoints, by cluster and then in node id order.
     pub fn bootstrap(&self) -> Vec<Endpoint> {
-        plan::bootstrap(&self.scenario)
+        self.scenario.each_cluster().flat_map(plan::bootstrap).collect()
     }
 
     /// Lists everything that external clients can connect to: the brokers, and then the services' ports. A session
     /// refers to them by their place in this list.
     pub fn destinations(&self) -> Vec<Endpoint> {
-        [self.bootstrap(), self.scenario.open_ports()].concat()
+        let services = self.scenario.each_cluster().flat_map(|cluster| cluster.open_ports());
+        self.bootstrap().into_iter().chain(services).collect()
     }
 
     /// Returns true if the host of `endpoint` has a service's process, running or paused.
@@ -128,7 +130,9 @@ impl Run {
         let host = self.outside_host(from)?;
         let conn = self.world.outside_connect(host, to)?;
         self.traffic.connected();
-        if let Some(recorder) = self.watch.first_mut().full_recorder() {
+        let cluster = self.world.find(&to.host).map(|peer| self.watch.hosts[peer].cluster);
+        self.outside_conns.extend(cluster.filter(|it| *it != ClusterId::FIRST).map(|it| (conn, it)));
+        if let Some(recorder) = self.watch_of(conn).full_recorder() {
             recorder.connect(host, conn, to);
         }
         Some(conn)
@@ -141,9 +145,9 @@ impl Run {
     pub fn request(&mut self, conn: ConnId, request: Request) -> Result<(), MessageError> {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return Ok(()) };
         let requested = RequestStats::new(self.world.now(), &request);
-        self.watch.first_mut().outside_request(&request.body);
+        self.watch_of(conn).outside_request(&request.body);
         let now = self.now();
-        if let Some(recorder) = self.watch.first_mut().full_recorder() {
+        if let Some(recorder) = self.watch_of(conn).full_recorder() {
             recorder.request(now, host, conn, &request);
         }
         self.world.outside_request(host, conn, request)?;
@@ -168,9 +172,16 @@ impl Run {
         let Some(host) = self.outside_host(OutsideHost::of(conn)) else { return };
         self.world.outside_close(host, conn);
         self.traffic.closed(conn);
-        if let Some(recorder) = self.watch.first_mut().full_recorder() {
-            recorder.close(self.world.now(), host, conn);
+        let now = self.now();
+        if let Some(recorder) = self.watch_of(conn).full_recorder() {
+            recorder.close(now, host, conn);
         }
+        self.outside_conns.remove(&conn);
+    }
+
+    /// The judges of the cluster at the other end of an external client's connection.
+    fn watch_of(&mut self, conn: ConnId) -> &mut ClusterWatch {
+        self.watch.of_mut(self.outside_conns.get(&conn).copied().unwrap_or(ClusterId::FIRST))
     }
 
     /// The number of bytes sent on `conn` that the broker has not read yet.
@@ -181,7 +192,12 @@ impl Run {
     /// Drains the inputs delivered to external clients, in arrival order.
     pub fn arrivals(&mut self) -> Vec<Input> {
         let arrivals = self.world.arrivals();
-        arrivals.iter().for_each(|arrival| self.traffic.arrived(arrival.at, &arrival.input));
+        for arrival in &arrivals {
+            self.traffic.arrived(arrival.at, &arrival.input);
+            if let Input::Closed { conn, .. } = &arrival.input {
+                self.outside_conns.remove(conn);
+            }
+        }
         arrivals.into_iter().map(|arrival| arrival.input).collect()
     }
 
@@ -194,7 +210,13 @@ impl Run {
 impl<E: Engine<Member>> Run<E> {
     /// Counts what external clients have done so far.
     pub(crate) fn outside_traffic(&self) -> OutsideTraffic {
-        OutsideTraffic { transactions: self.watch.first().outside.transactions(), ..self.traffic.record() }
+        let mut traffic = self.traffic.record();
+        for own in self.watch.clusters.iter().map(|cluster| cluster.outside.transactions()) {
+            traffic.transactions.committed += own.committed;
+            traffic.transactions.aborted += own.aborted;
+            traffic.transactions.open += own.open;
+        }
+        traffic
     }
 }
 

@@ -115,7 +115,9 @@ impl<E: Engine<Member>> Run<E> {
         let spans = self.spans.iter().map(|span| FaultSpan { to_ns: span.to_ns.min(now.0), ..span.clone() });
         let checkpoints = self.world.checkpoints().iter();
 
-        let outside = self.cluster(cluster).has_outside_clients().then(|| self.outside_traffic());
+        // Their traffic is counted once, for all clusters.
+        let outside =
+            (cluster == ClusterId::FIRST && !self.outside.is_empty()).then(|| self.outside_traffic());
         let series = self.watch.of_mut(cluster).load.series(now);
         let watch = self.watch.of(cluster);
         let ClusterWatch { scenario, checkers, load, .. } = watch;

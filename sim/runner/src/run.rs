@@ -20,7 +20,7 @@ use trial_impact::coverage::Reached;
 use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
-use trial_node::{ClientEvent, Span, Time};
+use trial_node::{ClientEvent, ConnId, Span, Time};
 use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
@@ -188,6 +188,8 @@ pub struct Run<E = World<Member>> {
     pub spans: Vec<FaultSpan>,
     /// The hosts of external clients, if enabled: the shared one, then those of the application.
     pub(crate) outside: Vec<HostId>,
+    /// The cluster of each of their open connections, unless it is the first.
+    pub(crate) outside_conns: BTreeMap<ConnId, ClusterId>,
     /// Upcoming injections and heals, in order.
     pub moments: VecDeque<Moment>,
     begun: bool,
@@ -262,7 +264,7 @@ impl<E: Engine<Member>> Run<E> {
     /// [`RunError`] if the run cannot complete. Neither a violation nor reaching the memory budget is an error.
     pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
         self.watch.stops_at_budget = true;
-        self.watch.first_mut().outside.end();
+        self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
         match self.run_and_check(progress) {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),
@@ -310,8 +312,10 @@ impl<E: Engine<Member>> Run<E> {
         let chosen = self.chosen;
         let history = self.watch.of_mut(chosen).history.take().filter(|_| is_whole).unwrap_or_default();
         let read_uncommitted = hosts::load(&self.watch.of(chosen).scenario).read_uncommitted;
-        let reached =
-            self.watch.first_mut().coverage.take().map(|coverage| coverage.finish()).unwrap_or_default();
+        let coverages = self.watch.clusters.iter().filter_map(|cluster| cluster.coverage.as_ref());
+        let mut reached = Reached::from_iter(coverages.flat_map(|coverage| coverage.finish()));
+        reached.sort_unstable();
+        reached.dedup_by_key(|(state, _)| *state);
 
         let mut records = Vec::new();
         let mut recording = None;

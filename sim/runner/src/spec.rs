@@ -146,6 +146,12 @@ pub enum SpecError {
     /// A known bug was asked of a real cluster.
     #[error("a bug cannot be put back into a real cluster; remove --bug or cluster.bug")]
     BugInRealCluster,
+    /// Something that works with one cluster only was asked of several.
+    #[error("{0} works with one cluster, and this scenario has several; keep one [[cluster]]")]
+    SeveralClusters(&'static str),
+    /// A scenario with regions was given to a real cluster.
+    #[error("regions and links exist only in the simulator; remove them, or run without --bootstrap")]
+    RegionsInRealCluster,
     /// The scenario expects an alert that the rules lack.
     #[error(transparent)]
     ExpectedAlert(trial_monitoring::alerts::AlertError),

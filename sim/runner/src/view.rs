@@ -73,7 +73,7 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
 
     /// Returns true if external clients use it, and so can change its topics.
     pub fn has_outside_clients(&self) -> bool {
-        self.run.outside.first().is_some_and(|host| self.run.watch.hosts[*host].cluster == self.watch.id)
+        !self.run.outside.is_empty()
     }
 
     /// Lists its brokers and controllers, whether they run or not.

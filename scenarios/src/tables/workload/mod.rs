@@ -23,13 +23,11 @@ impl Scenario {
 
     /// Returns the number of the workload that runs on a host. It counts from 1, as in `--set`.
     pub fn workload_of_host(&self, host: &str) -> Option<usize> {
-        let numbered = self.workloads.iter().zip(1..);
-        let numbers =
-            numbered.flat_map(|(workload, number)| (0..workload.get_ref().clients()).map(move |_| number));
-        workload_host_names(self)
-            .iter()
-            .zip(numbers)
-            .find_map(|(name, number)| (name == host).then_some(number))
+        let indexed = self.workloads.iter().enumerate();
+        let indexes =
+            indexed.flat_map(|(index, workload)| (0..workload.get_ref().clients()).map(move |_| index));
+        let (_, index) = workload_host_names(self).into_iter().zip(indexes).find(|(name, _)| name == host)?;
+        self.workload_number(index)
     }
 
     /// The group ids of all workloads and services.

@@ -21,7 +21,7 @@ impl Scenario {
 
         let all = BTreeSet::from_iter(workload.skipped().iter().copied().chain([record]));
         let items = Vec::from_iter(all.iter().map(SkippedRecord::to_string));
-        format!("workload.{}.skip_records=[{}]", index + 1, items.join(",")).parse().ok()
+        format!("workload.{}.skip_records=[{}]", self.workload_number(index)?, items.join(",")).parse().ok()
     }
 
     /// Counts the scheduled records that the workloads leave out.

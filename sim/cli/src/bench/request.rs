@@ -17,7 +17,11 @@ pub fn plan(bench: &Bench) -> Result<BenchPlan> {
         [file] if !is_yaml(file) => {
             reject_load_flags(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
             let named = file.to_str().context("the scenario path is not valid UTF-8")?;
-            BenchPlan::of_scenario(&request, named, &input::scenario(named)?)?
+            let scenario = input::scenario(named)?;
+            if scenario.has_several_clusters() {
+                return Err(trial_runner::spec::SpecError::SeveralClusters("a benchmark").into());
+            }
+            BenchPlan::of_scenario(&request, named, &scenario)?
         }
         [workload, driver @ ..] if driver.len() <= 1 && bench.files.iter().all(|file| is_yaml(file)) => {
             reject_load_flags(

@@ -21,6 +21,9 @@ pub struct PastRunArgs {
     /// Replace the scenario's faults with random ones, drawn from the seed.
     #[arg(long)]
     pub nemesis: bool,
+    /// The cluster to look into, if the scenario has several. [default: the first]
+    #[arg(long, value_name = "NAME")]
+    pub cluster: Option<String>,
     #[command(flatten)]
     pub changes: ChangeArgs,
 }

@@ -11,7 +11,7 @@ use trial_explain::{Archive, Recording};
 use trial_reports::RunRecord;
 use trial_runner::spec::Changes;
 use trial_runner::{Detail, RunSpec};
-use trial_scenarios::Variant;
+use trial_scenarios::{Scenario, Variant};
 use trial_server::session::SessionFile;
 
 use super::recipe::{self, Recipe};
@@ -31,6 +31,8 @@ pub struct PastRun {
     pub spec: RunSpec,
     /// The same run as `trial run` or `trial replay` would be given it. For a report it is stored too.
     pub named: RunSpec,
+    /// The position of the cluster whose recording is read.
+    pub cluster: usize,
     /// The record that the repeated run should match.
     original: Option<PathBuf>,
 }
@@ -72,7 +74,19 @@ impl PastRun {
         let source =
             source.filter(|_| changes.without_faults.is_empty()).unwrap_or_else(|| spec.source.clone());
         let named = RunSpec { source, changes, ..spec.clone() };
-        Ok(PastRun { spec, named, original })
+        let cluster = args.cluster.as_deref().map_or(Ok(0), |name| cluster_index(&spec, name))?;
+        Ok(PastRun { spec, named, cluster, original })
+    }
+
+    /// Says which cluster the recording is of, if there are several and `args` chose none.
+    pub fn note_cluster(&self, args: &PastRunArgs) -> Result<()> {
+        let names = cluster_names(&self.spec.scenario()?);
+        if let (None, [first, others @ ..]) = (&args.cluster, &names[..])
+            && !others.is_empty()
+        {
+            complain!("note: this is cluster {first}; --cluster shows {}", others.join(" or "));
+        }
+        Ok(())
     }
 
     /// Returns the whole recording.
@@ -101,7 +115,7 @@ impl PastRun {
     }
 
     fn record(&self, path: &Path) -> Result<Archive<File>> {
-        let finished = rerun::run(&self.spec, Detail::Full)?;
+        let finished = rerun::run_recording(&self.spec, Detail::Full, self.cluster)?;
         let recording = finished.recording.expect("a whole run with all detail has a recording");
         let write = |file| Archive::create(file, &recording, &finished.record);
 
@@ -125,7 +139,7 @@ impl PastRun {
     /// Names the recording after all that determines it: the spec, its files and this binary.
     fn archive_path(&self) -> Result<PathBuf> {
         let mut hasher = DefaultHasher::new();
-        (serde_json::to_string(&self.spec)?, env!("TRIAL_COMMIT")).hash(&mut hasher);
+        (serde_json::to_string(&self.spec)?, self.cluster, env!("TRIAL_COMMIT")).hash(&mut hasher);
         for file in
             [&self.spec.session, &self.spec.corpus, &std::env::current_exe().ok()].into_iter().flatten()
         {
@@ -133,6 +147,20 @@ impl PastRun {
         }
         Ok(Path::new(RECORDINGS).join(format!("{:016x}", hasher.finish())))
     }
+}
+
+fn cluster_names(scenario: &Scenario) -> Vec<String> {
+    scenario.each_cluster().filter_map(|it| it.cluster.name.clone()).collect()
+}
+
+fn cluster_index(spec: &RunSpec, name: &str) -> Result<usize> {
+    let scenario = spec.scenario()?;
+    scenario.cluster_index(Some(name)).with_context(|| match cluster_names(&scenario).join(", ") {
+        names if names.is_empty() => {
+            "--cluster: the scenario has one cluster, without a name; remove the flag".to_owned()
+        }
+        names => format!("--cluster: there is no cluster {name:?}; the scenario has {names}"),
+    })
 }
 
 /// Returns the folder of a run's report, if `path` is one or names its page or record.

@@ -5,6 +5,7 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use trial_runner::DataDir;
+use trial_runner::spec::SpecError;
 use trial_scenarios::Scenario;
 use trial_server::ServedRun;
 use trial_storage::log_dir::{CheckpointFile, decode_checkpoint};
@@ -13,6 +14,9 @@ use crate::out::complain;
 
 /// Backs the brokers' disks with `folder`.
 pub fn keep_in(folder: &Path, scenario: &Scenario, served: &mut ServedRun) -> Result<DataDir> {
+    if scenario.has_several_clusters() {
+        return Err(SpecError::SeveralClusters("a data folder").into());
+    }
     let data = DataDir::open(folder, scenario)?;
     // Brokers keep every file of every partition open.
     let limit = getrlimit(Resource::Nofile);

@@ -107,6 +107,12 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
          or remove [[app]] and start the application yourself"
     );
 
+    ensure!(
+        written.each_cluster().all(|cluster| logins(cluster) == logins(&written)),
+        "{path}: the ports of all clusters take the same logins; give each [[cluster]] the same users, \
+         sasl.enabled.mechanisms and authorizer.class.name"
+    );
+
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let mut text = written.masked_text(&mask);
     for service in HttpService::ALL {
@@ -121,6 +127,13 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     }
     let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };
     Ok((RunSpec { variant: args.variant.variant(), ..RunSpec::new(source, args.seed) }, written))
+}
+
+/// Returns the parts of a cluster that decide how real clients log in.
+fn logins(scenario: &Scenario) -> impl PartialEq + '_ {
+    let configs =
+        ["sasl.enabled.mechanisms", "authorizer.class.name"].map(|name| scenario.cluster.config.get(name));
+    (&scenario.cluster.users, configs.map(|value| value.map(|it| it.text())))
 }
 
 fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {

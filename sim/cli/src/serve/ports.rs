@@ -46,7 +46,7 @@ impl Ports {
             let bound = server.bind_service(
                 OutsideHost::Shared,
                 args.address_of(service),
-                run.scenario.ports_of(service),
+                run.scenario.each_cluster().flat_map(|cluster| cluster.ports_of(service)).collect(),
             );
             services.push((service, bound.with_context(|| format!("--{}", service.name()))?));
         }
@@ -56,13 +56,18 @@ impl Ports {
     /// Prints the addresses, and the notes on the scenario as it was `written`.
     pub fn announce(&self, run: &Run, scenario: &Scenario, written: &Scenario) {
         let advertised = self.server.bootstrap_servers();
-        say!("bootstrap.servers={advertised}");
+        let brokers = Vec::from_iter(advertised.split(','));
+        for (prefix, own) in by_cluster(scenario, &brokers, |cluster| cluster.cluster.nodes as usize) {
+            say!("{prefix}bootstrap.servers={}", own.join(","));
+        }
         if let Some(control) = self.control {
             say!("control=http://{control}");
         }
         for (service, addresses) in self.services.iter().filter(|(_, addresses)| !addresses.is_empty()) {
             let name = if *service == HttpService::Registry { "schema.registry" } else { service.name() };
-            say!("{name}.url={}", self.server.urls(addresses));
+            for (prefix, own) in by_cluster(scenario, addresses, |cluster| cluster.ports_of(*service).len()) {
+                say!("{prefix}{name}.url={}", self.server.urls(own));
+            }
         }
 
         input::print_notes(&scenario.name, written);
@@ -85,6 +90,26 @@ impl Ports {
         }
         say!("Ctrl-C stops the cluster and writes the report.");
     }
+}
+
+/// Divides `addresses` among the clusters, which have `count` each. The first share has no prefix, so that a script
+/// for one cluster finds it. With several clusters, every share also has one such as `A.`.
+fn by_cluster<'a, T>(
+    scenario: &Scenario,
+    mut addresses: &'a [T],
+    count: impl Fn(&Scenario) -> usize,
+) -> Vec<(String, &'a [T])> {
+    let mut shares = Vec::new();
+    for cluster in scenario.each_cluster().filter(|cluster| count(cluster) > 0) {
+        let (own, rest) = addresses.split_at(count(cluster));
+        addresses = rest;
+        if shares.is_empty() {
+            shares.push((String::new(), own));
+        }
+        let name = cluster.cluster.name.as_ref().filter(|_| scenario.has_several_clusters());
+        shares.extend(name.map(|name| (format!("{name}."), own)));
+    }
+    shares
 }
 
 /// Stops the server once standard input is closed or cannot be read.

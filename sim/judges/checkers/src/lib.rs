@@ -610,6 +610,11 @@ impl Checkers {
         self.history.partitions().any(|(_, name, known)| name == tp && known.removable.has(offset))
     }
 
+    /// Records that these consumers are gone for good, so that they need not read to the end.
+    pub fn consumers_lost(&mut self, consumers: &[u32]) {
+        self.history.forget_consumers(consumers);
+    }
+
     /// Records that the run was interrupted, and skips the checks that need it to drain and recover.
     pub fn interrupted(&mut self) {
         self.excused = vec![client::unseen::INFO.property, liveness::INFO.property];

@@ -26,7 +26,7 @@ impl<'a> ClusterNow<'a> {
         ClusterNow { probes, survey: Survey::new(probes.iter().filter_map(|probe| probe.node)) }
     }
 
-    /// Describes a server, apart from its host's name and rack and the reason for which it halted.
+    /// Describes a server, apart from its host's name, cluster and rack and the reason for which it halted.
     pub fn node(&self, probe: &Probe<'_>) -> LiveNode {
         let id = probe.server.node;
         let running = self.probes.iter().filter(|probe| probe.state == HostState::Running);
@@ -36,6 +36,7 @@ impl<'a> ClusterNow<'a> {
 
         LiveNode {
             name: String::new(),
+            cluster: None,
             rack: None,
             state: match probe.state {
                 HostState::Running if probe.answer().is_err() => NodeState::CutOff,

@@ -64,7 +64,7 @@ impl RunObserver {
         }
     }
 
-    /// The judges of the first cluster. It is the one that external clients reach.
+    /// The judges of the first cluster. A run with only one has no others.
     pub fn first(&self) -> &ClusterWatch {
         self.of(ClusterId::FIRST)
     }

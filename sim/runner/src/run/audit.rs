@@ -51,6 +51,7 @@ impl<E: Engine<Member>> Run<E> {
         self.watch.add_host(auditor.row(cluster));
         let host = self.world.add_host(auditor.on(MachineProfile::default()));
         self.place_beside_cluster(host, cluster);
+        self.cut_off_stranded(host, cluster);
         self.world.start(host, &mut self.watch);
         host
     }

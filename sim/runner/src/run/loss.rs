@@ -4,7 +4,8 @@ use std::collections::BTreeSet;
 
 use trial_faults::{Fault, Links};
 use trial_node::Time;
-use trial_world::{Engine, HostId};
+use trial_scenarios::plan::ClientNumbers;
+use trial_world::{ClusterId, Engine, HostId, LinkFault, Role};
 
 use super::{Active, Run};
 use crate::member::Member;
@@ -15,6 +16,41 @@ impl<E: Engine<Member>> Run<E> {
     fn lasting_faults(&self) -> impl Iterator<Item = &Active> {
         let has_regions = !self.scenario.cluster.regions.is_empty();
         self.active.iter().filter(move |active| has_regions && self.spans[active.span].to_ns == Time::MAX.0)
+    }
+
+    /// Returns the time from which those faults keep a host's process down or frozen, if they do.
+    fn stopped_at(&self, host: HostId) -> Option<Time> {
+        let stops = self.lasting_faults().filter(|active| match &active.fault {
+            Fault::Kill(on) | Fault::PowerOff(on) | Fault::Pause(on) => {
+                on.names().iter().any(|name| name == self.world.name(host))
+            }
+            _ => false,
+        });
+        stops.map(|active| active.moment.at).min()
+    }
+
+    /// Tells a cluster's checkers which consumers will never read on.
+    pub(super) fn excuse_lost_consumers(&mut self, cluster: ClusterId) {
+        let view = self.cluster(cluster);
+        let stranded = view.stranded();
+        let (numbers, _) = ClientNumbers::of(&view.watch.scenario);
+
+        let mut lost = Vec::new();
+        for (index, workload) in view.watch.scenario.workloads.iter().enumerate() {
+            let hosts = view.hosts().filter(|(_, row)| row.role == Role::Workload(index));
+            for ((host, _), number) in hosts.zip(numbers[index].consumer..) {
+                let is_lost = stranded.contains(&host) || self.stopped_at(host).is_some();
+                lost.extend((is_lost && workload.get_ref().consumer().is_some()).then_some(number));
+            }
+        }
+        self.watch.of_mut(cluster).checkers.consumers_lost(&lost);
+    }
+
+    /// Cuts a host that joins mid-run off from the hosts that its cluster has lost.
+    pub(super) fn cut_off_stranded(&mut self, host: HostId, cluster: ClusterId) {
+        for stranded in self.cluster(cluster).stranded() {
+            self.world.set_link_fault(host, stranded, LinkFault::Cut, true);
+        }
     }
 
     /// Lists the pairs of hosts between which those faults have cut either direction.
@@ -41,16 +77,7 @@ impl<E: Engine<Member>> Run<E> {
 impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns the time from which all of the cluster's servers are down for good, if they are.
     pub(crate) fn lost_at(&self) -> Option<Time> {
-        let stopped_at = |host: HostId| {
-            let stops = self.run.lasting_faults().filter(|active| match &active.fault {
-                Fault::Kill(on) | Fault::PowerOff(on) | Fault::Pause(on) => {
-                    on.names().iter().any(|name| name == self.run.world.name(host))
-                }
-                _ => false,
-            });
-            stops.map(|active| active.moment.at).min()
-        };
-        self.servers().try_fold(Time::ZERO, |latest, (host, _)| Some(latest.max(stopped_at(host)?)))
+        self.servers().try_fold(Time::ZERO, |latest, (host, _)| Some(latest.max(self.run.stopped_at(host)?)))
     }
 
     /// Returns true if no server of the cluster can ever talk to one of `other` again.

@@ -48,6 +48,7 @@ impl<E: Engine<Member>> Run<E> {
         let end = self.planned();
         self.advance(end, progress)?;
 
+        self.watch.cluster_ids().for_each(|cluster| self.excuse_lost_consumers(cluster));
         let last_heal = self.last_heal();
         let mut deadline = end;
         for cluster in &mut self.watch.clusters {

@@ -8,7 +8,7 @@ use trial_monitoring::prometheus::Monitor;
 use trial_scenarios::corpus::{self, CorpusError};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
-use trial_service::{JmxExporter, WatchOptions};
+use trial_service::WatchOptions;
 use trial_workloads::{Corpus, ValueSize};
 use trial_world::{ClusterId, Engine, HostTable, MachineProfile, Wire, WorldConfig};
 
@@ -59,15 +59,10 @@ impl<E: Engine<Member>> Run<E> {
             .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
         let mut clusters = Vec::from_iter(clusters);
         for watch in &mut clusters {
-            watch.recorder = Recorder::new(options.detail, &watch.scenario, &table, watch.id);
+            add_optional_judges(watch, &table, &options, wall_start_ms);
         }
         let chosen = ClusterId(options.cluster as u32);
-        clusters[options.cluster].history = options.history.then(Vec::new);
-        let seed = options.seed;
-        let services = clusters.iter().flat_map(|cluster| &cluster.scenario.services);
-        let exporters = services.filter_map(|service| service.deployment.exporter()).collect();
-        add_optional_judges(&mut clusters[0], &table, options, exporters, wall_start_ms);
-        Ok(Run { chosen, ..Run::of(seed, plan, world, RunObserver::new(table, clusters)) })
+        Ok(Run { chosen, ..Run::of(options.seed, plan, world, RunObserver::new(table, clusters)) })
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
@@ -103,6 +98,7 @@ impl<E: Engine<Member>> Run<E> {
             moments: plan.schedule().into(),
             begun: false,
             outside: Vec::new(),
+            outside_conns: Default::default(),
             regions: Default::default(),
             links: Vec::new(),
             chosen: ClusterId::FIRST,
@@ -175,13 +171,15 @@ fn add_hosts<E: Engine<Member>>(
 fn add_optional_judges(
     watch: &mut ClusterWatch,
     table: &HostTable,
-    options: RunOptions,
-    exporters: Vec<JmxExporter>,
+    options: &RunOptions,
     wall_start_ms: i64,
 ) {
+    watch.recorder = Recorder::new(options.detail, &watch.scenario, table, watch.id);
+    watch.history = (options.history && watch.id.0 as usize == options.cluster).then(Vec::new);
     watch.coverage = options.coverage.then(Box::default);
 
-    if let Some(settings) = options.monitoring {
+    if let Some(settings) = options.monitoring.clone() {
+        let exporters = watch.scenario.services.iter().filter_map(|it| it.deployment.exporter()).collect();
         let servers = Vec::from_iter(
             table.servers(watch.id).map(|(host, server)| (server.node, table[host].name.as_str())),
         );

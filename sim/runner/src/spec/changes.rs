@@ -77,6 +77,12 @@ impl RunSpec {
         self.changes.apply_causes(&mut scenario)?;
 
         if self.engine.is_real() {
+            if scenario.has_several_clusters() {
+                return Err(SpecError::SeveralClusters("--bootstrap"));
+            }
+            if !scenario.region_names().is_empty() {
+                return Err(SpecError::RegionsInRealCluster);
+            }
             if scenario.cluster.bug.is_some() {
                 return Err(SpecError::BugInRealCluster);
             }

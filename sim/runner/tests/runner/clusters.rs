@@ -188,3 +188,122 @@ fn the_nemesis_hits_every_cluster_and_the_link() {
     }
     assert_eq!(hit.len(), 3, "{hit:?}");
 }
+
+#[test]
+fn each_cluster_can_have_a_registry() {
+    let record = run(
+        &format!("{PAIR}registry = [{{ clients = 1 }}, {{ cluster = 'B', clients = 1 }}]"),
+        &["duration=8s"],
+    );
+
+    assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.violations);
+    for (cluster, host) in record.clusters.iter().zip(["a-registry-0", "b-registry-0"]) {
+        assert!(cluster.record.timeline.lanes.iter().any(|lane| lane.host == host));
+        assert!(cluster.record.services.get("registry").is_some());
+    }
+}
+
+#[test]
+fn a_served_run_shows_and_scrapes_every_cluster() {
+    let options =
+        RunOptions { outside: Some(0), monitoring: Some(Default::default()), ..RunOptions::default() };
+    let mut run = Run::new(scenario(&format!("{PAIR}registry.cluster = 'B'"), &[]), options).unwrap();
+    run.run_until(run.warm()).unwrap();
+    run.inject_by_hand(r#"{"cluster": "B", "kill": {"leader_of": "orders-0"}}"#).unwrap();
+
+    let live = run.live();
+    let leaders = live.partitions.iter().filter(|it| it.name.ends_with("orders-0"));
+    let leaders =
+        Vec::from_iter(leaders.map(|it| (it.name.as_str(), live.nodes[it.leader.unwrap()].name.as_str())));
+    assert_eq!(leaders, [("A: orders-0", "a-broker-1"), ("B: orders-0", "b-broker-1")]);
+    let html = live.to_html();
+    for part in ["Brokers of cluster B", "id=\"b-registry-0\"", "Cut power in region east"] {
+        assert!(html.contains(part), "{part}");
+    }
+
+    let targets = run.scrape_targets();
+    let answers = |name: &str| {
+        let index = targets.iter().position(|target| target.name == name).unwrap();
+        (targets[index].labels["cluster"].as_str(), run.scrape(index).is_ok())
+    };
+    assert_eq!(
+        ["a-broker-1", "b-broker-1", "b-broker-2"].map(answers),
+        [("A", true), ("B", false), ("B", true)]
+    );
+    assert_eq!((run.bootstrap().len(), &run.state()["clusters"][1]["name"]), (6, &"B".into()));
+}
+
+/// Returns the line and the message of each problem in `PAIR` with one replacement, or with more at its end.
+fn problems(old: &str, new: &str) -> String {
+    let text = if old.is_empty() { format!("{PAIR}{new}") } else { PAIR.replacen(old, new, 1) };
+    Scenario::from_toml("f", &text).unwrap_err().to_string()
+}
+
+#[test]
+fn mistakes_are_found_at_their_lines() {
+    let cases = [
+        ("name = \"B\", ", "", "f:5: cluster: each of several needs a name"),
+        ("name = \"B\"", "name = \"a\"", "f:5: cluster: there is another cluster \"a\""),
+        ("name = \"B\"", "name = \"B.1\"", "f:5: cluster: name \"B.1\": use 1 to 40 letters"),
+        ("\"west\", nodes = 3", "\"west\", nodes = 0", "f:5: nodes = 0: must be from 1 to 99"),
+        ("\"west\", nodes = 3", "\"west\", nodes = 3, nodse = 1", "f:5: unknown "),
+        (
+            "[\"east\", \"west\"]",
+            "[\"east\", \"wets\"]",
+            "f:7: link: there is no region \"wets\"; did you mean",
+        ),
+        ("[\"east\", \"west\"]", "[\"east\", \"EAST\"]", "f:7: link: both ends are the same region"),
+        ("[\"east\", \"west\"]", "[\"east\"]", "f:7: link: between takes two regions"),
+        ("\"B\", kind", "\"C\", kind", "f:14: workload: there is no cluster \"C\"; the file has A, B"),
+        ("\"20/s\"", "\"20/s\", region = \"north\"", "f:14: workload: there is no region \"north\""),
+        ("\"B\", name = \"orders\"", "\"B\", name = \"other\"", "f:14: "),
+        (
+            "",
+            "[[fault]]\nat = '7s'\ncluster = 'C'\nkill = 'controller'",
+            "f:18: fault: there is no cluster \"C\"",
+        ),
+        ("", "[[fault]]\nat = '7s'\nkill = { region = 'x' }", "f:18: fault: there is no region \"x\""),
+        ("", "[[fault]]\nat = '7s'\nkill = 'broker-1'", "f:18: fault: there is no host \"broker-1\""),
+        ("", "[[ksql]]\n[[ksql]]\ncluster = 'B'", "f:16: another cluster has a host ksql-0 too"),
+    ];
+    for (old, new, expected) in cases {
+        let found = problems(old, new);
+        assert!(found.starts_with(expected) && found.lines().count() == 1, "{new}: {found}");
+    }
+}
+
+#[test]
+fn a_setting_reaches_all_clusters_or_the_one_that_it_names() {
+    let changed = |settings: &[&str], read: fn(&Scenario) -> String| {
+        Vec::from_iter(scenario(PAIR, settings).each_cluster().map(read))
+    };
+    let min_isr = |it: &Scenario| it.cluster.config["min.insync.replicas"].text();
+    let nodes = |it: &Scenario| it.cluster.nodes.to_string();
+    let clients = |it: &Scenario| it.workloads[0].get_ref().clients().to_string();
+
+    assert_eq!(changed(&["min.insync.replicas=2"], min_isr), ["2", "2"]);
+    assert_eq!(changed(&["cluster.b.min.insync.replicas=2"], min_isr), ["1", "2"]);
+    assert_eq!(changed(&["cluster.A.config.min.insync.replicas=2"], min_isr), ["2", "1"]);
+    assert_eq!(changed(&["cluster.nodes=4", "cluster.B.nodes=5"], nodes), ["4", "5"]);
+    assert_eq!(changed(&["workload.2.clients=3"], clients), ["1", "3"]);
+    assert_eq!(changed(&["cluster.B.workload.produce.clients=3"], clients), ["1", "3"]);
+
+    let unknown =
+        Scenario::from_toml("f", PAIR).unwrap().with_settings(&["cluster.C.nodes=5".parse().unwrap()]);
+    assert_eq!(unknown.unwrap_err().to_string(), "there is no cluster \"C\"; the file has A, B");
+}
+
+#[test]
+fn an_acl_without_another_resource_is_about_the_cluster_that_it_names() {
+    let acls = "acl = [{ cluster = 'B', allow = '*', operations = ['All'] }, \
+                { cluster = 'B', topic = 'orders', allow = '*', operations = ['All'] }]";
+    let text = format!("{}{acls}", PAIR.replace("\"west\", nodes = 3, config = {", AUTHORIZED));
+    let is_about_cluster = |it: &Scenario| Vec::from_iter(it.acls.iter().map(|acl| acl.get_ref().cluster));
+    assert_eq!(
+        Vec::from_iter(scenario(&text, &[]).each_cluster().map(is_about_cluster)),
+        [vec![], vec![true, false]]
+    );
+}
+
+const AUTHORIZED: &str = "\"west\", nodes = 3, config = { \
+    'authorizer.class.name' = 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',";

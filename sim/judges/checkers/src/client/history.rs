@@ -245,7 +245,7 @@ pub(crate) struct History {
     positions: Positions,
     pub(crate) readers: Readers,
     pub(crate) group_epochs: GroupEpochs,
-    consumed: BTreeSet<TopicName>,
+    consumed: BTreeMap<TopicName, BTreeSet<u32>>,
     acked_unread: u64,
     auditors: Option<u32>,
     audited: BTreeSet<TopicPartition>,
@@ -464,7 +464,13 @@ impl History {
 
     /// Returns true if the topic has a consumer.
     pub(crate) fn is_consumed(&self, topic: &TopicName) -> bool {
-        self.consumed.contains(topic)
+        self.consumed.contains_key(topic)
+    }
+
+    /// Stops waiting for consumers that are gone for good.
+    pub(crate) fn forget_consumers(&mut self, lost: &[u32]) {
+        self.load.leaving.extend(lost);
+        self.consumed.retain(|_, consumers| consumers.iter().any(|consumer| !lost.contains(consumer)));
     }
 
     /// Returns true if consumers still have to read a record that is guaranteed to be readable.
@@ -598,8 +604,9 @@ impl History {
             }
             Event::Single(ClientEvent::PositionReset { consumer, tp, to, .. }) => {
                 self.positions.set(*consumer, slot, *to);
-                if self.must_catch_up(*consumer) && !self.consumed.contains(&tp.topic) {
-                    self.consumed.insert(tp.topic.clone());
+                let is_known = self.consumed.get(&tp.topic).is_some_and(|known| known.contains(consumer));
+                if !is_known && self.must_catch_up(*consumer) {
+                    self.consumed.entry(tp.topic.clone()).or_default().insert(*consumer);
                 }
             }
             Event::Single(ClientEvent::Transaction(event)) => self.transactions.apply(event),

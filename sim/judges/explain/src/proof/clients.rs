@@ -20,12 +20,17 @@ const CONDUCT: [(&str, &str, &str); 6] = [
 /// The configs by which two applications can be taken for one.
 const IDENTITIES: [&str; 2] = ["transactional.id", "client.id"];
 
+/// A workload's index in its cluster, and its number in the file.
+type Numbers = (usize, usize);
+
 pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
     let file = scenario.file();
     let workloads = Vec::from_iter(tables(&file, "workload"));
     let mut suspects = records(scenario, chain);
 
-    for (entry, number) in workloads.iter().zip(1..) {
+    for index in 0..scenario.workloads.len() {
+        let Some(number) = scenario.workload_number(index) else { continue };
+        let Some(entry) = workloads.get(number - 1) else { continue };
         let hosts = hosts(scenario, number);
         let blamed = chain.clients.iter().find(|host| scenario.workload_of_host(host) == Some(number));
         let blame = blamed.and_then(|host| super::blame_of(chain, host));
@@ -49,21 +54,22 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> V
                 .costing("the application has to change");
             suspects.push(suspect(format!("{hosts} {meaning} ({field}={value})"), Standing::Noted, change));
         }
-        for (key, id, change) in shared_identities(scenario, number, &hosts) {
+        for (key, id, change) in shared_identities(scenario, (index, number), &hosts) {
             suspects.push(suspect(
                 format!("{hosts} had the {key} {id}, like another client"),
                 Standing::Noted,
                 change,
             ));
         }
-        for (clause, change) in
-            fresh_identity(scenario, number, &hosts).into_iter().chain(fresh_group(scenario, number, &hosts))
+        for (clause, change) in fresh_identity(scenario, (index, number), &hosts)
+            .into_iter()
+            .chain(fresh_group(scenario, (index, number), &hosts))
         {
             suspects.push(suspect(clause, Standing::Noted, change));
         }
 
         // Conduct says more than mere presence.
-        if suspects.len() == before && (blamed.is_some() || is_bystander(scenario, number, harm)) {
+        if suspects.len() == before && (blamed.is_some() || is_bystander(scenario, index, harm)) {
             let edit = RunEdit::setting(&format!("workload.{number}.enabled"), false);
             let change = Change::new(edit, format!("without {hosts}")).costing("that work is not done");
             suspects.push(suspect(
@@ -85,9 +91,12 @@ fn field_of<'a>(entry: &'a toml::Table, path: &str) -> Option<&'a toml::Value> {
 
 /// Names the hosts of a workload.
 pub(super) fn hosts(scenario: &Scenario, number: usize) -> String {
-    let mut names = workload_host_names(scenario);
-    names.retain(|host| scenario.workload_of_host(host) == Some(number));
-    trial_text::format::listed(&names, 3)
+    let Some(&(cluster, index)) = scenario.locate("workload").get(number - 1) else { return String::new() };
+    let clients = |workloads: &[toml::Spanned<Workload>]| {
+        workloads.iter().map(|it| it.get_ref().clients() as usize).sum()
+    };
+    let own = clients(&cluster.workloads[..index])..clients(&cluster.workloads[..=index]);
+    trial_text::format::listed(&workload_host_names(cluster)[own], 3)
 }
 
 fn records(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
@@ -108,18 +117,20 @@ fn records(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
 }
 
 /// Lists the ids that a workload has in common with an earlier one, each with the change that gives it its own.
-fn shared_identities(scenario: &Scenario, number: usize, hosts: &str) -> Vec<(&'static str, String, Change)> {
+fn shared_identities(
+    scenario: &Scenario,
+    (index, number): Numbers,
+    hosts: &str,
+) -> Vec<(&'static str, String, Change)> {
     let id_of = |workload: &Workload, key| match key {
         "transactional.id" => workload.producer()?.transactional_id_prefix(),
         _ => Some(workload.producer()?.config.get(key)?.text()),
     };
-    let own = scenario.workloads[number - 1].get_ref();
+    let own = scenario.workloads[index].get_ref();
 
     let shared = IDENTITIES.into_iter().filter_map(|key| {
         let id = id_of(own, key)?;
-        scenario.workloads[..number - 1]
-            .iter()
-            .find(|other| id_of(other.get_ref(), key).as_ref() == Some(&id))?;
+        scenario.workloads[..index].iter().find(|other| id_of(other.get_ref(), key).as_ref() == Some(&id))?;
         let edit =
             RunEdit::setting(&format!("workload.{number}.producer.{key}"), format!("{id}-own-{number}"));
         Some((key, id, Change::new(edit, format!("with a {key} of its own for {hosts}"))))
@@ -129,11 +140,11 @@ fn shared_identities(scenario: &Scenario, number: usize, hosts: &str) -> Vec<(&'
 
 /// Gives a workload that starts late the transactional id of an earlier one on the same topics. Only under that id
 /// does a successor abort what its predecessor left open.
-fn fresh_identity(scenario: &Scenario, number: usize, hosts: &str) -> Option<(String, Change)> {
-    let own = scenario.workloads[number - 1].get_ref();
+fn fresh_identity(scenario: &Scenario, (index, number): Numbers, hosts: &str) -> Option<(String, Change)> {
+    let own = scenario.workloads[index].get_ref();
     let id_of = |workload: &Workload| workload.producer()?.transactional_id_prefix();
     let own_id = id_of(own).filter(|_| own.lifetime().start.is_some())?;
-    let earlier = scenario.workloads[..number - 1].iter().map(|it| it.get_ref());
+    let earlier = scenario.workloads[..index].iter().map(|it| it.get_ref());
     let id = earlier.filter(|it| it.topics() == own.topics()).filter_map(id_of).find(|id| *id != own_id)?;
 
     let edit = RunEdit::setting(&format!("workload.{number}.producer.transactional.id"), &id);
@@ -143,10 +154,10 @@ fn fresh_identity(scenario: &Scenario, number: usize, hosts: &str) -> Option<(St
 }
 
 /// Gives a consumer that starts late the group of an earlier one on the same topics, whose offsets it then finds.
-fn fresh_group(scenario: &Scenario, number: usize, hosts: &str) -> Option<(String, Change)> {
-    let own = scenario.workloads[number - 1].get_ref();
+fn fresh_group(scenario: &Scenario, (index, number): Numbers, hosts: &str) -> Option<(String, Change)> {
+    let own = scenario.workloads[index].get_ref();
     let own_group = own.consumer()?.group.filter(|_| own.lifetime().start.is_some())?;
-    let earlier = scenario.workloads[..number - 1].iter().map(|it| it.get_ref());
+    let earlier = scenario.workloads[..index].iter().map(|it| it.get_ref());
     let stopped = earlier.filter(|it| it.topics() == own.topics() && it.lifetime().stop.is_some());
     let group = stopped.filter_map(|it| it.consumer()?.group).find(|group| *group != own_group)?;
 
@@ -157,9 +168,9 @@ fn fresh_group(scenario: &Scenario, number: usize, hosts: &str) -> Option<(Strin
 
 /// Returns true if a workload has no part in what waited. A harm that goes with its only victim has not been
 /// explained.
-fn is_bystander(scenario: &Scenario, number: usize, harm: &Harm<'_>) -> bool {
+fn is_bystander(scenario: &Scenario, index: usize, harm: &Harm<'_>) -> bool {
     let Some(waiting) = harm.waiting() else { return false };
-    let own = scenario.workloads[number - 1].get_ref();
+    let own = scenario.workloads[index].get_ref();
     let group = |it: &Workload| it.consumer().and_then(|role| role.group).map(GroupFigures::name_of);
 
     // A group waits only for topics that someone writes.

@@ -17,7 +17,8 @@ pub(super) fn suspects(
     chain: &Chain,
 ) -> Vec<Suspect> {
     let faults = faults.iter().filter_map(|fault| of_fault(fault, record, chain));
-    let steps = scenario.admin.iter().zip(1..).map(|(step, number)| of_step(step.get_ref(), number));
+    let steps = scenario.locate("admin").into_iter().zip(1..);
+    let steps = steps.map(|((cluster, index), number)| of_step(cluster.admin[index].get_ref(), number));
 
     let mut suspects = Vec::from_iter(faults.chain(steps));
     suspects.sort_by_key(|suspect| (suspect.standing, Reverse(suspect.at_ns)));

@@ -119,10 +119,12 @@ impl ChainProver<'_> {
     fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
         let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
         suspects.extend(services::suspects(self.scenario, chain));
-        suspects.extend(settings::suspects(self.scenario, chain, harm));
-        suspects.extend(clients::suspects(self.scenario, chain, harm));
+        let clusters = self.scenario.split();
+        let cluster = &clusters[self.scenario.cluster_index(chain.cluster.as_deref()).unwrap_or(0)];
+        suspects.extend(settings::suspects(cluster, chain, harm));
+        suspects.extend(clients::suspects(cluster, chain, harm));
         suspects.extend(queries::suspects(self.scenario));
-        suspects.extend(remedies::suspects(self.scenario, self.record, chain, harm));
+        suspects.extend(remedies::suspects(cluster, self.record, chain, harm));
 
         // Of two suspects with the same change, the one with the better standing stays.
         suspects.sort_by_key(|suspect| suspect.standing);

@@ -6,7 +6,8 @@ use trial_scenarios::Scenario;
 use super::suspect::{Change, Standing, Suspect};
 
 pub(super) fn suspects(scenario: &Scenario, chain: &Chain) -> Vec<Suspect> {
-    let offered = scenario.services.iter().flat_map(|service| service.deployment.suspects());
+    let services = scenario.each_cluster().flat_map(|cluster| &cluster.services);
+    let offered = services.flat_map(|service| service.deployment.suspects());
     let suspects = offered.filter_map(|offered| {
         let blame = super::blame_of(chain, &offered.setting);
         let is_relevant =

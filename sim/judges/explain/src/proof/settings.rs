@@ -231,11 +231,16 @@ fn written(scenario: &Scenario) -> Vec<Lead> {
     let mut leads = Vec::new();
     for list in scenario.lists().chain(["cluster"]).filter(|list| !["admin", "fault"].contains(list)) {
         for (entry, number) in tables(&file, list).zip(1..) {
-            let place = if list == "cluster" { list.to_owned() } else { format!("{list}.{number}") };
+            let name = entry.get("name").map(super::text_of);
+            let place = match (list, &name) {
+                ("cluster", Some(name)) => format!("cluster.{name}"),
+                ("cluster", None) => list.to_owned(),
+                _ => format!("{list}.{number}"),
+            };
             let owners = match list {
                 "workload" => Some(super::clients::hosts(scenario, number)),
-                "cluster" => None,
-                _ => entry.get("name").map(super::text_of),
+                "cluster" => name.map(|name| format!("cluster {name}")),
+                _ => name,
             };
             leads.extend(written_in(scenario, entry, &place, owners.as_deref()));
         }

@@ -48,12 +48,17 @@ impl Monitor {
     /// Watches `nodes`, each with its host's name, and the workers of `services`. The first scrape is at the end of
     /// the warm-up, so that counters have a value from before any load.
     pub fn new(
-        settings: Monitoring,
+        mut settings: Monitoring,
         scenario: &Scenario,
         nodes: &[(NodeId, &str)],
         services: Vec<JmxExporter>,
         wall_start_ms: i64,
     ) -> Monitor {
+        if let Some(name) = scenario.cluster.name.as_ref().filter(|_| scenario.has_several_clusters()) {
+            settings.labels.insert("cluster".to_owned(), name.clone());
+            settings.kubernetes = settings.kubernetes.map(|kubernetes| kubernetes.of_cluster(name));
+        }
+
         let naming = Naming::new(settings.exporter.clone(), settings.rules.as_deref());
         let read = settings.rules.as_ref().map(|rules| naming.read_by(rules)).unwrap_or_default();
         let wants = |metric| settings.export || read.contains(&metric);
@@ -61,7 +66,7 @@ impl Monitor {
         let first = Time::ZERO + scenario.warmup;
         let interval = settings.interval.unwrap_or(SCRAPE_INTERVAL);
         let workers = WorkerExporter::all(services);
-        let targets = targets(&settings, nodes, &workers);
+        let targets = targets(&settings, &scenario.cluster, nodes, &workers);
         let mut samples = Samples::new(targets, first, interval, wall_start_ms, &wants);
         samples.naming = naming;
 

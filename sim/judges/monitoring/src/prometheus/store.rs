@@ -130,6 +130,15 @@ impl Samples {
         self.wall_start_ms = wall_ms - last.since(Time::ZERO).as_millis() as i64;
     }
 
+    /// Adds the finished series of other targets that were scraped at the same times. No scrape may follow.
+    pub fn absorb(&mut self, mut other: Samples) {
+        for row in &mut other.rows {
+            row.key.target += self.targets.len();
+        }
+        self.targets.append(&mut other.targets);
+        self.rows.append(&mut other.rows);
+    }
+
     /// Directs the following values to the target with this index.
     pub(super) fn begin_target(&mut self, target: usize) {
         self.key.target = target;

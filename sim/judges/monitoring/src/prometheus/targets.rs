@@ -5,6 +5,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use trial_node::NodeId;
+use trial_scenarios::Cluster;
 
 use super::Monitoring;
 use super::workers::WorkerExporter;
@@ -45,6 +46,11 @@ impl fmt::Display for Kubernetes {
 }
 
 impl Kubernetes {
+    /// Returns the place of one of several clusters, whose resource has its name at the end.
+    pub(super) fn of_cluster(&self, name: &str) -> Kubernetes {
+        Kubernetes { cluster: format!("{}-{}", self.cluster, trial_text::dashed(name)), ..self.clone() }
+    }
+
     /// Returns the name of a node's pod, which ends in its node id.
     pub(super) fn pod(&self, node: NodeId) -> String {
         format!("{}-kafka-{node}", self.cluster)
@@ -110,6 +116,7 @@ pub struct ScrapeTarget {
 /// Lists the exporter, then the nodes, then the kubelet if there is one, then the workers.
 pub(super) fn targets(
     settings: &Monitoring,
+    cluster: &Cluster,
     nodes: &[(NodeId, &str)],
     workers: &[WorkerExporter],
 ) -> Vec<ScrapeTarget> {
@@ -126,9 +133,15 @@ pub(super) fn targets(
         ScrapeTarget { source, name: name.to_owned(), labels: labels.chain(chosen).collect() }
     };
 
-    let mut targets = vec![target(Source::Exporter, "kafka-exporter", "kafka-exporter", 9308)];
+    let mut targets =
+        vec![target(Source::Exporter, "kafka-exporter", &cluster.own_name("kafka-exporter"), 9308)];
     targets.extend(nodes.iter().map(|(node, name)| target(Source::Node(*node), "kafka", name, 9404)));
-    targets.extend(settings.kubernetes.iter().map(|_| target(Source::Kubelet, "kubelet", "kubelet", 10250)));
+    targets.extend(
+        settings
+            .kubernetes
+            .iter()
+            .map(|_| target(Source::Kubelet, "kubelet", &cluster.own_name("kubelet"), 10250)),
+    );
     for (index, WorkerExporter { component, host, .. }) in workers.iter().enumerate() {
         targets.push(target(Source::Worker(index), &format!("kafka-{component}"), host, 9404));
     }

@@ -41,12 +41,12 @@ impl Service for Registry {
         &self,
         entries: Vec<Spanned<RegistryTable>>,
         expected: Vec<ExpectedRegistry>,
-        _: &dyn ScenarioView,
+        scenario: &dyn ScenarioView,
     ) -> Result<Box<dyn Deployment>, Problem> {
         match <[_; 1]>::try_from(entries) {
             Ok([entry]) => Ok(Box::new(RegistryDeployment {
                 from: entry.span().start,
-                entry: entry.into_inner(),
+                entry: RegistryTable { prefix: scenario.own_name(""), ..entry.into_inner() },
                 expected,
             })),
             Err(entries) => Err(match entries.get(1) {

@@ -13,11 +13,14 @@ const CLIENTS_MAX: u32 = 100;
 const INTERVAL_MIN: Span = Span::from_millis(10);
 const TIMEOUT_MAX: Span = Span::from_secs(3_600);
 
-/// A schema registry, which keeps its schemas in the topic `_schemas`. A scenario can have one, so `[registry]`
+/// A schema registry, which keeps its schemas in the topic `_schemas`. A cluster can have one, so `[registry]`
 /// means the same.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RegistryTable {
+    /// The start of its hosts' names, which sets them apart from those in other clusters.
+    #[serde(skip)]
+    pub(super) prefix: String,
     /// The number of instances, 1 to 10. The hosts are `registry-0`, `registry-1`, and so on. Defaults to 1.
     #[serde(default = "one")]
     pub instances: u32,
@@ -67,11 +70,11 @@ fn one() -> u32 {
 
 impl RegistryTable {
     pub(super) fn instance_hosts(&self) -> impl Iterator<Item = String> {
-        (0..self.instances.clamp(1, INSTANCES_MAX)).map(|index| format!("registry-{index}"))
+        (0..self.instances.clamp(1, INSTANCES_MAX)).map(|index| format!("{}registry-{index}", self.prefix))
     }
 
     pub(super) fn client_hosts(&self) -> impl Iterator<Item = String> {
-        (0..self.clients.min(CLIENTS_MAX)).map(|index| format!("registry-client-{index}"))
+        (0..self.clients.min(CLIENTS_MAX)).map(|index| format!("{}registry-client-{index}", self.prefix))
     }
 
     pub(super) fn session_timeout(&self) -> Span {

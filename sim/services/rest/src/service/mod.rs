@@ -39,13 +39,13 @@ impl Service for RestProxy {
         &self,
         entries: Vec<Spanned<RestTable>>,
         expected: Vec<ExpectedRest>,
-        _: &dyn ScenarioView,
+        scenario: &dyn ScenarioView,
     ) -> Result<Box<dyn Deployment>, Problem> {
         match &entries[..] {
             [] => Err(Problem::new(0, "rest", "there is no REST proxy to expect anything of; add [rest]")),
             [only] => Ok(Box::new(RestDeployment {
                 from: only.span().start,
-                table: only.get_ref().clone(),
+                table: RestTable { prefix: scenario.own_name(""), ..only.get_ref().clone() },
                 expected,
             })),
             [_, second, ..] => {

@@ -17,10 +17,13 @@ const CLIENTS_MAX: u32 = 100;
 const INSTANCE_TIMEOUT_MIN: Span = Span::from_secs(1);
 const INSTANCE_TIMEOUT_MAX: Span = Span::from_secs(86_400);
 
-/// A REST proxy with Confluent's API. A scenario can have one, so `[rest]` means the same.
+/// A REST proxy with Confluent's API. A cluster can have one, so `[rest]` means the same.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct RestTable {
+    /// The start of its hosts' names, which sets them apart from those in other clusters.
+    #[serde(skip)]
+    pub(super) prefix: String,
     /// The number of proxies, 1 to 10. The hosts are `rest-0`, `rest-1`, and so on. Defaults to 1.
     #[serde(default = "one")]
     pub instances: u32,
@@ -82,11 +85,11 @@ fn one() -> u32 {
 
 impl RestTable {
     pub(super) fn proxy_hosts(&self) -> impl Iterator<Item = String> {
-        (0..self.instances.clamp(1, INSTANCES_MAX)).map(|index| format!("rest-{index}"))
+        (0..self.instances.clamp(1, INSTANCES_MAX)).map(|index| format!("{}rest-{index}", self.prefix))
     }
 
     pub(super) fn client_hosts(&self) -> impl Iterator<Item = String> {
-        (0..self.clients.min(CLIENTS_MAX)).map(|index| format!("rest-client-{index}"))
+        (0..self.clients.min(CLIENTS_MAX)).map(|index| format!("{}rest-client-{index}", self.prefix))
     }
 
     pub(super) fn instance_timeout(&self) -> Span {

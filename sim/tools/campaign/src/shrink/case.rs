@@ -11,7 +11,7 @@ use trial_node::Span;
 use trial_reports::RunRecord;
 use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
+use trial_scenarios::{RemovedFaults, Scenario, ScenarioError, Services};
 use trial_server::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
@@ -140,13 +140,15 @@ impl Case {
 
     pub(super) fn size(&self) -> Result<CaseSize, ScenarioError> {
         let scenario = self.scenario()?;
+        let topics = || scenario.each_cluster().flat_map(|cluster| &cluster.topics);
+        let workloads = scenario.each_cluster().flat_map(|cluster| &cluster.workloads);
         Ok(CaseSize {
             random_faults: scenario.nemesis.is_some(),
             faults: self.faults.iter().map(|fault| fault.repeats.map_or(1, |r| u64::from(r.times))).sum(),
-            partitions: scenario.topics.iter().map(|topic| u64::from(topic.get_ref().partitions)).sum(),
-            topics: scenario.topics.len() as u64,
-            clients: scenario.workloads.iter().map(|workload| u64::from(workload.get_ref().clients())).sum(),
-            brokers: scenario.cluster.nodes.into(),
+            partitions: topics().map(|topic| u64::from(topic.get_ref().partitions)).sum(),
+            topics: topics().count() as u64,
+            clients: workloads.map(|workload| u64::from(workload.get_ref().clients())).sum(),
+            brokers: scenario.each_cluster().map(|it| u64::from(it.cluster.nodes)).sum(),
             inputs: self.inputs().len() as u64,
             duration_ns: self.duration.0,
         })
@@ -255,7 +257,7 @@ impl Case {
     /// Lists the times at which something starts or ends, from the end of the warmup on.
     pub(super) fn moments(&self) -> Vec<Span> {
         let faults = self.faults.iter().flat_map(|fault| [fault.at, end_of(fault)]);
-        let steps = tables(&self.file, "admin").filter_map(step_time);
+        let steps = timed_lists().into_iter().flat_map(|list| tables(&self.file, list)).filter_map(step_time);
         let moments: std::collections::BTreeSet<Span> =
             faults.chain(steps).chain([self.warmup, self.duration]).collect();
         moments.range(self.warmup..).copied().collect()
@@ -268,8 +270,10 @@ impl Case {
             fault.lasts = fault.lasts.map(|lasts| moved(fault.at + lasts) - moved(fault.at));
             fault.at = moved(fault.at);
         }
-        for step in tables_mut(&mut self.file, "admin") {
-            step.extend(step_time(step).map(|at| ("at".to_owned(), format_span(moved(at)).into())));
+        for list in timed_lists() {
+            for step in tables_mut(&mut self.file, list) {
+                step.extend(step_time(step).map(|at| ("at".to_owned(), format_span(moved(at)).into())));
+            }
         }
         for input in self.session.iter_mut().flat_map(|session| &mut session.inputs) {
             input.at.0 = moved(Span(input.at.0)).0;
@@ -296,6 +300,11 @@ pub(super) fn end_of(fault: &FaultEntry) -> Span {
 pub(super) fn map_targets(entry: &mut FaultEntry, change: &dyn Fn(&Target) -> Target) {
     let Ok(fault) = entry.fault.map(|target| Ok::<_, std::convert::Infallible>(change(target)));
     entry.fault = fault;
+}
+
+/// Names the lists whose entries may have an `at`.
+fn timed_lists() -> Vec<&'static str> {
+    Services::built_in().manifests().map(|service| service.table).chain(["admin"]).collect()
 }
 
 fn step_time(step: &Table) -> Option<Span> {

@@ -37,7 +37,8 @@ const CONFIGS: [(&str, &str); 5] = [
     ("workload", "consumer"),
 ];
 /// The keys of a workload that are not just details of its load.
-const WORKLOAD_CORE: [&str; 8] = ["kind", "topic", "from", "to", "rate", "clients", "semantics", "user"];
+const WORKLOAD_CORE: [&str; 9] =
+    ["kind", "cluster", "topic", "from", "to", "rate", "clients", "semantics", "user"];
 /// The smallest cluster whose quorum survives a fault.
 const BROKERS_MIN: i64 = 3;
 
@@ -61,12 +62,12 @@ pub(super) fn lower_rates(case: &Case) -> Vec<Edit> {
     edits
 }
 
-/// Drops workloads, services, admin steps, ACLs and topics.
+/// Drops workloads, services, admin steps, ACLs, topics, links, regions and clusters.
 pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
     let services =
         Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
-    for list in [&["workload"], &services[..], &["admin", "acl", "topic"]].concat() {
+    for list in [&["workload"], &services[..], &["admin", "acl", "topic", "link", "region"]].concat() {
         edits.extend(chunks(tables(&case.file, list).count()).map(|range| {
             edit(move |case| {
                 if let Some(Value::Array(entries)) = case.file.get_mut(list) {
@@ -75,6 +76,17 @@ pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
             })
         }));
     }
+
+    // Entries without a cluster belong to the first, and would move to the next.
+    edits.extend((1..tables(&case.file, "cluster").count()).map(|index| {
+        edit(move |case| {
+            if let Some(Value::Array(clusters)) =
+                case.file.get_mut("cluster").filter(|it| it.get(index).is_some())
+            {
+                clusters.remove(index);
+            }
+        })
+    }));
     edits
 }
 
@@ -131,6 +143,9 @@ fn fold_reassignments(case: &mut Case, topic: &str, count: i64) {
 }
 
 pub(super) fn fewer_brokers(case: &Case) -> Vec<Edit> {
+    if tables(&case.file, "cluster").any(|cluster| cluster.contains_key("name")) {
+        return fewer_named_brokers(case);
+    }
     let fewer = |count: i64| {
         edit(move |case| {
             let cluster = section(&mut case.file, "cluster");
@@ -141,6 +156,20 @@ pub(super) fn fewer_brokers(case: &Case) -> Vec<Edit> {
     };
     let counts = [BROKERS_MIN, case.brokers() / 2, case.brokers() - 1];
     counts.into_iter().filter(|count| (BROKERS_MIN..case.brokers()).contains(count)).map(fewer).collect()
+}
+
+/// Proposes fewer brokers for each cluster that has a name. An edit that removes a fault's victim is invalid.
+fn fewer_named_brokers(case: &Case) -> Vec<Edit> {
+    let mut edits = Vec::new();
+    for (index, cluster) in tables(&case.file, "cluster").enumerate() {
+        for count in BROKERS_MIN..cluster.get("nodes").and_then(Value::as_integer).unwrap_or(0) {
+            edits.push(edit_table("cluster", index, move |cluster| {
+                cluster.insert("nodes".to_owned(), count.into());
+                truncate(cluster, "racks", count);
+            }));
+        }
+    }
+    edits
 }
 
 /// Aims the faults on removed brokers at those that no fault names, so that different victims stay different.
