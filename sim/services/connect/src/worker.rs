@@ -1,7 +1,9 @@
 //! A worker's process.
 
+use trial_client::timeout;
 use trial_node::{HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 
+use crate::api::Api;
 use crate::task::Task;
 use crate::{Herder, WorkerConfig};
 
@@ -10,13 +12,14 @@ use crate::{Herder, WorkerConfig};
 pub struct Worker {
     /// Runs its share of the connectors and tasks.
     pub herder: Herder,
+    api: Api,
 }
 
 impl Node for Worker {
     type Config = WorkerConfig;
 
     fn open(config: WorkerConfig, _: &mut Io<'_>, _: Now) -> Result<Worker, OpenError> {
-        Ok(Worker { herder: Herder::new(config)? })
+        Ok(Worker { herder: Herder::new(config)?, api: Api::default() })
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
@@ -25,9 +28,14 @@ impl Node for Worker {
             Input::Signal(Signal::Terminate) => self.herder.shut_down(),
             // A Kafka client has the wrong port.
             Input::Request { conn, .. } => io.close(conn),
-            input => self.herder.handle(now, input, io),
+            input => {
+                if let Some(input) = self.api.offer(now, input, &mut self.herder, io) {
+                    self.herder.handle(now, input, io);
+                }
+            }
         }
         self.herder.poll(now, io);
+        self.api.poll(now, &mut self.herder, io);
 
         if self.herder.has_shut_down() {
             io.halt(HaltReason::Shutdown);
@@ -35,7 +43,7 @@ impl Node for Worker {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        self.herder.poll_timeout()
+        timeout::first([self.herder.poll_timeout(), self.api.poll_timeout()])
     }
 }
 

@@ -13,8 +13,8 @@ use trial_connector::{ConnectorType, Plugins, Properties, TaskId};
 use trial_node::Endpoint;
 use trial_node::config::properties;
 use trial_service::{
-    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost,
-    ServiceSuspect, Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView, Service,
+    ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
 pub use self::check::wrong_worker_properties;
@@ -24,7 +24,7 @@ pub use self::file::ConnectorFile;
 use self::table::{ConnectTable, ExpectedConnect};
 use self::watcher::ConnectWatcher;
 use crate::watch::PROPERTIES;
-use crate::{ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings, task};
+use crate::{ExactlyOnce, PORT, Worker, WorkerConfig, WorkerSettings, exporter, task};
 
 const WORKERS_MAX: u32 = 20;
 /// The starts of the worker properties that `--set NAME=VALUE` reaches.
@@ -248,6 +248,10 @@ impl Deployment for ConnectDeployment {
 
     fn can_keep_data(&self) -> bool {
         true
+    }
+
+    fn exporter(&self) -> Option<JmxExporter> {
+        Some(exporter("connect", self.hosts.clone()))
     }
 
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {

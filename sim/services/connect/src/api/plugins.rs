@@ -1,0 +1,102 @@
+//! Lists the worker's plugins and their settings, and validates configs.
+
+use serde_json::{Value, json};
+use trial_connector::{Converter, ConverterRole, Definition, Properties, Transforms, Validation};
+
+use super::call::{Call, Outcome, ok, patched};
+use super::{ApiError, VERSION};
+use crate::{Herder, task};
+
+const CLASS: &str = "connector.class";
+/// The group of all settings, for forms.
+const GROUP: &str = "Common";
+
+pub(super) fn list(call: &Call, herder: &Herder) -> Outcome {
+    let plugins = herder.config().tasks.plugins.iter();
+    let mut classes = Vec::from_iter(plugins.map(|it| (it.class(), it.connector_type().name())));
+    classes.sort_by(|(class, kind), (other_class, other_kind)| (kind, class).cmp(&(other_kind, other_class)));
+    if call.flag("connectorsOnly") == Some(false) {
+        classes.extend(Converter::classes(ConverterRole::Value).map(|class| (class, "converter")));
+        classes.extend(Converter::classes(ConverterRole::Header).map(|class| (class, "header_converter")));
+        classes.extend(Transforms::classes().map(|class| (class, "transformation")));
+        classes.extend(Transforms::predicate_classes().map(|class| (class, "predicate")));
+    }
+    ok(classes
+        .iter()
+        .map(|(class, kind)| json!({ "class": class, "type": kind, "version": VERSION }))
+        .collect())
+}
+
+pub(super) fn definitions(call: &Call, herder: &Herder) -> Outcome {
+    let config = Properties::from([(CLASS.to_owned(), call.name().to_owned())]);
+    let unknown = |_| ApiError::NotFound(format!("Unknown plugin {}.", call.name()));
+    ok(validation(&config, herder).map_err(unknown)?.definitions.iter().zip(1..).map(described).collect())
+}
+
+pub(super) fn validate(call: &Call, herder: &Herder) -> Outcome {
+    let config = patched(Properties::new(), call.body()?)?;
+    let stem = |class: &str| class.strip_suffix("Connector").unwrap_or(class).to_owned();
+    if let Some(class) = config.get(CLASS).filter(|class| !stem(class).ends_with(&stem(call.name()))) {
+        return Err(ApiError::BadRequest(format!(
+            "Included connector type {class:.200} does not match request type {}",
+            call.name()
+        )));
+    }
+
+    // Kafka answers an unknown class with 500 here, and with 400 when a connector is created.
+    let Validation { mut errors, definitions, .. } =
+        validation(&config, herder).map_err(ApiError::Internal)?;
+    let error_count: usize = errors.values().map(Vec::len).sum();
+    let mut configs = Vec::new();
+    for (definition, order) in definitions.iter().zip(1..) {
+        let Definition { name, default, choices, .. } = definition;
+        let own = errors.remove(name).unwrap_or_default();
+        let value = value(name, config.get(name).or(default.as_ref()), choices, &own);
+        configs.push(json!({ "definition": described((definition, order)), "value": value }));
+    }
+    for (name, errors) in errors {
+        configs.push(json!({ "definition": null, "value": value(&name, config.get(&name), &[], &errors) }));
+    }
+    ok(
+        json!({ "name": config.get(CLASS), "error_count": error_count, "groups": [GROUP], "configs": configs }),
+    )
+}
+
+/// Validates a config, or says why no class can.
+pub(super) fn validation(config: &Properties, herder: &Herder) -> Result<Validation, String> {
+    let settings = &herder.config().tasks;
+    let Some(class) = config.get(CLASS) else {
+        // Kafka quotes the whole config, passwords included.
+        let name = config.get("name").map(|name| format!("name={name:.200}")).unwrap_or_default();
+        return Err(format!("Connector config {{{name}}} contains no connector type"));
+    };
+    if settings.plugins.find(class).is_none() {
+        let known = Vec::from_iter(settings.plugins.iter().map(|plugin| plugin.class()));
+        return Err(format!(
+            "Failed to find any class that implements Connector and which name matches {class:.200}, available \
+             connectors are: {}",
+            known.join(", ")
+        ));
+    }
+    Ok(task::validate(config, settings))
+}
+
+fn described((definition, order): (&Definition, u32)) -> Value {
+    json!({
+        "name": definition.name,
+        "type": definition.setting_type.name(),
+        "required": definition.is_required,
+        "default_value": definition.default,
+        "importance": if definition.is_required { "HIGH" } else { "MEDIUM" },
+        "documentation": "",
+        "group": GROUP,
+        "width": "NONE",
+        "display_name": definition.name,
+        "dependents": [],
+        "order": order,
+    })
+}
+
+fn value(name: &str, value: Option<&String>, choices: &[&str], errors: &[String]) -> Value {
+    json!({ "name": name, "value": value, "recommended_values": choices, "errors": errors, "visible": true })
+}
