@@ -29,6 +29,7 @@ impl Services {
             .with(Registry)
             .with(trial_rest::RestProxy)
             .with(trial_ksql::Ksql)
+            .with(trial_connect::ConnectFiles)
             .with(trial_connect::ConnectorEntries)
             .with(trial_connect::Connect::new(plugins))
     }
@@ -53,8 +54,9 @@ impl Services {
 }
 
 /// Returns the connector classes of `[connect]`'s workers.
-fn plugins(_: &dyn ScenarioView) -> Plugins {
-    trial_mirror::plugins().into_iter().collect()
+fn plugins(scenario: &dyn ScenarioView) -> Plugins {
+    let plugins = trial_mirror::plugins().into_iter().chain(trial_connect::file_plugins(scenario));
+    plugins.collect::<Plugins>().with(Arc::new(trial_connect::Generator))
 }
 
 impl Default for Services {
