@@ -32,6 +32,7 @@ impl Services {
             .with(trial_connect::ConnectFiles)
             .with(trial_connect::ConnectorEntries)
             .with(trial_connect::Connect::new(plugins))
+            .with(trial_database::Tables)
     }
 
     /// Adds a service, in place of any that has the same table.
@@ -56,6 +57,7 @@ impl Services {
 /// Returns the connector classes of `[connect]`'s workers.
 fn plugins(scenario: &dyn ScenarioView) -> Plugins {
     let plugins = trial_mirror::plugins().into_iter().chain(trial_connect::file_plugins(scenario));
+    let plugins = plugins.chain(trial_database::plugins(scenario));
     plugins.collect::<Plugins>().with(Arc::new(trial_connect::Generator))
 }
 

@@ -1,0 +1,154 @@
+//! Compares a sink's topics with what it has written, and its table with the source's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use trial_node::{Offset, Time, TopicPartition};
+
+use super::logs::{Logs, Noted};
+use super::record::{CopyFigures, SinkFigures};
+use super::seen::SeenDatabase;
+use super::source::{Delivered, Source};
+use crate::protocol::{Action, Change, ChangeKind, Origin};
+use crate::row::Revision;
+use crate::server::TargetRow;
+use crate::service::pipeline::Sink;
+
+pub(super) type GroupOffsets = BTreeMap<(String, TopicPartition), Offset>;
+
+/// The judge's knowledge of one sink.
+#[derive(Clone, Copy)]
+pub(super) struct Destination<'a> {
+    pub sink: &'a Sink,
+    pub database: &'a SeenDatabase,
+    pub logs: &'a Logs,
+    pub offsets: &'a GroupOffsets,
+}
+
+/// The fate of the records in a sink's topics.
+#[derive(Debug, Default)]
+pub(super) struct Intake {
+    pub figures: SinkFigures,
+    pub dead_letters: Vec<(Origin, Noted)>,
+    /// The records with a value that the group has passed, but that are neither written nor dead letters.
+    pub skipped: Vec<(Origin, Noted)>,
+}
+
+/// A row that is wrong in the sink's table although the topic has its last change.
+#[derive(Debug)]
+pub(super) struct WrongRow<'a> {
+    pub change: Change,
+    /// The sink's row, unless it is missing.
+    pub found: Option<&'a TargetRow>,
+    /// The first record of the change, unless that is a tombstone.
+    pub record: Option<(Time, Origin)>,
+}
+
+impl<'a> Destination<'a> {
+    fn committed(self, topic: &str, partition: i32) -> i64 {
+        let key = (self.sink.group.clone(), TopicPartition::new(topic.to_owned(), partition));
+        self.offsets.get(&key).map_or(0, |offset| offset.0)
+    }
+
+    /// Finds a partition whose records the group has not all committed.
+    pub fn unfinished(self) -> Option<TopicPartition> {
+        let mut partitions = self.logs.partitions(|topic| self.sink.reads(topic));
+        let behind =
+            partitions.find(|(topic, index, log)| self.committed(topic, *index) < log.end_of_records);
+        behind.map(|(topic, index, _)| TopicPartition::new(topic.to_owned(), index))
+    }
+
+    pub fn intake(self) -> Intake {
+        let mut intake = Intake::default();
+        intake.figures.connector.clone_from(&self.sink.connector);
+        let writes = self.database.writes.get(&self.sink.connector);
+        let queue = self.sink.dead_letter_topic.iter().flat_map(|topic| self.logs.records(topic));
+        let dead_letters = BTreeSet::from_iter(queue.map(|(_, record)| record.digest));
+
+        for (topic, partition, log) in self.logs.partitions(|topic| self.sink.reads(topic)) {
+            let committed = self.committed(topic, partition);
+            for record in &log.records {
+                let origin = Origin { topic: topic.to_owned(), partition, offset: record.offset };
+                match writes.and_then(|writes| writes.get(&origin)) {
+                    Some(times) => {
+                        intake.figures.written += 1;
+                        intake.figures.written_again += u64::from(times - 1);
+                    }
+                    None if dead_letters.contains(&record.digest) => {
+                        intake.dead_letters.push((origin, *record))
+                    }
+                    None if record.offset >= committed => intake.figures.waiting += 1,
+                    None if record.is_tombstone => {}
+                    None => intake.skipped.push((origin, *record)),
+                }
+            }
+        }
+
+        intake.figures.dead_letters = intake.dead_letters.len() as u64;
+        intake.figures.skipped = intake.skipped.len() as u64;
+        intake.figures.aborted = writes.map_or(0, BTreeMap::len) as u64 - intake.figures.written;
+        intake
+    }
+
+    /// Compares a source's table with the rows that the sink has made of it.
+    ///
+    /// # Errors
+    /// The reason why they cannot be compared.
+    pub fn compare(
+        self,
+        (source, topic): (Source<'_>, &str),
+        delivered: &Delivered,
+        intake: &Intake,
+    ) -> Result<(CopyFigures, Vec<WrongRow<'a>>), &'static str> {
+        let (route, store) = (source.route, &source.database.store);
+        let [inserts, updates, deletes] = ChangeKind::ALL.map(|kind| self.sink.statements(route, kind));
+        let has_revision = |value: &String| Revision::find(value.as_bytes()).is_some();
+        if !inserts.iter().any(|statement| statement.values.values().any(has_revision)) {
+            return Err("the sink does not write the column revision");
+        }
+
+        // The newest version counts, since a table without the source's key gets a row for each.
+        let mut copy: BTreeMap<i64, (u64, &TargetRow)> = BTreeMap::new();
+        let rows = self.database.store.targets.tables.values().flat_map(|target| target.rows.values());
+        let mut figures = CopyFigures::default();
+        let mut positions = BTreeSet::new();
+        for row in rows.filter(|row| row.connector == self.sink.connector && row.origin.topic == topic) {
+            let revision =
+                Revision::find(row.values.as_bytes()).filter(|revision| revision.table == route.table);
+            let Some(change) = revision.and_then(|revision| store.change_at(revision.position)) else {
+                continue;
+            };
+            figures.repeated += u64::from(!positions.insert(change.row.position));
+            if copy.get(&change.row.id).is_none_or(|(position, _)| *position < change.row.position) {
+                copy.insert(change.row.id, (change.row.position, row));
+            }
+        }
+
+        let dead_letters = intake.dead_letters.iter().filter(|(origin, _)| origin.topic == topic);
+        let excused =
+            BTreeSet::from_iter(dead_letters.filter_map(|(_, it)| delivered.id_of(it, route.table, store)));
+        let changes = store.changes.iter().filter(|change| change.table == route.table);
+        let last_changes = BTreeMap::from_iter(changes.map(|change| (change.row.id, change)));
+
+        let mut wrong = Vec::new();
+        for (id, change) in last_changes {
+            let found = copy.get(&id);
+            let is_deleted = change.kind == ChangeKind::Delete;
+            let (figure, is_meant_to_match) = match found {
+                // A sink may also keep a deleted row and mark it.
+                Some((position, _)) if *position == change.row.position => (&mut figures.equal, false),
+                None if is_deleted => continue,
+                None => (&mut figures.missing, self.sink.settings.action != Action::Update),
+                Some(_) if is_deleted => (&mut figures.extra, !deletes.is_empty()),
+                Some(_) => (&mut figures.stale, !updates.is_empty()),
+            };
+            *figure += 1;
+
+            if is_meant_to_match && delivered.has(change) && !excused.contains(&id) {
+                let record =
+                    delivered.copies.get(&change.row.position).and_then(|copies| copies.first().cloned());
+                wrong.push(WrongRow { change: *change, found: found.map(|(_, row)| *row), record });
+            }
+        }
+        Ok((figures, wrong))
+    }
+}

@@ -1,0 +1,180 @@
+//! Debezium's sources, which follow the database's log: their settings and their offsets.
+
+mod events;
+mod task;
+
+use serde_json::json;
+use trial_connector::{Pattern, Settings, SourceOffset, SourcePartition};
+use trial_formats::TimeUnit;
+use trial_node::Span;
+
+pub(crate) use self::events::CapturedTable;
+use self::events::Names;
+pub(super) use self::task::LogTask;
+use super::link::PAUSE_MIN;
+use super::{database_at, is_plain, nothing_to_read, patterns, schema_in};
+use crate::protocol::ChangeKind;
+use crate::row::TimeForm;
+use crate::table::Catalog;
+
+const BINLOG: &str = "binlog.000001";
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Engine {
+    /// It keeps the position in a replication slot too.
+    Postgres,
+    MySql,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum SnapshotMode {
+    Initial,
+    Always,
+    InitialOnly,
+    NoData,
+    WhenNeeded,
+}
+
+#[derive(Clone, Debug)]
+pub(crate) struct LogSettings {
+    pub database: usize,
+    pub tables: Vec<CapturedTable>,
+    pub partition: SourcePartition,
+    pub snapshot_mode: SnapshotMode,
+    pub slot: Option<String>,
+    pub drops_slot: bool,
+    pub interval: Span,
+    engine: Engine,
+    trusts_slot: bool,
+    batch_max: usize,
+    /// Negative for no limit.
+    retries_max: i64,
+    retry_wait: Span,
+}
+
+impl LogSettings {
+    pub(super) fn read(settings: &mut Settings<'_>, catalog: &Catalog, engine: Engine) -> LogSettings {
+        let prefix = settings.required("topic.prefix");
+        let host = settings.required("database.hostname");
+        let is_postgres = engine == Engine::Postgres;
+        let dbname = if is_postgres { settings.required("database.dbname") } else { "" };
+        let database = database_at(settings, "database.hostname", &format!("{host}/{dbname}"), catalog);
+
+        let modes = [
+            ("initial", SnapshotMode::Initial),
+            ("always", SnapshotMode::Always),
+            ("initial_only", SnapshotMode::InitialOnly),
+            ("no_data", SnapshotMode::NoData),
+            ("never", SnapshotMode::NoData),
+            ("schema_only", SnapshotMode::NoData),
+            ("when_needed", SnapshotMode::WhenNeeded),
+        ];
+        let strategies = [
+            ("no_validation", false),
+            ("trust_offset", false),
+            ("trust_slot", true),
+            ("trust_greater_lsn", true),
+        ];
+        LogSettings {
+            database: database.unwrap_or_default(),
+            tables: capture_tables(settings, catalog, database, Names { engine, prefix, dbname }),
+            partition: SourcePartition::new(&json!({ "server": prefix })),
+            snapshot_mode: settings.choice("snapshot.mode", &modes),
+            slot: is_postgres.then(|| settings.text("slot.name", "debezium")),
+            drops_slot: is_postgres && settings.flag("slot.drop.on.stop", false),
+            interval: settings.millis("poll.interval.ms", 500).max(PAUSE_MIN),
+            engine,
+            trusts_slot: is_postgres && settings.choice("offset.mismatch.strategy", &strategies),
+            batch_max: settings.number("max.batch.size", 2_048, 1..=i32::MAX as usize),
+            retries_max: settings.number("errors.max.retries", -1, -1..=i64::MAX),
+            retry_wait: settings.millis("retriable.restart.connector.wait.ms", 10_000).max(PAUSE_MIN),
+        }
+    }
+
+    /// Returns the position in an offset, or `None` if that is from the middle of a snapshot.
+    pub fn position_at(&self, offset: &SourceOffset) -> Option<u64> {
+        let position = offset.number(if self.engine == Engine::Postgres { "lsn" } else { "pos" });
+        let is_in_snapshot = offset.to_value().get("snapshot_completed").is_some_and(|done| done == false);
+        position.and_then(|position| position.try_into().ok()).filter(|_| !is_in_snapshot)
+    }
+
+    fn offset(&self, position: u64, transaction: usize, at_ms: i64, is_in_snapshot: bool) -> SourceOffset {
+        let mut offset = match self.engine {
+            Engine::Postgres => {
+                json!({ "lsn": position, "lsn_proc": position, "txId": transaction, "ts_usec": at_ms * 1_000 })
+            }
+            Engine::MySql => json!({ "file": BINLOG, "pos": position, "ts_sec": at_ms / 1_000 }),
+        };
+        if is_in_snapshot {
+            offset["snapshot"] = "INITIAL".into();
+            offset["snapshot_completed"] = false.into();
+        }
+        SourceOffset::new(offset)
+    }
+}
+
+fn capture_tables(
+    settings: &mut Settings<'_>,
+    catalog: &Catalog,
+    database: Option<usize>,
+    names: Names<'_>,
+) -> Vec<CapturedTable> {
+    let (level, default_schema, unit) = match names.engine {
+        Engine::Postgres => ("schema", "public", TimeUnit::Micros),
+        Engine::MySql => ("database", "db", TimeUnit::Millis),
+    };
+    let first_schema =
+        settings.list(&format!("{level}.include.list"), "").into_iter().find(|it| is_plain(it));
+    let listed_tables = settings.list("table.include.list", "");
+    let schemas = Filter::read(settings, level);
+    let tables = Filter::read(settings, "table");
+
+    let is_connect_time =
+        settings.optional("time.precision.mode").is_some_and(|it| it.eq_ignore_ascii_case("connect"));
+    let time_form = if is_connect_time { TimeForm::Timestamp } else { TimeForm::Number(unit) };
+    let has_tombstones = settings.flag("tombstones.on.delete", true);
+    let skipped = settings.list("skipped.operations", "t");
+    let is_skipped =
+        |kind: &ChangeKind| skipped.iter().any(|it| it.eq_ignore_ascii_case(events::operation(*kind)));
+    let Some(database) = database else { return Vec::new() };
+
+    let mut captured = Vec::new();
+    for (index, table) in catalog.tables_of(database).filter(|(_, table)| table.is_source()) {
+        let schema = schema_in(table, &listed_tables).or_else(|| first_schema.clone());
+        let schema = schema.as_deref().unwrap_or(default_schema);
+        if schemas.passes(schema) && tables.passes(&format!("{schema}.{}", table.simple_name())) {
+            let mut table = CapturedTable::new((index, table), names, schema, time_form);
+            table.has_tombstones = has_tombstones;
+            table.skipped = ChangeKind::ALL.into_iter().filter(is_skipped).collect();
+            captured.push(table);
+        }
+    }
+
+    if captured.is_empty() {
+        settings.error("table.include.list", nothing_to_read(catalog, database));
+    }
+    captured
+}
+
+/// An `include.list` with its `exclude.list`.
+struct Filter {
+    included: Vec<Pattern>,
+    excluded: Vec<Pattern>,
+}
+
+impl Filter {
+    fn read(settings: &mut Settings<'_>, level: &str) -> Filter {
+        let included = patterns(settings, &format!("{level}.include.list"));
+        let excluded = patterns(settings, &format!("{level}.exclude.list"));
+        if !included.is_empty() && !excluded.is_empty() {
+            let name = format!("{level}.exclude.list");
+            settings.error(&name, format!("{name} cannot be combined with {level}.include.list"));
+        }
+        Filter { included, excluded }
+    }
+
+    fn passes(&self, name: &str) -> bool {
+        let is_in = |list: &[Pattern]| list.iter().any(|pattern| pattern.matches(name));
+        (self.included.is_empty() || is_in(&self.included)) && !is_in(&self.excluded)
+    }
+}

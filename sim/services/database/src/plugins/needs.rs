@@ -1,0 +1,88 @@
+//! Reads from a connector's config which `[[table]]`s a scenario needs for it.
+
+use std::sync::Arc;
+
+use trial_connector::{Properties, Settings};
+
+use super::polling::table_in;
+use super::{Kind, Role, TablePlugin, is_plain};
+
+/// A table that a connector names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NeededTable {
+    /// Its name, with a schema if the config gives one.
+    pub name: String,
+    /// The columns of its key between commas, if the config names them.
+    pub key: Option<String>,
+    /// The column by which a source polls it.
+    pub timestamp: Option<String>,
+    /// True if the connector reads it, so that it needs rows. False if it writes to it.
+    pub is_read: bool,
+    /// The first part of the host's name in the connector's address, which suits `database`.
+    pub host: Option<String>,
+}
+
+/// Lists the tables that a config names, or returns `None` for a class that uses no database.
+///
+/// A source that reads all tables, or those that match a pattern, names none. Nor does a sink that creates its own.
+pub fn tables_of(config: &Properties) -> Option<Vec<NeededTable>> {
+    let plugin = TablePlugin::named_in(config, &Arc::default())?;
+    let mut settings = Settings::new(config);
+    let address = settings.optional("database.hostname").or_else(|| settings.optional("connection.url"));
+    let mut first = |name| settings.list(name, "").into_iter().next();
+
+    let mut table = NeededTable {
+        name: String::new(),
+        key: first("incrementing.column.name"),
+        timestamp: first("timestamp.column.name"),
+        is_read: !matches!(plugin.kind(), Kind::Sink(_)),
+        host: address.and_then(host_in),
+    };
+    let names = match plugin.read(&mut settings) {
+        Role::Sink(sink) => {
+            table.key = Some(sink.key_fields.join(",")).filter(|key| !key.is_empty());
+            let topics = settings.list("topics", "").into_iter().filter(|_| !sink.creates_tables);
+            topics.map(|topic| sink.table_of(&topic)).collect()
+        }
+        Role::Polling(_) | Role::Log(_) => {
+            let queried = Vec::from_iter(settings.optional("query").and_then(table_in).map(str::to_owned));
+            [settings.list("table.whitelist", ""), settings.list("table.include.list", ""), queried].concat()
+        }
+    };
+
+    let names = names.into_iter().map(|name| name.replace("\\.", ".").replace(['"', '`'], ""));
+    Some(names.filter(|name| is_plain(name)).map(|name| NeededTable { name, ..table.clone() }).collect())
+}
+
+/// Takes `db` from `db.example.com` or `jdbc:postgresql://user:secret@db:5432/shop`.
+fn host_in(address: &str) -> Option<String> {
+    let place = address.split_once("//").map_or(address, |(_, place)| place);
+    let place = place.split(['?', ';']).next()?.rsplit('@').next()?;
+    let host = place.split([':', '/', '.']).next()?;
+    (is_plain(host) && host.starts_with(char::is_alphabetic) && host != "jdbc").then(|| host.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_config_names_its_tables_and_their_host() {
+        let config = [
+            ("connector.class", "JdbcSource"),
+            ("connection.url", "jdbc:postgresql://me:secret@pg.example.com:5432/shop?ssl=true"),
+            ("table.include.list", r"shop\.orders, audit_.*"),
+            ("timestamp.column.name", "modified,created"),
+        ];
+        let config = Properties::from(config.map(|(name, value)| (name.to_owned(), value.to_owned())));
+
+        let orders = NeededTable {
+            name: "shop.orders".to_owned(),
+            key: None,
+            timestamp: Some("modified".to_owned()),
+            is_read: true,
+            host: Some("pg".to_owned()),
+        };
+        assert_eq!(tables_of(&config), Some(vec![orders]));
+    }
+}

@@ -1,0 +1,194 @@
+//! The entry `[[table]]`, and the list of them that databases and connectors share.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use serde::{Deserialize, Deserializer, de};
+use trial_node::Span;
+use trial_text::format::listed;
+use trial_text::quantity;
+use trial_workloads::Rate;
+
+const DEFAULT_DATABASE: &str = "database";
+
+/// A table of a simulated database. With `rows` or a rate, sources read it. Without them, a sink writes to it.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Table {
+    /// Its name, which may start with a schema: `orders` or `shop.orders`.
+    pub name: String,
+    /// The column of its primary key, which it must have. It counts up from 1. A sink's table may list several, between commas.
+    pub key: Option<String>,
+    /// Its database, which is a host of that name. Defaults to `database`.
+    pub database: Option<String>,
+    /// The column that gets the time at which the row's last transaction began. Defaults to `updated_at`.
+    pub timestamp: Option<String>,
+    /// More columns, each `int`, `long`, `double`, `boolean` or `text`. A sink's table takes any columns.
+    #[serde(default)]
+    pub columns: BTreeMap<String, ColumnType>,
+    /// The number of rows at the start. Defaults to 0.
+    #[serde(default)]
+    pub rows: u32,
+    /// The rate of new rows, such as `"20/s"`. Defaults to none.
+    #[serde(default, deserialize_with = "rate")]
+    pub inserts: Option<Rate>,
+    /// The rate of changes to random rows. Defaults to none.
+    #[serde(default, deserialize_with = "rate")]
+    pub updates: Option<Rate>,
+    /// The rate at which random rows are deleted. Defaults to none.
+    #[serde(default, deserialize_with = "rate")]
+    pub deletes: Option<Rate>,
+    /// The number of rows that each transaction changes. They share one timestamp. Defaults to 1.
+    pub rows_per_transaction: Option<u32>,
+    /// The longest time for which a late transaction stays open. Defaults to 0, so that all commit at once.
+    #[serde(default, with = "quantity::span::option")]
+    pub late_by: Option<Span>,
+    /// The percentage of transactions that are late. Defaults to 10.
+    pub late_percent: Option<u8>,
+    /// Timestamps are rounded down to this, from 1 ms up. Defaults to 1 ms.
+    #[serde(default, with = "quantity::span::option")]
+    pub resolution: Option<Span>,
+    /// True if its timestamps ignore `clock_skew`. Defaults to false.
+    #[serde(default)]
+    pub steady_clock: bool,
+    /// The time for which the database's log keeps its changes for Debezium. Defaults to for ever.
+    #[serde(default, with = "quantity::span::option")]
+    pub log_retention: Option<Span>,
+}
+
+/// The type of a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ColumnType {
+    /// A 32-bit integer.
+    #[serde(alias = "integer")]
+    Int,
+    /// A 64-bit integer.
+    #[serde(alias = "bigint")]
+    Long,
+    /// A floating-point number.
+    Double,
+    /// True or false.
+    Boolean,
+    /// A string.
+    #[serde(alias = "string", alias = "varchar")]
+    Text,
+}
+
+fn rate<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Rate>, D::Error> {
+    let (records, per) =
+        quantity::parse_rate(&String::deserialize(deserializer)?).map_err(de::Error::custom)?;
+    Ok((records > 0).then_some(Rate { records, per }))
+}
+
+impl Table {
+    pub(crate) fn database(&self) -> &str {
+        self.database.as_deref().unwrap_or(DEFAULT_DATABASE)
+    }
+
+    /// Returns its name without the schema.
+    pub(crate) fn simple_name(&self) -> &str {
+        simple_name(&self.name)
+    }
+
+    pub(crate) fn schema(&self) -> Option<&str> {
+        self.name.rsplit_once('.').map(|(schema, _)| schema)
+    }
+
+    pub(crate) fn key_columns(&self) -> impl Iterator<Item = &str> {
+        self.key.iter().flat_map(|key| key.split(',')).map(str::trim).filter(|column| !column.is_empty())
+    }
+
+    pub(crate) fn key_column(&self) -> &str {
+        self.key_columns().next().unwrap_or_default()
+    }
+
+    pub(crate) fn timestamp_column(&self) -> &str {
+        self.timestamp.as_deref().unwrap_or("updated_at")
+    }
+
+    pub(crate) fn rates(&self) -> [Option<Rate>; 3] {
+        [self.inserts, self.updates, self.deletes]
+    }
+
+    /// Returns true if the database fills it, and false if it is for a sink.
+    pub(crate) fn is_source(&self) -> bool {
+        self.rows > 0 || self.rates().iter().any(Option::is_some)
+    }
+
+    pub(crate) fn transaction_size(&self) -> u32 {
+        self.rows_per_transaction.unwrap_or(1)
+    }
+
+    pub(crate) fn lateness(&self) -> Span {
+        self.late_by.unwrap_or_default()
+    }
+
+    pub(crate) fn resolution_ms(&self) -> i64 {
+        self.resolution.map_or(1, |resolution| resolution.as_millis().max(1) as i64)
+    }
+}
+
+/// Drops the catalog, the schema and any quotes from the name of a table.
+pub(crate) fn simple_name(name: &str) -> &str {
+    name.rsplit('.').next().unwrap_or(name).trim_matches(['"', '`', '[', ']', ' '])
+}
+
+/// The tables of one cluster's scenario. Everything else knows a table by its index here.
+#[derive(Debug, Default)]
+pub(crate) struct Catalog {
+    pub tables: Vec<Table>,
+    pub databases: Vec<Database>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Database {
+    pub name: String,
+    pub host: String,
+}
+
+impl Catalog {
+    pub fn new(tables: Vec<Table>, host_of: impl Fn(&str) -> String) -> Arc<Catalog> {
+        let mut databases: Vec<Database> = Vec::new();
+        for name in tables.iter().map(Table::database) {
+            if !databases.iter().any(|database| database.name == name) {
+                databases.push(Database { name: name.to_owned(), host: host_of(name) });
+            }
+        }
+        Arc::new(Catalog { tables, databases })
+    }
+
+    /// Lists the tables of a database, with their indexes.
+    pub fn tables_of(&self, database: usize) -> impl Iterator<Item = (usize, &Table)> {
+        let name = self.databases.get(database).map(|database| database.name.as_str());
+        self.tables.iter().enumerate().filter(move |(_, table)| Some(table.database()) == name)
+    }
+
+    pub fn find(&self, database: usize, name: &str) -> Option<(usize, &Table)> {
+        self.tables_of(database)
+            .find(|(_, table)| table.simple_name().eq_ignore_ascii_case(simple_name(name)))
+    }
+
+    /// Finds the database that a connector means: the one whose name is the first word of its address that names any,
+    /// or else the default one, or else the only one. The error never quotes the address, which may hold a password.
+    pub fn resolve(&self, address: &str) -> Result<usize, String> {
+        let index_of = |name: &str| self.databases.iter().position(|it| it.name.eq_ignore_ascii_case(name));
+
+        // `jdbc:mysql://` names a driver, and what follows `?` are options.
+        let place = address.split_once("//").map_or(address, |(_, place)| place);
+        let place = place.split('?').next().unwrap_or(place);
+        let mut words = place.split(|letter: char| !letter.is_alphanumeric() && !matches!(letter, '-' | '_'));
+
+        let named = words.find_map(index_of).or_else(|| index_of(DEFAULT_DATABASE));
+        named.or((self.databases.len() == 1).then_some(0)).ok_or_else(|| {
+            let names = Vec::from_iter(self.databases.iter().map(|database| database.name.clone()));
+            match names.is_empty() {
+                true => "the scenario has no database; add a [[table]]".to_owned(),
+                false => format!(
+                    "the address names none of the databases {}; set `database` in a [[table]] to its host",
+                    listed(&names, 5)
+                ),
+            }
+        })
+    }
+}
