@@ -75,6 +75,8 @@ catalog! {
     "streams-blue-green",
     "streams-join-replay",
     "rest-lost-response",
+    "mirror-both-ways",
+    "mirror-retention-gap",
     "schema-change-under-load",
     "registry-leader-cut-off",
     "kafka-empty-replica-elected",

@@ -36,7 +36,7 @@ pub struct Scenario {
     #[serde(default = "five_seconds", with = "quantity::span")]
     pub warmup: Span,
     /// Time allowed for recovery after `duration` and the last fault. By default it is 3 minutes more than
-    /// the longest client timeout, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
+    /// the longest timeout of a client or a mirror, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
     #[serde(default, with = "quantity::span::option")]
     pub settle: Option<Span>,
     /// The brokers. Write `[[cluster]]` for each of several.
@@ -147,7 +147,9 @@ impl Scenario {
             .max()
             .flatten();
         let longest_ms = if self.legacy { 0 } else { longest_ms.unwrap_or(0).clamp(305_000, 3_600_000) };
-        self.settle.unwrap_or(Span::from_millis(longest_ms) + Span::from_secs(180))
+        let of_services = self.inventories().map(|inventory| inventory.recovery.min(Span::from_secs(3_600)));
+        let longest = of_services.fold(Span::from_millis(longest_ms), Span::max);
+        self.settle.unwrap_or(longest + Span::from_secs(180))
     }
 
     pub(crate) fn check_header(&self, problems: &mut Problems) {

@@ -33,6 +33,7 @@ impl Services {
             .with(trial_connect::ConnectorEntries)
             .with(trial_connect::Connect::new(plugins))
             .with(trial_database::Tables)
+            .with(trial_mirror::Mirrors)
     }
 
     /// Adds a service, in place of any that has the same table.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_disk::SimDisk;
-use trial_node::{ConnId, DiskError, Effect, Message};
+use trial_node::{ConnId, DiskError, Effect, Message, Time};
 use trial_world::{ClusterId, HostId, HostTable, Role, StepFacts, StepInput};
 
 use super::ClusterWatch;
@@ -31,6 +31,13 @@ impl Across {
         let names = clusters.iter().map(|watch| watch.scenario.cluster.name.clone().unwrap_or_default());
         let is_needed = clusters.len() > 1 || !followers.is_empty();
         is_needed.then(|| Box::new(Across { names: names.collect(), followers, foreign: BTreeMap::new() }))
+    }
+
+    /// Tells the followers the time of a broker's step, before any of them sees it.
+    pub(super) fn time_passed(&self, clusters: &mut [ClusterWatch], at: Time) {
+        for (cluster, service) in &self.followers {
+            clusters[*cluster].services[*service].time_passed(at);
+        }
     }
 
     /// Sees a step after the judges of its own cluster have.

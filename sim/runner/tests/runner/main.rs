@@ -7,6 +7,7 @@ mod decisions;
 mod disks;
 mod ksql;
 mod loads;
+mod mirror;
 mod registry;
 mod rest;
 mod schemas;

@@ -90,6 +90,8 @@ pub struct Inventory {
     pub transactional_ids: Vec<String>,
     /// The client configs that its entries set. Their timeouts decide how long a run may take to recover.
     pub client_configs: Vec<BTreeMap<String, Value>>,
+    /// The time that it may need to recover from a fault, if that is more than its clients' timeouts.
+    pub recovery: Span,
     /// The client properties that were accepted but have no effect.
     pub ignored_configs: BTreeSet<String>,
     /// Sentences to show before a run.

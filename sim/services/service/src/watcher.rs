@@ -32,6 +32,9 @@ pub trait Watcher: Send {
         false
     }
 
+    /// Hears the time of each broker's step before it sees that step, if it follows all clusters.
+    fn time_passed(&mut self, _at: Time) {}
+
     /// Like [`Watcher::broker_stepped`], for a broker of another cluster.
     ///
     /// # Errors

@@ -143,6 +143,7 @@ impl Deployment for QueryDeployment {
             client_configs: self.entries().map(|query| query.config.clone()).collect(),
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
             notes: self.entries().flat_map(|query| query.program.notes.clone()).collect(),
+            ..Inventory::default()
         }
     }
 

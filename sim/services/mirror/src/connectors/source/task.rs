@@ -228,4 +228,11 @@ impl SourceTask for CopyTask {
             syncs.commit();
         }
     }
+
+    fn finish(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        self.syncs.as_mut().is_none_or(|syncs| {
+            syncs.poll(now, io);
+            !syncs.has_outstanding()
+        })
+    }
 }

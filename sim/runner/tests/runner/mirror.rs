@@ -1,0 +1,187 @@
+//! `[[mirror]]` between simulated clusters.
+
+use trial_mirror::{MirrorRecord, MirrorRecords};
+use trial_reports::{RunRecord, Verdict};
+use trial_runner::{Run, RunOptions};
+use trial_scenarios::Scenario;
+
+const SMALL: &str = r#"nodes = 1, config = { "offsets.topic.num.partitions" = 1, "offsets.topic.replication.factor" = 1, "transaction.state.log.num.partitions" = 1, "transaction.state.log.replication.factor" = 1, "transaction.state.log.min.isr" = 1, "group.initial.rebalance.delay.ms" = 0, "log.retention.check.interval.ms" = 500 }"#;
+
+const ORDERS: &str = r#"
+[[topic]]
+name = "orders"
+partitions = 2
+replication_factor = 1
+
+[[workload]]
+kind = "produce"
+topic = "orders"
+rate = "20/s"
+"#;
+
+const CRASH: &str = "[[fault]]\ncluster = 'B'\nat = '8s'\nkill = 'b-mirror-a-0'\nfor = '1s'\n";
+
+/// Writes a scenario with one broker in each of the clusters, and 200 orders in the first.
+fn file(clusters: &str, rest: &[&str]) -> String {
+    let clusters = Vec::from_iter(clusters.chars().map(|name| format!("{{ name = '{name}', {SMALL} }}")));
+    format!(
+        "warmup = '3s'\nduration = '13s'\ncluster = [{}]\n{ORDERS}\n{}",
+        clusters.join(", "),
+        rest.join("\n")
+    )
+}
+
+/// Writes a mirror whose workers are quick and cheap. `more` has fields, and configs as `config."NAME" = VALUE`.
+fn mirror(from: char, to: char, more: &str) -> String {
+    format!(
+        r#"[[mirror]]
+from = '{from}'
+to = '{to}'
+config."offset.storage.partitions" = 1
+config."status.storage.partitions" = 1
+config."scheduled.rebalance.max.delay.ms" = 0
+config."refresh.topics.interval.seconds" = 2
+config."refresh.groups.interval.seconds" = 2
+config."emit.checkpoints.interval.seconds" = 1
+{more}
+"#
+    )
+}
+
+fn run(text: &str, settings: &[&str]) -> RunRecord {
+    let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
+    let scenario = Scenario::from_toml("test.toml", text).unwrap().with_settings(&settings).unwrap();
+    Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record
+}
+
+fn flows(record: &RunRecord) -> Vec<MirrorRecord> {
+    record.services.get("mirrors").unwrap().figures::<MirrorRecords>().unwrap().0
+}
+
+fn green(text: &str, settings: &[&str]) -> Vec<MirrorRecord> {
+    let record = run(text, settings);
+    assert_eq!(record.verdict, Verdict::Pass, "{}", trial_reports::run_summary(&record, None));
+    flows(&record)
+}
+
+fn violated(record: &RunRecord) -> Vec<&str> {
+    record.violations.iter().map(|violation| violation.property.as_str()).collect()
+}
+
+fn copies(flows: &[MirrorRecord]) -> Vec<String> {
+    let topics = flows.iter().flat_map(|flow| flow.topics.iter().map(move |topic| (flow, topic)));
+    topics.map(|(flow, topic)| format!("{} {} {}", flow.to, topic.copy, topic.figures.copied)).collect()
+}
+
+#[test]
+fn a_consumer_of_the_target_reads_every_record() {
+    let reader = "[[workload]]\ncluster = 'B'\nkind = 'consume'\ntopic = 'A.orders'\ngroup = 'far'\n\
+                  config = { 'auto.offset.reset' = 'earliest' }";
+    let bounds = "[expect]\nmirrors = [{ copied_min = 200, duplicates_max = 0, lag_max = '1ms' }]";
+    let record = run(&file("AB", &[&mirror('A', 'B', ""), reader, bounds]), &[]);
+
+    let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met).map(|it| it.what.as_str()));
+    assert_eq!((violated(&record), unmet), (vec![], vec!["the mirror from A to B lags by at most 1 ms"]));
+    assert_eq!(record.clusters[1].record.records.consumed, 200);
+    assert!(trial_reports::to_html(&record).contains("Records that wait for their copies"));
+}
+
+#[test]
+fn a_crash_makes_duplicates_unless_the_mirror_is_exactly_once() {
+    let text = file("AB", &[&mirror('A', 'B', ""), CRASH]);
+    let total = green(&text, &[])[0].total;
+    assert!(total.copied == 200 && total.duplicates >= 90 && total.lag_max_ns > 1_000_000_000, "{total:?}");
+
+    let total = green(&text, &["exactly.once.source.support=enabled"])[0].total;
+    assert_eq!((total.copied, total.duplicates), (200, 0));
+}
+
+#[test]
+fn two_workers_share_the_tasks_only_if_they_can_call_their_leader() {
+    let text = file("AB", &[&mirror('A', 'B', "workers = 3\nconfig.'tasks.max' = 2")]);
+    assert_eq!(green(&text, &[])[0].total.copied, 200);
+    let record = run(&text, &["dedicated.mode.enable.internal.rest=false", "settle=10s"]);
+    assert_eq!(violated(&record), ["liveness"]);
+}
+
+#[test]
+fn retention_overtakes_a_stopped_mirror() {
+    let long_crash = CRASH.replace("'1s'", "'10s'");
+    let text = file("AB", &[&mirror('A', 'B', ""), &long_crash]);
+    let record = run(&text, &["topic.orders.retention.ms=2000", "topic.orders.segment.ms=1000"]);
+    assert_eq!(violated(&record), ["mirror-gap"]);
+
+    let total = flows(&record)[0].total;
+    assert!(total.missing >= 90 && total.missing + total.copied == 200, "{total:?}");
+}
+
+#[test]
+fn aborted_records_are_copied_unless_the_mirror_reads_committed() {
+    let bank = "[[topic]]\nname = 'accounts'\npartitions = 1\nreplication_factor = 1\n\
+                [[workload]]\nkind = 'bank'\ntopic = 'accounts'\nrate = '5/s'\nabort_percent = 30";
+    let text = file("AB", &[&mirror('A', 'B', ""), bank]);
+    assert_eq!(violated(&run(&text, &[])), ["mirror-aborted"]);
+    assert_eq!(green(&text, &["mirror.consumer.isolation.level=read_committed"])[0].total.aborted, 0);
+}
+
+#[test]
+fn a_group_reads_less_again_with_more_syncs() {
+    let group = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\ngroup = 'billing'\n\
+                 config = { 'auto.commit.interval.ms' = 500, 'auto.offset.reset' = 'earliest' }";
+    let text = file("AB", &[&mirror('A', 'B', ""), group]);
+    let read_again = |settings| green(&text, settings)[0].groups[0].read_again_max;
+    assert!(read_again(&["offset.lag.max=0"]) < 5 && read_again(&[]) > 10);
+
+    let record = run(&text, &["refresh.groups.interval.seconds=600"]);
+    assert!(
+        trial_reports::run_summary(&record, None).to_string().contains("wrote no checkpoint for billing")
+    );
+}
+
+#[test]
+fn a_ring_of_mirrors_stops_before_a_topic_returns() {
+    let ring = [mirror('A', 'B', ""), mirror('B', 'C', ""), mirror('C', 'A', "")].join("");
+    assert_eq!(copies(&green(&file("ABC", &[&ring]), &[])), ["B A.orders 200", "C B.A.orders 200"]);
+}
+
+#[test]
+fn two_regions_feed_one_topic_of_an_aggregate() {
+    let identity =
+        "config.'replication.policy.class' = 'org.apache.kafka.connect.mirror.IdentityReplicationPolicy'";
+    let in_b = ORDERS.replace("]]\n", "]]\ncluster = 'B'\n");
+    let flows = green(&file("ABC", &[&in_b, &mirror('A', 'C', identity), &mirror('B', 'C', identity)]), &[]);
+    assert_eq!(copies(&flows), ["C orders 200", "C orders 200"]);
+    assert!(flows.iter().all(|flow| flow.total.duplicates == 0));
+}
+
+#[test]
+fn a_lost_source_leaves_records_that_were_not_reached() {
+    let faults = "[[fault]]\nat = '8s'\npartition = { between = ['a-broker-1', 'b-mirror-a-0'] }\n\
+                  [[fault]]\nat = '10s'\npower_off = { cluster = 'A' }";
+    let total = green(&file("AB", &[&mirror('A', 'B', ""), faults]), &[])[0].total;
+    assert!((38..=42).contains(&total.waiting) && total.missing == 0, "{total:?}");
+}
+
+#[test]
+fn mistakes_get_one_message() {
+    let identity = "both_ways = true\nconfig.'replication.policy.class' = 'IdentityReplicationPolicy'";
+    let cases = [
+        (mirror('A', 'B', identity), "circle without end: orders on A, then orders on B, then orders on A"),
+        (
+            mirror('A', 'B', "") + &mirror('B', 'A', "config.'replication.policy.separator' = '_'"),
+            "circle without end",
+        ),
+        (mirror('A', 'A', ""), "cannot copy a cluster to itself"),
+        (mirror('A', 'Z', ""), "there is no cluster \"Z\""),
+        (mirror('A', 'B', "both_ways = true") + &mirror('B', 'A', ""), "from B to A is there twice"),
+        (mirror('A', 'B', "config.topcis = 'orders'"), "did you mean topics?"),
+        (mirror('A', 'B', "config.topics = '*'"), ".* matches any name"),
+        (mirror('A', 'B', "config.'replication.factor' = 2"), "replication.factor is 2, but B has 1 broker"),
+        (mirror('A', 'B', "config.'consumer.isolation.level' = 'some'"), "read_uncommitted, read_committed"),
+        (mirror('A', 'B', "workers = 0"), "workers must be from 1 to 20"),
+    ];
+    for (entries, message) in cases {
+        let error = Scenario::from_toml("test.toml", &file("AB", &[&entries])).unwrap_err().to_string();
+        assert!(error.contains(message), "{error}");
+    }
+}

@@ -1,0 +1,116 @@
+//! The settings that `trial why` tries for a mirror's violations.
+
+use trial_node::Property;
+use trial_service::{Remedy, ScenarioView, ServiceSuspect};
+
+use super::Flow;
+use crate::watcher::properties::{ABORTED, GAP, OFFSET, ORDER};
+
+pub(crate) const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
+
+const WEEK_MS: i64 = 604_800_000;
+
+pub(super) fn of(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> {
+    let mut suspects = retention(flow, source);
+    let mut add = |(name, value): (&str, &str), remedy: &str, property, effect: &str, price| {
+        let key = format!("mirror.config.{name}");
+        suspects.push(suspect((&key, value, remedy), property, effect, price));
+    };
+    // The first of the names that is set decides, and otherwise the last.
+    let deciding = |names: &[&'static str]| {
+        let set = names.iter().find_map(|name| Some((*name, flow.config.get(*name)?.as_str())));
+        set.unwrap_or((names[names.len() - 1], ""))
+    };
+
+    if !flow.reads_committed {
+        let (name, _) = deciding(&["source.consumer.isolation.level", "consumer.isolation.level"]);
+        let effect = "let the mirror copy records before their transactions had ended";
+        add(
+            (name, "read_uncommitted"),
+            "read_committed",
+            ABORTED,
+            effect,
+            "copies wait for open transactions",
+        );
+    }
+    if !flow.is_exactly_once {
+        let setting = AT_LEAST_ONCE.split_once('=').unwrap_or_default();
+        let effect = "let the mirror copy records again after a restart or a retry";
+        add(setting, "enabled", OFFSET, effect, "each batch of copies takes a transaction");
+    }
+    if let setting @ (_, "latest") =
+        deciding(&["source.consumer.auto.offset.reset", "consumer.auto.offset.reset"])
+    {
+        add(
+            setting,
+            "earliest",
+            GAP,
+            "let the mirror start at the end of a partition",
+            "it copies old records too",
+        );
+    }
+    if let setting @ (_, "0" | "1") = deciding(&["producer.override.acks", "target.producer.acks"]) {
+        add(
+            setting,
+            "all",
+            GAP,
+            "let the mirror go on before its copies were safe",
+            "each copy waits for the followers",
+        );
+    }
+    let in_flight = [
+        "producer.override.max.in.flight.requests.per.connection",
+        "target.producer.max.in.flight.requests.per.connection",
+    ];
+    if let Some(setting) = Some(deciding(&in_flight)).filter(|(_, value)| !["", "1"].contains(value)) {
+        add(
+            setting,
+            "1",
+            ORDER,
+            "let a later batch of copies overtake a retried one",
+            "the mirror sends one request at a time",
+        );
+    }
+    if flow.settings.replication_factor < 3 {
+        let replicas = flow.settings.replication_factor.to_string();
+        add(
+            ("replication.factor", &replicas),
+            "3",
+            GAP,
+            "left the copies with few replicas",
+            "the target stores more",
+        );
+    }
+    suspects
+}
+
+/// Suspects each limit that a mirrored topic sets on its own size or age.
+fn retention(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> {
+    let mut suspects = Vec::new();
+    for topic in source.topics().iter().filter(|topic| flow.is_judged(&topic.name)) {
+        for (name, default) in [("retention.ms", WEEK_MS), ("retention.bytes", -1)] {
+            let limit = topic.config.get(name).and_then(|value| value.text().parse::<i64>().ok());
+            if let Some(limit) = limit.filter(|limit| *limit >= 0 && (default < 0 || *limit < default)) {
+                let key = format!("topic.{}.{name}", topic.name);
+                let effect = format!("let {} delete records before the mirror had copied them", flow.from);
+                let price = "the source needs disk space for the mirror's longest outage";
+                suspects.push(suspect((&key, &limit.to_string(), &default.to_string()), GAP, &effect, price));
+            }
+        }
+    }
+    suspects
+}
+
+fn suspect(
+    (key, value, remedy): (&str, &str, &str),
+    property: Property,
+    effect: &str,
+    price: &'static str,
+) -> ServiceSuspect {
+    ServiceSuspect {
+        setting: format!("{key}={value}"),
+        effect: effect.to_owned(),
+        properties: vec![property],
+        remedies: vec![Remedy { setting: format!("{key}={remedy}"), price }],
+    }
+}

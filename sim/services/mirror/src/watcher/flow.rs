@@ -1,0 +1,217 @@
+//! Follows the logs of one flow's two clusters.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use trial_node::view::{BrokerView, LogRecordView, ReplicaView};
+use trial_node::{Disk, Offset, Time, TopicIdPartition, TopicPartition};
+use trial_wire::ControlType;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+use super::ledger::{Ledger, Seen};
+use super::tail::{Continuity, Tail};
+use crate::record::LagSeries;
+use crate::{Checkpoint, Flow, Side};
+
+type Logs<'a, 'b> = (&'a dyn BrokerView, &'b mut dyn Disk);
+
+#[derive(Debug)]
+pub(super) struct FlowWatch {
+    pub flow: Arc<Flow>,
+    /// The part that each partition of the source and of the target plays, once it is known.
+    roles: [BTreeMap<TopicIdPartition, Role>; 2],
+    pub pairs: Vec<Pair>,
+    /// The indexes of the pairs, by the names of their copies.
+    by_copy: BTreeMap<TopicPartition, usize>,
+    checkpoints_tail: Tail,
+    pub checkpoints: Vec<SeenCheckpoint>,
+    pub lag: LagSeries,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Role {
+    Unrelated,
+    InPair(usize),
+    Checkpoints,
+}
+
+/// A partition of the source and its copy.
+#[derive(Debug)]
+pub(super) struct Pair {
+    pub source: TopicPartition,
+    pub copy: TopicPartition,
+    tails: [Tail; 2],
+    pub ledger: Ledger,
+}
+
+#[derive(Debug)]
+pub(super) struct SeenCheckpoint {
+    pub at: Time,
+    pub checkpoint: Checkpoint,
+    pub pair: usize,
+    /// The records that its group would have read again, had it moved at once.
+    pub read_again: u64,
+}
+
+impl FlowWatch {
+    pub fn new(flow: Arc<Flow>) -> FlowWatch {
+        FlowWatch {
+            flow,
+            roles: Default::default(),
+            pairs: Vec::new(),
+            by_copy: BTreeMap::new(),
+            checkpoints_tail: Tail::default(),
+            checkpoints: Vec::new(),
+            lag: LagSeries::default(),
+        }
+    }
+
+    pub fn broker_stepped(&mut self, at: Time, side: Side, broker: &dyn BrokerView, disk: &mut dyn Disk) {
+        for &id in broker.changed_replicas() {
+            let known = self.roles[side as usize].get(&id).copied();
+            if matches!(known, Some(Role::Unrelated)) {
+                continue;
+            }
+
+            let replica = broker.replica(id).or_else(|| broker.lost_replica(id));
+            let Some(leader) = replica.filter(|replica| replica.leader) else { continue };
+            match known.unwrap_or_else(|| self.cast(side, id, &leader.topic.0)) {
+                Role::Unrelated => {}
+                Role::Checkpoints => self.read_checkpoints(at, (broker, disk), id, &leader),
+                Role::InPair(index) if side == Side::Source => {
+                    self.pairs[index].read_source(at, &self.flow, (broker, disk), id, &leader);
+                }
+                Role::InPair(index) => {
+                    self.pairs[index].read_copy(at, &self.flow, (broker, disk), id, &leader)
+                }
+            }
+        }
+    }
+
+    pub fn sample(&mut self, now: Time) {
+        let records = self.pairs.iter().map(|pair| pair.ledger.lag()).sum();
+        let delay = self.pairs.iter_mut().map(|pair| pair.ledger.take_delay(now)).max().unwrap_or_default();
+        self.lag.add(now, records, delay);
+    }
+
+    /// Finds the role of a partition that is new to it.
+    fn cast(&mut self, side: Side, id: TopicIdPartition, topic: &str) -> Role {
+        let settings = &self.flow.settings;
+        let original = if side == Side::Source { Some(topic) } else { settings.source_topic(topic) };
+        let role = match original.filter(|original| self.flow.is_judged(original)) {
+            Some(original) => Role::InPair(self.pair(TopicPartition::new(original.to_owned(), id.partition))),
+            None if side == Side::Target && topic == settings.checkpoints_topic() && id.partition == 0 => {
+                Role::Checkpoints
+            }
+            None => Role::Unrelated,
+        };
+        self.roles[side as usize].insert(id, role);
+        role
+    }
+
+    fn pair(&mut self, source: TopicPartition) -> usize {
+        let copy = TopicPartition::new(self.flow.settings.remote_topic(&source.topic), source.partition);
+        *self.by_copy.entry(copy.clone()).or_insert_with(|| {
+            let ledger = Ledger::new(self.flow.reads_committed);
+            self.pairs.push(Pair { source, copy, tails: Default::default(), ledger });
+            self.pairs.len() - 1
+        })
+    }
+
+    fn read_checkpoints(
+        &mut self,
+        at: Time,
+        logs: Logs<'_, '_>,
+        id: TopicIdPartition,
+        leader: &ReplicaView<'_>,
+    ) {
+        if self.checkpoints_tail.follow(id, leader).is_none() {
+            return;
+        }
+
+        self.checkpoints_tail.read(logs, id, leader.high_watermark, |record| {
+            let content = record.key.zip(record.value).filter(|_| !record.control);
+            if let Some(checkpoint) = content.and_then(|(key, value)| Checkpoint::decode(key, value))
+                && let Some(&pair) = self.by_copy.get(&checkpoint.partition)
+            {
+                let read_again =
+                    self.pairs[pair].ledger.read_again(checkpoint.upstream, checkpoint.downstream);
+                self.checkpoints.push(SeenCheckpoint { at, checkpoint, pair, read_again });
+            }
+        });
+    }
+}
+
+impl Pair {
+    fn read_source(
+        &mut self,
+        at: Time,
+        flow: &Flow,
+        logs: Logs<'_, '_>,
+        id: TopicIdPartition,
+        leader: &ReplicaView<'_>,
+    ) {
+        let Pair { tails: [tail, _], ledger, .. } = self;
+        match tail.follow(id, leader) {
+            None => return,
+            Some(Continuity::Whole) => {}
+            Some(Continuity::Recreated) => ledger.source_lost(Offset::ZERO),
+            Some(Continuity::Truncated(offset)) => {
+                ledger.source_lost(offset);
+                ledger.is_source_truncated = true;
+            }
+        }
+
+        tail.read(logs, id, leader.high_watermark, |record| match record.control {
+            true => ledger.source_marker(record.producer_id, is_commit(record)),
+            false => ledger.source_record(at, seen(record, flow)),
+        });
+        ledger.source_starts_at(at, leader.log_start_offset, at < flow.start);
+        ledger.is_compacted |= leader.compacted;
+    }
+
+    fn read_copy(
+        &mut self,
+        at: Time,
+        flow: &Flow,
+        logs: Logs<'_, '_>,
+        id: TopicIdPartition,
+        leader: &ReplicaView<'_>,
+    ) {
+        let Pair { tails: [_, tail], ledger, .. } = self;
+        match tail.follow(id, leader) {
+            None => return,
+            Some(Continuity::Whole) => {}
+            Some(Continuity::Recreated) => ledger.has_reused_offsets = true,
+            Some(Continuity::Truncated(offset)) => ledger.target_lost(at, offset),
+        }
+
+        tail.read(logs, id, leader.high_watermark, |record| {
+            if record.control {
+                ledger.target_marker(at, record.producer_id, is_commit(record));
+            } else if record.transactional == flow.is_exactly_once {
+                ledger.target_record(at, seen(record, flow));
+            }
+        });
+    }
+}
+
+fn is_commit(marker: &LogRecordView<'_>) -> bool {
+    marker.key.map(ControlType::of_key) == Some(Ok(ControlType::Commit))
+}
+
+fn seen(record: &LogRecordView<'_>, flow: &Flow) -> Seen {
+    let identity = match record.id {
+        Some(id) => xxh3_64_with_seed(&id.sequence.to_le_bytes(), id.producer.into()),
+        None if flow.keeps_timestamps => record.timestamp as u64,
+        None => 0,
+    };
+    let hash = |seed: u64, part: Option<&[u8]>| {
+        part.map_or(seed.rotate_left(1) ^ 1, |it| xxh3_64_with_seed(it, seed))
+    };
+    Seen {
+        offset: record.offset,
+        content: [record.key, record.value].into_iter().fold(identity, hash),
+        transaction: record.transactional.then_some(record.producer_id),
+    }
+}

@@ -1,0 +1,275 @@
+//! Matches the records of a source partition with those of its copy.
+//!
+//! It sees only the two logs. A record of the target that equals none of the source is somebody else's.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use trial_node::{Offset, ProducerId, Span, Time};
+
+/// A record that has come below its partition's high watermark.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Seen {
+    pub offset: Offset,
+    /// A hash of all that a copy keeps.
+    pub content: u64,
+    /// The producer, if the record is part of a transaction.
+    pub transaction: Option<ProducerId>,
+}
+
+/// A record of the source.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Original {
+    pub offset: Offset,
+    /// The time at which consumers could first read it.
+    pub at: Time,
+    content: u64,
+    pub fate: Fate,
+    /// The offsets of its first and last copy.
+    pub copies: Option<(Offset, Offset)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Fate {
+    Committed,
+    InTransaction,
+    Aborted,
+    /// It needs no copy, since it left the source for a reason that the mirror has no part in.
+    Excused,
+}
+
+/// A record of the source, and the time at which something happened to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Incident {
+    pub at: Time,
+    pub index: usize,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    /// True if the mirror leaves out aborted records.
+    reads_committed: bool,
+    pub originals: Vec<Original>,
+    open_on_source: BTreeMap<ProducerId, Vec<usize>>,
+    open_on_target: BTreeMap<ProducerId, Vec<Seen>>,
+    /// The indexes of the aborted originals, ascending.
+    aborted: Vec<usize>,
+    /// The originals by content. It is filled only when a copy is not the one that was due.
+    by_content: BTreeSet<(u64, usize)>,
+
+    /// The index after the original that was copied last, and after the furthest one.
+    next: usize,
+    pub frontier: usize,
+    /// The times at which the mirror went past originals, each with the one that it copied.
+    pub jumps: Vec<Incident>,
+    /// The times at which the source deleted originals that had no copy, each with the first that it kept.
+    pub deletions: Vec<Incident>,
+    /// The number of originals that the source has deleted.
+    pub deleted: usize,
+
+    pub duplicates: u64,
+    pub first_duplicate: Option<Incident>,
+    /// The first original that was copied after a later one.
+    pub first_overtaken: Option<Incident>,
+    /// The time at which the target first lost copies that it had committed.
+    pub target_truncated_at: Option<Time>,
+    /// True if an offset has stood for more than one record, in either log.
+    pub has_reused_offsets: bool,
+    /// True if the source has lost committed records, so that the mirror's position may mean nothing.
+    pub is_source_truncated: bool,
+    pub is_compacted: bool,
+    /// The longest wait for a first copy, in the run and since the last sample.
+    pub delay_max: Span,
+    recent_delay_max: Span,
+}
+
+impl Ledger {
+    pub fn new(reads_committed: bool) -> Ledger {
+        Ledger { reads_committed, ..Ledger::default() }
+    }
+
+    pub fn source_record(&mut self, at: Time, Seen { offset, content, transaction }: Seen) {
+        if let Some(producer) = transaction {
+            self.open_on_source.entry(producer).or_default().push(self.originals.len());
+        }
+        let fate = if transaction.is_some() { Fate::InTransaction } else { Fate::Committed };
+        self.originals.push(Original { offset, at, content, fate, copies: None });
+    }
+
+    pub fn source_marker(&mut self, producer: ProducerId, is_commit: bool) {
+        for index in self.open_on_source.remove(&producer).unwrap_or_default() {
+            let fate = &mut self.originals[index].fate;
+            if *fate != Fate::InTransaction {
+                continue;
+            }
+
+            *fate = if is_commit { Fate::Committed } else { Fate::Aborted };
+            if !is_commit {
+                self.aborted.insert(self.aborted.partition_point(|other| *other < index), index);
+            }
+        }
+    }
+
+    /// Hears of the source's log start offset. Records that go `before_start` of the mirror need no copy.
+    pub fn source_starts_at(&mut self, at: Time, log_start: Offset, before_start: bool) {
+        let known = self.deleted;
+        while let Some(original) = self.originals.get_mut(self.deleted).filter(|it| it.offset < log_start) {
+            if before_start {
+                original.fate = Fate::Excused;
+            }
+            self.deleted += 1;
+        }
+        if self.deleted > known.max(self.frontier) {
+            self.deletions.push(Incident { at, index: self.deleted });
+        }
+    }
+
+    /// Hears that the source no longer has its records from `offset` on.
+    pub fn source_lost(&mut self, offset: Offset) {
+        self.has_reused_offsets = true;
+        for original in self.originals.iter_mut().filter(|it| it.offset >= offset && it.copies.is_none()) {
+            if original.fate != Fate::Aborted {
+                original.fate = Fate::Excused;
+            }
+        }
+        if offset == Offset::ZERO {
+            self.deleted = self.originals.len();
+        }
+    }
+
+    /// Hears that the target no longer has its records from `offset` on.
+    pub fn target_lost(&mut self, at: Time, offset: Offset) {
+        self.has_reused_offsets = true;
+        self.target_truncated_at.get_or_insert(at);
+        self.open_on_target.values_mut().for_each(|open| open.retain(|copy| copy.offset < offset));
+        for original in &mut self.originals {
+            let kept = original.copies.filter(|(first, _)| *first < offset);
+            original.copies = kept.map(|(first, last)| (first, if last < offset { last } else { first }));
+        }
+    }
+
+    pub fn target_record(&mut self, at: Time, copy: Seen) {
+        match copy.transaction {
+            Some(producer) => self.open_on_target.entry(producer).or_default().push(copy),
+            None => self.copied(at, copy),
+        }
+    }
+
+    pub fn target_marker(&mut self, at: Time, producer: ProducerId, is_commit: bool) {
+        for copy in self.open_on_target.remove(&producer).filter(|_| is_commit).unwrap_or_default() {
+            self.copied(at, copy);
+        }
+    }
+
+    fn copied(&mut self, at: Time, copy: Seen) {
+        let Some(index) = self.original_of(copy.content) else { return };
+        let incident = Incident { at, index };
+        let original = &mut self.originals[index];
+        if original.copies.is_some() {
+            self.duplicates += 1;
+            self.first_duplicate.get_or_insert(incident);
+        } else {
+            self.recent_delay_max = self.recent_delay_max.max(at.since(original.at));
+            self.delay_max = self.delay_max.max(self.recent_delay_max);
+            self.first_overtaken = self.first_overtaken.or((index < self.frontier).then_some(incident));
+        }
+        original.copies = Some((original.copies.map_or(copy.offset, |(first, _)| first), copy.offset));
+
+        if self.due_from(self.frontier) < index {
+            self.jumps.push(incident);
+        }
+        self.next = index + 1;
+        self.frontier = self.frontier.max(self.next);
+    }
+
+    /// Finds the original of a copy. Among equal ones, it takes the one that makes the least trouble of the copy.
+    fn original_of(&mut self, content: u64) -> Option<usize> {
+        let due = [self.next, self.frontier].map(|from| self.due_from(from));
+        let fits = |index: &usize| self.originals.get(*index).is_some_and(|it| it.content == content);
+        if let Some(index) = due.into_iter().find(fits) {
+            return Some(index);
+        }
+
+        let unlisted = self.originals.iter().enumerate().skip(self.by_content.len());
+        self.by_content.extend(unlisted.map(|(index, original)| (original.content, index)));
+        let equal = self.by_content.range((content, 0)..=(content, usize::MAX)).map(|(_, index)| *index);
+        equal.min_by_key(|index| {
+            let is_behind = *index < self.frontier;
+            let is_overtaken = is_behind && self.originals[*index].copies.is_none();
+            (!self.is_due(*index), is_overtaken, !is_behind, *index)
+        })
+    }
+
+    fn is_due(&self, index: usize) -> bool {
+        match self.originals[index].fate {
+            Fate::Committed | Fate::InTransaction => true,
+            Fate::Aborted => !self.reads_committed,
+            Fate::Excused => false,
+        }
+    }
+
+    /// Returns the first index at or after `from` whose original the mirror should copy, or else the end.
+    fn due_from(&self, from: usize) -> usize {
+        (from..self.originals.len()).find(|index| self.is_due(*index)).unwrap_or(self.originals.len())
+    }
+
+    /// Counts the records that the mirror has not reached.
+    pub fn lag(&self) -> u64 {
+        let oldest = self.due_from(self.frontier);
+        let aborted = self.aborted.len() - self.aborted.partition_point(|index| *index < oldest);
+        (self.originals.len() - oldest - if self.reads_committed { aborted } else { 0 }) as u64
+    }
+
+    /// Returns the longest that a record has waited for its copy since the last call, be it there or not.
+    pub fn take_delay(&mut self, now: Time) -> Span {
+        let waiting =
+            self.originals.get(self.due_from(self.frontier)).map_or(Span::ZERO, |it| now.since(it.at));
+        self.delay_max = self.delay_max.max(waiting);
+        waiting.max(std::mem::take(&mut self.recent_delay_max))
+    }
+
+    /// Lists the committed originals that the mirror has not reached, and that the source still has.
+    pub fn waiting(&self) -> impl Iterator<Item = &Original> {
+        self.originals[self.frontier.max(self.deleted)..].iter().filter(|it| it.fate == Fate::Committed)
+    }
+
+    /// Lists the indexes of the committed originals that will never have a copy. Unless the mirror `is_done`, it may
+    /// still hold those that the source has deleted.
+    pub fn missing(&self, is_done: bool) -> impl Iterator<Item = usize> {
+        let passed = if is_done { self.frontier.max(self.deleted) } else { self.frontier };
+        let is_judged = !self.is_compacted && !self.is_source_truncated;
+        let lacks_copy = |index: &usize| {
+            let original = &self.originals[*index];
+            original.fate == Fate::Committed && original.copies.is_none()
+        };
+        (0..if is_judged { passed } else { 0 }).filter(lacks_copy)
+    }
+
+    /// Lists the aborted originals whose copies a `read_committed` consumer of the target gets.
+    pub fn revealed(&self) -> impl Iterator<Item = &Original> {
+        self.aborted.iter().map(|index| &self.originals[*index]).filter(|it| it.copies.is_some())
+    }
+
+    /// Counts the records before `upstream` that a consumer reads again if it goes on at `downstream`.
+    pub fn read_again(&self, upstream: Offset, downstream: Offset) -> u64 {
+        let before = self.originals[..self.index_of(upstream)].iter().rev();
+        let committed = before.filter(|it| it.fate == Fate::Committed);
+        committed.take_while(|it| it.copies.is_none_or(|(_, last)| last >= downstream)).count() as u64
+    }
+
+    /// For each index, finds the committed original from there on whose last copy lies first on the target.
+    /// Returns the offsets of that copy and of the original.
+    pub fn earliest_copies(&self) -> Vec<Option<(Offset, Offset)>> {
+        let mut earliest = vec![None; self.originals.len() + 1];
+        for (index, original) in self.originals.iter().enumerate().rev() {
+            let own = original.copies.filter(|_| original.fate == Fate::Committed);
+            let own = own.map(|(_, last)| (last, original.offset));
+            earliest[index] = own.into_iter().chain(earliest[index + 1]).min();
+        }
+        earliest
+    }
+
+    /// Returns the index of the first original at or after `offset`.
+    pub fn index_of(&self, offset: Offset) -> usize {
+        self.originals.partition_point(|original| original.offset < offset)
+    }
+}

@@ -1,0 +1,178 @@
+//! Judges the mirrors into one cluster by the logs of their sources and of that cluster.
+
+mod figures;
+mod flow;
+mod ledger;
+pub(crate) mod properties;
+mod tail;
+#[cfg(test)]
+mod tests;
+mod verdict;
+
+use std::any::Any;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use trial_connect::{Worker, WorkersWatch};
+use trial_node::view::BrokerView;
+use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
+use trial_reports::{Account, ServiceRecord};
+use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_text::format::counted;
+
+use self::flow::FlowWatch;
+use crate::connectors::CopyTask;
+use crate::{Flow, MirrorDeployment, MirrorRecords, Mirrors, Side};
+
+pub(crate) struct MirrorWatcher {
+    deployment: Arc<MirrorDeployment>,
+    now: Time,
+    flows: Vec<(FlowWatch, WorkersWatch)>,
+    accounts: Vec<Account>,
+}
+
+impl MirrorWatcher {
+    pub fn new(deployment: Arc<MirrorDeployment>) -> MirrorWatcher {
+        let watches =
+            |flow: &Arc<Flow>| (FlowWatch::new(Arc::clone(flow)), WorkersWatch::new(flow.hosts.clone()));
+        MirrorWatcher {
+            flows: deployment.flows().iter().map(watches).collect(),
+            deployment,
+            now: Time::ZERO,
+            accounts: Vec::new(),
+        }
+    }
+}
+
+/// Lists what a flow still has to do. Returns `None` if it cannot go on, since a cluster or all workers are gone for good.
+fn work_left((watch, workers): &(FlowWatch, WorkersWatch), run: &dyn RunView) -> Option<Vec<Pending>> {
+    let flow = &watch.flow;
+    let source = run.cluster(&flow.from).filter(|source| !source.is_lost() && !run.is_lost())?;
+    let is_healthy = |process: &RunningProcess<'_>| {
+        !process.is_struck && flow.hosts.iter().any(|host| host == process.host)
+    };
+    let healthy = Vec::from_iter(run.processes().into_iter().filter(is_healthy));
+    if healthy.is_empty() || !workers.failures(run).is_empty() {
+        return None;
+    }
+
+    let of_workers = workers.pending(run);
+    if !of_workers.is_empty() {
+        return Some(of_workers);
+    }
+
+    let tasks =
+        healthy.iter().filter_map(|process| process.node.downcast::<Worker>()).flat_map(Worker::tasks);
+    let copying = tasks.filter_map(|task| (task.source()? as &dyn Any).downcast_ref::<CopyTask>());
+    let positions: BTreeMap<&TopicPartition, Option<Offset>> =
+        copying.flat_map(CopyTask::positions).collect();
+    let ends = source.log_ends();
+
+    let behind = watch.pairs.iter().filter_map(|pair| {
+        let (partition, position) = (&pair.source, positions.get(&pair.source));
+        let waiting = pair.ledger.waiting().count() as u64;
+        // A task that has started over is copying again what has been copied once.
+        let is_repeating =
+            position.zip(ends.get(partition)).is_some_and(|(at, end)| *at < Some(end.high_watermark));
+
+        let pending =
+            |what: String| Pending::new(Symptom::ServiceBehind, format!("{flow} {what} of {partition}"));
+        match (waiting, position) {
+            (0, _) => is_repeating.then(|| pending("has not read to the end".to_owned())),
+            (_, Some(_)) => Some(pending(format!("has not copied {}", counted(waiting, "record")))),
+            (_, None) => {
+                Some(pending("does not know".to_owned()).because("see refresh.topics.interval.seconds"))
+            }
+        }
+    });
+    Some(behind.collect())
+}
+
+fn is_done(flow: &(FlowWatch, WorkersWatch), run: &dyn RunView) -> bool {
+    work_left(flow, run).is_some_and(|left| left.is_empty())
+}
+
+impl Watcher for MirrorWatcher {
+    fn follows_all_clusters(&self) -> bool {
+        !self.flows.is_empty()
+    }
+
+    fn time_passed(&mut self, at: Time) {
+        self.now = at;
+    }
+
+    fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
+        for (_, workers) in &mut self.flows {
+            workers.node_stepped(at, node);
+        }
+    }
+
+    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        for (watch, _) in &mut self.flows {
+            watch.broker_stepped(self.now, Side::Target, broker, disk);
+        }
+        Ok(())
+    }
+
+    fn other_broker_stepped(
+        &mut self,
+        cluster: &str,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        for (watch, _) in self.flows.iter_mut().filter(|(watch, _)| watch.flow.from == cluster) {
+            watch.broker_stepped(self.now, Side::Source, broker, disk);
+        }
+        Ok(())
+    }
+
+    fn sample(&mut self, run: &dyn RunView) {
+        for (watch, workers) in &mut self.flows {
+            workers.sample(run);
+            // The records that a lost cluster takes with it do not wait for anything.
+            if !run.is_lost() && run.cluster(&watch.flow.from).is_some_and(|source| !source.is_lost()) {
+                watch.sample(run.now());
+            }
+        }
+    }
+
+    fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
+        self.flows.iter().filter_map(|flow| work_left(flow, run)).flatten().collect()
+    }
+
+    fn violations(&mut self, run: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
+        let mut violations = Vec::new();
+        for flow @ (watch, workers) in &self.flows {
+            for verdict in watch.verdicts(run.now(), is_done(flow, run)) {
+                violations.push(verdict.violation());
+                self.accounts.push(verdict.account(watch));
+            }
+            for failure in workers.failures(run) {
+                violations.push(failure.violation);
+                self.accounts.push(failure.account);
+            }
+        }
+        violations
+    }
+
+    fn findings(&mut self, run: &dyn RunView) -> Findings {
+        let mut findings = Findings {
+            accounts: self.accounts.clone(),
+            has_written: !self.flows.is_empty(),
+            ..Findings::default()
+        };
+        let mut records = Vec::new();
+        for flow @ (watch, _) in &self.flows {
+            let record = watch.record(is_done(flow, run));
+            let expected = self.deployment.expected.iter().filter(|it| it.fits(&record.from, &record.to));
+            findings.expectations.extend(expected.flat_map(|it| it.judge(&record)));
+            findings.mishandled.extend(watch.duplicates(record.total.duplicates));
+            findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
+            records.push(record);
+        }
+
+        let record = (!records.is_empty())
+            .then(|| ServiceRecord::new(Mirrors::MANIFEST.plural, MirrorRecords(records)));
+        Findings { record, ..findings }
+    }
+}
