@@ -6,6 +6,9 @@ use trial_node::{Input, Io, Now, Time};
 use super::Herder;
 use crate::store::{Job, State, TargetState};
 
+/// The most that all copies of a connector's config may take, one for each task.
+const TASK_CONFIGS_BYTES_MAX: usize = 16 << 20;
+
 /// An assigned connector.
 #[derive(Clone, Debug)]
 pub(super) struct ConnectorSlot {
@@ -139,6 +142,14 @@ impl Herder {
                 "org.apache.kafka.connect.runtime.TooManyTasksException",
                 what,
             ));
+        }
+
+        let bytes: usize = common.iter().map(|(key, value)| key.len() + value.len()).sum();
+        if bytes * configs.len() > TASK_CONFIGS_BYTES_MAX {
+            let limit = TASK_CONFIGS_BYTES_MAX >> 20;
+            let what =
+                format!("The task configs of {name} would take more than {limit} MiB; lower tasks.max");
+            return Err(ConnectError::fatal(what));
         }
 
         let class = self.plugin_of(&common)?.task_class();

@@ -6,6 +6,7 @@
 mod connectors;
 mod errands;
 mod event;
+mod handlers;
 mod offsets;
 mod operations;
 mod rebalance;

@@ -7,7 +7,8 @@ use trial_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, 
 use trial_wire::messages::{DeleteGroupsRequest, GroupId, OffsetDeleteRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
-use super::operations::{NOT_FOUND, Outcome, Progress, Wait, failed};
+use super::handlers::NOT_FOUND;
+use super::operations::{Outcome, Progress, Wait, failed};
 use super::{ConnectorOffsets, Herder, HerderError, Reply};
 use crate::store::{Entry, Log, TargetState};
 use crate::task;

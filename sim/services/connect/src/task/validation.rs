@@ -26,6 +26,7 @@ pub fn validate(config: &Properties, task_settings: &TaskSettings) -> Validation
     }
     let plugin = read_plugin(&mut settings, &task_settings.plugins);
     settings.number("tasks.max", 1, 1..=MAX_TASKS);
+    settings.flag("tasks.max.enforce", true);
 
     let common = CommonSettings::read(&mut settings, &worker);
     check_policy(&mut settings, &common.overrides, worker.override_policy);
