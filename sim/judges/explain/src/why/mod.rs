@@ -230,7 +230,7 @@ impl<'a> Facts<'a> {
                 let entry = record.mishandled.iter().find(|it| it.how == *how && parts.contains(&it.by))?;
                 self.chain(|it| Some(it.mishandling(entry)))
             }),
-            Subject::Other => None,
+            Subject::Other => self.chain(|it| it.account_of_unmet(what)),
         };
 
         let chain = chain.unwrap_or_else(|| {

@@ -2,7 +2,7 @@
 
 use trial_node::{Offset, Time};
 use trial_reports::{
-    ClientPeriod, Mishandled, Mishandling, SuspectInput, SuspectRecord, Trouble, ViolationRecord,
+    Account, ClientPeriod, Mishandled, Mishandling, SuspectInput, SuspectRecord, Trouble, ViolationRecord,
 };
 use trial_text::format::counted;
 
@@ -56,7 +56,19 @@ impl Inquiry<'_> {
         let facts = self.facts;
         let mut accounts = facts.record.accounts.iter();
         let account = accounts.find(|it| it.property == violation.property && it.at_ns == violation.at_ns)?;
+        self.tell_account(account);
+        Some(violation.facts.harm.clone())
+    }
 
+    /// Tells a service's own account of an expectation that is not met, if it has one. Returns the harm as a clause.
+    pub(super) fn account_of_unmet(&mut self, what: &str) -> Option<String> {
+        let facts = self.facts;
+        self.tell_account(facts.record.accounts.iter().find(|it| it.property == what)?);
+        Some(format!("the expectation \"{what}\" was not met"))
+    }
+
+    fn tell_account(&mut self, account: &Account) {
+        let facts = self.facts;
         for step in &account.steps {
             self.say(Time(step.at_ns), &step.what);
         }
@@ -70,7 +82,6 @@ impl Inquiry<'_> {
             };
             self.tell_faults(&|it| touches(it) && it.overlaps(Time(period.from_ns), Time(period.to_ns)));
         }
-        Some(violation.facts.harm.clone())
     }
 
     /// Blames an input that a service had processed by `until`, with its producer's id if a workload sent it.

@@ -3,6 +3,7 @@
 mod check;
 mod connectors;
 mod file;
+mod suspects;
 mod table;
 mod watcher;
 
@@ -86,12 +87,14 @@ impl Service for Connect {
         };
 
         let table = entry.get_ref().clone();
+        let properties = properties(&table.config);
         let hosts = (0..table.workers.clamp(1, WORKERS_MAX))
             .map(|index| scenario.own_name(&format!("connect-{index}")));
         let mut deployment = ConnectDeployment {
             from: entry.span().start,
             hosts: hosts.collect(),
-            properties: properties(&table.config),
+            settings: WorkerSettings::new(&properties, scenario),
+            properties,
             connectors: Connectors::of(scenario),
             plugins: self.plugins,
             inventory: Inventory::default(),
@@ -127,6 +130,7 @@ pub struct ConnectDeployment {
     expected: Vec<ExpectedConnect>,
     hosts: Vec<String>,
     properties: Properties,
+    settings: WorkerSettings,
     connectors: Connectors,
     plugins: fn(&dyn ScenarioView) -> Plugins,
     inventory: Inventory,
@@ -259,6 +263,6 @@ impl Deployment for ConnectDeployment {
     }
 
     fn suspects(&self) -> Vec<ServiceSuspect> {
-        self.connectors.declared().iter().flat_map(watcher::suspects).collect()
+        self.all_suspects()
     }
 }

@@ -4,15 +4,14 @@ use std::sync::Arc;
 
 use trial_node::{Pending, Span, Time, TopicPartition};
 use trial_reports::{Expectation, Mishandled, Mishandling, ServiceRecord, Subject, SuspectSetting};
-use trial_service::{
-    Findings, Remedy, RunView, Service, ServiceNode, ServiceSuspect, ServiceViolation, Watcher,
-};
+use trial_service::{Findings, RunView, Service, ServiceNode, ServiceSuspect, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
+use super::suspects::{intolerance, no_restart};
 use super::table::{ExpectedConnect, ExpectedConnector};
 use super::{Connect, ConnectDeployment};
+use crate::WorkersWatch;
 use crate::watch::{ConnectRecord, ConnectorRecord, LastingFailure};
-use crate::{DeclaredConnector, WorkersWatch};
 
 pub(super) struct ConnectWatcher {
     deployment: Arc<ConnectDeployment>,
@@ -29,20 +28,29 @@ impl ConnectWatcher {
         }
     }
 
-    fn expectations(&self, record: &ConnectRecord) -> Vec<Expectation> {
-        let mut all: Vec<_> =
-            self.deployment.expected.iter().flat_map(|expected| of_workers(expected, record)).collect();
-        let connectors = &self.deployment.connectors;
+    /// Judges the expectations, and accounts for each downtime that is too long.
+    fn judge(&self, run: &dyn RunView, record: &ConnectRecord, findings: &mut Findings) {
+        let ConnectDeployment { expected, connectors, .. } = &*self.deployment;
+        findings.expectations.extend(expected.iter().flat_map(|expected| of_workers(expected, record)));
 
         for expected in &connectors.expected {
             let names = connectors.declared().iter().map(|declared| &declared.name);
             for name in names.filter(|name| expected.name.as_ref().is_none_or(|wanted| wanted == *name)) {
                 let unseen = ConnectorRecord { name: name.clone(), ..ConnectorRecord::default() };
-                let found = record.connectors.iter().find(|connector| connector.name == *name);
-                all.extend(of_connector(expected, found.unwrap_or(&unseen)));
+                let found =
+                    record.connectors.iter().find(|connector| connector.name == *name).unwrap_or(&unseen);
+                findings.expectations.extend(of_connector(expected, found));
+
+                let Some(down) = of_time(name, "is down", expected.down_max, found.longest_down_ns) else {
+                    continue;
+                };
+                if !down.met {
+                    let delay = self.deployment.rebalance_delay().map(blamed);
+                    findings.accounts.extend(self.workers.downtime_account(run, name, &down.what, delay));
+                }
+                findings.expectations.push(down);
             }
         }
-        all
     }
 }
 
@@ -72,10 +80,7 @@ impl Watcher for ConnectWatcher {
             };
 
             let suspect = if failure.is_tolerable { intolerance(connector) } else { no_restart(connector) };
-            failure
-                .account
-                .settings
-                .extend(suspect.map(|it| SuspectSetting { setting: it.setting, effect: it.effect }));
+            failure.account.settings.extend(suspect.map(blamed));
             self.failures.push(failure);
         }
         self.failures.iter().map(|failure| failure.violation.clone()).collect()
@@ -88,47 +93,19 @@ impl Watcher for ConnectWatcher {
             Some(Mishandled::new(Mishandling::Failed, by, connector.skipped, connector.first_skipped_ns?))
         });
 
-        Findings {
-            expectations: self.expectations(&record),
+        let mut findings = Findings {
             mishandled: skipping.collect(),
             accounts: self.failures.iter().map(|failure| failure.account.clone()).collect(),
-            record: Some(ServiceRecord::new(Connect::MANIFEST.plural, record)),
             has_written: true,
             ..Findings::default()
-        }
+        };
+        self.judge(run, &record, &mut findings);
+        Findings { record: Some(ServiceRecord::new(Connect::MANIFEST.plural, record)), ..findings }
     }
 }
 
-/// Lists a connector's settings that can keep a task down. Each is tried only if a failure names it.
-pub(super) fn suspects(connector: &DeclaredConnector) -> impl Iterator<Item = ServiceSuspect> + use<> {
-    intolerance(connector).into_iter().chain(no_restart(connector))
-}
-
-fn intolerance(DeclaredConnector { name, config, .. }: &DeclaredConnector) -> Option<ServiceSuspect> {
-    let is_tolerant = config.get("errors.tolerance").is_some_and(|it| it.trim().eq_ignore_ascii_case("all"));
-    let has_queue = crate::task::dead_letter_topic(config).is_some();
-    let price = if has_queue {
-        "such records go to the dead letter queue, where somebody has to look for them"
-    } else {
-        "such records are skipped; a sink can keep them with errors.deadletterqueue.topic.name"
-    };
-
-    (!is_tolerant).then(|| ServiceSuspect {
-        setting: format!("connector.{name}.config.errors.tolerance=none"),
-        effect: "let one bad record stop the task".to_owned(),
-        properties: Vec::new(),
-        remedies: vec![Remedy { setting: format!("connector.{name}.config.errors.tolerance=all"), price }],
-    })
-}
-
-fn no_restart(DeclaredConnector { name, auto_restart, .. }: &DeclaredConnector) -> Option<ServiceSuspect> {
-    let price = "Connect has no such setting, so an operator or a script has to restart failed tasks";
-    auto_restart.is_none().then(|| ServiceSuspect {
-        setting: format!("connector.{name}.auto_restart=never"),
-        effect: "left it down after its failure".to_owned(),
-        properties: Vec::new(),
-        remedies: vec![Remedy { setting: format!("connector.{name}.auto_restart=10s"), price }],
-    })
+fn blamed(suspect: ServiceSuspect) -> SuspectSetting {
+    SuspectSetting { setting: suspect.setting, effect: suspect.effect }
 }
 
 fn of_count(
@@ -142,6 +119,15 @@ fn of_count(
         what: format!("{claim} {}", counted(bound, noun)),
         met: holds(&found, &bound),
         found: counted(found, noun),
+        subject: Subject::Other,
+    })
+}
+
+fn of_time(connector: &str, claim: &str, bound: Option<Span>, found_ns: u64) -> Option<Expectation> {
+    bound.map(|bound| Expectation {
+        what: format!("no task of connector {connector} {claim} for more than {}", bound.in_words()),
+        met: Span(found_ns) <= bound,
+        found: Span(found_ns).in_words(),
         subject: Subject::Other,
     })
 }
@@ -174,15 +160,6 @@ fn of_connector(
     found: &ConnectorRecord,
 ) -> impl Iterator<Item = Expectation> + use<> {
     let by = format!("connector {}", found.name);
-    let of_time = |claim: &str, bound: Option<Span>, found_ns: u64| {
-        bound.map(|bound| Expectation {
-            what: format!("no task of {by} {claim} for more than {}", bound.in_words()),
-            met: Span(found_ns) <= bound,
-            found: Span(found_ns).in_words(),
-            subject: Subject::Other,
-        })
-    };
-
     let skipped =
         of_count(&format!("{by} skips at most"), expected.skipped_max, found.skipped, u64::le, "record");
     let subject = Subject::Service { parts: vec![by.clone()], ways: vec![Mishandling::Failed] };
@@ -190,8 +167,7 @@ fn of_connector(
         of_count(&format!("{by} moves at least"), expected.records_min, found.records, u64::ge, "record"),
         skipped.map(|skipped| Expectation { subject, ..skipped }),
         of_count(&format!("{by} fails at most"), expected.failures_max, found.failures, u64::le, "time"),
-        of_time("is down", expected.down_max, found.longest_down_ns),
-        of_time("is on two workers", expected.twice_max, found.longest_twice_ns),
+        of_time(&found.name, "is on two workers", expected.twice_max, found.longest_twice_ns),
     ];
     all.into_iter().flatten()
 }

@@ -1,5 +1,6 @@
 //! Follows the workers of one group through a run, for the watcher of any service that runs them.
 
+mod downtime;
 mod failures;
 mod pending;
 mod placement;
@@ -77,12 +78,11 @@ impl WorkersWatch {
 
     /// Returns the figures so far.
     pub fn record(&self, run: &dyn RunView) -> ConnectRecord {
-        let herders = self.herders(run, true);
         let mut connectors = self.connectors.clone();
-        for (job, task) in &self.tasks {
+        for (job, down, exists) in self.downtimes(run) {
             let Some(connector) = connectors.get_mut(job.connector()) else { continue };
-            let exists = herders.iter().all(|herder| !herder.is_ready() || herder.configs().has(job));
-            let (down, twice) = task.longest(exists.then(|| run.now()));
+            let down = down.map_or(Span::ZERO, |down| down.length());
+            let twice = self.tasks[job].longest_twice(run.now());
 
             connector.tasks += u64::from(exists);
             connector.longest_down_ns = connector.longest_down_ns.max(down.0);
@@ -114,6 +114,9 @@ impl WorkersWatch {
             HerderEvent::Assigned { is_leader, delay } => {
                 self.record.rebalances += u64::from(*is_leader);
                 self.record.longest_delay_ns = Span(self.record.longest_delay_ns).max(*delay).0;
+                if *delay > Span::ZERO {
+                    self.tasks.values_mut().for_each(|task| task.delay(at, *delay));
+                }
             }
             HerderEvent::LostCoordinator => self.record.coordinator_losses += 1,
             HerderEvent::Moved(name, counts) => {

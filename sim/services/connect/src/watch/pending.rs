@@ -23,7 +23,9 @@ impl WorkersWatch {
             return of_workers;
         };
 
-        let all = self.herders(run, true);
+        // A worker that is paused or cut off for good still has its tasks, but is no longer in the group.
+        let mut all = self.herders(run, true);
+        all.retain(|herder| herder.generation() == newest.generation());
         let is_placed = |job: &Job| all.iter().flat_map(|herder| herder.jobs()).any(|(own, _)| own == job);
         let unplaced = newest.configs().jobs().filter(|job| !is_placed(job)).map(|job| {
             let pending = Pending::new(Symptom::ServiceUnassigned, format!("{job} is on no worker"));

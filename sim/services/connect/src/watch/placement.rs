@@ -4,52 +4,71 @@ use std::collections::BTreeSet;
 
 use trial_node::{Span, Time};
 
-/// The workers that run one task.
+/// The workers that run one task, by their numbers.
 #[derive(Debug, Default)]
 pub(super) struct Placement {
     hosts: BTreeSet<usize>,
-    /// The start of the present period on no worker or on several, if the task is in one.
-    since: Option<Time>,
-    longest_down: Span,
+    /// The present period on no worker, which has no end yet.
+    down: Option<Downtime>,
+    longest_down: Option<Downtime>,
+    twice_since: Option<Time>,
     longest_twice: Span,
+}
+
+/// A period in which a task that had started ran on no worker.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Downtime {
+    pub from: Time,
+    pub to: Time,
+    /// The worker that had it before.
+    pub host: usize,
+    /// The first time in the period that a leader put off the next rebalance, and for how long.
+    pub delay: Option<(Time, Span)>,
+}
+
+impl Downtime {
+    pub fn length(&self) -> Span {
+        self.to.since(self.from)
+    }
 }
 
 impl Placement {
     pub fn add(&mut self, at: Time, host: usize) {
-        if self.hosts.insert(host) {
-            match self.hosts.len() {
-                1 => self.longest_down = self.longest_down.max(self.end_period(at)),
-                _ => self.since = self.since.or(Some(at)),
-            }
+        self.longest_down = self.longest_down(Some(at));
+        self.down = None;
+        if self.hosts.insert(host) && self.hosts.len() == 2 {
+            self.twice_since = Some(at);
         }
     }
 
     pub fn remove(&mut self, at: Time, host: usize) {
-        if self.hosts.remove(&host) {
-            match self.hosts.len() {
-                0 => self.since = Some(at),
-                1 => self.longest_twice = self.longest_twice.max(self.end_period(at)),
-                _ => {}
-            }
+        if !self.hosts.remove(&host) {
+            return;
+        }
+        self.longest_twice = self.longest_twice(at);
+        self.twice_since.take_if(|_| self.hosts.len() < 2);
+        self.down = self.hosts.is_empty().then_some(Downtime { from: at, to: at, host, delay: None });
+    }
+
+    /// Notes that a leader has put off the next rebalance.
+    pub fn delay(&mut self, at: Time, delay: Span) {
+        if let Some(down) = &mut self.down {
+            down.delay.get_or_insert((at, delay));
         }
     }
 
     /// Notes that the task no longer exists, so that it is not missing.
     pub fn retire(&mut self) {
-        self.since.take_if(|_| self.hosts.is_empty());
+        self.down = None;
     }
 
-    /// Returns the longest periods on no worker and on several. The present one counts until `now`, if that is given.
-    pub fn longest(&self, now: Option<Time>) -> (Span, Span) {
-        let open = now.zip(self.since).map_or(Span::ZERO, |(now, since)| now.since(since));
-        if self.hosts.is_empty() {
-            (self.longest_down.max(open), self.longest_twice)
-        } else {
-            (self.longest_down, self.longest_twice.max(open))
-        }
+    /// Returns the longest period on no worker. The present one counts until `now`, if that is given.
+    pub fn longest_down(&self, now: Option<Time>) -> Option<Downtime> {
+        let present = self.down.zip(now).map(|(down, to)| Downtime { to, ..down });
+        self.longest_down.into_iter().chain(present).max_by_key(Downtime::length)
     }
 
-    fn end_period(&mut self, at: Time) -> Span {
-        self.since.take().map_or(Span::ZERO, |since| at.since(since))
+    pub fn longest_twice(&self, now: Time) -> Span {
+        self.longest_twice.max(self.twice_since.map_or(Span::ZERO, |since| now.since(since)))
     }
 }
