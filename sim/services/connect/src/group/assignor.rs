@@ -38,6 +38,8 @@ pub(super) struct Assignor {
 pub(super) struct Plan {
     /// All jobs that each member has afterwards.
     pub loads: Loads,
+    /// The jobs that each member loses, for which it joins again. It may have got one only in this same plan.
+    pub revoked: Loads,
     pub delay: Span,
 }
 
@@ -68,6 +70,7 @@ impl Assignor {
         let (lost, mut free): (Jobs, Jobs) =
             configured.difference(&active).cloned().partition(|job| self.placed.contains(job));
         let mut delay = self.handle_lost(now, &lost, &mut loads, &mut free);
+        let held = loads.clone();
         if delay == Span::ZERO {
             delay = self.balance(now, configured, &mut loads);
         } else {
@@ -77,10 +80,13 @@ impl Assignor {
             spread(free.iter().filter(|job| is_task_job(job) == is_task), &mut loads, is_task);
         }
 
+        let revoked_from = |member: &String| &(&current[member] | &held[member]) - &loads[member];
+        let revoked: Loads = current.keys().map(|member| (member.clone(), revoked_from(member))).collect();
+
         self.placed = loads.values().flatten().chain(&lost).cloned().collect();
-        self.revoked = active.difference(&self.placed).cloned().collect();
+        self.revoked = revoked.values().flatten().cloned().collect();
         self.members = current.keys().cloned().collect();
-        Plan { loads, delay }
+        Plan { loads, revoked, delay }
     }
 
     /// Gives lost jobs to members or to `free`, or returns the time that they still wait.

@@ -125,8 +125,13 @@ impl MemberProtocol for Rebalance<'_> {
         let assignments = members.iter().map(|(id, metadata)| {
             let (before, after) = (&current[id], &plan.loads[id]);
             membership.owners.extend(after.iter().map(|job| (job.clone(), metadata.url.clone())));
-            Assignment { jobs: after - before, revoked: before - after, delay: plan.delay, ..common.clone() }
-                .encode()
+            Assignment {
+                jobs: after - before,
+                revoked: plan.revoked[id].clone(),
+                delay: plan.delay,
+                ..common.clone()
+            }
+            .encode()
         });
         assignments.collect()
     }

@@ -16,12 +16,15 @@ struct Group {
     assignor: Assignor,
     configured: Jobs,
     loads: Loads,
+    /// True if the last rebalance revoked anything, so that a member joins again.
+    has_revoked: bool,
 }
 
 impl Group {
     fn new(members: &[&str], count: u32, delay_max: Span) -> Group {
         let loads = members.iter().map(|member| (member.to_string(), Jobs::new())).collect();
-        let mut group = Group { assignor: Assignor::new(delay_max), configured: tasks(0..count), loads };
+        let assignor = Assignor::new(delay_max);
+        let mut group = Group { assignor, configured: tasks(0..count), loads, has_revoked: false };
         group.rebalance(0);
         group
     }
@@ -35,6 +38,7 @@ impl Group {
                 "{member} got a job that another has"
             );
         }
+        self.has_revoked = plan.revoked.values().any(|jobs| !jobs.is_empty());
         self.loads = plan.loads;
         plan.delay
     }
@@ -111,6 +115,34 @@ fn a_second_revocation_in_a_row_backs_off() {
 
     group.rebalance(3);
     assert_eq!((group.rebalance(4), group.counts()), (Span::ZERO, vec![2, 2, 2]));
+}
+
+#[test]
+fn the_rebalances_after_any_five_changes_place_every_task() {
+    for history in 0..5u32.pow(5) {
+        let mut group = Group::new(&["a", "b"], 5, DELAY);
+        let (mut second, mut delay) = (0, Span::ZERO);
+        for step in 0..5 {
+            match history / 5u32.pow(step) % 5 {
+                0 if group.loads.len() > 1 => drop(group.loads.pop_first()),
+                1 => group.join(&format!("new-{step}")),
+                2 => group.loads.values_mut().take(1).for_each(Jobs::clear),
+                3 => group.configured.extend(tasks([5 + step])),
+                _ => second += 200,
+            }
+            delay = group.rebalance(second);
+        }
+
+        for round in 0.. {
+            assert!(round < 8, "history {history} never settles");
+            if !group.has_revoked && delay == Span::ZERO {
+                break;
+            }
+            second += delay.as_millis().div_ceil(1000);
+            delay = group.rebalance(second);
+        }
+        assert_eq!(group.counts().iter().sum::<usize>(), group.configured.len(), "history {history}");
+    }
 }
 
 #[test]
