@@ -1,6 +1,7 @@
 //! The list of services, and the ones that a scenario deploys.
 
 mod http;
+mod placement;
 mod view;
 
 use std::fmt;
@@ -34,6 +35,8 @@ impl Services {
             .with(trial_connect::Connect::new(plugins))
             .with(trial_database::Tables)
             .with(trial_mirror::Mirrors)
+            .with(trial_failover::Directory)
+            .with(trial_failover::Failovers)
     }
 
     /// Adds a service, in place of any that has the same table.
@@ -151,6 +154,7 @@ impl Scenario {
             Scenario::acquaint(clusters);
             clusters[index].deploy(service)?;
         }
+        Scenario::place_workloads(clusters);
         for cluster in clusters.iter_mut() {
             cluster.services.sort_by_key(|service| rank(service.manifest.table));
         }

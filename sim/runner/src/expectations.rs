@@ -40,7 +40,9 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         list.extend(of_services);
         // A run in which nothing was acknowledged proves nothing.
         let expect = &scenario.expect;
-        let produces = scenario.workloads.iter().any(|workload| workload.get_ref().producer().is_some());
+        let mut own =
+            scenario.workloads.iter().map(|it| it.get_ref()).filter(|it| it.standby_hosts().is_none());
+        let produces = own.any(|workload| workload.producer().is_some());
         let least = u64::from(produces && needs_work && expect.failed_min.is_empty());
         list.extend(acked(expect.acked_min.map_or(least, |min| if is_alone { min } else { 0 }), record));
         if is_alone {

@@ -5,6 +5,7 @@ mod clusters;
 mod counter;
 mod decisions;
 mod disks;
+mod failover;
 mod ksql;
 mod loads;
 mod mirror;

@@ -1,0 +1,166 @@
+//! `[directory]`: a server that knows in which cluster each topic and group lives.
+
+mod handover;
+mod node;
+mod protocol;
+
+use std::any::Any;
+use std::sync::Arc;
+
+use serde::Deserialize;
+use trial_node::{Endpoint, Pending, Span, Symptom};
+use trial_service::{
+    Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
+    Spanned, WatchOptions, Watcher,
+};
+use trial_text::quantity;
+use trial_wire::StrBytes;
+
+use self::node::{DirectoryConfig, DirectoryNode};
+pub(crate) use self::protocol::{DirectoryAddress, Listing, Query, StartOffset};
+use crate::inspector::Access;
+use crate::service::plan_of;
+
+const PORT: u16 = 8500;
+const REFRESH_MIN: Span = Span::from_millis(100);
+const REFRESH_MAX: Span = Span::from_secs(300);
+
+/// Runs the directory through which the clients of a `[[failover]]` find their cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Directory;
+
+/// A directory. With it, clients move when it tells them to, and not by the clock. Its host is `directory`, in the
+/// region of its `cluster`.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DirectoryTable {
+    /// The time between two questions of one client, from 100 ms to 5 minutes. Defaults to 1 s.
+    #[serde(default = "one_second", with = "quantity::span")]
+    pub refresh: Span,
+    /// The user to authenticate as in each cluster, from its `users`.
+    pub user: Option<String>,
+}
+
+fn one_second() -> Span {
+    Span::from_secs(1)
+}
+
+impl Service for Directory {
+    type Entry = DirectoryTable;
+    type Expected = ();
+
+    const MANIFEST: Manifest = Manifest::new("directory", "directory");
+
+    fn deploy(
+        &self,
+        entries: Vec<Spanned<DirectoryTable>>,
+        _: Vec<()>,
+        scenario: &dyn ScenarioView,
+    ) -> Result<Box<dyn Deployment>, Problem> {
+        match &entries[..] {
+            [only] if address(scenario).is_none() => Ok(Box::new(DirectoryDeployment {
+                from: only.span().start,
+                table: only.get_ref().clone(),
+                host: scenario.own_name("directory"),
+            })),
+            _ => {
+                let from = entries.last().map_or(0, |entry| entry.span().start);
+                Err(Problem::new(from, "", "a scenario can have one [directory]"))
+            }
+        }
+    }
+}
+
+/// Finds the scenario's directory.
+pub(crate) fn address(scenario: &dyn ScenarioView) -> Option<DirectoryAddress> {
+    let (_, deployment) = scenario.deployments(Directory::MANIFEST.table).pop()?;
+    let directory = (&*deployment as &dyn Any).downcast_ref::<DirectoryDeployment>()?;
+    Some(DirectoryAddress {
+        endpoint: Endpoint::new(directory.host.clone(), PORT),
+        refresh: directory.table.refresh,
+    })
+}
+
+#[derive(Debug)]
+struct DirectoryDeployment {
+    /// The offset of the table in its file.
+    from: usize,
+    table: DirectoryTable,
+    host: String,
+}
+
+impl Deployment for DirectoryDeployment {
+    fn inventory(&self) -> Inventory {
+        Inventory {
+            hosts: vec![ServiceHost { name: self.host.clone(), has_disk: false }],
+            ..Inventory::default()
+        }
+    }
+
+    fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {
+        let Some(plan) = plan_of(scenario) else {
+            return vec![Problem::new(
+                self.from,
+                "",
+                "directory: no client would ask it; add a [[failover]]",
+            )];
+        };
+
+        let mut mistakes = Vec::new();
+        if !(REFRESH_MIN..=REFRESH_MAX).contains(&self.table.refresh) {
+            mistakes
+                .push(("refresh", format!("directory: refresh must be from {REFRESH_MIN} to {REFRESH_MAX}")));
+        }
+        let used = plan.steps.iter().filter(|step| step.entry.planned).flat_map(|step| [step.from, step.to]);
+        let mut views = used.map(|cluster| plan.topology.view(scenario, cluster));
+        mistakes.extend(views.find_map(|view| view.wrong_login(self.table.user.as_deref(), false)));
+        mistakes.into_iter().map(|(key, what)| Problem::new(self.from, key, what)).collect()
+    }
+
+    fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
+        let plan = plan_of(scenario).expect("a directory without a failover is refused");
+        let clusters = (0..plan.topology.clusters.len()).map(|cluster| {
+            let view = plan.topology.view(scenario, cluster);
+            Access {
+                bootstrap: view.bootstrap(),
+                login: view.login(self.table.user.as_deref()),
+                behavior: view.behavior(),
+                client_id: StrBytes::from_string(self.host.clone()),
+            }
+        });
+
+        let config = DirectoryConfig { clusters: clusters.collect(), plan };
+        vec![Process::new::<DirectoryNode>(self.host.clone(), vec![PORT], config)]
+    }
+
+    fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
+        Box::new(DirectoryWatcher { deployment: self })
+    }
+}
+
+struct DirectoryWatcher {
+    deployment: Arc<DirectoryDeployment>,
+}
+
+impl Watcher for DirectoryWatcher {
+    fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
+        let processes = run.processes();
+        let obstacles = processes.iter().filter_map(|it| it.node.downcast::<DirectoryNode>()?.obstacle());
+        let pending = obstacles.map(|(step, obstacle)| {
+            Pending::new(
+                Symptom::ServiceRebalancing,
+                format!("the directory has not finished failover {step}"),
+            )
+            .because(format!("it waits for {obstacle}"))
+        });
+        pending.collect()
+    }
+
+    fn findings(&mut self, run: &dyn RunView) -> Findings {
+        let host = &self.deployment.host;
+        let is_away = run.is_lost() || run.processes().iter().all(|process| process.is_struck);
+        let remark =
+            is_away.then(|| format!("{host} was out of service at the end; no client moves without it"));
+        Findings { remarks: Vec::from_iter(remark), ..Findings::default() }
+    }
+}

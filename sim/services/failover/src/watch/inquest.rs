@@ -1,0 +1,83 @@
+//! The facts that the figures of one step share.
+
+use std::collections::BTreeMap;
+
+use trial_node::{Span, Time};
+use trial_service::RunView;
+
+use super::ledger::{Ack, Ledger, LogIndex, Record};
+use crate::plan::{Plan, Step};
+
+/// A first record that waits longer than this shows that its partition was still out of service.
+const HELD_UP: Span = Span::from_secs(1);
+
+/// One step, looked at after the run.
+pub(super) struct Inquest<'a> {
+    pub plan: &'a Plan,
+    pub index: usize,
+    pub step: &'a Step,
+    pub ledger: &'a Ledger,
+    /// The cluster that the clients ended up in.
+    pub target: &'a dyn RunView,
+    /// The time at which each record was first committed there.
+    pub arrivals: Vec<Option<Time>>,
+}
+
+/// A record that was acknowledged or read after the loss.
+#[derive(Clone, Copy)]
+pub(super) struct Served {
+    pub log: LogIndex,
+    /// The time from which it was waited for.
+    pub due: Time,
+    pub at: Time,
+}
+
+impl<'a> Inquest<'a> {
+    pub fn new(plan: &'a Plan, index: usize, ledger: &'a Ledger, target: &'a dyn RunView) -> Inquest<'a> {
+        let step = &plan.steps[index];
+        let mut arrivals = vec![None::<Time>; ledger.records.len()];
+        for stored in ledger.logs.iter().filter(|log| log.cluster == step.to).flat_map(|log| &log.entries) {
+            let arrival = &mut arrivals[stored.record as usize];
+            *arrival = Some(arrival.map_or(stored.at, |at| at.min(stored.at)));
+        }
+        Inquest { plan, index, step, ledger, target, arrivals }
+    }
+
+    pub fn lost_at(&self) -> Time {
+        self.step.entry.lost_at()
+    }
+
+    pub fn target_name(&self) -> &str {
+        self.plan.topology.name(self.step.to)
+    }
+
+    /// Returns the time of the next step that `concerns` the same clients.
+    pub fn until(&self, concerns: impl Fn(&Step) -> bool) -> Time {
+        let mut later = self.plan.steps[self.index + 1..].iter();
+        later
+            .find(|step| step.from == self.step.to && concerns(step))
+            .map_or(Time::MAX, |it| it.entry.lost_at())
+    }
+
+    /// Lists the acknowledged records with their indexes, in the order in which they were sent.
+    pub fn acked(&self) -> impl Iterator<Item = (usize, &'a Record, Ack)> + use<'a> {
+        self.ledger.records.iter().enumerate().filter_map(|(index, it)| Some((index, it, it.ack()?)))
+    }
+
+    /// Returns the time at which every partition that had work was served again.
+    pub fn back_at(served: impl Iterator<Item = Served>) -> Option<Time> {
+        let mut firsts = BTreeMap::new();
+        for event in served {
+            firsts.entry(event.log).or_insert(event);
+        }
+
+        let held_up = firsts.values().filter(|it| it.at.since(it.due) > HELD_UP).map(|it| it.at).max();
+        firsts.values().map(|it| it.at).min().max(held_up)
+    }
+
+    /// Returns the time away of clients that were `back` then, given the times at which the old cluster served them.
+    pub fn away(&self, back: Time, served_before: impl Iterator<Item = Time>) -> Span {
+        let last = served_before.filter(|at| self.step.moves() && *at <= back).max();
+        back.since(last.map_or(self.lost_at(), |last| last.max(self.lost_at())))
+    }
+}

@@ -1,0 +1,241 @@
+//! Follows the clients and logs of all clusters, and works out what each step cost.
+
+mod groups;
+mod inquest;
+mod ledger;
+mod properties;
+mod topics;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use trial_node::view::BrokerView;
+use trial_node::{ClientEvent, Disk, DiskError, Property, Span, Time};
+use trial_reports::{Account, ClientPeriod, Expectation, Mishandled, ServiceRecord, Subject, SuspectSetting};
+use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, Watcher};
+use trial_text::format::listed;
+
+use self::inquest::Inquest;
+use self::ledger::Ledger;
+use self::properties::Finding;
+pub(crate) use self::properties::{ORDER, PROPERTIES, SKIP};
+use crate::Failovers;
+use crate::record::{FailoverRecord, StepCost};
+use crate::service::FailoverDeployment;
+
+/// The longest time between two calls of [`Watcher::sample`].
+const SAMPLE_INTERVAL: Span = Span::from_secs(1);
+
+pub(crate) struct FailoverWatcher {
+    deployment: Arc<FailoverDeployment>,
+    ledger: Ledger,
+    /// The topics whose logs it reads, for each cluster.
+    followed: Vec<BTreeSet<String>>,
+    /// The time of the broker's step that it is about to see.
+    now: Time,
+    /// True if a group had offsets in its new cluster just before a step, by step and group.
+    had_offsets: BTreeMap<(usize, String), bool>,
+    /// The results at the time of the checks.
+    results: Option<(FailoverRecord, Vec<Account>)>,
+}
+
+impl FailoverWatcher {
+    pub fn new(deployment: Arc<FailoverDeployment>) -> FailoverWatcher {
+        let plan = &deployment.plan;
+        let mut followed = vec![BTreeSet::new(); plan.topology.clusters.len()];
+        for step in &plan.steps {
+            for topic in step.topics() {
+                followed[step.from].insert(topic.to_owned());
+                followed[step.to].extend(plan.topology.counterparts(step.from, topic, step.to));
+            }
+        }
+
+        FailoverWatcher {
+            ledger: Ledger::new(plan.steps.iter().flat_map(|step| step.groups.keys().cloned())),
+            followed,
+            now: Time::ZERO,
+            had_offsets: BTreeMap::new(),
+            results: None,
+            deployment,
+        }
+    }
+
+    fn cluster(&self, name: &str) -> usize {
+        self.deployment.plan.topology.find(name).unwrap_or(0)
+    }
+
+    /// Calls `look` with the view of a cluster.
+    fn in_cluster<T>(&self, run: &dyn RunView, cluster: usize, look: impl FnOnce(&dyn RunView) -> T) -> T {
+        let other = run.cluster(&self.deployment.plan.topology.clusters[cluster]);
+        look(other.as_deref().unwrap_or(run))
+    }
+
+    fn suspected(&self, step: usize, property: Property) -> Vec<SuspectSetting> {
+        let suspects =
+            self.deployment.suspects_of(step).into_iter().filter(|it| it.properties.contains(&property));
+        suspects.map(|it| SuspectSetting { setting: it.setting, effect: it.effect }).collect()
+    }
+
+    /// Lists the lost and skipped records behind the bounds that were missed.
+    fn dropped_beyond_bounds(
+        &self,
+        record: &FailoverRecord,
+        expectations: &[Expectation],
+    ) -> Vec<Mishandled> {
+        let mut dropped = Vec::new();
+        for (index, cost) in record.0.iter().enumerate() {
+            dropped.extend(cost.lost_records(index + 1));
+            let skipped = cost.skipped_records(index + 1);
+            dropped
+                .extend(skipped.map(|entry| Mishandled { settings: self.suspected(index, SKIP), ..entry }));
+        }
+
+        dropped.retain(|entry| {
+            let mut missed = expectations.iter().filter(|it| !it.met);
+            missed
+                .any(|it| matches!(&it.subject, Subject::Service { parts, .. } if parts.contains(&entry.by)))
+        });
+        dropped
+    }
+
+    /// Lists the hosts of a step's mirror, whose faults between the loss and a violation may have made it lag.
+    fn mirror_hosts(&self, step: usize, until: Time) -> Vec<ClientPeriod> {
+        let plan = &self.deployment.plan;
+        let step = &plan.steps[step];
+        let hosts = plan.topology.mirror(step.from, step.to).into_iter().flat_map(|flow| &flow.hosts);
+        hosts
+            .map(|host| ClientPeriod { host: host.clone(), from_ns: step.entry.at.0, to_ns: until.0 })
+            .collect()
+    }
+
+    /// Returns the figures, and the violations with the indexes of their steps.
+    fn judge(&self, run: &dyn RunView) -> (FailoverRecord, Vec<(usize, Finding)>) {
+        let plan = &self.deployment.plan;
+        let mut record = FailoverRecord(Vec::new());
+        let mut found = Vec::new();
+        for (index, step) in plan.steps.iter().enumerate() {
+            let (cost, findings) = self.in_cluster(run, step.to, |target| {
+                self.judge_step(&Inquest::new(plan, index, &self.ledger, target))
+            });
+            record.0.push(cost);
+            found.extend(findings.into_iter().map(|finding| (index, finding)));
+        }
+        (record, found)
+    }
+
+    fn judge_step(&self, inquest: &Inquest<'_>) -> (StepCost, Vec<Finding>) {
+        let Inquest { plan, index, step, .. } = *inquest;
+        let topics = Vec::from_iter(step.topics().into_iter().filter_map(|topic| inquest.topic(topic)));
+        let mut findings = Vec::from_iter(topics.iter().filter_map(|topic| inquest.disorder(topic)));
+
+        let mut groups = Vec::new();
+        for (name, group) in &step.groups {
+            let mut outcome = inquest.group(name, group);
+            outcome.cost.had_offsets = self.had_offsets.get(&(index, name.clone())).copied();
+            let mut expected = self.deployment.expected.iter();
+            if !expected
+                .any(|it| it.skipped_max.is_some() && it.covers_step(index + 1) && it.covers_group(name))
+            {
+                findings.extend(inquest.skip(&outcome));
+            }
+            groups.push(outcome.cost);
+        }
+
+        let cost = StepCost {
+            at_ns: step.entry.at.0,
+            notice_ns: step.entry.notice.0,
+            from: plan.topology.name(step.from).to_owned(),
+            to: step.moves().then(|| inquest.target_name().to_owned()),
+            planned: step.entry.planned,
+            topics: topics.into_iter().map(|topic| topic.cost).collect(),
+            groups,
+        };
+        (cost, findings)
+    }
+}
+
+impl Watcher for FailoverWatcher {
+    fn follows_all_clusters(&self) -> bool {
+        true
+    }
+
+    fn time_passed(&mut self, at: Time) {
+        self.now = at;
+    }
+
+    fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        self.other_broker_stepped("", broker, disk)
+    }
+
+    fn other_broker_stepped(
+        &mut self,
+        cluster: &str,
+        broker: &dyn BrokerView,
+        disk: &mut dyn Disk,
+    ) -> Result<(), DiskError> {
+        if !broker.changed_replicas().is_empty() {
+            let cluster = self.cluster(cluster);
+            let followed = &self.followed[cluster];
+            self.ledger.read_logs((cluster, self.now), broker, disk, |topic| followed.contains(topic));
+        }
+        Ok(())
+    }
+
+    fn client_event(&mut self, cluster: &str, at: Time, host: &str, event: &ClientEvent) {
+        self.ledger.client_event(self.cluster(cluster), at, host, event);
+    }
+
+    fn sample(&mut self, run: &dyn RunView) {
+        let now = run.now();
+        for (index, step) in self.deployment.plan.steps.iter().enumerate() {
+            let acts_at = step.entry.acts_at();
+            if !step.moves() || step.entry.catches_up() || now >= acts_at || now + SAMPLE_INTERVAL < acts_at {
+                continue;
+            }
+            let committed = self.in_cluster(run, step.to, |target| target.committed_offsets());
+            for name in step.groups.keys() {
+                self.had_offsets
+                    .insert((index, name.clone()), committed.keys().any(|(group, _)| group == name));
+            }
+        }
+    }
+
+    fn violations(&mut self, run: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
+        let (record, found) = self.judge(run);
+        let mut accounts = Vec::new();
+        let mut violations = Vec::new();
+
+        for (step, Finding { property, at, evidence, story }) in found {
+            let settings = self.suspected(step, property);
+            let causes = if settings.is_empty() { CauseScope::Cluster } else { CauseScope::Nowhere };
+
+            violations.push(ServiceViolation { property, at, evidence, causes });
+            let hindered = self.mirror_hosts(step, at);
+            let property = property.name().to_owned();
+            accounts.push(Account { property, at_ns: at.0, steps: story, settings, hindered });
+        }
+        self.results = Some((record, accounts));
+        violations
+    }
+
+    fn findings(&mut self, run: &dyn RunView) -> Findings {
+        let (record, accounts) = self.results.take().unwrap_or_else(|| (self.judge(run).0, Vec::new()));
+        let steps = self.deployment.plan.steps.iter().filter(|step| !step.left_behind.is_empty());
+        let remarks = steps.map(|step| {
+            let hosts = listed(&step.left_behind, 3);
+            format!(
+                "a failover moves only produce workloads and consume workloads with a group, so not {hosts}"
+            )
+        });
+
+        let expectations = Vec::from_iter(self.deployment.expected.iter().flat_map(|it| record.judge(it)));
+        Findings {
+            mishandled: self.dropped_beyond_bounds(&record, &expectations),
+            expectations,
+            remarks: remarks.collect::<BTreeSet<_>>().into_iter().collect(),
+            accounts,
+            record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record)),
+            ..Findings::default()
+        }
+    }
+}
