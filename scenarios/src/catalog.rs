@@ -82,6 +82,7 @@ catalog! {
     "mirrored-or-stretched",
     "schema-change-under-load",
     "registry-leader-cut-off",
+    "connect-poison-record",
     "kafka-empty-replica-elected",
     "kafka-unmounted-disk",
     "kafka-clock-ahead",
