@@ -5,6 +5,7 @@
 mod edit;
 mod entry;
 mod sections;
+mod services;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ use entry::{Entry, Item};
 
 pub use edit::{pin_variant, section, tables, tables_mut};
 pub use sections::{ClusterSpec, DraftSection, FaultTarget};
+pub use services::TableSpec;
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
 const LEADING: [&str; 17] = [

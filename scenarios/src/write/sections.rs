@@ -50,6 +50,8 @@ pub enum FaultTarget {
     LeaderOf(String),
     /// All servers in this rack.
     Rack(String),
+    /// All hosts in this region.
+    Region(String),
 }
 
 impl ClusterSpec {
@@ -149,16 +151,21 @@ impl DraftSection {
 
     /// A `[[fault]]` that cuts the power of `target`.
     pub fn power_off(at: Span, target: FaultTarget, lasts: Span) -> DraftSection {
+        let mut fault = DraftSection::loss(at, target);
+        fault.entries.push(Entry::span("for", lasts));
+        fault
+    }
+
+    /// A `[[fault]]` that cuts the power of `target` for good.
+    pub fn loss(at: Span, target: FaultTarget) -> DraftSection {
         let target = match target {
             FaultTarget::Controller => Item::Text("controller".to_owned()),
             FaultTarget::Host(name) => Item::Text(name),
             FaultTarget::LeaderOf(partition) => Item::Role("leader_of", partition),
             FaultTarget::Rack(rack) => Item::Role("rack", rack),
+            FaultTarget::Region(region) => Item::Role("region", region),
         };
-        DraftSection::item(
-            "fault",
-            vec![Entry::span("at", at), Entry::new("power_off", target), Entry::span("for", lasts)],
-        )
+        DraftSection::item("fault", vec![Entry::span("at", at), Entry::new("power_off", target)])
     }
 
     /// An `[[admin]]` step that sets quotas, by client id.
@@ -178,7 +185,7 @@ impl DraftSection {
         self
     }
 
-    fn item(list: &str, entries: Vec<Entry>) -> DraftSection {
+    pub(super) fn item(list: &str, entries: Vec<Entry>) -> DraftSection {
         DraftSection { name: list.to_owned(), repeats: true, entries }
     }
 }

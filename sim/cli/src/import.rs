@@ -20,6 +20,7 @@ Examples:
   trial import docker-compose.yml > mine.toml
   trial import values.yaml values-prod.yaml > mine.toml
   trial import terraform/ prod.tfvars > mine.toml
+  trial import mm2.properties --fail region -o dr.toml
   kubectl get kafka,kafkanodepool,kafkatopic -o yaml | trial import - > mine.toml
 
 Reads no records, changes nothing and copies no secrets. Notes say what was assumed or left out.")]
@@ -29,7 +30,7 @@ Reads no records, changes nothing and copies no secrets. Notes say what was assu
 ))]
 pub struct ImportArgs {
     /// Brokers' properties, compose files, resources for Strimzi or Confluent, values for Bitnami's chart,
-    /// Terraform files for Amazon MSK, folders of these, or - for standard input.
+    /// Terraform files for Amazon MSK, mm2.properties, connectors' configs, folders of these, or - for standard input.
     #[arg(
         value_name = "FILE",
         required_unless_present_any = ["bootstrap", "command_config"],
@@ -41,7 +42,8 @@ pub struct ImportArgs {
     /// Write the scenario to this file instead of standard output.
     #[arg(long, short, alias = "out", value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Cut the power of this part for about a minute: zone, zone=NAME, broker or controller.
+    /// Cut the power of this part for about a minute: zone, zone=NAME, broker or controller. With
+    /// region or region=ALIAS, a mirrored cluster is lost for good, and its clients fail over.
     #[arg(long, value_name = "PART")]
     fail: Option<FailingPart>,
     /// The number of brokers, if the source does not show them all or you want to try another.
@@ -77,6 +79,7 @@ pub fn import(import: &ImportArgs) -> Result<bool> {
         partitions_max: Some(import.max_partitions),
         failure: import.fail.clone(),
         no_load: import.no_load,
+        prefers_plain_cluster: false,
         profiles: import.profile.clone(),
         variables: shell_variables(),
     };
@@ -112,7 +115,9 @@ pub fn in_place_of_scenario(named: &str, no_load: bool) -> Result<Option<String>
         return Ok(None);
     }
 
-    let options = ImportOptions { no_load, variables: shell_variables(), ..ImportOptions::default() };
+    let variables = shell_variables();
+    let options =
+        ImportOptions { no_load, prefers_plain_cluster: true, variables, ..ImportOptions::default() };
     let imported = trial_import::from_files(&[named.into()], &options)?;
     print_notes(&imported);
     Ok(Some(imported.toml))

@@ -10,6 +10,8 @@ use crate::{ImportError, ImportOptions};
 
 /// The most brokers that a scenario can have.
 pub(crate) const BROKERS_MAX: u32 = 99;
+/// The brokers of a cluster that no file describes.
+pub(crate) const BROKERS_ASSUMED: u32 = 3;
 /// The features that change what a run does: name, highest level, and the Kafka release that made it the default.
 pub(crate) const FEATURES: [(&str, i16, (u32, u32)); 3] = [
     ("eligible.leader.replicas.version", 1, (4, 1)),
@@ -18,7 +20,7 @@ pub(crate) const FEATURES: [(&str, i16, (u32, u32)); 3] = [
 ];
 
 /// The result of reading any source.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Description {
     /// The source, to follow "Imported from".
     pub origin: String,
@@ -39,10 +41,12 @@ pub(crate) struct Description {
     /// The policy that starts a node again after it has exited.
     pub supervisor: Option<Supervisor>,
     pub notes: Vec<String>,
+    /// If it has neither nodes nor topics: a file that might have them, in a format that is not read.
+    pub obstacle: Option<ImportError>,
 }
 
 /// The brokers' hardware.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Machine {
     /// A type in the built-in catalog.
     pub kind: String,
@@ -78,6 +82,29 @@ impl Description {
     pub fn set_release(&mut self, release: (u32, u32)) {
         self.features
             .extend(FEATURES.iter().filter(|(.., since)| release < *since).map(|(name, ..)| (*name, 0)));
+    }
+
+    /// Makes up a cluster with the usual settings for production. `name` stands for it in the note.
+    pub fn assume_nodes(&mut self, name: &str, brokers: u32) {
+        let replicas = brokers.min(3);
+        let in_sync = replicas.min(2);
+        let config = [("default.replication.factor", replicas), ("min.insync.replicas", in_sync)];
+        let config = Configs::from(config.map(|(name, value)| (name.to_owned(), value.to_string())));
+
+        let node = |index| Node {
+            is_broker: true,
+            is_controller: index < 3,
+            config: config.clone(),
+            ..Node::default()
+        };
+        self.nodes = (0..brokers).map(node).collect();
+        self.is_partial = false;
+        self.notes.push(format!(
+            "assumed that {name} has {}, {} and min.insync.replicas={in_sync}; to change that, import its Kafka \
+             resource or server.properties too",
+            counted(brokers as usize, "broker"),
+            counted(replicas as usize, "replica")
+        ));
     }
 
     /// Puts controllers in the place of a ZooKeeper ensemble.

@@ -10,12 +10,15 @@ use trial_scenarios::server_properties::{self, Configs};
 use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
+use crate::connect::ConnectSetup;
 use crate::description::{Description, Node, listed};
+use crate::mirrors::{self, Mirroring};
 use crate::{ImportError, ImportOptions, compose, foreign, helm, kubernetes, properties, terraform};
 
 const FILE_MIB_MAX: u64 = 64;
 const EXPECTED: &str = "expected a broker's server.properties, a docker-compose file with a Kafka service, resources for \
-                        Strimzi or Confluent for Kubernetes, values for Bitnami's chart, or Terraform files for Amazon MSK";
+                        Strimzi or Confluent for Kubernetes, values for Bitnami's chart, Terraform files for Amazon MSK, \
+                        mm2.properties, or a connector's config";
 
 /// A YAML value and its file.
 #[derive(Clone)]
@@ -37,8 +40,13 @@ impl Document {
 }
 
 /// The contents of all files, by format.
-#[derive(Default)]
-struct Sources {
+#[derive(Clone, Default)]
+pub(crate) struct Sources {
+    /// The origin, and the notes from reading the files.
+    start: Description,
+    /// MirrorMaker's properties, each with the name of its file.
+    mirror_makers: Vec<(String, Configs)>,
+    connect: ConnectSetup,
     resources: Vec<Document>,
     compose: Vec<Document>,
     terraform: Vec<terraform::Source>,
@@ -52,42 +60,85 @@ struct Sources {
     rival_values: Option<ImportError>,
 }
 
-pub(crate) fn describe(paths: &[PathBuf], options: &ImportOptions) -> Result<Description, ImportError> {
-    let origin = listed(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
-    let mut cluster = Description { origin, ..Description::default() };
-    let mut sources = Sources::default();
-    for path in paths {
-        if path.is_dir() {
-            sources.add_folder(path, options, &mut cluster)?;
-        } else {
-            sources.add_file(path, true, &mut cluster)?;
-        }
+/// Refuses a description without nodes or topics.
+pub(crate) fn check_found(cluster: &Description) -> Result<(), ImportError> {
+    if !cluster.nodes.is_empty() || !cluster.topics.is_empty() {
+        return Ok(());
     }
-    if let Some(profile) = options.profiles.first().filter(|_| sources.compose.is_empty()) {
-        return Err(ImportError::new(format!("--profile {profile}"), "applies only to compose files"));
-    }
-
-    sources.read(options, &mut cluster)?;
-    if cluster.nodes.is_empty() && cluster.topics.is_empty() {
-        let notes: String = cluster.notes.iter().map(|note| format!("; {note}")).collect();
-        let nothing = ImportError::new(cluster.origin, format!("found no Kafka cluster; {EXPECTED}{notes}"));
-        return Err(sources.foreign.into_iter().next().unwrap_or(nothing));
-    }
-
-    properties::check_ids(&cluster.nodes)?;
-    let mut kinds = BTreeSet::new();
-    for ImportError { place, what } in sources.foreign {
-        if kinds.insert(what.clone()) {
-            cluster.notes.push(format!("left out {place}: it {what}"))
-        } else {
-            sources.unrelated.push(place)
-        }
-    }
-    cluster.leave_out("files without brokers or topics", &sources.unrelated);
-    Ok(cluster)
+    let notes: String = cluster.notes.iter().map(|note| format!("; {note}")).collect();
+    let nothing = ImportError::new(&cluster.origin, format!("found no Kafka cluster; {EXPECTED}{notes}"));
+    Err(cluster.obstacle.clone().unwrap_or(nothing))
 }
 
 impl Sources {
+    /// Reads files and folders, and sorts what they hold.
+    pub fn gather(paths: &[PathBuf], options: &ImportOptions) -> Result<Sources, ImportError> {
+        let origin = listed(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
+        let mut start = Description { origin, ..Description::default() };
+        let mut sources = Sources::default();
+        for path in paths {
+            if path.is_dir() {
+                sources.add_folder(path, options, &mut start)?;
+            } else {
+                sources.add_file(path, true, &mut start)?;
+            }
+        }
+
+        if let Some(profile) = options.profiles.first().filter(|_| sources.compose.is_empty()) {
+            return Err(ImportError::new(format!("--profile {profile}"), "applies only to compose files"));
+        }
+        Ok(Sources { start, ..sources })
+    }
+
+    pub fn origin(&self) -> &str {
+        &self.start.origin
+    }
+
+    /// Takes out what describes MirrorMaker and Connect.
+    pub fn take_services(&mut self) -> Result<(Mirroring, ConnectSetup), ImportError> {
+        let mut connect = std::mem::take(&mut self.connect);
+        for resource in kubernetes::take_strimzi(&mut self.resources, &["KafkaConnect", "KafkaConnector"]) {
+            connect.add_resource(&resource)?;
+        }
+
+        let resources = kubernetes::take_strimzi(&mut self.resources, &["KafkaMirrorMaker2"]);
+        let connectors = Vec::from_iter(connect.connectors.extract_if(.., |it| mirrors::is_of_mirror(it)));
+        Ok((Mirroring::read(&self.mirror_makers, &resources, &connectors)?, connect))
+    }
+
+    /// Names the operators' `Kafka` resources.
+    pub fn kafka_names(&self) -> Vec<String> {
+        self.resources.iter().filter(|it| kubernetes::kind(it) == "Kafka").map(kubernetes::name).collect()
+    }
+
+    /// Returns the sources without the resources of other clusters than the first with this name.
+    pub fn of_kafka(&self, name: &str) -> Sources {
+        Sources { resources: kubernetes::of_kafka(&self.resources, name), ..self.clone() }
+    }
+
+    /// Describes one cluster, which may have neither nodes nor topics.
+    pub fn describe(mut self, options: &ImportOptions) -> Result<Description, ImportError> {
+        let mut cluster = std::mem::take(&mut self.start);
+        self.read(options, &mut cluster)?;
+        let is_empty = cluster.nodes.is_empty() && cluster.topics.is_empty();
+        cluster.obstacle = self.foreign.first().cloned().filter(|_| is_empty);
+        if is_empty {
+            return Ok(cluster);
+        }
+
+        properties::check_ids(&cluster.nodes)?;
+        let mut kinds = BTreeSet::new();
+        for ImportError { place, what } in self.foreign {
+            if kinds.insert(what.clone()) {
+                cluster.notes.push(format!("left out {place}: it {what}"))
+            } else {
+                self.unrelated.push(place)
+            }
+        }
+        cluster.leave_out("files without brokers or topics", &self.unrelated);
+        Ok(cluster)
+    }
+
     /// Reads the formats in turn, until one describes nodes.
     fn read(&mut self, options: &ImportOptions, cluster: &mut Description) -> Result<(), ImportError> {
         let mut unused = Vec::new();
@@ -212,10 +263,18 @@ impl Sources {
             return Ok(());
         }
         if !is_yaml(path, &text) {
-            match Some(configs(path, &text)?).filter(properties::is_of_server) {
-                Some(config) => self.nodes.push(properties::node(shown(path), config)),
-                None => self.unrelated.push(shown(path)),
+            let config = configs(path, &text)?;
+            if mirrors::is_of_mirror_maker(&config) {
+                self.mirror_makers.push((shown(path), config));
+            } else if self.connect.add_file(&shown(path), &text) {
+            } else if properties::is_of_server(&config) {
+                self.nodes.push(properties::node(shown(path), config));
+            } else {
+                self.unrelated.push(shown(path));
             }
+            return Ok(());
+        }
+        if text.trim_start().starts_with('{') && self.connect.add_file(&shown(path), &text) {
             return Ok(());
         }
 

@@ -8,10 +8,13 @@
 //!    -> write: the scenario, with a load and a fault
 //! ```
 //!
+//! `connect` adds workers and connectors to such a scenario. `mirrors` describes one cluster for each of MirrorMaker's aliases.
+//!
 //! Architecture invariant: a config's value reaches the output only if Trial acts on that config. Secrets stay
 //! out without anyone having to recognize them.
 
 mod compose;
+mod connect;
 mod description;
 mod fields;
 mod files;
@@ -21,6 +24,7 @@ mod images;
 mod kubernetes;
 mod layout;
 mod live;
+mod mirrors;
 mod options;
 mod properties;
 mod shell;
@@ -35,7 +39,9 @@ use trial_remote::Survey;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::LeftOut;
 
+use connect::ConnectSetup;
 use description::Description;
+use files::Sources;
 use layout::Layout;
 
 pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
@@ -72,7 +78,26 @@ impl ImportError {
 /// # Errors
 /// [`ImportError`].
 pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported, ImportError> {
-    convert(files::describe(paths, options)?, options)
+    let mut sources = Sources::gather(paths, options)?;
+    if options.prefers_plain_cluster && !sources.kafka_names().is_empty() {
+        let cluster = sources.describe(options)?;
+        return convert(cluster, ConnectSetup::default(), options);
+    }
+
+    let (mirroring, connect) = sources.take_services()?;
+    let flows = mirroring.flow_names();
+    if !flows.is_empty() && options.cluster.is_none() {
+        return checked(mirrors::scenario(mirroring, &connect, &sources, options)?);
+    }
+
+    let mut cluster = sources.describe(options)?;
+    cluster.leave_out("mirrors, since --cluster asks for one cluster", &flows);
+    cluster.notes.extend(mirroring.notes.into_iter().filter(|_| flows.is_empty()));
+    if cluster.nodes.is_empty() && cluster.obstacle.is_none() && !connect.names().is_empty() {
+        cluster.assume_nodes("the cluster", options.brokers.unwrap_or(description::BROKERS_ASSUMED));
+    }
+    files::check_found(&cluster)?;
+    convert(cluster, connect, options)
 }
 
 /// Imports a running cluster.
@@ -80,14 +105,37 @@ pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported
 /// # Errors
 /// [`ImportError`].
 pub fn from_survey(survey: Survey, options: &ImportOptions) -> Result<Imported, ImportError> {
-    convert(live::describe(survey), options)
+    convert(live::describe(survey), ConnectSetup::default(), options)
 }
 
-fn convert(mut cluster: Description, options: &ImportOptions) -> Result<Imported, ImportError> {
+fn convert(
+    mut cluster: Description,
+    connect: ConnectSetup,
+    options: &ImportOptions,
+) -> Result<Imported, ImportError> {
     let mut left_out = LeftOut::default();
     let layout = Layout::new(&mut cluster, options, &mut left_out)?;
-    topics::fit(&mut cluster, &layout, options, &mut left_out)?;
-    let imported = write::scenario(cluster, &layout, options, &left_out)?;
+    let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {
+        topics::fit(&mut cluster, &layout, options, left_out)?;
+        write::outline(cluster, &layout, options)
+    };
+
+    // Connectors bring a load of their own, whose topics other records would spoil.
+    let mut notes = Vec::new();
+    if !connect.names().is_empty() {
+        let idle = ImportOptions { no_load: true, ..options.clone() };
+        let mut with_connect = outline(cluster.clone(), &idle, &mut left_out)?;
+        if connect::add_to(&mut with_connect, connect, &mut notes) {
+            with_connect.notes.append(&mut notes);
+            return checked(with_connect.finish(&left_out));
+        }
+    }
+
+    cluster.notes.append(&mut notes);
+    checked(outline(cluster, options, &mut left_out)?.finish(&left_out))
+}
+
+fn checked(imported: Imported) -> Result<Imported, ImportError> {
     match Scenario::to_serve("", &imported.toml) {
         Ok(_) => Ok(imported),
         Err(error) => Err(ImportError::new("the cluster cannot run as described", error.what)),

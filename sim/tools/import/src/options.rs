@@ -23,6 +23,8 @@ pub struct ImportOptions {
     pub failure: Option<FailingPart>,
     /// Leaves out the producers and consumers if true.
     pub no_load: bool,
+    /// Leaves out MirrorMaker and Connect if true and the files have an operator's `Kafka` resource.
+    pub prefers_plain_cluster: bool,
     /// The active profiles of compose files. Defaults to `COMPOSE_PROFILES`.
     pub profiles: Vec<String>,
     /// The shell's variables, for `${NAME}` in compose files and for Terraform's `TF_VAR_name`.
@@ -38,6 +40,8 @@ pub enum FailingPart {
     Broker,
     /// The active controller.
     Controller,
+    /// The mirrored cluster with this alias, or else the source of the first flow. It never comes back.
+    Region(Option<String>),
 }
 
 impl FromStr for FailingPart {
@@ -48,9 +52,10 @@ impl FromStr for FailingPart {
             text.split_once(['=', ':']).map_or((text, None), |(kind, name)| (kind, Some(name)));
         match (kind.to_ascii_lowercase().as_str(), name) {
             ("zone" | "rack" | "az", name) => Ok(FailingPart::Zone(name.map(str::to_owned))),
+            ("region" | "cluster" | "site" | "dc", name) => Ok(FailingPart::Region(name.map(str::to_owned))),
             ("broker", None) => Ok(FailingPart::Broker),
             ("controller", None) => Ok(FailingPart::Controller),
-            _ => Err("expected zone, zone=NAME, broker or controller"),
+            _ => Err("expected zone, zone=NAME, broker, controller, region or region=ALIAS"),
         }
     }
 }

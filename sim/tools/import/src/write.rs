@@ -25,29 +25,67 @@ const FAILURE_AT: Span = Span::from_secs(15);
 /// The time that a failure lasts after the controller has noticed it. It exceeds the clients' timeouts.
 const DEGRADED_S: u32 = 51;
 
-pub(crate) fn scenario(
+/// A scenario while it is put together.
+pub(crate) struct Outline {
+    summary: String,
+    pub about: String,
+    pub duration: Span,
+    pub sections: Vec<DraftSection>,
+    pub notes: Vec<String>,
+    pub has_topics: bool,
+}
+
+impl Outline {
+    pub fn new(origin: &str, summary: String) -> Outline {
+        Outline {
+            about: format!("Imported from {origin}: {summary}."),
+            summary,
+            duration: Span::from_secs(20),
+            sections: Vec::new(),
+            notes: Vec::new(),
+            has_topics: true,
+        }
+    }
+
+    /// Names one more kind of part.
+    pub fn add_to_summary(&mut self, part: &str) {
+        let longer = format!("{}, {part}", self.summary);
+        self.about = self.about.replacen(&self.summary, &longer, 1);
+        self.summary = longer;
+    }
+
+    pub fn draft(&self) -> Draft {
+        let mut draft = Draft::new("imported", &self.about, self.duration);
+        draft.sections.clone_from(&self.sections);
+        if !self.has_topics {
+            draft.declare_no_topics();
+        }
+        draft
+    }
+
+    pub fn finish(self, left_out: &LeftOut) -> Imported {
+        let mut draft = self.draft();
+        let mut seen = BTreeSet::new();
+        let notes = self.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
+        draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
+        Imported { toml: draft.to_string(), summary: self.summary, notes: draft.notes }
+    }
+}
+
+/// Outlines the scenario of a single cluster.
+pub(crate) fn outline(
     mut cluster: Description,
     layout: &Layout,
     options: &ImportOptions,
-    left_out: &LeftOut,
-) -> Result<Imported, ImportError> {
-    let summary = summary(&cluster, layout);
-    let mut about = format!("Imported from {}: {summary}.", cluster.origin);
-    let mut duration = Span::from_secs(20);
+) -> Result<Outline, ImportError> {
+    let mut outline = Outline::new(&cluster.origin, summary(&cluster, layout));
     let mut tables = vec![cluster_table(&cluster, layout)];
 
     if let Some(failure) = &options.failure {
-        let (target, subject) = target(failure, &cluster, layout)?;
-        let noticed_s = number(&layout.config, "broker.session.timeout.ms").unwrap_or(9_000) / 1_000;
-        let lasts_s = DEGRADED_S + noticed_s;
-        let lasts = Span::from_secs(lasts_s.into());
-        tables.push(DraftSection::power_off(FAILURE_AT, target, lasts));
-        about += &format!(" {subject} loses power for {lasts_s} s.");
-        duration = FAILURE_AT + lasts + Span::from_secs(15);
+        tables.push(power_off(&mut outline, FAILURE_AT, failure, &cluster, layout)?);
     }
-
     if !options.no_load {
-        tables.extend(workloads(&mut cluster, layout));
+        tables.extend(workloads(&mut cluster, layout, &[]));
     }
     if !cluster.quotas.is_empty() {
         tables.push(DraftSection::client_quotas(Span::from_secs(4), cluster.quotas));
@@ -57,15 +95,25 @@ pub(crate) fn scenario(
     }
     tables.extend(cluster.topics.iter().map(|topic| topic_table(topic, layout)));
 
-    let mut seen = BTreeSet::new();
-    let notes = cluster.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
-    let mut draft = Draft::new("imported", &about, duration);
-    draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
-    draft.sections = tables;
-    if cluster.topics.is_empty() {
-        draft.declare_no_topics();
-    }
-    Ok(Imported { toml: draft.to_string(), summary, notes: draft.notes })
+    Ok(Outline { sections: tables, notes: cluster.notes, has_topics: !cluster.topics.is_empty(), ..outline })
+}
+
+/// Returns the fault, and makes the scenario long enough for it.
+pub(crate) fn power_off(
+    outline: &mut Outline,
+    at: Span,
+    failure: &FailingPart,
+    cluster: &Description,
+    layout: &Layout,
+) -> Result<DraftSection, ImportError> {
+    let (target, subject) = target(failure, cluster, layout)?;
+    let noticed_s = number(&layout.config, "broker.session.timeout.ms").unwrap_or(9_000) / 1_000;
+    let lasts_s = DEGRADED_S + noticed_s;
+    let lasts = Span::from_secs(lasts_s.into());
+
+    outline.about += &format!(" {subject} loses power for {lasts_s} s.");
+    outline.duration = at + lasts + Span::from_secs(15);
+    Ok(DraftSection::power_off(at, target, lasts))
 }
 
 fn summary(cluster: &Description, layout: &Layout) -> String {
@@ -80,7 +128,7 @@ fn summary(cluster: &Description, layout: &Layout) -> String {
     present.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
 }
 
-fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSection {
+pub(crate) fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSection {
     let Layout { brokers, controllers, config } = layout;
     let racks = |nodes: &[Node]| nodes.iter().filter_map(|node| node.rack.clone()).collect();
     let combined = brokers.iter().filter(|node| node.is_controller).count();
@@ -103,7 +151,7 @@ fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSection {
     }
 }
 
-fn topic_table(topic: &Topic, layout: &Layout) -> DraftSection {
+pub(crate) fn topic_table(topic: &Topic, layout: &Layout) -> DraftSection {
     let partitions = topic.partitions.unwrap_or(1);
     let table = DraftSection::topic(&topic.name, partitions, topic.replicas.unwrap_or(1), &topic.config);
     if topic.assignments.len() != partitions as usize {
@@ -114,8 +162,12 @@ fn topic_table(topic: &Topic, layout: &Layout) -> DraftSection {
     table.assigned(topic.assignments.iter().map(hosts).collect())
 }
 
-/// A producer for each of the first topics, and the groups that read it or else a new one.
-fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<DraftSection> {
+/// A producer for each of the first topics, and the groups that read it or else a new one. All consumers get `shared`.
+pub(crate) fn workloads(
+    cluster: &mut Description,
+    layout: &Layout,
+    shared: &[(&str, &str)],
+) -> Vec<DraftSection> {
     let loaded = &cluster.topics[..cluster.topics.len().min(LOADED_MAX)];
     let mut tables = Vec::new();
     let mut used = BTreeSet::new();
@@ -129,7 +181,7 @@ fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<DraftSection> {
         readers.sort_by_key(|group| group.members == 0);
         readers.resize(readers.len().clamp(1, GROUPS_PER_TOPIC_MAX), &stand_in);
         used.extend(readers.iter().map(|group| group.id.clone()));
-        tables.extend(readers.into_iter().map(|group| consumers(topic, group, &layout.config)));
+        tables.extend(readers.into_iter().map(|group| consumers(topic, group, &layout.config, shared)));
     }
 
     cluster.notes.push(format!(
@@ -142,7 +194,7 @@ fn workloads(cluster: &mut Description, layout: &Layout) -> Vec<DraftSection> {
     tables
 }
 
-fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> DraftSection {
+fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs, shared: &[(&str, &str)]) -> DraftSection {
     let session_ms = SESSION_TIMEOUT_MS
         .max(number(brokers, "group.min.session.timeout.ms").unwrap_or(0))
         .min(number(brokers, "group.max.session.timeout.ms").unwrap_or(u32::MAX));
@@ -155,7 +207,8 @@ fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs) -> DraftSectio
         _ => vec![session],
     };
 
-    let config = config.into_iter().map(|(name, value)| (name.to_owned(), value));
+    let shared = shared.iter().map(|(name, value)| (*name, (*value).to_owned()));
+    let config = config.into_iter().chain(shared).map(|(name, value)| (name.to_owned(), value));
     DraftSection::consumers(&topic.name, Some(&group.id), group.members.clamp(1, MEMBERS_MAX), config)
 }
 
@@ -166,6 +219,10 @@ fn target(
     layout: &Layout,
 ) -> Result<(FaultTarget, String), ImportError> {
     Ok(match (failure, cluster.topics.first()) {
+        (FailingPart::Region(_), _) => {
+            let what = "a region needs a mirror to another; add your mm2.properties or KafkaMirrorMaker2";
+            return Err(ImportError::new("--fail", what));
+        }
         (FailingPart::Controller, _) => (FaultTarget::Controller, "The active controller".to_owned()),
         (FailingPart::Broker, None) => (FaultTarget::Host("broker-1".to_owned()), "A broker".to_owned()),
         (FailingPart::Broker, Some(Topic { name, .. })) => {

@@ -58,6 +58,7 @@ const OF_CLUSTERS: [&str; 7] = [
 ];
 
 /// The chart's values in one file.
+#[derive(Clone)]
 pub(crate) struct Source {
     pub document: Document,
     /// False for values that could only add to others.

@@ -33,6 +33,29 @@ pub(crate) fn is_of_operator(resource: &Document) -> bool {
     operator(resource).is_some()
 }
 
+/// Takes out Strimzi's resources of these kinds.
+pub(crate) fn take_strimzi(resources: &mut Vec<Document>, kinds: &[&str]) -> Vec<Document> {
+    let is_wanted =
+        |it: &mut Document| operator(it) == Some(Operator::Strimzi) && kinds.contains(&&*kind(it));
+    resources.extract_if(.., is_wanted).collect()
+}
+
+/// Returns the first `Kafka` with this name, and its resources.
+pub(crate) fn of_kafka(resources: &[Document], wanted: &str) -> Vec<Document> {
+    let kafka = resources.iter().find(|it| kind(it) == "Kafka" && name(it) == wanted);
+    let parts =
+        resources.iter().filter(|it| kind(it) != "Kafka" && kafka.is_some_and(|kafka| belongs(it, kafka)));
+    kafka.into_iter().chain(parts).cloned().collect()
+}
+
+fn belongs(resource: &Document, kafka: &Document) -> bool {
+    match operator(resource) {
+        other if other != operator(kafka) => false,
+        Some(Operator::Strimzi) => strimzi::belongs(resource, kafka),
+        _ => confluent::belongs(resource, kafka),
+    }
+}
+
 pub(crate) fn read(
     resources: &[Document],
     options: &ImportOptions,
@@ -42,12 +65,11 @@ pub(crate) fn read(
     let mut own = Vec::new();
     let mut foreign = Vec::new();
     for resource in resources.iter().filter(|resource| kind(resource) != "Kafka") {
-        let belongs = kafka.is_none_or(|kafka| match operator(resource) {
-            other if other != operator(kafka) => false,
-            Some(Operator::Strimzi) => strimzi::belongs(resource, kafka),
-            _ => confluent::belongs(resource, kafka),
-        });
-        if belongs { own.push(resource) } else { foreign.push(title(resource)) }
+        if kafka.is_none_or(|kafka| belongs(resource, kafka)) {
+            own.push(resource)
+        } else {
+            foreign.push(title(resource))
+        }
     }
     cluster.leave_out("labelled for another cluster", &foreign);
     keep_last_definitions(&mut own, cluster);
@@ -102,7 +124,7 @@ pub(crate) fn kind(resource: &Document) -> String {
     resource.yaml.at(&["kind"]).text().unwrap_or_default()
 }
 
-fn name(resource: &Document) -> String {
+pub(crate) fn name(resource: &Document) -> String {
     resource.yaml.at(&["metadata", "name"]).text().unwrap_or_default()
 }
 

@@ -20,6 +20,7 @@ use plan::FoundResources;
 use value::{Fields, Value};
 
 /// A file of Terraform's.
+#[derive(Clone)]
 pub(crate) struct Source {
     pub path: PathBuf,
     pub text: String,

@@ -1,0 +1,169 @@
+//! Adds workers and connectors to a scenario, with the settings that Trial acts on.
+
+use trial_connect::task::{self, TaskSettings};
+use trial_connect::{ConnectDeployment, WorkerSettings};
+use trial_connector::Validation;
+use trial_node::Span;
+use trial_scenarios::Scenario;
+use trial_scenarios::server_properties::Configs;
+use trial_scenarios::write::DraftSection;
+
+use super::tables::Databases;
+use super::{ConnectSetup, Connector, Workers, may_be_copied};
+use crate::description::{counted, listed};
+use crate::write::Outline;
+
+/// The most connectors in a scenario. Each is checked together with those before it.
+const CONNECTORS_MAX: usize = 50;
+/// Long enough for a source to store its offsets once, by default.
+const DURATION_MIN: Span = Span::from_secs(90);
+const REGISTRY_SETTING: &str = "schema.registry.url";
+const REGISTRY_URL: &str = "http://registry:8081";
+
+/// Adds what can run, and returns false if that is no connector. `notes` gets what was assumed or left out.
+pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec<String>) -> bool {
+    let (workers, mut connectors) = one_cluster(setup, notes);
+    let mut databases = Databases::default();
+    for connector in &mut connectors {
+        databases.serve(connector);
+    }
+
+    let mut worker_config = workers.config;
+    let configs = connectors.iter_mut().map(|connector| &mut connector.config).chain([&mut worker_config]);
+    if configs.fold(false, |any, config| point_at_registry(config) || any) {
+        outline.sections.push(DraftSection::registry());
+    }
+    outline.sections.extend(databases.sections(notes));
+    outline.duration = outline.duration.max(DURATION_MIN);
+
+    let validation = WorkerSettings::validate(&worker_config);
+    let worker_config = usable("the workers", worker_config, &[], &validation, notes);
+    outline.sections.push(DraftSection::connect(workers.count.unwrap_or(2), &worker_config));
+    let settings = match read(outline) {
+        Ok(Some(settings)) => settings,
+        Ok(None) => return false,
+        Err(why) => {
+            notes.push(format!("left out Connect: {why}"));
+            return false;
+        }
+    };
+
+    let added =
+        connectors.into_iter().filter_map(|connector| add_connector(outline, connector, &settings, notes));
+    let added = Vec::from_iter(added);
+    if added.is_empty() {
+        // What was assumed for them no longer matters.
+        notes.retain(|note| note.starts_with("left out the connector"));
+        notes.push("left out Connect: the files have no connector that can run".to_owned());
+        return false;
+    }
+
+    outline.add_to_summary(&counted(added.len(), "connector"));
+    let read_topics = Vec::from_iter(added.iter().flat_map(task::topics_of));
+    if !read_topics.is_empty() {
+        notes.push(format!(
+            "sinks get only what the imported sources write; if something else writes to {}, add a [[workload]] \
+             in its format",
+            listed(&read_topics)
+        ));
+    }
+    true
+}
+
+/// Picks the first cluster of workers, and its connectors.
+fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Connector>) {
+    let ConnectSetup { workers: mut clusters, mut connectors } = setup;
+    let owns = |workers: &Workers, connector: &Connector| connector.owner.as_ref() == Some(&workers.name);
+    let first_used = clusters.iter().position(|workers| connectors.iter().any(|it| owns(workers, it)));
+
+    let workers = if clusters.is_empty() {
+        notes.push(
+            "assumed two workers with Connect's defaults; import their properties or KafkaConnect too"
+                .to_owned(),
+        );
+        Workers { name: String::new(), count: None, config: Configs::new() }
+    } else {
+        clusters.remove(first_used.unwrap_or_default())
+    };
+
+    let mut others = Vec::from_iter(clusters.iter().map(|other| other.name.clone()));
+    let foreign = connectors.extract_if(.., |connector| clusters.iter().any(|other| owns(other, connector)));
+    others.extend(foreign.map(|connector| connector.name().to_owned()));
+    let surplus = connectors.split_off(connectors.len().min(CONNECTORS_MAX));
+    others.extend(surplus.iter().map(|connector| connector.name().to_owned()));
+    if !others.is_empty() {
+        let why =
+            format!("a scenario has one cluster of workers, with up to {CONNECTORS_MAX} imported connectors");
+        notes.push(format!("left out ({why}): {}", listed(&others)));
+    }
+    (workers, connectors)
+}
+
+/// Replaces the addresses of schema registries. Returns true if there was one.
+fn point_at_registry(config: &mut Configs) -> bool {
+    let urls = config.iter_mut().filter(|(name, _)| name.ends_with(REGISTRY_SETTING));
+    urls.map(|(_, url)| REGISTRY_URL.clone_into(url)).count() > 0
+}
+
+/// Adds a connector and returns its config, unless the scenario would be refused with it.
+fn add_connector(
+    outline: &mut Outline,
+    mut connector: Connector,
+    settings: &TaskSettings,
+    notes: &mut Vec<String>,
+) -> Option<Configs> {
+    let name = connector.name().to_owned();
+    connector.config.insert("name".to_owned(), name.clone());
+
+    let mut own_notes = Vec::new();
+    let validation = task::validate(&connector.config, settings);
+    let mut config = usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes);
+    config.remove("name");
+
+    outline.sections.push(DraftSection::connector(&name, &config));
+    if let Err(why) = read(outline) {
+        outline.sections.pop();
+        let why = why.strip_prefix(&format!("connector {name}: ")).unwrap_or(&why);
+        notes.push(format!("left out the connector {name}: {why}"));
+        return None;
+    }
+    notes.append(&mut own_notes);
+    Some(config)
+}
+
+/// Keeps the settings that something has read and that hold nothing private. `replaced` names those with our own values.
+fn usable(
+    owner: &str,
+    mut config: Configs,
+    replaced: &[&str],
+    validation: &Validation,
+    notes: &mut Vec<String>,
+) -> Configs {
+    let unread = Vec::from_iter(validation.left_out(&config).into_iter().map(str::to_owned));
+    let is_ours = |name: &str| replaced.contains(&name) || name.ends_with(REGISTRY_SETTING);
+
+    let idle =
+        config.extract_if(.., |name, _| unread.contains(name) || !(is_ours(name) || may_be_copied(name)));
+    let idle = Vec::from_iter(idle.map(|(name, _)| name));
+    let unresolved = config.extract_if(.., |_, value| has_placeholder(value));
+    let unresolved = Vec::from_iter(unresolved.map(|(name, _)| name));
+
+    for (why, names) in [
+        ("logins, addresses and other settings that have no effect here", idle),
+        ("a placeholder stands for their values, so their defaults apply", unresolved),
+    ] {
+        notes.extend((!names.is_empty()).then(|| format!("left out of {owner} ({why}): {}", listed(&names))));
+    }
+    config
+}
+
+/// Tells a config provider's `${file:path:key}` from a connector's own `${topic}`.
+fn has_placeholder(value: &str) -> bool {
+    value.split("${").skip(1).any(|rest| rest.split('}').next().is_some_and(|inside| inside.contains(':')))
+}
+
+/// Reads the scenario so far, and returns what its workers give their tasks.
+fn read(outline: &Outline) -> Result<Option<TaskSettings>, String> {
+    let scenario = Scenario::to_serve("", &outline.draft().to_string()).map_err(|error| error.what)?;
+    Ok(ConnectDeployment::of(&scenario).map(|connect| connect.worker_config(&scenario).tasks))
+}

@@ -1,0 +1,32 @@
+//! Describes the clusters behind MirrorMaker's aliases, from the other files or by assumption.
+
+use super::Site;
+use crate::description::{BROKERS_ASSUMED, BROKERS_MAX, Description};
+use crate::files::Sources;
+use crate::{ImportError, ImportOptions};
+
+/// Describes a site. Its topics are those that the files give it, if any.
+pub(super) fn describe(
+    site: &Site,
+    sources: &Sources,
+    options: &ImportOptions,
+) -> Result<Description, ImportError> {
+    let alias = &site.alias;
+    let named = sources.kafka_names();
+    let is_behind = |name: &&String| site.bootstrap.trim().starts_with(&format!("{name}-kafka-"));
+    let chosen = named.iter().find(is_behind).or(named.iter().find(|name| *name == alias));
+
+    let mut cluster = match chosen {
+        Some(name) => sources.of_kafka(name).describe(options)?,
+        None if named.is_empty() => sources.clone().describe(options)?,
+        None => Description::default(),
+    };
+
+    if cluster.nodes.is_empty() {
+        let addresses = site.bootstrap.split(',').count().min(BROKERS_MAX as usize) as u32;
+        cluster.assume_nodes(alias, options.brokers.unwrap_or(addresses.max(BROKERS_ASSUMED)));
+    } else if chosen.is_none() {
+        cluster.notes.push(format!("assumed that {alias} is like the cluster that the other files describe"));
+    }
+    Ok(cluster)
+}

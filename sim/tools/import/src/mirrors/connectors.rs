@@ -1,0 +1,136 @@
+//! Makes one flow of MirrorMaker's three connectors, each of which has a config of its own on a Connect cluster.
+
+use std::collections::BTreeMap;
+
+use trial_scenarios::server_properties::Configs;
+
+use super::{Mirroring, Site};
+use crate::ImportError;
+use crate::connect::Connector;
+use crate::description::listed;
+
+/// The starts of the settings that only the checkpoint connector acts on.
+const OF_CHECKPOINTS: [&str; 5] =
+    ["checkpoints.", "emit.checkpoints.", "groups", "refresh.groups.", "sync.group.offsets."];
+/// The same for the heartbeat connector.
+const OF_HEARTBEATS: [&str; 2] = ["emit.heartbeats.", "heartbeats.topic."];
+/// The settings by which the checkpoint connector finds the work of the source connector, with their defaults.
+const AGREED: [(&str, &str); 3] = [
+    ("offset-syncs.topic.location", "source"),
+    ("replication.policy.class", "org.apache.kafka.connect.mirror.DefaultReplicationPolicy"),
+    ("replication.policy.separator", "."),
+];
+
+/// The configs of the connectors of one flow that exist.
+#[derive(Default)]
+pub(super) struct Trio {
+    pub source: Option<Configs>,
+    pub checkpoint: Option<Configs>,
+    pub heartbeat: Option<Configs>,
+}
+
+/// Returns true for one of MirrorMaker's connectors.
+pub(crate) fn is_of_mirror(connector: &Connector) -> bool {
+    Trio::default().slot(connector).is_some()
+}
+
+pub(super) fn read(connectors: &[Connector], mirroring: &mut Mirroring) -> Result<(), ImportError> {
+    let mut flows: BTreeMap<[String; 2], (&Connector, Trio)> = BTreeMap::new();
+    for connector in connectors {
+        let aliases = ["source", "target"].map(|side| site(&connector.config, side).alias);
+        let (_, trio) = flows.entry(aliases).or_insert_with(|| (connector, Trio::default()));
+
+        let mut config = connector.config.clone();
+        config.retain(|name, _| {
+            !name.ends_with(".cluster.alias") && name != "name" && name != "connector.class"
+        });
+        if trio.slot(connector).is_some_and(|slot| slot.replace(config).is_some()) {
+            let what = "another connector of this class has the same two clusters; import one of them";
+            return Err(ImportError::new(&connector.place, what));
+        }
+    }
+
+    for (first, trio) in flows.into_values() {
+        let ends = ["source", "target"].map(|side| site(&first.config, side));
+        trio.add_to(mirroring, &first.place, ends, 1, Configs::new())?;
+    }
+    Ok(())
+}
+
+fn site(config: &Configs, side: &str) -> Site {
+    let setting = |name: &str| config.get(&format!("{side}.cluster.{name}")).cloned();
+    Site {
+        alias: setting("alias").unwrap_or_else(|| side.to_owned()),
+        bootstrap: setting("bootstrap.servers").unwrap_or_default(),
+    }
+}
+
+impl Trio {
+    fn slot(&mut self, connector: &Connector) -> Option<&mut Option<Configs>> {
+        match connector.class().rsplit('.').next()?.trim_end_matches("Connector") {
+            "MirrorSource" => Some(&mut self.source),
+            "MirrorCheckpoint" => Some(&mut self.checkpoint),
+            "MirrorHeartbeat" => Some(&mut self.heartbeat),
+            _ => None,
+        }
+    }
+
+    /// Adds the flow, in which each setting comes from the connector that acts on it. `shared` has those of the workers.
+    pub fn add_to(
+        self,
+        mirroring: &mut Mirroring,
+        place: &str,
+        ends: [Site; 2],
+        workers: u32,
+        shared: Configs,
+    ) -> Result<(), ImportError> {
+        let name = format!("{}->{}", ends[0].alias, ends[1].alias);
+        let Some(source) = self.source else {
+            mirroring.notes.push(format!("left out {name}: without a source connector it copies no records"));
+            return Ok(());
+        };
+
+        let checkpoint =
+            self.checkpoint.filter(|checkpoint| agrees(&name, &source, checkpoint, &mut mirroring.notes));
+        let mut config = shared;
+        config.extend(source);
+
+        let mut misplaced = Vec::new();
+        let others = [
+            (checkpoint, &OF_CHECKPOINTS[..], "emit.checkpoints.enabled"),
+            (self.heartbeat, &OF_HEARTBEATS[..], "emit.heartbeats.enabled"),
+        ];
+        for (own, starts, switch) in others {
+            let is_own = |name: &String| starts.iter().any(|start| name.starts_with(start));
+            let own = own.unwrap_or_else(|| Configs::from([(switch.to_owned(), "false".to_owned())]));
+            let strays = config.extract_if(.., |name, _| is_own(name));
+            misplaced
+                .extend(strays.filter(|(name, value)| own.get(name) != Some(value)).map(|(name, _)| name));
+            config.extend(own.into_iter().filter(|(name, _)| is_own(name)));
+        }
+
+        if !misplaced.is_empty() {
+            let why =
+                "the source connector ignores them; they belong to the checkpoint or heartbeat connector";
+            mirroring.notes.push(format!("left out of {name} ({why}): {}", listed(&misplaced)));
+        }
+        mirroring.add(place, ends, workers, config)
+    }
+}
+
+/// Returns false, with a note, if the checkpoint connector cannot translate what the source connector copies.
+fn agrees(flow: &str, source: &Configs, checkpoint: &Configs, notes: &mut Vec<String>) -> bool {
+    let differs = |(name, default): &(&str, &str)| {
+        let [ours, theirs] =
+            [source, checkpoint].map(|config| config.get(*name).map_or(*default, String::as_str));
+        ours != theirs
+    };
+    let differing = AGREED.iter().find(|setting| differs(setting));
+    notes.extend(differing.map(|(name, _)| {
+        format!(
+            "left out the checkpoint connector of {flow}: its {name} differs from the source connector's, so it \
+             translates no offsets for the copied topics; give both the same"
+        )
+    }));
+    differing.is_none()
+}

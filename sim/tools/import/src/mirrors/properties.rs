@@ -1,0 +1,131 @@
+//! Reads `mm2.properties`. As in MirrorMaker, a setting counts only in the places where it is looked for.
+
+use std::collections::BTreeSet;
+
+use trial_connector::with_prefix;
+use trial_mirror::{ConfigUse, config_use};
+use trial_scenarios::server_properties::Configs;
+
+use super::{Mirroring, Site};
+use crate::ImportError;
+use crate::description::listed;
+
+/// The most clusters in a file. Each pair of them is looked at.
+const CLUSTERS_MAX: usize = 32;
+/// The starts of the workers' settings that need no cluster's prefix, and even override those that have it.
+const SHARED_BY_WORKERS: [&str; 6] =
+    ["config.storage", "dedicated.mode.", "offset.storage", "status.storage", "task.", "worker."];
+
+/// Tells MirrorMaker's properties from those of a server or a client.
+pub(crate) fn is_of_mirror_maker(file: &Configs) -> bool {
+    let has_cluster = file.keys().any(|name| name.ends_with(".bootstrap.servers"));
+    has_cluster && (file.contains_key("clusters") || file.keys().any(|name| name.contains("->")))
+}
+
+pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Result<(), ImportError> {
+    let aliases = aliases(place, file)?;
+    let mut misplaced = BTreeSet::new();
+    let known_flows = mirroring.flows.len();
+
+    let pairs = aliases.iter().flat_map(|from| aliases.iter().map(move |to| (*from, *to)));
+    for (from, to) in pairs.filter(|(from, to)| from != to) {
+        let is_enabled =
+            file.get(&format!("{from}->{to}.enabled")).is_some_and(|it| it.eq_ignore_ascii_case("true"));
+        if !is_enabled {
+            continue;
+        }
+
+        let site = |alias: &str| Site {
+            alias: alias.to_owned(),
+            bootstrap: file.get(&format!("{alias}.bootstrap.servers")).cloned().unwrap_or_default(),
+        };
+        let config = flow_config(file, &aliases, (from, to), &mut misplaced);
+        mirroring.add(place, [site(from), site(to)], 1, config)?;
+    }
+
+    if mirroring.flows.len() == known_flows {
+        let what =
+            format!("MirrorMaker would copy nothing; add {}->{}.enabled = true", aliases[0], aliases[1]);
+        return Err(ImportError::new(place, what));
+    }
+    misplaced.extend(file.keys().filter(|name| names_unknown_flow(name, &aliases)).cloned());
+    if !misplaced.is_empty() {
+        let names = listed(&Vec::from_iter(misplaced));
+        mirroring.notes.push(format!(
+            "left out, since MirrorMaker does not look for them there either (a worker's or client's setting needs \
+             its cluster's alias in front, and a connector's needs none or the flow's): {names}"
+        ));
+    }
+    mirroring.notes.push(
+        "assumed one MirrorMaker process; if you run more, set `workers` in each [[mirror]]".to_owned(),
+    );
+    Ok(())
+}
+
+fn aliases<'a>(place: &str, file: &'a Configs) -> Result<Vec<&'a str>, ImportError> {
+    let mut aliases: Vec<&str> = Vec::new();
+    for alias in file.get("clusters").into_iter().flat_map(|list| list.split(',')).map(str::trim) {
+        if !alias.is_empty() && !aliases.contains(&alias) && aliases.len() <= CLUSTERS_MAX {
+            aliases.push(alias);
+        }
+    }
+
+    if !(2..=CLUSTERS_MAX).contains(&aliases.len()) {
+        let what =
+            format!("clusters: expected 2 to {CLUSTERS_MAX} aliases between commas, as in clusters = A, B");
+        return Err(ImportError::new(place, what));
+    }
+    Ok(aliases)
+}
+
+fn names_unknown_flow(name: &str, aliases: &[&str]) -> bool {
+    name.split_once("->").is_some_and(|(from, rest)| {
+        !aliases.contains(&from) || !aliases.iter().any(|to| rest.starts_with(&format!("{to}.")))
+    })
+}
+
+/// Collects the settings of one flow. Later places override earlier ones.
+fn flow_config(
+    file: &Configs,
+    aliases: &[&str],
+    (from, to): (&str, &str),
+    misplaced: &mut BTreeSet<String>,
+) -> Configs {
+    let mut config = Configs::new();
+    for (side, alias) in [("source", from), ("target", to)] {
+        for (name, value) in with_prefix(file, &format!("{alias}.")) {
+            match config_use(&name) {
+                ConfigUse::Client => config.insert(format!("{side}.{name}"), value),
+                ConfigUse::Worker if alias == from => None,
+                ConfigUse::Connector => {
+                    misplaced.insert(format!("{alias}.{name}"));
+                    None
+                }
+                _ => config.insert(name, value),
+            };
+        }
+    }
+
+    let has_prefix = |name: &str| {
+        name.contains("->") || aliases.iter().any(|alias| name.starts_with(&format!("{alias}.")))
+    };
+    for (name, value) in file.iter().filter(|(name, _)| *name != "clusters" && !has_prefix(name)) {
+        let is_shared = SHARED_BY_WORKERS.iter().any(|start| name.starts_with(start));
+        if matches!(config_use(name), ConfigUse::Worker | ConfigUse::Client) && !is_shared {
+            misplaced.insert(name.clone());
+        } else {
+            config.insert(name.clone(), value.clone());
+        }
+    }
+
+    let prefix = format!("{from}->{to}.");
+    for (name, value) in with_prefix(file, &prefix) {
+        if config_use(&name) == ConfigUse::Worker {
+            misplaced.insert(format!("{prefix}{name}"));
+        } else {
+            config.insert(name, value);
+        }
+    }
+    config.remove("enabled");
+    config
+}
