@@ -287,6 +287,14 @@ metrics! {
         "1, with a connector's state as status.";
     TaskStatus: Gauge "kafka_connect_connector_task_status"
         "1, with a task's state as status.";
+    TaskBatchMax: Gauge "kafka_connect_connector_task_batch_size_max"
+        "Records in a task's largest batch since its start.";
+    TaskCommitTimeMax: Gauge "kafka_connect_connector_task_offset_commit_max_time_ms"
+        "A task's longest offset commit since its start.";
+    TaskCommitsFailed: Gauge "kafka_connect_connector_task_offset_commit_failure_percentage"
+        "The share of a task's offset commits that failed since its start, 0 to 1.";
+    TaskCommitsDone: Gauge "kafka_connect_connector_task_offset_commit_success_percentage"
+        "The share of a task's offset commits that succeeded since its start, 0 to 1.";
     SourcePolled: Counter "kafka_connect_source_task_source_record_poll_total"
         "Records that a source task has yielded.";
     SourcePollRate: Gauge "kafka_connect_source_task_source_record_poll_rate"
@@ -311,8 +319,6 @@ metrics! {
         "Partitions assigned to a sink task.";
     SinkCommits: Counter "kafka_connect_sink_task_offset_commit_completion_total"
         "Offset commits of a sink task that were completed.";
-    SinkCommitsSkipped: Counter "kafka_connect_sink_task_offset_commit_skip_total"
-        "Offset commits of a sink task that were skipped.";
     TaskFailures: Gauge "kafka_connect_task_error_total_record_failures"
         "Failed attempts to convert or transform a record.";
     TaskErrors: Gauge "kafka_connect_task_error_total_record_errors"
