@@ -30,10 +30,11 @@ static LABEL: LazyLock<Regex> =
     LazyLock::new(|| compiled(r#"(?<name>[A-Za-z][A-Za-z0-9_.-]*)["']?[ \t]*:[ \t]*"#));
 
 /// The secrets that their form gives away.
-static FORMS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
+static FORMS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
     [
         r#"://[^ \n/:@"']*:(?<secret>[^ \n"']+)@"#,
         r#"(?:^|[ "'=,])[A-Za-z0-9_.%+-]+:(?<secret>[^ \n/@"']+)@[A-Za-z0-9\[]"#,
+        r#"jdbc:oracle:[a-z0-9]+:[^ \n/@]+/(?<secret>[^ \n]+)@"#,
         r"(?<secret>eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*)",
     ]
     .map(compiled)

@@ -22,7 +22,7 @@ Examples:
   trial serve --exit-when-idle 5s                end 5 s after the last client has left
   trial serve --listen 0.0.0.0:9092 --advertise kafka    in a container that clients know as `kafka`
   trial serve --registry 127.0.0.1:8081          with a schema registry
-  trial serve --all                              also with a REST proxy, ksqlDB's API and the live page
+  trial serve --all                              also with a REST proxy, Connect, ksqlDB's API and the live page
   trial serve --control 127.0.0.1:9021           enable the control API:
   curl 127.0.0.1:9021/state                      show the cluster's state
   curl 127.0.0.1:9021/fault -d '{\"power_off\": {\"leader_of\": \"orders-0\"}, \"for\": \"10s\"}'
@@ -63,8 +63,16 @@ pub struct ServeArgs {
     /// Serve ksqlDB's REST API at this address. A scenario with [ksql] has it at 127.0.0.1:8088 by default.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
     ksql: Option<SocketAddr>,
-    /// Start everything on the usual ports: the registry (8081), the REST proxy (8082) and ksqlDB's API (8088) at the
-    /// address of --listen, and the live page at 127.0.0.1:9021. With port 0 in --listen, all ports are free ones.
+    /// Run a worker of Kafka Connect with its REST API at this address; more workers use the following ports. A
+    /// scenario with [connect] or [[connector]] has one at 127.0.0.1:8083 by default.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    connect: Option<SocketAddr>,
+    /// Let Connect's file connectors read and write below this folder, and nowhere else. Also runs a worker.
+    #[arg(long, value_name = "DIR")]
+    pub connect_files: Option<PathBuf>,
+    /// Start everything on the usual ports: the registry (8081), the REST proxy (8082), Connect (8083) and ksqlDB's
+    /// API (8088) at the address of --listen, and the live page at 127.0.0.1:9021.
+    /// With port 0 in --listen, all ports are free ones.
     #[arg(long)]
     all: bool,
     /// Answer Prometheus: as kafka_exporter at this address, and as each broker's JMX exporter on the following
@@ -110,12 +118,22 @@ impl ServeArgs {
     }
 
     pub(super) fn asks_for(&self, service: HttpService) -> bool {
-        self.all || self.flag_and_port(service).0.is_some()
+        self.all || self.names(service)
     }
 
-    /// Returns the address of a service's first instance.
-    pub(super) fn address_of(&self, service: HttpService) -> SocketAddr {
-        let (flag, port) = self.flag_and_port(service);
+    /// Returns true if a flag other than `--all` asks for the service.
+    pub(super) fn names(&self, service: HttpService) -> bool {
+        self.flag_and_port(service).0.is_some()
+            || (service == HttpService::Connect && self.connect_files.is_some())
+    }
+
+    /// Returns the address of a service's first instance, given the ports that other services have `taken`.
+    pub(super) fn address_of(&self, service: HttpService, taken: &[u16]) -> SocketAddr {
+        let (flag, mut port) = self.flag_and_port(service);
+        // A second REST proxy has Connect's usual port.
+        while service == HttpService::Connect && taken.contains(&port) {
+            port += 1;
+        }
         // These ports have no login, so a scenario alone never opens them to other machines.
         let ip = if self.all { self.listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
         flag.unwrap_or(self.usual(ip, port))
@@ -126,6 +144,7 @@ impl ServeArgs {
             HttpService::Registry => (self.registry, 8081),
             HttpService::Rest => (self.rest, 8082),
             HttpService::Ksql => (self.ksql, 8088),
+            HttpService::Connect => (self.connect, 8083),
         }
     }
 

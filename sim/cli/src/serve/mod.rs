@@ -24,7 +24,7 @@ use trial_server::{ServedCluster, ServedRun, Server, ServerStats};
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
-use crate::out::{repeat, report, say};
+use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
 
@@ -100,7 +100,13 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
         Some(named) => input::served_text(named)?,
         None => ("serve.toml".to_owned(), trial_scenarios::BARE.to_owned()),
     };
+    // The scenario's own file connectors are valid only with the relay.
+    let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let written = Scenario::to_serve(&path, &text)?;
+    ensure!(
+        args.connect_files.is_some() || written.file_relay().is_none(),
+        "{path}: remove [connect_files], and name the folder with --connect-files DIR"
+    );
     ensure!(
         written.app().is_none(),
         "{path}: `trial serve` does not start the application in [[app]]; run the scenario with `trial test`, \
@@ -118,11 +124,18 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     for service in HttpService::ALL {
         if args.asks_for(service) && written.ports_of(service).is_empty() {
             let name = service.name();
+            // Scenarios with a login and without Connect have always worked with --all.
+            if service == HttpService::Connect && written.has_sasl() && !args.names(service) {
+                complain!(
+                    "note: --all leaves out Connect; to have it, add [connect] with a `user` to the scenario"
+                );
+                continue;
+            }
             ensure!(
                 !written.has_sasl(),
                 "{path}: the cluster asks for a login, so --{name} is not enough; add [{name}] with a `user` to the scenario"
             );
-            text.push_str(&format!("\n[[{name}]]\ninstances = 1\n"));
+            text.push_str(&format!("\n[[{name}]]\n{}", service.one_instance()));
         }
     }
     let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };

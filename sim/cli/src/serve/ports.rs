@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use anyhow::{Context, Result};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::{HttpService, Scenario};
-use trial_server::{BrokerListeners, Lifetime, ListenError, Server, Stop, Tls};
+use trial_server::{BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls};
 
 use super::ServeArgs;
 use crate::input;
@@ -41,14 +41,19 @@ impl Ports {
         let metrics =
             args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
 
-        let mut services = Vec::new();
+        let mut services: Vec<(_, Vec<_>)> = Vec::new();
         for service in HttpService::ALL {
+            let taken = Vec::from_iter(services.iter().flat_map(|(_, bound)| bound).map(SocketAddr::port));
             let bound = server.bind_service(
                 OutsideHost::Shared,
-                args.address_of(service),
+                args.address_of(service, &taken),
                 run.scenario.each_cluster().flat_map(|cluster| cluster.ports_of(service)).collect(),
             );
             services.push((service, bound.with_context(|| format!("--{}", service.name()))?));
+        }
+        if let Some((path, relay)) = args.connect_files.as_deref().zip(run.scenario.file_relay()) {
+            let folder = Folder::open(path).with_context(|| format!("--connect-files {}", path.display()))?;
+            server.share_files(folder, relay);
         }
         Ok(Ports { server, control, metrics: metrics.unwrap_or_default(), services })
     }

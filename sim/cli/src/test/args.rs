@@ -53,6 +53,9 @@ pub struct TestArgs {
     /// Serve ksqlDB's REST API, as [ksql] in a scenario does. Its address is in KSQL_URL.
     #[arg(long)]
     pub ksql: bool,
+    /// Run a worker of Kafka Connect, as [connect] in a scenario does. Its address is in KAFKA_CONNECT_URL.
+    #[arg(long)]
+    pub connect: bool,
     /// Take the input from this file: one value or KEY<TAB>VALUE per line, or a JSON array.
     #[arg(long, value_name = "FILE")]
     pub input: Option<PathBuf>,

@@ -204,6 +204,7 @@ fn services(args: &TestArgs) -> Vec<HttpService> {
         (args.registry, HttpService::Registry),
         (args.rest, HttpService::Rest),
         (args.ksql, HttpService::Ksql),
+        (args.connect, HttpService::Connect),
     ];
     flags.into_iter().filter_map(|(is_set, service)| is_set.then_some(service)).collect()
 }

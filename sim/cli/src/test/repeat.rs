@@ -59,6 +59,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.switch("registry", args.registry);
     words.switch("rest", args.rest);
     words.switch("ksql", args.ksql);
+    words.switch("connect", args.connect);
     words.value("input", args.input.as_deref().map(|file| lasting(file, folder)));
     words.value("records", args.records);
     words.value("schema", args.schema.as_deref().map(|file| lasting(file, folder)));
@@ -146,8 +147,8 @@ mod tests {
 
     #[test]
     fn every_flag_about_the_application_is_kept() {
-        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --input f \
-            --records 5 --schema v --message M --key-schema k \
+        let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --connect \
+            --input f --records 5 --schema v --message M --key-schema k \
             --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
             --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1";
         let line = format!("trial test {flags} --only kill-after:EndTxn");

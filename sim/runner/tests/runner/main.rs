@@ -2,6 +2,7 @@
 
 mod aimed;
 mod clusters;
+mod connect_api;
 mod counter;
 mod decisions;
 mod disks;

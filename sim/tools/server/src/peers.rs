@@ -9,6 +9,7 @@ use trial_runner::OutsideHost;
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::ServedCluster;
+use crate::files::FileServer;
 use crate::listener::ListenerState;
 use crate::service_port::HttpPeers;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
@@ -71,6 +72,7 @@ pub(crate) struct Peers {
     /// Queue permits of the requests submitted since the cluster last ran.
     queued: Vec<Queued>,
     http: HttpPeers,
+    pub(crate) files: Option<FileServer>,
     /// The state of each port for each host, for the task that owns it.
     pub(crate) ports: Vec<(OutsideHost, Endpoint, watch::Sender<ListenerState>)>,
     pub(crate) tally: ServerStats,
@@ -200,7 +202,13 @@ impl Peers {
     /// Forwards responses and disconnects to the sockets after the cluster has run.
     pub(crate) fn deliver(&mut self, cluster: &mut impl ServedCluster) {
         self.queued.clear();
-        for input in cluster.arrivals() {
+        let arrivals = cluster.arrivals();
+        if let Some(files) = &mut self.files {
+            arrivals.iter().for_each(|input| files.take(input, cluster));
+            files.connect(cluster);
+        }
+
+        for input in arrivals {
             match input {
                 Input::Response { conn, response } => {
                     let peer = self.by_conn.get(&conn).and_then(|id| self.peers.get_mut(id));
@@ -249,6 +257,7 @@ impl Peers {
 
     pub(crate) fn close_all(&mut self, cluster: &mut impl ServedCluster) {
         self.http.close_all(cluster);
+        self.files.take().into_iter().for_each(|files| files.close(cluster));
         while let Some((&id, _)) = self.peers.first_key_value() {
             self.close(id, cluster);
         }

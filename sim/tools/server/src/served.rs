@@ -26,7 +26,11 @@ impl ServedRun {
     /// # Errors
     /// [`RunError`].
     pub fn new(prepared: PreparedRun, wall_start_ms: i64) -> Result<ServedRun, RunError> {
-        Ok(ServedRun { run: prepared.open_to_clients(wall_start_ms)?, on_failure: |_, _| () })
+        Ok(ServedRun::of(prepared.open_to_clients(wall_start_ms)?))
+    }
+
+    pub(crate) fn of(run: Run) -> ServedRun {
+        ServedRun { run, on_failure: |_, _| () }
     }
 
     /// Calls `tell` with the host and the reason whenever a process dies or fails to start.

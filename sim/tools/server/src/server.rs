@@ -18,6 +18,7 @@ use crate::advertised::{Advertised, AdvertisedAddress};
 use crate::clock::{Clock, TimeScale};
 use crate::cluster::ServedCluster;
 use crate::control;
+use crate::files::{FileServer, Folder};
 use crate::lifetime::{Countdown, Lifetime};
 use crate::limits::ConnectionLimiter;
 use crate::listener::{Behind, Listener};
@@ -193,6 +194,11 @@ impl Server {
             self.service_ports.push(Port { from, to, address, socket });
         }
         Ok(addresses)
+    }
+
+    /// Lets Connect's file connectors, whose orders wait at `relay`, read and write below `folder`.
+    pub fn share_files(&mut self, folder: Folder, relay: Endpoint) {
+        self.peers.files = Some(FileServer::new(folder, relay));
     }
 
     /// Returns the URLs of a service's `addresses`, separated by commas. A wildcard becomes the advertised host.

@@ -107,6 +107,7 @@ impl Surroundings<'_> {
                 HttpService::Registry => "SCHEMA_REGISTRY_URL",
                 HttpService::Rest => "KAFKA_REST_URL",
                 HttpService::Ksql => "KSQL_URL",
+                HttpService::Connect => "KAFKA_CONNECT_URL",
             };
             env.push((name.into(), urls.into()));
         }

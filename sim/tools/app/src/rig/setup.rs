@@ -140,7 +140,7 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
     add_topics(&mut table, plan);
     let has_schema = plan.key_schema.is_some() || plan.value_schema.is_some();
     for service in plan.services.iter().chain(has_schema.then_some(&HttpService::Registry)) {
-        table.entry(service.name()).or_insert(vec![toml! { instances = 1 }].into());
+        table.entry(service.name()).or_insert(vec![service.one_instance()].into());
     }
 
     // A recording is passed around and starts nothing, so it has no command. The other tries need a spare host.

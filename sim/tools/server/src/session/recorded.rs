@@ -12,7 +12,7 @@ use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
 
 use super::entry::{RecordedCheckpoint, SessionEntry};
-use super::mask::{Masker, Password, mask_http};
+use super::mask::{Masker, Password};
 use super::writer::Journal;
 use crate::cluster::ServedCluster;
 use crate::command::ControlCommand;
@@ -144,7 +144,7 @@ impl<C: ServedCluster> ServedCluster for Recorded<C> {
     }
 
     fn http_request(&mut self, conn: ConnId, mut request: HttpRequest) -> Result<(), HttpError> {
-        mask_http(&mut request);
+        self.masker.http_request(&mut request);
         let mut frame = BytesMut::new();
         request.encode(&mut frame)?;
 

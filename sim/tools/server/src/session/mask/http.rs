@@ -3,10 +3,11 @@
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
 use trial_scenarios::secret::Mask;
+use trial_service::http::without_byte_order_mark;
 use trial_wire::http::HttpRequest;
 
 /// Masks a request. A body without a secret keeps its bytes, and so do all records.
-pub fn mask_http(request: &mut HttpRequest) {
+pub(super) fn mask_http(request: &mut HttpRequest) {
     let path = request.target.split('?').next().unwrap_or_default();
     let segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()));
     let masked = match segments[..] {
@@ -32,10 +33,6 @@ fn changed(body: &[u8], mask: impl FnOnce(&mut Value)) -> Option<Vec<u8>> {
     let mut masked = sent.clone();
     mask(&mut masked);
     (masked != sent).then(|| masked.to_string().into_bytes())
-}
-
-fn without_byte_order_mark(body: &[u8]) -> &[u8] {
-    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)
 }
 
 /// Masks the object that comes before the rows.

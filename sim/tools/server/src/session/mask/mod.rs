@@ -4,6 +4,7 @@
 //! and goes on with the stand-in if it is right. The recording thus holds exactly what the cluster received, and a
 //! replay needs no secret.
 
+mod connect;
 mod http;
 mod scram;
 #[cfg(test)]
@@ -15,9 +16,10 @@ use bytes::Bytes;
 use trial_node::{ConnId, Input};
 use trial_scenarios::secret::{HIDDEN, Mask};
 use trial_security::SaslMechanism;
+use trial_wire::http::HttpRequest;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-pub use self::http::mask_http;
+use self::http::mask_http;
 use scram::{Exchange, Keys};
 
 /// A user's password, and the one that the cluster has for that user.
@@ -96,6 +98,13 @@ impl Masker {
             }
             _ => false,
         }
+    }
+
+    /// Masks a request to a service.
+    pub fn http_request(&self, request: &mut HttpRequest) {
+        let users = self.users.iter().map(|(user, password)| (user.clone(), password.real.clone()));
+        connect::mask_connectors(request, &Mask::standing_in(&users.collect()));
+        mask_http(request);
     }
 
     /// Rewrites what the cluster sends, so that it fits the real password.
