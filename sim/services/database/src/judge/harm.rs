@@ -146,7 +146,10 @@ impl Narrator<'_> {
         }
         steps.push((
             at,
-            format!("{connector} read up to row {}, which has {order}, and went on from there", last.id),
+            format!(
+                "the connector {connector} read up to row {}, which has {order}, and went on from there",
+                last.id
+            ),
         ));
         true
     }
@@ -171,7 +174,7 @@ impl Narrator<'_> {
             Some(_) => "took a new snapshot, which has no deleted rows",
             None => "went to the end of the log",
         };
-        steps.push((at, format!("{} {reason}, and {outcome}", self.source.route.connector)));
+        steps.push((at, format!("the connector {} {reason}, and {outcome}", self.source.route.connector)));
         true
     }
 
@@ -207,9 +210,12 @@ impl Narrator<'_> {
         steps.push(match found {
             Some(row) => (
                 row.written_at,
-                format!("{connector} last wrote that row, from the older record at {}", row.origin),
+                format!(
+                    "the connector {connector} last wrote that row, from the older record at {}",
+                    row.origin
+                ),
             ),
-            None => (steps[steps.len() - 1].0, format!("{connector} has no such row")),
+            None => (steps[steps.len() - 1].0, format!("the connector {connector} wrote no such row")),
         });
 
         let mut harm = self.harm(WRONG_COPY, summary, steps);

@@ -216,8 +216,11 @@ fn database_at(settings: &mut Settings<'_>, name: &str, address: &str, catalog: 
 /// Reads a list of regular expressions, which match in any letter case.
 fn patterns(settings: &mut Settings<'_>, name: &str) -> Vec<Pattern> {
     let texts = settings.list(name, "");
-    let compile =
-        |text: &String| Pattern::new(&format!("(?i){text}")).map_err(|why| settings.invalid(name, why)).ok();
+    // The first attempt makes an error point into the user's own text.
+    let compile = |text: &String| {
+        let pattern = Pattern::new(text).and_then(|_| Pattern::new(&format!("(?i){text}")));
+        pattern.map_err(|why| settings.invalid(name, why)).ok()
+    };
     texts.iter().filter_map(compile).collect()
 }
 
