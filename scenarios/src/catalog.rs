@@ -80,6 +80,8 @@ catalog! {
     "region-lost",
     "topic-moved",
     "mirrored-or-stretched",
+    "connect-workers-come-and-go",
+    "connect-late-commit",
     "schema-change-under-load",
     "registry-leader-cut-off",
     "connect-poison-record",
