@@ -26,6 +26,11 @@ def shape(body: Any) -> Any:
     return sorted(body[0] if isinstance(body, list) else body or {})
 
 
+def reason(body: Any) -> Any:
+    """Keeps an error's first clause. The advice after it is in Trial's own words."""
+    return {**body, "message": re.split(r"[.;] ", body["message"])[0]}
+
+
 def mistakes(body: Any) -> Any:
     """Keeps the errors of a validation. Trial's definitions have no texts, and it leaves out some settings."""
     errors = {config["value"]["name"]: config["value"]["errors"] for config in body["configs"] if config["value"]}
@@ -78,7 +83,7 @@ def converse(url: str) -> Iterator[tuple[str, str]]:
     yield say("GET /connectors?expand=status&expand=info&expand=other")
     yield say("POST /connectors/a/tasks", [{}])
     yield say("PUT /connectors/a/fence")
-    yield say("PATCH /connectors/a/offsets", {"offsets": [POSITION]})
+    yield say("PATCH /connectors/a/offsets", {"offsets": [POSITION]}, reason)
     yield from map(say, ["POST /connectors/a/tasks/1/restart", "POST /connectors/a/restart?onlyFailed=true"])
     for path in ["restart", "tasks/0/restart", "restart?includeTasks=true"]:
         yield say(f"POST /connectors/a/{path}")

@@ -7,9 +7,10 @@ import sys
 import tempfile
 from pathlib import Path
 
-from case_table import Table, raises
 from kafka_connect import KafkaConnect
 from requests import HTTPError
+
+from case_table import Table, raises
 from workers import TRIAL, append, lines_of, served, states, until
 
 PASSWORD = "correct-horse"
