@@ -17,5 +17,6 @@ mod schemas;
 mod services;
 mod small;
 mod supervisor;
+mod tables;
 mod tasks;
 mod workers;

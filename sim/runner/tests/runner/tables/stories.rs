@@ -1,0 +1,31 @@
+//! The catalog's stories, with their cures.
+
+use trial_runner::RunOptions;
+use trial_scenarios::Scenario;
+
+use super::Outcome;
+
+const LATE_COMMIT: &str = include_str!("../../../../../scenarios/catalog/connect-late-commit.toml");
+const WORKERS: &str = include_str!("../../../../../scenarios/catalog/connect-workers-come-and-go.toml");
+
+fn run(story: &str, settings: &[&str]) -> Outcome {
+    let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
+    let story = Scenario::from_toml("story.toml", story).unwrap().with_settings(&settings).unwrap();
+    Outcome::of(story, RunOptions::default())
+}
+
+#[test]
+fn a_delay_cures_late_commits() {
+    run(LATE_COMMIT, &[]).has(&["missed-row"], &[], &["table.late"]);
+    let cure = "connector.orders.config.timestamp.delay.interval.ms=3000";
+    run(LATE_COMMIT, &[cure]).has(&[], &["source.missed"], &["table.late", "source.delivered"]);
+}
+
+#[test]
+fn a_slot_that_stays_brings_every_row_through_the_restarts() {
+    run(WORKERS, &[]).has(&["missed-row"], &[], &["copy.extra"]).says("found its replication slot gone");
+
+    let cured = run(WORKERS, &["connector.capture.config.slot.drop.on.stop=false"]);
+    let cured = cured.has(&[], &["source.missed", "source.duplicates", "copy.extra"], &["table.deletes"]);
+    assert_eq!(cured.figure("copy.equal"), cured.figure("table.rows"));
+}
