@@ -118,10 +118,15 @@ impl ChainProver<'_> {
 
     fn suspects(&self, why: &Explanation, chain: &Chain, harm: &Harm<'_>) -> Vec<Suspect> {
         let mut suspects = events::suspects(self.scenario, self.record, &why.faults, chain);
-        suspects.extend(services::suspects(self.scenario, chain));
+        let offered = services::suspects(self.scenario, chain);
         let clusters = self.scenario.split();
         let cluster = &clusters[self.scenario.cluster_index(chain.cluster.as_deref()).unwrap_or(0)];
-        suspects.extend(settings::suspects(cluster, chain, harm));
+
+        // A service knows better which values of its own settings to try.
+        let mut settings = settings::suspects(cluster, chain, harm);
+        settings.retain(|setting| offered.iter().all(|own| own.title != setting.title));
+        suspects.extend(offered);
+        suspects.extend(settings);
         suspects.extend(clients::suspects(cluster, chain, harm));
         suspects.extend(queries::suspects(self.scenario));
         suspects.extend(remedies::suspects(cluster, self.record, chain, harm));
