@@ -83,6 +83,7 @@ fn a_consumer_of_the_target_reads_every_record() {
     let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met).map(|it| it.what.as_str()));
     assert_eq!((violated(&record), unmet), (vec![], vec!["the mirror from A to B lags by at most 1 ms"]));
     assert_eq!(record.clusters[1].record.records.consumed, 200);
+    assert!((1..5).contains(&flows(&record)[0].lag_records_max));
     assert!(trial_reports::to_html(&record).contains("Records that wait for their copies"));
 }
 
@@ -108,8 +109,10 @@ fn two_workers_share_the_tasks_only_if_they_can_call_their_leader() {
 fn retention_overtakes_a_stopped_mirror() {
     let long_crash = CRASH.replace("'1s'", "'10s'");
     let text = file("AB", &[&mirror('A', 'B', ""), &long_crash]);
-    let record = run(&text, &["topic.orders.retention.ms=2000", "topic.orders.segment.ms=1000"]);
+    let record = run(&text, &["cluster.A.config.log.retention.ms=2000", "topic.orders.segment.ms=1000"]);
     assert_eq!(violated(&record), ["mirror-gap"]);
+    let blamed = Vec::from_iter(record.accounts[0].settings.iter().map(|it| it.setting.as_str()));
+    assert_eq!(blamed, ["topic.orders.retention.ms=2000"]);
 
     let total = flows(&record)[0].total;
     assert!(total.missing >= 90 && total.missing + total.copied == 200, "{total:?}");
@@ -117,7 +120,7 @@ fn retention_overtakes_a_stopped_mirror() {
 
 #[test]
 fn aborted_records_are_copied_unless_the_mirror_reads_committed() {
-    let bank = "[[topic]]\nname = 'accounts'\npartitions = 1\nreplication_factor = 1\n\
+    let bank = "[[topic]]\nname = 'accounts'\npartitions = 2\nreplication_factor = 1\n\
                 [[workload]]\nkind = 'bank'\ntopic = 'accounts'\nrate = '5/s'\nabort_percent = 30";
     let text = file("AB", &[&mirror('A', 'B', ""), bank]);
     assert_eq!(violated(&run(&text, &[])), ["mirror-aborted"]);
@@ -160,6 +163,15 @@ fn a_lost_source_leaves_records_that_were_not_reached() {
                   [[fault]]\nat = '10s'\npower_off = { cluster = 'A' }";
     let total = green(&file("AB", &[&mirror('A', 'B', ""), faults]), &[])[0].total;
     assert!((38..=42).contains(&total.waiting) && total.missing == 0, "{total:?}");
+}
+
+#[test]
+fn a_mirror_does_not_wait_for_a_deleted_topic() {
+    let deletion = "[[admin]]\nat = '10s'\ndelete_topics = ['orders']";
+    let stop = "kind = \"produce\"\nstop = '9s'";
+    let text = file("AB", &[&mirror('A', 'B', ""), &CRASH.replace("'1s'", "'4s'"), deletion]);
+    let total = green(&text.replace("kind = \"produce\"", stop), &[])[0].total;
+    assert!((18..=22).contains(&total.waiting) && total.missing == 0, "{total:?}");
 }
 
 #[test]

@@ -26,7 +26,7 @@ pub struct MirrorRecord {
     /// The sums over its topics.
     #[serde(flatten)]
     pub total: CopyFigures,
-    /// The most records that were waiting for their copies at one sample.
+    /// The most records that were waiting for their copies at once.
     pub lag_records_max: u64,
     /// Its topics, without heartbeats.
     pub topics: Vec<TopicRecord>,

@@ -85,7 +85,7 @@ impl Flow {
             worker_config,
             workers,
         };
-        flow.suspects = suspects::of(&flow, source);
+        flow.suspects = suspects::of(&flow, [source, target]);
         flow
     }
 

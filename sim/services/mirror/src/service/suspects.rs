@@ -8,9 +8,23 @@ use crate::watcher::properties::{ABORTED, GAP, OFFSET, ORDER};
 
 pub(crate) const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
 
-const WEEK_MS: i64 = 604_800_000;
+/// The start of each suspect that is a limit of the source's retention.
+pub(crate) const OF_TOPIC: &str = "topic.";
 
-pub(super) fn of(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> {
+/// The brokers' configs behind a topic's config, each with its unit. The first that is set decides.
+type Defaults = &'static [(&'static str, i64)];
+
+/// The configs that limit a topic's age and size, each with Kafka's default.
+const RETENTION: [(&str, i64, Defaults); 2] = [
+    (
+        "retention.ms",
+        604_800_000,
+        &[("log.retention.ms", 1), ("log.retention.minutes", 60_000), ("log.retention.hours", 3_600_000)],
+    ),
+    ("retention.bytes", -1, &[("log.retention.bytes", 1)]),
+];
+
+pub(super) fn of(flow: &Flow, [source, target]: [&dyn ScenarioView; 2]) -> Vec<ServiceSuspect> {
     let mut suspects = retention(flow, source);
     let mut add = |(name, value): (&str, &str), remedy: &str, property, effect: &str, price| {
         let key = format!("mirror.config.{name}");
@@ -71,7 +85,7 @@ pub(super) fn of(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> 
             "the mirror sends one request at a time",
         );
     }
-    if flow.settings.replication_factor < 3 {
+    if (1..3).contains(&flow.settings.replication_factor) && target.broker_count() >= 3 {
         let replicas = flow.settings.replication_factor.to_string();
         add(
             ("replication.factor", &replicas),
@@ -84,14 +98,17 @@ pub(super) fn of(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> 
     suspects
 }
 
-/// Suspects each limit that a mirrored topic sets on its own size or age.
+/// Suspects each limit on the size or age of a mirrored topic.
 fn retention(flow: &Flow, source: &dyn ScenarioView) -> Vec<ServiceSuspect> {
     let mut suspects = Vec::new();
     for topic in source.topics().iter().filter(|topic| flow.is_judged(&topic.name)) {
-        for (name, default) in [("retention.ms", WEEK_MS), ("retention.bytes", -1)] {
-            let limit = topic.config.get(name).and_then(|value| value.text().parse::<i64>().ok());
+        for (name, default, of_brokers) in RETENTION {
+            let inherited = of_brokers.iter().find_map(|(name, unit)| {
+                Some(source.broker_config(name)?.parse::<i64>().ok()?.saturating_mul(*unit))
+            });
+            let limit = topic.config.get(name).map_or(inherited, |value| value.text().parse().ok());
             if let Some(limit) = limit.filter(|limit| *limit >= 0 && (default < 0 || *limit < default)) {
-                let key = format!("topic.{}.{name}", topic.name);
+                let key = format!("{OF_TOPIC}{}.{name}", topic.name);
                 let effect = format!("let {} delete records before the mirror had copied them", flow.from);
                 let price = "the source needs disk space for the mirror's longest outage";
                 suspects.push(suspect((&key, &limit.to_string(), &default.to_string()), GAP, &effect, price));

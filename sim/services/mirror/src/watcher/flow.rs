@@ -26,6 +26,9 @@ pub(super) struct FlowWatch {
     checkpoints_tail: Tail,
     pub checkpoints: Vec<SeenCheckpoint>,
     pub lag: LagSeries,
+    /// The records that wait for their copies: now, and at most since the last sample.
+    waiting: u64,
+    recent_waiting_max: u64,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +45,8 @@ pub(super) struct Pair {
     pub copy: TopicPartition,
     tails: [Tail; 2],
     pub ledger: Ledger,
+    /// Its part of [`FlowWatch::waiting`].
+    waiting: u64,
 }
 
 #[derive(Debug)]
@@ -63,6 +68,8 @@ impl FlowWatch {
             checkpoints_tail: Tail::default(),
             checkpoints: Vec::new(),
             lag: LagSeries::default(),
+            waiting: 0,
+            recent_waiting_max: 0,
         }
     }
 
@@ -78,18 +85,23 @@ impl FlowWatch {
             match known.unwrap_or_else(|| self.cast(side, id, &leader.topic.0)) {
                 Role::Unrelated => {}
                 Role::Checkpoints => self.read_checkpoints(at, (broker, disk), id, &leader),
-                Role::InPair(index) if side == Side::Source => {
-                    self.pairs[index].read_source(at, &self.flow, (broker, disk), id, &leader);
-                }
                 Role::InPair(index) => {
-                    self.pairs[index].read_copy(at, &self.flow, (broker, disk), id, &leader)
+                    let pair = &mut self.pairs[index];
+                    match side {
+                        Side::Source => pair.read_source(at, &self.flow, (broker, disk), id, &leader),
+                        Side::Target => pair.read_copy(at, &self.flow, (broker, disk), id, &leader),
+                    }
+
+                    self.waiting -= std::mem::replace(&mut pair.waiting, pair.ledger.lag());
+                    self.waiting += pair.waiting;
+                    self.recent_waiting_max = self.recent_waiting_max.max(self.waiting);
                 }
             }
         }
     }
 
     pub fn sample(&mut self, now: Time) {
-        let records = self.pairs.iter().map(|pair| pair.ledger.lag()).sum();
+        let records = std::mem::replace(&mut self.recent_waiting_max, self.waiting);
         let delay = self.pairs.iter_mut().map(|pair| pair.ledger.take_delay(now)).max().unwrap_or_default();
         self.lag.add(now, records, delay);
     }
@@ -99,10 +111,11 @@ impl FlowWatch {
         let settings = &self.flow.settings;
         let original = if side == Side::Source { Some(topic) } else { settings.source_topic(topic) };
         let role = match original.filter(|original| self.flow.is_judged(original)) {
-            Some(original) => Role::InPair(self.pair(TopicPartition::new(original.to_owned(), id.partition))),
-            None if side == Side::Target && topic == settings.checkpoints_topic() && id.partition == 0 => {
+            // Its name is also that of a copy of `checkpoints.internal`.
+            _ if side == Side::Target && topic == settings.checkpoints_topic() && id.partition == 0 => {
                 Role::Checkpoints
             }
+            Some(original) => Role::InPair(self.pair(TopicPartition::new(original.to_owned(), id.partition))),
             None => Role::Unrelated,
         };
         self.roles[side as usize].insert(id, role);
@@ -113,7 +126,7 @@ impl FlowWatch {
         let copy = TopicPartition::new(self.flow.settings.remote_topic(&source.topic), source.partition);
         *self.by_copy.entry(copy.clone()).or_insert_with(|| {
             let ledger = Ledger::new(self.flow.reads_committed);
-            self.pairs.push(Pair { source, copy, tails: Default::default(), ledger });
+            self.pairs.push(Pair { source, copy, tails: Default::default(), ledger, waiting: 0 });
             self.pairs.len() - 1
         })
     }

@@ -65,6 +65,8 @@ pub(super) struct Ledger {
     pub deletions: Vec<Incident>,
     /// The number of originals that the source has deleted.
     pub deleted: usize,
+    /// The number of those that were gone before the mirror started.
+    deleted_before_start: usize,
 
     pub duplicates: u64,
     pub first_duplicate: Option<Incident>,
@@ -115,6 +117,7 @@ impl Ledger {
         while let Some(original) = self.originals.get_mut(self.deleted).filter(|it| it.offset < log_start) {
             if before_start {
                 original.fate = Fate::Excused;
+                self.deleted_before_start = self.deleted + 1;
             }
             self.deleted += 1;
         }
@@ -209,7 +212,8 @@ impl Ledger {
 
     /// Returns the first index at or after `from` whose original the mirror should copy, or else the end.
     fn due_from(&self, from: usize) -> usize {
-        (from..self.originals.len()).find(|index| self.is_due(*index)).unwrap_or(self.originals.len())
+        let end = self.originals.len();
+        (from.max(self.deleted_before_start)..end).find(|index| self.is_due(*index)).unwrap_or(end)
     }
 
     /// Counts the records that the mirror has not reached.

@@ -70,10 +70,11 @@ fn work_left((watch, workers): &(FlowWatch, WorkersWatch), run: &dyn RunView) ->
 
     let behind = watch.pairs.iter().filter_map(|pair| {
         let (partition, position) = (&pair.source, positions.get(&pair.source));
+        // The topic is deleted, or else its own cluster reports that it has no leader.
+        let end = ends.get(partition)?;
         let waiting = pair.ledger.waiting().count() as u64;
         // A task that has started over is copying again what has been copied once.
-        let is_repeating =
-            position.zip(ends.get(partition)).is_some_and(|(at, end)| *at < Some(end.high_watermark));
+        let is_repeating = position.is_some_and(|at| *at < Some(end.high_watermark));
 
         let pending =
             |what: String| Pending::new(Symptom::ServiceBehind, format!("{flow} {what} of {partition}"));

@@ -8,6 +8,7 @@ use trial_text::format::counted;
 use super::flow::{FlowWatch, Pair};
 use super::ledger::Incident;
 use super::properties::{ABORTED, DUPLICATE, GAP, OFFSET, ORDER};
+use crate::service::suspects::OF_TOPIC;
 
 /// A violation of one property by one flow.
 pub(super) struct Verdict {
@@ -18,12 +19,14 @@ pub(super) struct Verdict {
     causes: CauseScope,
     /// The start of the time in which faults of the workers may be to blame.
     hindered_from: Option<Time>,
+    /// True if the source deleted the record first. Then its retention is to blame, and no setting of the mirror.
+    is_deleted: bool,
 }
 
 impl Verdict {
     fn new(property: Property, at: Time, summary: String, pair: &Pair) -> Verdict {
         let causes = CauseScope::Partition(pair.copy.clone());
-        Verdict { property, at, summary, steps: Vec::new(), causes, hindered_from: None }
+        Verdict { property, at, summary, steps: Vec::new(), causes, hindered_from: None, is_deleted: false }
     }
 
     pub fn violation(&self) -> ServiceViolation {
@@ -34,6 +37,7 @@ impl Verdict {
 
     pub fn account(&self, watch: &FlowWatch) -> Account {
         let suspects = watch.flow.suspects.iter().filter(|it| it.properties.contains(&self.property));
+        let suspects = suspects.filter(|it| it.setting.starts_with(OF_TOPIC) == self.is_deleted);
         let period = |from: Time| {
             watch.flow.hosts.iter().map(move |host| ClientPeriod {
                 host: host.clone(),
@@ -101,7 +105,11 @@ impl FlowWatch {
         );
         let verdict =
             Verdict { steps, hindered_from: Some(original.at), ..Verdict::new(GAP, at, summary, pair) };
-        Some(if deletion.is_some() { Verdict { causes: CauseScope::Nowhere, ..verdict } } else { verdict })
+        Some(if deletion.is_some() {
+            Verdict { causes: CauseScope::Nowhere, is_deleted: true, ..verdict }
+        } else {
+            verdict
+        })
     }
 
     fn skipping_checkpoint(&self) -> Option<Verdict> {
