@@ -148,7 +148,8 @@ impl TableWatcher {
         if intake.figures.aborted > 0 {
             let records = counted(intake.figures.aborted, "record");
             verdict.remarks.push(format!(
-                "{connector} wrote {records} that no transaction committed; set consumer.override.isolation.level=read_committed"
+                "{connector} wrote {records} that Kafka does not have as committed; unless it lost them, \
+                 set consumer.override.isolation.level=read_committed"
             ));
         }
 
