@@ -67,8 +67,9 @@ impl Scenario {
         } else {
             problems.add("clients", format!("clients = {clients}: must be from 1 to {CLIENTS_MAX}"));
         }
-        // A consumer can wait for a topic that a service creates, such as a mirror's copy.
-        let of_services = self.inventories().filter(|_| matches!(workload, Workload::Consume(_)));
+        // A consumer can wait for a topic that a service creates, such as a mirror's copy. So can a standby.
+        let can_wait = matches!(workload, Workload::Consume(_)) || workload.standby_hosts().is_some();
+        let of_services = self.inventories().filter(|_| can_wait);
         let of_services = of_services.flat_map(|it| &it.internal_topics).map(|(name, _)| name.as_str());
         let names = || self.topics.iter().map(|it| it.get_ref().name.as_str()).chain(of_services.clone());
         for topic in workload.topics() {

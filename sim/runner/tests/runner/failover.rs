@@ -44,6 +44,12 @@ impl Outcome {
         unmet.map(|it| format!("{}: {}", it.what, it.found)).collect()
     }
 
+    /// Returns the records that the first mirror's own checker saw in the source and not in the copy.
+    fn uncopied(&self) -> u64 {
+        let mirrors: Vec<Value> = self.record.services.get("mirrors").unwrap().figures().unwrap();
+        mirrors[0]["waiting"].as_u64().unwrap()
+    }
+
     /// Checks the figures against the totals that the runner counts by itself.
     fn assert_books_balance(&self) {
         let sum = |figure| (0..self.steps.len()).map(|step| self.group(step, figure)).sum::<u64>();
@@ -62,7 +68,12 @@ fn a_group_without_offsets_skips_its_backlog_and_checkpoints_cure_that() {
     assert_eq!(skipping.steps[0]["groups"][0]["had_offsets"], false);
     // Only the records that were crossing the link are lost.
     assert!((1..=6).contains(&skipping.topic(0, "lost")));
-    assert!((5 * SECOND..6 * SECOND).contains(&skipping.topic(0, "producers_away_ns")));
+    assert_eq!(skipping.topic(0, "lost"), skipping.uncopied());
+    assert_eq!(skipping.topic(0, "acked"), skipping.record.clusters[0].record.acked_records);
+    assert!((SECOND / 100..SECOND / 5).contains(&skipping.topic(0, "rpo_ns")));
+    for away in [skipping.topic(0, "producers_away_ns"), skipping.group(0, "consumers_away_ns")] {
+        assert!((5 * SECOND..6 * SECOND).contains(&away), "somebody needs 5 s to notice");
+    }
     assert!(run_summary(&skipping.record, None).lines()[1].contains("FAILOVER"));
     skipping.assert_books_balance();
 
@@ -142,10 +153,30 @@ fn a_planned_move_keeps_the_order_only_if_it_waits() {
 }
 
 #[test]
+fn producers_can_move_to_a_copy_that_keeps_its_name() {
+    let declared =
+        "[[topic]]\ncluster = \"new\"\nname = \"orders\"\npartitions = 2\nreplication_factor = 3\n";
+    assert!(TOPIC_MOVED.contains(declared));
+    let outcome = run(&TOPIC_MOVED.replace(declared, ""), &["failover.catch_up=true", NO_VIOLATIONS]);
+
+    assert_eq!(outcome.record.verdict, Verdict::Pass);
+    assert!(outcome.record.clusters[1].record.acked_records > 200);
+    outcome.assert_books_balance();
+}
+
+#[test]
 fn a_stretched_cluster_loses_nothing_but_writes_more_slowly() {
     let outcome = run(COMPARISON, &[]);
     assert_eq!(outcome.record.verdict, Verdict::Pass);
-    assert_eq!([outcome.topic(0, "lost") > 0, outcome.topic(1, "lost") > 0], [false, true]);
+    assert_eq!([outcome.topic(0, "lost"), outcome.topic(1, "lost")], [0, outcome.uncopied()]);
+    // The two groups have the same name, and each has its own figures.
+    let [a, b, stretched] = [0, 1, 2].map(|index| &outcome.record.clusters[index].record);
+    let surplus =
+        a.read_records + b.read_records + outcome.group(1, "lost_unread") - a.acked_records - b.acked_records;
+    assert_eq!(
+        [outcome.group(0, "read_again"), outcome.group(1, "read_again")],
+        [stretched.read_again_records, surplus]
+    );
     assert!(outcome.topic(0, "latency_p50_ns") > outcome.topic(1, "latency_p50_ns") + 30_000_000);
     // The controller fences the lost broker after 9 s.
     assert!((7 * SECOND..35 * SECOND).contains(&outcome.topic(0, "producers_away_ns")));

@@ -65,6 +65,21 @@ pub(crate) struct Stay {
     pub topics: Vec<String>,
 }
 
+impl Plan {
+    /// Lists `cluster` and those between which steps move a group from or to it. Elsewhere, its name is another group's.
+    pub fn clusters_of_group(&self, group: &str, cluster: usize) -> BTreeSet<usize> {
+        let mut found = BTreeSet::from([cluster]);
+        for _ in 1..self.topology.clusters.len() {
+            for step in self.steps.iter().filter(|step| step.groups.contains_key(group)) {
+                if found.contains(&step.from) || found.contains(&step.to) {
+                    found.extend([step.from, step.to]);
+                }
+            }
+        }
+        found
+    }
+}
+
 impl Step {
     pub fn moves(&self) -> bool {
         self.from != self.to

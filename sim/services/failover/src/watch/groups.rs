@@ -37,7 +37,7 @@ enum Fate {
 
 impl Inquest<'_> {
     pub fn group(&self, name: &str, group: &MovedGroup) -> GroupOutcome {
-        let history = &self.ledger.groups[name];
+        let history = &self.history(name);
         let until = self.until(|step| step.groups.contains_key(name));
         let mut fates = vec![Fate::Absent; self.ledger.records.len()];
 

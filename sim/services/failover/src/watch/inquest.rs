@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Span, Time};
 use trial_service::RunView;
 
-use super::ledger::{Ack, Ledger, LogIndex, Record};
+use super::ledger::{Ack, GroupHistory, Ledger, LogIndex, Record};
 use crate::plan::{Plan, Step};
 
 /// A first record that waits longer than this shows that its partition was still out of service.
@@ -57,6 +57,14 @@ impl<'a> Inquest<'a> {
         later
             .find(|step| step.from == self.step.to && concerns(step))
             .map_or(Time::MAX, |it| it.entry.lost_at())
+    }
+
+    /// Returns what one of the step's groups did.
+    pub fn history(&self, group: &str) -> GroupHistory {
+        let clusters = self.plan.clusters_of_group(group, self.step.from);
+        let GroupHistory { moves, hosts } = &self.ledger.groups[group];
+        let own = moves.iter().filter(|it| clusters.contains(&self.ledger.log(it.log).cluster));
+        GroupHistory { moves: own.copied().collect(), hosts: hosts.clone() }
     }
 
     /// Lists the acknowledged records with their indexes, in the order in which they were sent.

@@ -83,7 +83,7 @@ pub(super) struct Stored {
     pub record: RecordIndex,
 }
 
-/// Everything that the consumers of one group did, in order of time.
+/// Everything that the consumers with one group id did, in order of time.
 #[derive(Debug, Default)]
 pub(super) struct GroupHistory {
     pub moves: Vec<Advance>,

@@ -22,6 +22,7 @@ pub(crate) use self::properties::{ORDER, PROPERTIES, SKIP};
 use crate::Failovers;
 use crate::record::{FailoverRecord, StepCost};
 use crate::service::FailoverDeployment;
+use crate::table::Offsets;
 
 /// The longest time between two calls of [`Watcher::sample`].
 const SAMPLE_INTERVAL: Span = Span::from_secs(1);
@@ -189,7 +190,8 @@ impl Watcher for FailoverWatcher {
         let now = run.now();
         for (index, step) in self.deployment.plan.steps.iter().enumerate() {
             let acts_at = step.entry.acts_at();
-            if !step.moves() || step.entry.catches_up() || now >= acts_at || now + SAMPLE_INTERVAL < acts_at {
+            let relies_on_them = step.entry.offsets == Offsets::Synced && !step.entry.catches_up();
+            if !step.moves() || !relies_on_them || now >= acts_at || now + SAMPLE_INTERVAL < acts_at {
                 continue;
             }
             let committed = self.in_cluster(run, step.to, |target| target.committed_offsets());

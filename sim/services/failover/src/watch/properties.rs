@@ -117,7 +117,7 @@ impl Inquest<'_> {
         self.new_records(topic).for_each(|(index, ..)| is_new[index] = true);
 
         let mut has_read_new = false;
-        self.ledger.groups[group].moves.iter().find_map(|advance| {
+        self.history(group).moves.iter().find_map(|advance| {
             let record = advance.record? as usize;
             has_read_new |= is_new[record];
             (std::mem::take(&mut is_unread[record]) && has_read_new).then_some(advance.at)
