@@ -190,7 +190,7 @@ impl Explanation {
     pub fn place_in(&mut self, cluster: &str) {
         for chain in &mut self.chains {
             chain.cluster = Some(cluster.to_owned());
-            chain.headline = in_cluster(cluster, &chain.headline);
+            chain.headline = format!("In cluster {cluster}: {}", chain.headline);
             if !chain.harm.is_empty() {
                 chain.harm = in_cluster(cluster, &chain.harm);
             }
@@ -228,6 +228,10 @@ fn keep_slower(kept: &mut Distribution, other: &Distribution) {
     }
 }
 
+/// Adds the place to a sentence, unless a service that follows several clusters has named one.
 fn in_cluster(cluster: &str, sentence: &str) -> String {
+    if sentence.starts_with("in cluster ") {
+        return sentence.to_owned();
+    }
     format!("in cluster {cluster}, {sentence}")
 }
