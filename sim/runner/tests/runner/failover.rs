@@ -80,6 +80,7 @@ fn a_group_without_offsets_skips_its_backlog_and_checkpoints_cure_that() {
     let translated = run(REGION_LOST, &["failover.offsets=checkpoints", NO_VIOLATIONS]);
     assert_eq!((translated.record.verdict, translated.group(0, "skipped")), (Verdict::Pass, 0));
     assert!((1..600).contains(&translated.group(0, "read_again")), "it goes on from the middle of the log");
+    assert!(translated.group(0, "consumers_away_ns") < 6 * SECOND, "a backlog is no time away");
     translated.assert_books_balance();
 }
 
@@ -102,9 +103,12 @@ fn clients_move_back_and_records_that_waited_in_the_old_cluster_are_not_lost() {
     let back = "[[failover]]\nat = '45s'\nfrom = 'B'\nto = 'A'\noffsets = 'checkpoints'\n[expect]";
     let text = REGION_LOST
         .replace("[expect]", back)
-        .replace("region = \"east\" }", "region = \"east\" }\nfor = '8s'");
-    let settings = ["duration=55s", "mirror.both_ways=true", "failover.offsets=checkpoints", NO_VIOLATIONS];
-    let outcome = run(&text, &settings);
+        .replace("duration = \"32s\"", "duration = '50s'")
+        .replace("processing_time = \"22ms\"", "")
+        .replace("\"max.poll.records\" = 10", "'session.timeout.ms' = 6000")
+        .replace("[[mirror]]", "[[mirror]]\nboth_ways = true")
+        .replace("power_off = { region = \"east\" }", "kill = { region = 'east' }\nfor = '8s'");
+    let outcome = run(&text, &["failover.offsets=checkpoints", "expect.failovers=[]", NO_VIOLATIONS]);
 
     assert_eq!(outcome.record.verdict, Verdict::Pass);
     assert_eq!([outcome.topic(0, "lost"), outcome.topic(1, "lost")], [0, 0]);

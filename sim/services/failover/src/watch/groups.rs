@@ -47,7 +47,7 @@ impl Inquest<'_> {
             let was_read = std::mem::replace(&mut fates[record as usize], Fate::Settled) == Fate::Settled;
             read_again += u64::from(was_read && (self.lost_at()..until).contains(&advance.at));
         }
-        self.excuse(&mut fates, history);
+        self.excuse(&mut fates, history, until);
         let first_skip = self.place(&mut fates, group, history, until);
 
         let count = |fate| fates.iter().filter(|it| **it == fate).count() as u64;
@@ -78,13 +78,17 @@ impl Inquest<'_> {
         GroupOutcome { cost, first_skip }
     }
 
-    /// Settles the records of uncommitted transactions, and those that the group had gone past before the loss.
-    fn excuse(&self, fates: &mut [Fate], history: &GroupHistory) {
+    /// Settles the records of uncommitted transactions, and those that the group went past before the loss or in
+    /// the cluster that it leaves.
+    fn excuse(&self, fates: &mut [Fate], history: &GroupHistory, until: Time) {
         for (fate, _) in fates.iter_mut().zip(&self.ledger.records).filter(|(_, record)| record.is_tentative)
         {
             *fate = Fate::Settled;
         }
-        for (log, position) in furthest(history, self.lost_at()) {
+
+        let mut left = furthest(history, until);
+        left.retain(|log, _| self.step.moves() && self.ledger.log(*log).cluster == self.step.from);
+        for (log, position) in furthest(history, self.lost_at()).into_iter().chain(left) {
             for stored in self.ledger.log(log).entries.iter().take_while(|it| it.offset < position) {
                 fates[stored.record as usize] = Fate::Settled;
             }
@@ -148,7 +152,9 @@ impl Inquest<'_> {
             let due = record.ack().map_or(record.intended, |ack| ack.at).max(self.lost_at());
             // In the same cluster, an older record may have been on its way when the loss came.
             let is_sign = self.step.moves() || record.intended >= self.lost_at();
-            is_sign.then_some(Served { log: advance.log, due, at: advance.at })
+            // A moved consumer is back with its first read, though it may work through one backlog after another.
+            let unit = if self.step.moves() { advance.consumer } else { advance.log };
+            is_sign.then_some(Served { log: advance.log, unit, due, at: advance.at })
         })
     }
 

@@ -8,7 +8,7 @@ use trial_service::RunView;
 use super::ledger::{Ack, GroupHistory, Ledger, LogIndex, Record};
 use crate::plan::{Plan, Step};
 
-/// A first record that waits longer than this shows that its partition was still out of service.
+/// A first record that waits longer than this shows that its partition or consumer was still out of service.
 const HELD_UP: Span = Span::from_secs(1);
 
 /// One step, looked at after the run.
@@ -27,6 +27,8 @@ pub(super) struct Inquest<'a> {
 #[derive(Clone, Copy)]
 pub(super) struct Served {
     pub log: LogIndex,
+    /// The partition or the consumer that it shows to be back.
+    pub unit: u32,
     /// The time from which it was waited for.
     pub due: Time,
     pub at: Time,
@@ -72,11 +74,11 @@ impl<'a> Inquest<'a> {
         self.ledger.records.iter().enumerate().filter_map(|(index, it)| Some((index, it, it.ack()?)))
     }
 
-    /// Returns the time at which every partition that had work was served again.
+    /// Returns the time at which every unit that had work was served again.
     pub fn back_at(served: impl Iterator<Item = Served>) -> Option<Time> {
         let mut firsts = BTreeMap::new();
         for event in served {
-            firsts.entry(event.log).or_insert(event);
+            firsts.entry(event.unit).or_insert(event);
         }
 
         let held_up = firsts.values().filter(|it| it.at.since(it.due) > HELD_UP).map(|it| it.at).max();

@@ -207,7 +207,13 @@ impl Watcher for FailoverWatcher {
         let mut accounts = Vec::new();
         let mut violations = Vec::new();
 
-        for (step, Finding { property, at, evidence, story }) in found {
+        let plan = &self.deployment.plan;
+        for (step, Finding { property, at, mut evidence, story }) in found {
+            // The watcher belongs to the first cluster, which the report would name otherwise.
+            if let Some(first) = evidence.first_mut().filter(|_| plan.topology.clusters.len() > 1) {
+                *first = format!("in cluster {}, {first}", plan.topology.name(plan.steps[step].to));
+            }
+
             let settings = self.suspected(step, property);
             let causes = if settings.is_empty() { CauseScope::Cluster } else { CauseScope::Nowhere };
 

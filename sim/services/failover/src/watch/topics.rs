@@ -117,7 +117,12 @@ impl Inquest<'_> {
 
     fn producers_away(&self, topic: &str, old: &[(usize, &Record, Ack)]) -> Figure {
         let served = || {
-            self.new_records(topic).map(|(_, it, ack)| Served { log: ack.log, due: it.intended, at: ack.at })
+            self.new_records(topic).map(|(_, it, ack)| Served {
+                log: ack.log,
+                unit: ack.log,
+                due: it.intended,
+                at: ack.at,
+            })
         };
         let Some(back) = Inquest::back_at(served()) else {
             return Figure::missing(format!(
