@@ -117,13 +117,16 @@ impl Environment {
     }
 }
 
-/// Returns the properties that take effect. The cluster's login applies unless `given` has credentials.
+/// Returns the properties that take effect. Credentials in `given` replace the cluster's login, if it needs one.
 fn translated(kind: ClientKind, cluster: &Cluster, given: &Properties) -> Result<Properties, ConnectError> {
-    let mut all = given.clone();
-    if !all.contains_key("sasl.jaas.config") {
-        all.retain(|name, _| !name.starts_with("sasl.") && name != "security.protocol");
-        all.extend(cluster.login.clone());
-    }
+    let has_credentials = !cluster.login.is_empty() && given.contains_key("sasl.jaas.config");
+    let applies = |name: &str| match name {
+        "sasl.jaas.config" | "sasl.mechanism" => has_credentials,
+        _ => name != "security.protocol" && !name.starts_with("sasl."),
+    };
+    let mut all = cluster.login.clone();
+    all.extend(given.clone().into_iter().filter(|(name, _)| applies(name)));
+
     let known: Vec<_> = all.into_iter().filter(|(name, _)| advice_if_unknown(kind, name).is_none()).collect();
 
     let translation = Translation::new(kind, &known);

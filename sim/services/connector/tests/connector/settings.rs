@@ -1,7 +1,7 @@
 //! The reader of configs, patterns and offsets.
 
 use serde_json::json;
-use trial_connector::{Pattern, Settings, SourcePartition};
+use trial_connector::{Cluster, Environment, Pattern, Settings, SourcePartition};
 
 use crate::properties;
 
@@ -48,4 +48,23 @@ fn an_offsets_key_has_the_order_of_a_java_map() {
     );
     // The hash codes 112 and 97 fall into the buckets 0 and 1.
     assert_eq!(key(json!({"a": 1, "p": 2})), r#"["c",{"p":2,"a":1}]"#);
+}
+
+#[test]
+fn a_clients_own_credentials_count_only_where_the_cluster_needs_a_login() {
+    let jaas = |user| {
+        ("sasl.jaas.config".to_owned(), format!("PlainLoginModule required username={user} password=x;"))
+    };
+    let mut given = properties("security.protocol=SASL_SSL");
+    given.extend([jaas("own")]);
+    let mut login = properties("security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN");
+    login.extend([jaas("worker")]);
+
+    let network = |login, given| {
+        let cluster = Cluster { login, ..Cluster::default() };
+        format!("{:?}", Environment::default().producer_config(&cluster, &given).unwrap().network)
+    };
+    assert_eq!(network(properties(""), given.clone()), network(properties(""), properties("")));
+    assert!(network(login.clone(), given).contains("\"own\""));
+    assert!(network(login, properties("")).contains("\"worker\""));
 }
