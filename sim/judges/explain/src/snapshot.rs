@@ -137,6 +137,7 @@ impl View<'_> {
             let notes = [
                 self.state.controllers.get(host).map(|epoch| format!("controller in epoch {epoch}")),
                 self.state.fenced.contains(host).then(|| "fenced".to_owned()),
+                self.state.tasks.get(host).map(|tasks| printable(tasks).to_string()),
                 process.is_down().then(|| process.to_string()),
             ];
             row![self.roster.host(*host), state, since.0, Vec::from_iter(notes.into_iter().flatten())]

@@ -37,6 +37,9 @@ pub struct State {
     pub(crate) members: BTreeMap<String, BTreeMap<String, (HostIndex, Vec<PartitionIndex>)>>,
     /// The host of the external client that last took over each transactional id.
     pub(crate) transactors: BTreeMap<String, HostIndex>,
+    /// The tasks of each service's host, in its own words.
+    #[serde(default)]
+    pub(crate) tasks: BTreeMap<HostIndex, String>,
     pub(crate) recent: VecDeque<Event>,
 }
 
@@ -91,10 +94,15 @@ impl State {
                 for members in self.members.values_mut().filter(|_| process.is_down()) {
                     members.retain(|_, (member, _)| *member != host);
                 }
+                self.tasks.retain(|owner, _| *owner != host || !process.is_down());
                 self.processes.insert(host, (at, process.clone()));
             }
             Fact::Controls(Some(epoch)) => _ = self.controllers.insert(host, *epoch),
             Fact::Controls(None) => _ = self.controllers.remove(&host),
+            Fact::Traced(_, note) if let Some(tasks) = note.text.strip_prefix("tasks-assigned ") => {
+                self.tasks.insert(host, tasks.to_owned());
+            }
+            Fact::Traced(_, note) if note.kind == "tasks-lost" => _ = self.tasks.remove(&host),
             Fact::Fenced(broker) => _ = self.fenced.insert(*broker),
             Fact::Unfenced(broker) => _ = self.fenced.remove(broker),
             Fact::Assigned(partition, new) => _ = self.assignments.insert(*partition, (**new).clone()),

@@ -13,6 +13,7 @@ mod rebalance;
 mod request;
 mod shutdown;
 mod tasks;
+mod trace;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -55,6 +56,8 @@ pub struct Herder {
     events: Vec<HerderEvent>,
     rebalances: RebalanceFigures,
     shutdown: Option<Shutdown>,
+    /// Its jobs, as the trace last got them.
+    traced: String,
     /// The time at which anything but a task next needs a step.
     wake_at: Option<Time>,
 }
@@ -73,6 +76,7 @@ impl Herder {
             events: Vec::new(),
             rebalances: RebalanceFigures::default(),
             shutdown: None,
+            traced: String::new(),
             wake_at: Some(Time::ZERO),
             config,
         })
@@ -246,6 +250,7 @@ impl Herder {
             self.rejoin_if_due(now);
         }
         self.follow_shutdown(now, io);
+        self.trace(io);
         self.stores.send(now, io);
 
         let member = self.member.poll_timeout().filter(|_| is_member);
