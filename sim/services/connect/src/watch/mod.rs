@@ -6,7 +6,7 @@ mod pending;
 mod placement;
 mod record;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{Span, Time, TopicPartition};
 use trial_service::{RunView, ServiceNode};
@@ -25,6 +25,8 @@ pub struct WorkersWatch {
     hosts: Vec<String>,
     connectors: BTreeMap<String, ConnectorRecord>,
     tasks: BTreeMap<Job, Placement>,
+    /// The workers whose processes are paused, by their numbers.
+    frozen: BTreeSet<usize>,
     failures: BTreeMap<Job, LastFailure>,
     record: ConnectRecord,
 }
@@ -37,6 +39,7 @@ impl WorkersWatch {
             hosts,
             connectors: BTreeMap::new(),
             tasks: BTreeMap::new(),
+            frozen: BTreeSet::new(),
             failures: BTreeMap::new(),
         }
     }
@@ -44,11 +47,14 @@ impl WorkersWatch {
     /// Sees a node after its step.
     pub fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
         let Some(Worker { herder, .. }) = node.downcast() else { return };
-        if herder.events().is_empty() && herder.is_ready() {
+        if herder.events().is_empty() && herder.is_ready() && self.frozen.is_empty() {
             return;
         }
         let Some(host) = self.hosts.iter().position(|host| *host == herder.config().host) else { return };
 
+        if self.frozen.remove(&host) {
+            self.tasks.values_mut().for_each(|task| task.set_frozen(at, host, false));
+        }
         // The process is new, so any tasks on its host have died with the last one.
         if !herder.is_ready() {
             self.tasks.values_mut().for_each(|task| task.remove(at, host));
@@ -58,12 +64,19 @@ impl WorkersWatch {
         }
     }
 
-    /// Notices the workers that have died.
+    /// Notices the workers that have died or are paused.
     pub fn sample(&mut self, run: &dyn RunView) {
         let processes = run.processes();
         for (host, name) in self.hosts.iter().enumerate() {
-            if processes.iter().all(|process| process.host != name) {
+            let Some(process) = processes.iter().find(|process| process.host == name) else {
                 self.tasks.values_mut().for_each(|task| task.remove(run.now(), host));
+                continue;
+            };
+
+            // A paused process misses its timer.
+            let due_at = process.node.downcast::<Worker>().and_then(|worker| worker.herder.poll_timeout());
+            if process.is_struck && due_at.is_some_and(|at| at < run.now()) && self.frozen.insert(host) {
+                self.tasks.values_mut().for_each(|task| task.set_frozen(run.now(), host, true));
             }
         }
     }

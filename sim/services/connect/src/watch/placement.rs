@@ -8,6 +8,8 @@ use trial_node::{Span, Time};
 #[derive(Debug, Default)]
 pub(super) struct Placement {
     hosts: BTreeSet<usize>,
+    /// Those of them whose process is paused.
+    frozen: BTreeSet<usize>,
     /// The present period on no worker, which has no end yet.
     down: Option<Downtime>,
     longest_down: Option<Downtime>,
@@ -34,11 +36,10 @@ impl Downtime {
 
 impl Placement {
     pub fn add(&mut self, at: Time, host: usize) {
-        self.longest_down = self.longest_down(Some(at));
-        self.down = None;
         if self.hosts.insert(host) && self.hosts.len() == 2 {
             self.twice_since = Some(at);
         }
+        self.follow_downtime(at, host);
     }
 
     pub fn remove(&mut self, at: Time, host: usize) {
@@ -47,7 +48,29 @@ impl Placement {
         }
         self.longest_twice = self.longest_twice(at);
         self.twice_since.take_if(|_| self.hosts.len() < 2);
-        self.down = self.hosts.is_empty().then_some(Downtime { from: at, to: at, host, delay: None });
+        self.frozen.remove(&host);
+        self.follow_downtime(at, host);
+    }
+
+    /// Notes that a worker's process is paused, or goes on. A paused one has the task, but does not run it.
+    pub fn set_frozen(&mut self, at: Time, host: usize, is_frozen: bool) {
+        let has_changed = if is_frozen {
+            self.hosts.contains(&host) && self.frozen.insert(host)
+        } else {
+            self.frozen.remove(&host)
+        };
+        if has_changed {
+            self.follow_downtime(at, host);
+        }
+    }
+
+    fn follow_downtime(&mut self, at: Time, host: usize) {
+        if self.hosts.is_subset(&self.frozen) {
+            self.down.get_or_insert(Downtime { from: at, to: at, host, delay: None });
+        } else {
+            self.longest_down = self.longest_down(Some(at));
+            self.down = None;
+        }
     }
 
     /// Notes that a leader has put off the next rebalance.

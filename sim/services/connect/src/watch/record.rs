@@ -40,7 +40,8 @@ pub struct ConnectorRecord {
     pub failures: u64,
     /// The error of the last failure.
     pub last_error: Option<String>,
-    /// The longest time for which a task that had started ran on no worker. A worker's death counts up to 1 s late.
+    /// The longest time for which a task that had started ran on no worker. A worker's death counts up to 1 s late,
+    /// and its pause from the first timer that it misses.
     pub longest_down_ns: u64,
     /// The longest time for which a task was on two workers, even if one of them was paused or cut off.
     pub longest_twice_ns: u64,
