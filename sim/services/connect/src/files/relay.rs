@@ -7,12 +7,13 @@ use bytes::Bytes;
 use serde::Deserialize;
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 use trial_service::{
-    Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
-    Spanned, WatchOptions, Watcher,
+    Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
+    WatchOptions, Watcher,
 };
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use super::order::RESULTS;
+use crate::service::Unwatched;
 
 const PORT: u16 = 2049;
 
@@ -73,14 +74,6 @@ impl Deployment for RelayDeployment {
 
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
         Box::new(Unwatched)
-    }
-}
-
-struct Unwatched;
-
-impl Watcher for Unwatched {
-    fn findings(&mut self, _: &dyn RunView) -> Findings {
-        Findings::default()
     }
 }
 

@@ -163,8 +163,8 @@ impl Deployment for Connectors {
     }
 }
 
-/// The workers' watcher reports on the connectors.
-struct Unwatched;
+/// The watcher of a service on which the workers' watcher reports.
+pub(crate) struct Unwatched;
 
 impl Watcher for Unwatched {
     fn findings(&mut self, _: &dyn RunView) -> Findings {

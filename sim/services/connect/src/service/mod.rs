@@ -20,6 +20,7 @@ use trial_service::{
 
 pub use self::check::wrong_worker_properties;
 use self::check::{left_out_note, wrong_connector};
+pub(crate) use self::connectors::Unwatched;
 pub use self::connectors::{ConnectorEntries, Connectors};
 pub use self::file::ConnectorFile;
 use self::table::{ConnectTable, ExpectedConnect};

@@ -34,7 +34,7 @@ pub(super) enum OverridePolicy {
 
 /// The worker's settings for its tasks.
 #[derive(Clone, Debug)]
-pub(super) struct WorkerSettings {
+pub(super) struct TaskDefaults {
     pub group: String,
     pub offsets_topic: String,
     pub flush_interval: Span,
@@ -47,10 +47,10 @@ pub(super) struct WorkerSettings {
     pub clients: ClientProperties,
 }
 
-impl WorkerSettings {
-    pub fn read(settings: &mut Settings<'_>) -> WorkerSettings {
+impl TaskDefaults {
+    pub fn read(settings: &mut Settings<'_>) -> TaskDefaults {
         let support = [("disabled", false), ("preparing", false), ("enabled", true)];
-        WorkerSettings {
+        TaskDefaults {
             group: settings.text("group.id", "connect-cluster"),
             offsets_topic: settings.text("offset.storage.topic", "connect-offsets"),
             flush_interval: settings.millis("offset.flush.interval.ms", 60_000),
@@ -115,7 +115,7 @@ pub(super) struct CommonSettings {
 }
 
 impl CommonSettings {
-    pub fn read(settings: &mut Settings<'_>, worker: &WorkerSettings) -> CommonSettings {
+    pub fn read(settings: &mut Settings<'_>, worker: &TaskDefaults) -> CommonSettings {
         // As in Kafka, `value.converter.*` counts only beside `value.converter`.
         let converters = ConverterRole::ALL.map(|role| {
             Converter::read(settings, role).unwrap_or_else(|| worker.converters[role as usize].clone())
@@ -147,7 +147,7 @@ pub(super) struct SourceSettings {
 }
 
 impl SourceSettings {
-    pub fn read(settings: &mut Settings<'_>, worker: &WorkerSettings) -> SourceSettings {
+    pub fn read(settings: &mut Settings<'_>, worker: &TaskDefaults) -> SourceSettings {
         let boundaries =
             [("poll", Boundary::Poll), ("interval", Boundary::Interval), ("connector", Boundary::Connector)];
         SourceSettings {
@@ -240,7 +240,7 @@ pub(super) struct Setup {
     pub context: Context,
     /// The connector's config with the task's on top.
     pub config: Properties,
-    pub worker: WorkerSettings,
+    pub worker: TaskDefaults,
     pub common: CommonSettings,
 }
 
@@ -249,7 +249,7 @@ impl Setup {
         id: TaskId,
         mut context: Context,
         config: Properties,
-        worker: WorkerSettings,
+        worker: TaskDefaults,
         plugins: &Plugins,
     ) -> Result<Setup, ConnectError> {
         let plugin = Settings::parse(&config, |settings| read_plugin(settings, plugins))?;

@@ -25,7 +25,7 @@ use trial_node::{ConnId, Input, Io, Now, Offset, Span, Time, TopicPartition};
 use trial_wire::TopicName;
 
 pub use self::clients::{sink_group, transactional_id};
-use self::config::{Setup, WorkerSettings};
+use self::config::{Setup, TaskDefaults};
 pub use self::config::{dead_letter_topic, topics_of};
 pub use self::failure::{Failure, Stage};
 pub use self::figures::TaskFigures;
@@ -130,7 +130,7 @@ impl Task {
     }
 
     fn open(&mut self, config: Properties, settings: &TaskSettings, now: Now) -> Result<(), ConnectError> {
-        let worker = Settings::parse(&settings.worker, WorkerSettings::read)?;
+        let worker = Settings::parse(&settings.worker, TaskDefaults::read)?;
         self.graceful_timeout = worker.graceful_timeout;
 
         let context = Context {

@@ -5,7 +5,7 @@ use trial_connector::{ConnectError, ConnectorType, Environment, Plugin, Properti
 use super::TaskSettings;
 use super::clients::{self, ClientProperties};
 use super::config::{
-    BOUNDARY, Boundary, CommonSettings, OverridePolicy, SinkSettings, SourceSettings, WorkerSettings,
+    BOUNDARY, Boundary, CommonSettings, OverridePolicy, SinkSettings, SourceSettings, TaskDefaults,
     read_plugin,
 };
 
@@ -14,7 +14,7 @@ const MAX_TASKS: u32 = 1_000;
 
 /// Checks the settings that all connectors have, and those of the connector's class.
 pub fn validate(config: &Properties, task_settings: &TaskSettings) -> Validation {
-    let worker = WorkerSettings::read(&mut Settings::new(&task_settings.worker));
+    let worker = TaskDefaults::read(&mut Settings::new(&task_settings.worker));
     let mut settings = Settings::new(config);
 
     if config.get("name").is_some_and(|name| name.trim().is_empty()) {
@@ -46,14 +46,14 @@ pub fn validate(config: &Properties, task_settings: &TaskSettings) -> Validation
 /// Checks the settings of a worker that its tasks use.
 pub fn validate_worker(worker: &Properties) -> Validation {
     Settings::validate(worker, |settings| {
-        let worker = WorkerSettings::read(settings);
+        let worker = TaskDefaults::read(settings);
         check_clients(settings, &ClientProperties::default(), &worker.clients, "");
     })
 }
 
 fn check_source(
     settings: &mut Settings<'_>,
-    worker: &WorkerSettings,
+    worker: &TaskDefaults,
     plugin: &dyn Plugin,
     config: &Properties,
 ) {
