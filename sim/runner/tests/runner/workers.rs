@@ -1,6 +1,7 @@
 //! Connect's workers on a cluster, under faults.
 
 use trial_connect::{Connect, ConnectRecord, ConnectorRecord};
+use trial_explain::{Debugger, Detail};
 use trial_node::Span;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Run, RunOptions};
@@ -115,6 +116,31 @@ fn a_long_downtime_blames_the_delay_only_if_the_task_waited_for_it() {
 }
 
 #[test]
+fn the_recording_shows_each_workers_tasks_and_explains_a_downtime() {
+    let rest = "[[fault]]\nat = '12s'\nkill = 'connect-1'\n[[expect.connectors]]\ndown_max = '5s'";
+    let scenario = read_at("s.toml", &format!("{FILE}{rest}")).unwrap();
+    let options = RunOptions { detail: Detail::Full, ..RunOptions::default() };
+    let finished = Run::new(scenario, options).unwrap().finish(&mut |_| {}).unwrap();
+
+    let mut debugger = Debugger::new(finished.recording.as_ref().unwrap(), &finished.record);
+    let mut row_at = |time: &str, host: &str| {
+        debugger.goto(time).unwrap();
+        let shown = debugger.execute("show").unwrap().unwrap();
+        shown.lines().find(|line| line.trim_start().starts_with(host)).unwrap().to_owned()
+    };
+    assert!(row_at("11s", "connect-1").contains("task in-"));
+    assert!(!row_at("13s", "connect-1").contains("task in-"));
+    let survivor = row_at("50s", "connect-0");
+    assert!(
+        survivor.contains("leader of connect-cluster with [connector in RUNNING, task in-0"),
+        "{survivor}"
+    );
+
+    let why = debugger.execute("why").unwrap().unwrap();
+    assert!(why.contains("no longer ran on connect-1"), "{why}");
+}
+
+#[test]
 fn a_worker_that_is_shut_down_commits_its_offsets() {
     for [_, sink] in on_each_worker("at = '12s'\nrestart = 'HOST'\nfor = '2s'", &[]) {
         assert_eq!(sink.records, 80);
@@ -134,6 +160,7 @@ fn a_paused_worker_keeps_its_task_but_exactly_once_fences_it() {
     let fault = "at = '12s'\npause = 'HOST'\nfor = '35s'";
     for [source, sink] in on_each_worker(fault, &[]) {
         assert!(source.longest_twice_ns > 0 && sink.records > 80, "{source:?} {sink:?}");
+        assert!(seconds(source.longest_down_ns) > 3, "{source:?}");
     }
     for [_, sink] in on_each_worker(fault, &[EXACTLY_ONCE, "connector.in.auto_restart=1s"]) {
         assert_eq!(sink.records, 80);
