@@ -82,7 +82,7 @@ fn a_consumer_of_the_target_reads_every_record() {
 
     let unmet = Vec::from_iter(record.expectations.iter().filter(|it| !it.met).map(|it| it.what.as_str()));
     assert_eq!((violated(&record), unmet), (vec![], vec!["the mirror from A to B lags by at most 1 ms"]));
-    assert_eq!(record.clusters[1].record.records.consumed, 200);
+    assert_eq!(record.clusters[1].record.read_records, 200);
     assert!((1..5).contains(&flows(&record)[0].lag_records_max));
     assert!(trial_reports::to_html(&record).contains("Records that wait for their copies"));
 }
