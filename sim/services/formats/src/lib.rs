@@ -39,8 +39,6 @@
 //!   keep only Google's and Confluent's options.
 //!
 //! Avro is not read with the `apache-avro` crate, which loses the order of keys that a registry's text depends on.
-//! JSON is not validated with the `jsonschema` crate, but on the model that the comparison uses. [`Schema::validate`] lists its gaps.
-//! [`Schema::validate`] lists the keywords that it skips.
 
 mod avro;
 mod calendar;

@@ -7,6 +7,7 @@ mod combinations;
 mod compatibility;
 mod connect;
 mod containers;
+mod library;
 mod load;
 mod notes;
 mod pattern;
@@ -28,6 +29,7 @@ use indexmap::{IndexMap, IndexSet};
 pub(crate) use connect::schema_of;
 pub use problem::{JsonProblem, Member};
 
+use self::library::Compiled;
 use self::notes::Notes;
 use self::pattern::Pattern;
 use self::view::View;
@@ -38,6 +40,9 @@ pub(crate) struct JsonSchema {
     document: Json,
     /// The root comes first.
     nodes: Vec<Node>,
+    references: Vec<(String, Json)>,
+    /// Made when a record is first validated.
+    compiled: OnceLock<Option<Compiled>>,
 }
 
 type NodeId = usize;
@@ -55,7 +60,8 @@ impl JsonSchema {
             .collect::<Result<_, SchemaError>>()?;
 
         let nodes = load::load(&document, &references)?;
-        Ok(JsonSchema { document, nodes })
+        let references = references.into_iter().map(|(name, json)| (name.to_owned(), json)).collect();
+        Ok(JsonSchema { document, nodes, references, compiled: OnceLock::new() })
     }
 
     pub fn canonical(&self) -> String {

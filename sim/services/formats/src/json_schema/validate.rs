@@ -1,9 +1,13 @@
 //! Checks a value against a JSON Schema.
+//!
+//! The `jsonschema` crate gives the verdict where it can. The check here limits the work, says which field is at fault,
+//! and tells which branch of a union a value belongs to.
 
 use std::collections::BTreeSet;
 
 use indexmap::IndexSet;
 
+use super::library::Compiled;
 use super::{
     ArrayRules, Combination, Combinator, Content, JsonSchema, Kind, Node, NodeId, ObjectRules, Others, ROOT,
     sorted_text,
@@ -16,7 +20,19 @@ type Checked = Result<(), RecordError>;
 
 impl JsonSchema {
     pub fn validate(&self, value: &Json) -> Checked {
-        Validator { schema: self, effort: &mut Effort::default() }.check(ROOT, value)
+        let checked = Validator { schema: self, effort: &mut Effort::default() }.check(ROOT, value);
+        if checked == Err(RecordError::TooComplex) {
+            return checked;
+        }
+
+        let compiled = self.compiled.get_or_init(|| Compiled::new(self)).as_ref();
+        match compiled.and_then(|compiled| compiled.accepts(value)) {
+            Some(true) => Ok(()),
+            Some(false) => checked.and(Err(RecordError::mismatch(
+                "the value does not fit the schema; look at `unevaluatedProperties`, `unevaluatedItems` and `oneOf`",
+            ))),
+            None => checked,
+        }
     }
 }
 

@@ -133,9 +133,9 @@ impl Codec {
 impl Schema {
     /// Checks that [`Codec::encode`] accepts `value`. For Protobuf it takes the first message.
     ///
-    /// In JSON Schema, `format` and the `content` keywords are comments. `unevaluatedProperties` and `unevaluatedItems`
-    /// are skipped beside a reference, `allOf`, `anyOf`, `oneOf`, `if`, `contains` or `dependentSchemas`. Dynamic
-    /// references are read as `$ref`, one to a draft's own schema allows anything, and equal parts of a `oneOf` count once.
+    /// In JSON Schema, `format` and the `content` keywords are comments. A schema with dynamic references, over 500
+    /// `$ref`s, or 16 schemas that apply one another to the same value gets a laxer check: dynamic references are read as
+    /// `$ref`, and `unevaluatedProperties` and `unevaluatedItems` are skipped beside a reference or combination.
     pub fn validate(&self, value: &Value) -> Result<(), RecordError> {
         Codec::new(self, 0, None).map_err(RecordError::mismatch)?.encode(value, &mut Vec::new())
     }

@@ -65,3 +65,29 @@ fn a_schema_that_applies_itself_ends() {
     let schema = parsed(Json, r##"{"anyOf":[{"$ref":"#"},{"$ref":"#"},{"type":"null"}]}"##);
     assert_eq!(schema.validate(&json!(1)), Err(RecordError::TooComplex));
 }
+
+#[test]
+fn properties_that_another_schema_evaluates_count() {
+    let schema = json!({
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "allOf": [{"properties": {"a": true}}],
+        "unevaluatedProperties": false,
+    });
+    let schema = parsed(Json, &schema.to_string());
+
+    assert_eq!(schema.validate(&json!({"a": 1})), Ok(()));
+    assert!(matches!(schema.validate(&json!({"b": 1})), Err(RecordError::Mismatch { .. })));
+}
+
+#[test]
+fn schemas_that_all_apply_each_other_end_even_where_the_model_never_looks() {
+    let all = Vec::from_iter((0..16).map(|n| json!({"$ref": format!("#/definitions/{n}")})));
+    let definitions = serde_json::Map::from_iter((0..16).map(|n| (n.to_string(), json!({"allOf": all}))));
+    let schema = json!({
+        "$schema": "https://json-schema.org/draft/2020-12/schema",
+        "allOf": [true],
+        "unevaluatedProperties": all[0],
+        "definitions": definitions,
+    });
+    assert_eq!(parsed(Json, &schema.to_string()).validate(&json!({"a": 1})), Ok(()));
+}
