@@ -45,13 +45,10 @@ struct Lookup {
 impl SchemaLink {
     /// Creates a link. Without endpoints, every request is answered with [`SchemaAnswer::NoRegistry`].
     pub fn new(endpoints: Vec<Endpoint>) -> SchemaLink {
-        let singles = endpoints.iter().filter(|_| endpoints.len() > 1).map(|endpoint| vec![endpoint.clone()]);
-        let lists = [endpoints.clone()].into_iter().chain(singles);
+        let configs = RegistryConfig::any_then_each(endpoints);
         SchemaLink {
-            clients: lists
-                .map(|endpoints| {
-                    RegistryClient::new(RegistryConfig { retries: 0, ..RegistryConfig::new(endpoints) })
-                })
+            clients: configs
+                .map(|config| RegistryClient::new(RegistryConfig { retries: 0, ..config }))
                 .collect(),
             schemas: KnownSchemas::default(),
             requests: Vec::new(),

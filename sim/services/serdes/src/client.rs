@@ -37,6 +37,14 @@ impl RegistryConfig {
             retry_wait_max: Span::from_secs(20),
         }
     }
+
+    /// Returns a config that tries any instance and, if there are several, one for each. A follower can lag, so an
+    /// id is unknown only once all of them have denied it.
+    pub fn any_then_each(endpoints: Vec<Endpoint>) -> impl Iterator<Item = RegistryConfig> {
+        let singles = if endpoints.len() > 1 { endpoints.clone() } else { Vec::new() };
+        let singles = singles.into_iter().map(|endpoint| vec![endpoint]);
+        [endpoints].into_iter().chain(singles).map(RegistryConfig::new)
+    }
 }
 
 /// The registry client of a node. Ask it through the methods of [`Schemas`].

@@ -8,7 +8,7 @@ use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError
 use trial_delivery::{Entry, IdSource, Place};
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Request};
 use trial_runner::{OutsideHost, Run};
-use trial_serdes::{RegistryClient, RegistryConfig, Schemas};
+use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_server::ServedCluster;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::{ErrorCode, RecordRef, StrBytes};
@@ -53,8 +53,8 @@ pub(crate) struct OwnClients {
     /// A second feeder, which uses transactions.
     pub transactor: Feeder,
     pub reader: Reader,
-    /// `None` if the cluster has no registry.
-    pub registry: Option<RegistryClient>,
+    /// See [`RegistryConfig::any_then_each`]. Empty if the cluster has no registry.
+    pub registries: Vec<RegistryClient>,
     host: HostCore,
     /// The cluster's id for each open connection.
     conns: BTreeMap<ConnId, ConnId>,
@@ -188,7 +188,7 @@ impl Reader {
         self.decoder.unreadable()
     }
 
-    fn step(&mut self, now: Now, mut schemas: Option<&mut Schemas>, io: &mut Io<'_>) {
+    fn step(&mut self, now: Now, registries: &mut [RegistryClient], io: &mut Io<'_>) {
         self.consumer.wake(now, io);
         let copy = Bytes::copy_from_slice;
         let mut keep = |index: usize, record: &RecordRef<'_>| {
@@ -204,7 +204,7 @@ impl Reader {
             });
         };
         while self.consumer.take(now, &mut keep) > 0 {}
-        while let Some(entry) = self.decoder.next(schemas.as_deref_mut(), &self.id) {
+        while let Some(entry) = self.decoder.next(registries, &self.id) {
             self.entries.push(entry);
         }
 
@@ -216,11 +216,12 @@ impl Reader {
 impl OwnClients {
     pub fn new(run: &Run, input_topic: &str, reader: Reader, wall_start_ms: i64) -> OwnClients {
         let ports = Some(run.scenario.registry_ports()).filter(|ports| !ports.is_empty());
+        let configs = ports.into_iter().flat_map(RegistryConfig::any_then_each);
         OwnClients {
             feeder: Feeder::new(run, input_topic, &[]),
             transactor: Feeder::new(run, input_topic, &[("transactional.id", "trial-input")]),
             reader,
-            registry: ports.map(|ports| RegistryClient::new(RegistryConfig::new(ports))),
+            registries: configs.map(RegistryClient::new).collect(),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
             conns: BTreeMap::new(),
         }
@@ -241,14 +242,14 @@ impl OwnClients {
                 producer.handle(now, input, io);
             } else if self.reader.consumer.owns(conn) {
                 self.reader.consumer.handle(now, input, io);
-            } else if let Some(registry) = &mut self.registry {
+            } else if let Some(registry) = self.registries.iter_mut().find(|registry| registry.owns(conn)) {
                 registry.offer(now, input, io);
             }
         }
         self.feeder.step(now, io);
         self.transactor.step(now, io);
-        self.reader.step(now, self.registry.as_deref_mut(), io);
-        if let Some(registry) = &mut self.registry {
+        self.reader.step(now, &mut self.registries, io);
+        for registry in &mut self.registries {
             registry.offer(now, Input::Timeout, io);
             registry.poll(now, io);
         }

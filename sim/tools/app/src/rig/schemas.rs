@@ -5,8 +5,8 @@ use std::task::{Poll, ready};
 
 use bytes::Bytes;
 use trial_delivery::{Entry, IdSource, Place};
-use trial_formats::{Frame, KEY_SCHEMA_HEADER, SchemaId, VALUE_SCHEMA_HEADER};
-use trial_serdes::{Answer, RegistryError, Schemas};
+use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
+use trial_serdes::{Answer, RegistryClient, RegistryError};
 
 use crate::encoding::plain;
 
@@ -25,6 +25,8 @@ pub(super) struct RawRecord {
 #[derive(Default)]
 pub(super) struct Decoder {
     pub waiting: VecDeque<RawRecord>,
+    /// The number of registry clients that have denied an id. A follower may not have read its schema yet.
+    denials: BTreeMap<SchemaId, usize>,
     /// The ids without a schema, so that each is asked for once.
     missing: BTreeMap<SchemaId, String>,
     topics: BTreeMap<String, Values>,
@@ -42,9 +44,9 @@ struct Values {
 
 impl Decoder {
     /// Returns the next entry, once the registry has answered for it.
-    pub fn next(&mut self, schemas: Option<&mut Schemas>, id: &IdSource) -> Option<Entry> {
+    pub fn next(&mut self, registries: &mut [RegistryClient], id: &IdSource) -> Option<Entry> {
         let mut record = self.waiting.pop_front()?;
-        if schemas.is_some_and(|schemas| self.decode(&mut record, schemas).is_pending()) {
+        if !registries.is_empty() && self.decode(&mut record, registries).is_pending() {
             self.waiting.push_front(record);
             return None;
         }
@@ -65,10 +67,10 @@ impl Decoder {
         with_schemas.find_map(|values| values.unreadable.as_deref())
     }
 
-    fn decode(&mut self, record: &mut RawRecord, schemas: &mut Schemas) -> Poll<()> {
-        let key = ready!(self.part(record.key.as_deref(), record.header(KEY_SCHEMA_HEADER), schemas));
+    fn decode(&mut self, record: &mut RawRecord, registries: &mut [RegistryClient]) -> Poll<()> {
+        let key = ready!(self.part(record.key.as_deref(), record.header(KEY_SCHEMA_HEADER), registries));
         let header = record.header(VALUE_SCHEMA_HEADER);
-        let value = ready!(self.part(record.value.as_deref(), header, schemas));
+        let value = ready!(self.part(record.value.as_deref(), header, registries));
 
         let values = self.topics.entry(record.place.topic.clone()).or_default();
         values.has_binary |= record.value.as_deref().is_some_and(|bytes| is_binary(bytes, header));
@@ -96,21 +98,21 @@ impl Decoder {
         &mut self,
         bytes: Option<&[u8]>,
         header: Option<&[u8]>,
-        schemas: &mut Schemas,
+        registries: &mut [RegistryClient],
     ) -> Poll<Option<Result<Bytes, String>>> {
         let starts_so =
             |bytes: &&[u8]| header.is_some() || bytes.starts_with(&[0]) || Frame::read(bytes, None).is_ok();
         let Some(bytes) = bytes.filter(starts_so) else {
             return Poll::Ready(None);
         };
-        self.framed(bytes, header, schemas).map(Some)
+        self.framed(bytes, header, registries).map(Some)
     }
 
     fn framed(
         &mut self,
         bytes: &[u8],
         header: Option<&[u8]>,
-        schemas: &mut Schemas,
+        registries: &mut [RegistryClient],
     ) -> Poll<Result<Bytes, String>> {
         let frame = Frame::read(bytes, header).map_err(|error| error.to_string())?;
         let id = frame.id;
@@ -118,7 +120,7 @@ impl Decoder {
             return Poll::Ready(Err(why.clone()));
         }
 
-        let why = match ready!(patiently(|| schemas.by_id(id))) {
+        let why = match ready!(self.schema(id, registries)) {
             Ok(schema) => {
                 let datum =
                     frame.decode(&schema).map_err(|error| format!("it does not fit schema {id}: {error}"));
@@ -129,6 +131,18 @@ impl Decoder {
         };
         self.missing.insert(id, why.clone());
         Poll::Ready(Err(why))
+    }
+
+    /// Asks one client after the other, until one has the schema or all have denied it.
+    fn schema(&mut self, id: SchemaId, registries: &mut [RegistryClient]) -> Answer<Schema> {
+        let last = registries.len() - 1;
+        let denials = self.denials.entry(id).or_default();
+        loop {
+            match ready!(patiently(|| registries[*denials].by_id(id))) {
+                Err(RegistryError::NotFound { .. }) if *denials < last => *denials += 1,
+                answer => return Poll::Ready(answer),
+            }
+        }
     }
 }
 
@@ -151,5 +165,50 @@ pub(super) fn patiently<T>(mut ask: impl FnMut() -> Answer<T>) -> Answer<T> {
     match ask() {
         Poll::Ready(Err(error)) if error.is_transient() => ask(),
         answer => answer,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_node::Endpoint;
+    use trial_serdes::RegistryConfig;
+    use trial_wire::http::{HttpResponse, StatusCode};
+
+    use super::*;
+
+    /// Decodes the Avro value 21 with two instances. `knowing` is the only client that gets the schema.
+    fn decoded(knowing: Option<usize>) -> (Entry, Decoder) {
+        let endpoints = vec![Endpoint::new("registry-0", 8081), Endpoint::new("registry-1", 8081)];
+        let mut registries =
+            Vec::from_iter(RegistryConfig::any_then_each(endpoints).map(RegistryClient::new));
+        let mut decoder = Decoder::default();
+        decoder.waiting.push_back(RawRecord {
+            key: None,
+            value: Some(Bytes::from_static(&[0, 0, 0, 0, 7, 42])),
+            headers: Vec::new(),
+            place: Place { topic: "out".to_owned(), partition: 0, offset: 0 },
+        });
+
+        let found = HttpResponse::new(StatusCode::OK, r#"{"schema":"\"int\""}"#);
+        let denied = HttpResponse::new(StatusCode::NOT_FOUND, r#"{"error_code":40403,"message":"no"}"#);
+        for index in 0..registries.len() {
+            assert!(decoder.next(&mut registries, &IdSource::Key).is_none(), "client {index} was not asked");
+            let (ticket, _) = registries[index].next_request().unwrap();
+            registries[index].answer(ticket, Ok(if knowing == Some(index) { &found } else { &denied }));
+        }
+        (decoder.next(&mut registries, &IdSource::Key).unwrap(), decoder)
+    }
+
+    #[test]
+    fn a_follower_that_lags_does_not_make_an_id_unknown() {
+        let (entry, decoder) = decoded(Some(2));
+        assert_eq!(entry.value.as_deref(), Some(&b"21"[..]));
+        assert_eq!(decoder.unreadable(), None);
+    }
+
+    #[test]
+    fn an_id_that_every_instance_denies_is_unknown() {
+        let (_, decoder) = decoded(None);
+        assert!(decoder.unreadable().unwrap().ends_with("no schema with the id 7"));
     }
 }

@@ -104,7 +104,7 @@ pub(super) fn register_schemas(
             |why: String| Obstacle::new(format!("cannot register {} as {subject}: {why}", schema.name()));
 
         while tap.now() < deadline {
-            let registry = clients.registry.as_mut().expect("a plan with a schema has a registry");
+            let registry = clients.registries.first_mut().expect("a plan with a schema has a registry");
             if let Poll::Ready(id) = patiently(|| schema.register(registry, "", &subject)) {
                 return id.map_err(|error| refused(error.to_string()));
             }
