@@ -12,8 +12,11 @@ pub struct JmxExporter {
     /// The hosts that have one.
     pub hosts: Vec<String>,
     /// Reads all attributes of a node.
-    pub read: fn(&ServiceNode, Time, &mut dyn FnMut(Reading<'_>)),
+    pub read: ReadBeans,
 }
+
+/// A function that hands each attribute of a node to its last argument.
+type ReadBeans = fn(&ServiceNode, Time, &mut dyn FnMut(Reading<'_>));
 
 /// One attribute of one MBean. It is exported if the catalog of `trial-monitoring` has a metric for it.
 #[derive(Clone, Copy, Debug)]
