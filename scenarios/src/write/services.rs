@@ -72,8 +72,10 @@ impl DraftSection {
     }
 
     /// A `[[connector]]`.
-    pub fn connector(name: &str, config: &Configs) -> DraftSection {
-        DraftSection::item("connector", vec![Entry::text("name", name)]).with_config(config)
+    pub fn connector(name: &str, auto_restart: Option<Span>, config: &Configs) -> DraftSection {
+        let mut entries = vec![Entry::text("name", name)];
+        entries.extend(auto_restart.map(|delay| Entry::span("auto_restart", delay)));
+        DraftSection::item("connector", entries).with_config(config)
     }
 
     /// A `[[table]]`.

@@ -37,12 +37,14 @@ pub(crate) struct Workers {
 }
 
 /// A connector with all its settings.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Connector {
     pub place: String,
     pub config: Configs,
     /// The `KafkaConnect` resource that runs it, if it names one.
     owner: Option<String>,
+    /// True if an operator restarts it once it has failed.
+    is_restarted: bool,
     /// The settings whose values have been replaced by the scenario's own addresses.
     replaced: Vec<&'static str>,
 }
@@ -72,12 +74,7 @@ impl ConnectSetup {
         let has = |name: &str| config.contains_key(name);
 
         if has("connector.class") {
-            self.connectors.push(Connector {
-                place: place.to_owned(),
-                config,
-                owner: None,
-                replaced: Vec::new(),
-            });
+            self.connectors.push(Connector { place: place.to_owned(), config, ..Connector::default() });
         } else if has("key.converter") && (has("offset.storage.topic") || has("offset.storage.file.filename"))
         {
             self.workers.push(Workers { name: place.to_owned(), count: None, config });
@@ -111,6 +108,7 @@ impl ConnectSetup {
                 place: resource.place(&spec),
                 config,
                 owner,
+                is_restarted: switch(&spec.at(&["autoRestart", "enabled"])) == Some(true),
                 replaced: Vec::new(),
             });
         }

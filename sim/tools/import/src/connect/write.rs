@@ -17,6 +17,8 @@ use crate::write::Outline;
 const CONNECTORS_MAX: usize = 50;
 /// Long enough for a source to store its offsets once, by default.
 const DURATION_MIN: Span = Span::from_secs(90);
+/// The default interval at which Strimzi looks for failed connectors.
+const RECONCILIATION: Span = Span::from_secs(120);
 const REGISTRY_SETTING: &str = "schema.registry.url";
 const REGISTRY_URL: &str = "http://registry:8081";
 
@@ -120,7 +122,8 @@ fn add_connector(
     let mut config = usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes);
     config.remove("name");
 
-    outline.sections.push(DraftSection::connector(&name, &config));
+    let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
+    outline.sections.push(DraftSection::connector(&name, auto_restart, &config));
     if let Err(why) = read(outline) {
         outline.sections.pop();
         let why = why.strip_prefix(&format!("connector {name}: ")).unwrap_or(&why);

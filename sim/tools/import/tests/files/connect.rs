@@ -40,6 +40,7 @@ kind: KafkaConnector
 metadata: { name: capture, labels: { strimzi.io/cluster: workers } }
 spec:
   class: io.debezium.connector.postgresql.PostgresConnector
+  autoRestart: { enabled: true }
   config: { database.hostname: db.example.com, database.password: hunter2, database.dbname: shop, topic.prefix: shop }
 ---
 apiVersion: kafka.strimzi.io/v1beta2
@@ -78,7 +79,7 @@ fn strimzis_workers_run_the_classes_that_trial_has() {
             "[connect]\nworkers = 4",
             "\"scheduled.rebalance.max.delay.ms\" = 1000",
             "\n[registry]\n",
-            "[[connector]]\nname = \"capture\"",
+            "[[connector]]\nname = \"capture\"\nauto_restart = \"120s\"",
             "left out the connector archive: Trial has no connector class",
             "!example.com",
         ],
