@@ -111,8 +111,15 @@ fn consumer_properties(config: &Properties, side: Side) -> Properties {
 /// Joins the configs of a cluster, of a kind of client, and of that kind on that cluster. The last wins.
 fn properties(config: &Properties, side: Side, kind: &str) -> Properties {
     let side = side.name();
-    let prefixes = [format!("{side}.cluster."), format!("{kind}."), format!("{side}.{kind}.")];
-    without_identity(prefixes.iter().flat_map(|prefix| with_prefix(config, prefix)).collect())
+
+    // MirrorMaker takes only addresses and logins from a cluster's own prefix.
+    let mut properties = with_prefix(config, &format!("{side}.cluster."));
+    properties
+        .retain(|name, _| ["bootstrap.", "sasl.", "security.", "ssl."].iter().any(|it| name.starts_with(it)));
+
+    let prefixes = [format!("{kind}."), format!("{side}.{kind}.")];
+    properties.extend(prefixes.iter().flat_map(|prefix| with_prefix(config, prefix)));
+    without_identity(properties)
 }
 
 /// Drops the configs of groups and transactions, which MirrorMaker's own clients take no part in.
