@@ -39,10 +39,16 @@ impl Rehearsal {
     /// Puts off the faults, the service's steps and the end of the load by the same time.
     pub(super) fn delay(self, file: &mut Table, seed: u64) {
         let delay = Span::from_millis(Rng::named(seed, "rehearsal").between(0, self.spread.as_millis()));
+        let time_in = |table: &Table, key: &str| parse_span(table.get(key)?.as_str()?).ok();
         let put_off = |table: &mut Table, key: &str| {
-            let time = table.get(key).and_then(|time| parse_span(time.as_str()?).ok());
+            let time = time_in(table, key);
             table.extend(time.map(|time| (key.to_owned(), format_span(time + delay).into())));
         };
+
+        // A workload that outlasts the first fault must still do so.
+        let first = tables_mut(file, "fault").filter_map(|fault| time_in(fault, "at")).min();
+        let outlasting = tables_mut(file, "workload").filter(|workload| time_in(workload, "stop") > first);
+        outlasting.for_each(|workload| put_off(workload, "stop"));
 
         put_off(file, "duration");
         for list in ["fault", self.table] {
