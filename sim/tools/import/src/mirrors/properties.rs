@@ -29,9 +29,8 @@ pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Re
 
     let pairs = aliases.iter().flat_map(|from| aliases.iter().map(move |to| (*from, *to)));
     for (from, to) in pairs.filter(|(from, to)| from != to) {
-        let is_enabled =
-            file.get(&format!("{from}->{to}.enabled")).is_some_and(|it| it.eq_ignore_ascii_case("true"));
-        if !is_enabled {
+        let switch = file.get(&format!("{from}->{to}.enabled")).or(file.get("enabled"));
+        if !switch.is_some_and(|it| it.eq_ignore_ascii_case("true")) {
             continue;
         }
 

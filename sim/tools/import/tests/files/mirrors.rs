@@ -63,6 +63,8 @@ fn the_lost_region_picks_the_flow() {
 #[test]
 fn a_file_that_mirrors_nothing_gets_one_message() {
     let idle = PROPERTIES.replace("east->west.enabled = true", "").replace("= TRUE", "= false");
+    let everywhere = import(&[("mm2.properties", format!("{idle}enabled = true"))], &losing(None));
+    assert_has(&everywhere, &["mirrored east->west."]);
     assert_has(&import(&[("mm2.properties", idle)], &losing(None)), &["add east->west.enabled = true"]);
 
     let alone = PROPERTIES.replace("east, west", "east west");
