@@ -28,7 +28,8 @@ pub(super) struct Destination<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Intake {
     pub figures: SinkFigures,
-    pub dead_letters: Vec<(Origin, Noted)>,
+    /// The digests of the records in its dead letter queue.
+    dead_letters: BTreeSet<u64>,
     /// The records with a value that the group has passed, but that are neither written nor dead letters.
     pub skipped: Vec<(Origin, Noted)>,
 }
@@ -62,7 +63,7 @@ impl<'a> Destination<'a> {
         intake.figures.connector.clone_from(&self.sink.connector);
         let writes = self.database.writes.get(&self.sink.connector);
         let queue = self.sink.dead_letter_topic.iter().flat_map(|topic| self.logs.records(topic));
-        let dead_letters = BTreeSet::from_iter(queue.map(|(_, record)| record.digest));
+        intake.dead_letters.extend(queue.map(|(_, record)| record.digest));
 
         for (topic, partition, log) in self.logs.partitions(|topic| self.sink.reads(topic)) {
             let committed = self.committed(topic, partition);
@@ -73,9 +74,7 @@ impl<'a> Destination<'a> {
                         intake.figures.written += 1;
                         intake.figures.written_again += u64::from(times - 1);
                     }
-                    None if dead_letters.contains(&record.digest) => {
-                        intake.dead_letters.push((origin, *record))
-                    }
+                    None if intake.dead_letters.contains(&record.digest) => intake.figures.dead_letters += 1,
                     None if record.offset >= committed => intake.figures.waiting += 1,
                     None if record.is_tombstone => {}
                     None => intake.skipped.push((origin, *record)),
@@ -83,7 +82,6 @@ impl<'a> Destination<'a> {
             }
         }
 
-        intake.figures.dead_letters = intake.dead_letters.len() as u64;
         intake.figures.skipped = intake.skipped.len() as u64;
         intake.figures.aborted = writes.map_or(0, BTreeMap::len) as u64 - intake.figures.written;
         intake
@@ -123,9 +121,11 @@ impl<'a> Destination<'a> {
             }
         }
 
-        let dead_letters = intake.dead_letters.iter().filter(|(origin, _)| origin.topic == topic);
-        let excused =
-            BTreeSet::from_iter(dead_letters.filter_map(|(_, it)| delivered.id_of(it, route.table, store)));
+        // A dead letter excuses only its own change. A tombstone has no position, and stands for the deletion.
+        let letters = self.logs.records(topic).filter(|(_, it)| intake.dead_letters.contains(&it.digest));
+        let excused = BTreeSet::from_iter(letters.filter_map(|(_, it)| {
+            Some((delivered.id_of(it, route.table, store)?, it.revision.map(|revision| revision.position)))
+        }));
         let changes = store.changes.iter().filter(|change| change.table == route.table);
         let last_changes = BTreeMap::from_iter(changes.map(|change| (change.row.id, change)));
 
@@ -143,7 +143,9 @@ impl<'a> Destination<'a> {
             };
             *figure += 1;
 
-            if is_meant_to_match && delivered.has(change) && !excused.contains(&id) {
+            let is_excused = excused.contains(&(id, Some(change.row.position)))
+                || (is_deleted && excused.contains(&(id, None)));
+            if is_meant_to_match && delivered.has(change) && !is_excused {
                 let record =
                     delivered.copies.get(&change.row.position).and_then(|copies| copies.first().cloned());
                 wrong.push(WrongRow { change: *change, found: found.map(|(_, row)| *row), record });
