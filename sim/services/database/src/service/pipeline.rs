@@ -1,7 +1,7 @@
 //! The ways that rows take through a scenario's connectors, as their configs describe them.
 //!
-//! No transform or predicate looks at a row's values to route or drop it. So one sample of each kind of change shows
-//! where all of them go.
+//! Apart from `route.by.field`, no transform or predicate looks at a row's values to route or drop it. So one sample
+//! of each kind of change shows where all of them go.
 
 use std::sync::Arc;
 
@@ -21,6 +21,7 @@ use crate::table::Catalog;
 
 /// Two timestamps for samples, in 2001 and 2033. They differ in every field of a date and a time.
 const SAMPLE_TIMES_MS: [i64; 2] = [1_000_000_000_000, 2_000_000_001_001];
+const SPREAD: &str = "its transforms spread a table over several topics";
 
 #[derive(Debug, Default)]
 pub(crate) struct Pipeline {
@@ -99,6 +100,7 @@ impl Pipeline {
         let Some(role) = Role::of(config, catalog) else { return };
         let transforms = Transforms::read(&mut Settings::new(config));
         let is_exactly_once = has_transactions && role.supports_exactly_once();
+        let routes_by_value = config.keys().any(|key| key.ends_with(".route.by.field"));
 
         let mut add_route =
             |database, table, reader: &Reader, partition: &SourcePartition, samples: [Vec<Record>; 3]| {
@@ -111,7 +113,7 @@ impl Pipeline {
                     reader: reader.clone(),
                     partition: partition.clone(),
                     is_exactly_once,
-                    topic: topic_of(&early, &late),
+                    topic: if routes_by_value { Err(SPREAD) } else { topic_of(&early, &late) },
                     samples: early,
                 });
             };
@@ -182,7 +184,7 @@ fn topic_of(early: &[Vec<Record>; 3], late: &[Vec<Record>; 3]) -> Result<String,
         return Err("its transforms remove the column revision from the value");
     }
     if early.iter().chain(late).flatten().any(|record| record.topic != inserted.topic) {
-        return Err("its transforms spread a table over several topics");
+        return Err(SPREAD);
     }
     Ok(inserted.topic.as_str().to_owned())
 }
