@@ -73,7 +73,7 @@ impl Herder {
     fn sink_group(&self, name: &str) -> Result<Option<StrBytes>, HerderError> {
         let config = &self.stored(name, NOT_FOUND)?.config;
         let is_sink = self.connector_type(name) == Some(ConnectorType::Sink);
-        Ok(is_sink.then(|| StrBytes::from_string(task::sink_group(name, config))))
+        Ok(is_sink.then(|| StrBytes::from_string(task::sink_group(name, config, &self.config.tasks.worker))))
     }
 
     fn alter_source(

@@ -186,7 +186,9 @@ impl ConnectDeployment {
             let (name, config) = (&connector.name, &connector.config);
             let plugin = config.get("connector.class").and_then(|class| tasks.plugins.find(class));
             match plugin.map(|plugin| plugin.connector_type()) {
-                Some(ConnectorType::Sink) => inventory.groups.push(task::sink_group(name, config)),
+                Some(ConnectorType::Sink) => {
+                    inventory.groups.push(task::sink_group(name, config, &self.properties));
+                }
                 Some(ConnectorType::Source) if settings.exactly_once == ExactlyOnce::Enabled => {
                     let first = TaskId { connector: name.clone(), task: 0 };
                     inventory.transactional_ids.push(task::transactional_id(&settings.group, &first));

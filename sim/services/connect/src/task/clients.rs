@@ -14,9 +14,10 @@ pub fn transactional_id(group: &str, id: &TaskId) -> String {
     format!("{group}-{id}")
 }
 
-/// Returns the consumer group of a sink.
-pub fn sink_group(connector: &str, config: &Properties) -> String {
+/// Returns the consumer group of a sink, whose workers have the properties `worker`.
+pub fn sink_group(connector: &str, config: &Properties, worker: &Properties) -> String {
     let chosen = Settings::new(config).optional("consumer.override.group.id");
+    let chosen = chosen.or_else(|| Settings::new(worker).optional("consumer.group.id"));
     chosen.map_or_else(|| format!("connect-{connector}"), str::to_owned)
 }
 

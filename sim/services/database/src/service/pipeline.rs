@@ -86,7 +86,7 @@ impl Pipeline {
             ..Pipeline::default()
         };
         for connector in declared {
-            pipeline.add(connector, catalog, settings.exactly_once == ExactlyOnce::Enabled);
+            pipeline.add(connector, properties, catalog, settings.exactly_once == ExactlyOnce::Enabled);
         }
         pipeline
     }
@@ -94,6 +94,7 @@ impl Pipeline {
     fn add(
         &mut self,
         DeclaredConnector { name, config, .. }: &DeclaredConnector,
+        worker: &Properties,
         catalog: &Arc<Catalog>,
         has_transactions: bool,
     ) {
@@ -147,7 +148,7 @@ impl Pipeline {
                     add_route(settings.database, table.index, &reader, &settings.partition, samples);
                 }
             }
-            Role::Sink(settings) => self.sinks.push(Sink::new(name, config, settings, transforms)),
+            Role::Sink(settings) => self.sinks.push(Sink::new(name, config, worker, settings, transforms)),
         }
     }
 
@@ -206,12 +207,18 @@ impl Route {
 }
 
 impl Sink {
-    fn new(name: &str, config: &Properties, settings: SinkSettings, transforms: Transforms) -> Sink {
+    fn new(
+        name: &str,
+        config: &Properties,
+        worker: &Properties,
+        settings: SinkSettings,
+        transforms: Transforms,
+    ) -> Sink {
         let mut given = Settings::new(config);
         Sink {
             connector: name.to_owned(),
             settings,
-            group: sink_group(name, config),
+            group: sink_group(name, config, worker),
             dead_letter_topic: dead_letter_topic(config),
             is_tolerant: given.choice("errors.tolerance", &[("none", false), ("all", true)]),
             has_transforms: given.optional("transforms").is_some(),
