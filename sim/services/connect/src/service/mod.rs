@@ -10,7 +10,7 @@ mod watcher;
 use std::any::Any;
 use std::sync::Arc;
 
-use trial_connector::{ConnectorType, Plugins, Properties, TaskId};
+use trial_connector::{ConnectorType, Plugins, Properties, Settings, TaskId};
 use trial_node::Endpoint;
 use trial_node::config::properties;
 use trial_service::{
@@ -163,6 +163,7 @@ impl ConnectDeployment {
     fn take_stock(&self, scenario: &dyn ScenarioView) -> Inventory {
         let WorkerConfig { settings, tasks, declared, .. } = self.worker_config(scenario);
         let created = settings.topics.iter().filter(|topic| !topic.is_declared);
+        let flush_interval = Settings::new(&self.properties).millis("offset.flush.interval.ms", 60_000);
         let mut inventory = Inventory {
             hosts: self
                 .hosts
@@ -174,6 +175,8 @@ impl ConnectDeployment {
                 .collect(),
             groups: vec![settings.group.clone()],
             client_configs: vec![self.table.config.clone()],
+            // A task waits for its lost worker, and commits only a whole interval after its new start.
+            recovery: settings.rebalance_delay + flush_interval,
             notes: Vec::from_iter(left_out_note(
                 "connect",
                 &WorkerSettings::validate(&self.properties),
