@@ -111,7 +111,17 @@ impl SourceRun {
                 self.submitted.submit(record.token, entry);
                 Sending::Sent
             }
-            Err(refusal) => self.refused(now, slot, refusal, status),
+            Err(refusal) => {
+                let (token, offset) = (record.token, source.source_offset.clone());
+                let sending = self.refused(now, slot, refusal, status);
+                // Java's producer reports this to its callback, where Connect counts the offset as safe.
+                if matches!(sending, Sending::Dropped) {
+                    let entry = Entry { offset, timestamp, bytes: 0, is_acknowledged: false };
+                    self.submitted.submit(token, entry);
+                    self.submitted.acknowledge(token, None);
+                }
+                sending
+            }
         }
     }
 
