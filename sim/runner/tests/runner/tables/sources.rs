@@ -113,5 +113,5 @@ fn rows_are_followed_through_transforms_that_keep_their_revision() {
     ];
     let outcome = run(&[POLLING, "[expect]\ntables = { missed_max = 0 }"], &stripped).has(&[], &[], &[]);
     outcome.says("its transforms remove the column revision");
-    assert!(outcome.record().expectations.iter().any(|it| !it.met && it.found == "no such figure"));
+    assert!(outcome.record().expectations.iter().any(|it| !it.met && it.found == "not counted"));
 }

@@ -34,6 +34,13 @@ pub struct ExpectedRows {
     pub different_max: Option<u64>,
 }
 
+/// The connectors whose figures are missing, or miss a table.
+#[derive(Default)]
+pub(super) struct Uncounted {
+    pub sources: Vec<String>,
+    pub sinks: Vec<String>,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Figure {
     Delivered,
@@ -66,7 +73,7 @@ impl Figure {
 }
 
 impl ExpectedRows {
-    pub(super) fn judge(&self, record: &TablesRecord) -> Vec<Expectation> {
+    pub(super) fn judge(&self, record: &TablesRecord, uncounted: &Uncounted) -> Vec<Expectation> {
         let bounds = [
             (self.delivered_min, true, Figure::Delivered, "delivered change"),
             (self.missed_max, false, Figure::Missed, "missed change"),
@@ -85,9 +92,11 @@ impl ExpectedRows {
         let expectations = bounds.into_iter().filter_map(|(bound, is_lower, figure, noun)| {
             let bound = bound?;
             let stages = record.0.iter().filter_map(|stage| figure.in_stage(stage));
-            let own =
-                stages.filter(|(name, _)| self.connector.as_deref().is_none_or(|wanted| wanted == *name));
-            let found = own.map(|(_, figure)| figure).reduce(|sum, figure| sum + figure);
+            let own = stages.filter(|(name, _)| self.concerns(name));
+            let sum = own.map(|(_, figure)| figure).reduce(|sum, figure| sum + figure);
+
+            // A part of the sum can prove a lower bound, but no upper one.
+            let found = sum.filter(|_| is_lower || !self.is_partial(figure, uncounted));
             Some(Expectation {
                 what: format!(
                     "{subject} at {} {}",
@@ -95,10 +104,44 @@ impl ExpectedRows {
                     counted(bound, noun)
                 ),
                 met: found.is_some_and(|found| if is_lower { found >= bound } else { found <= bound }),
-                found: found.map_or("no such figure".to_owned(), |found| counted(found, noun)),
+                found: found.map_or("not counted".to_owned(), |found| counted(found, noun)),
                 subject: Subject::Other,
             })
         });
         expectations.collect()
+    }
+
+    fn concerns(&self, connector: &str) -> bool {
+        self.connector.as_deref().is_none_or(|wanted| wanted == connector)
+    }
+
+    fn is_partial(&self, figure: Figure, uncounted: &Uncounted) -> bool {
+        let any_own = |connectors: &[String]| connectors.iter().any(|name| self.concerns(name));
+        match figure {
+            Figure::Delivered | Figure::Missed | Figure::Unseen | Figure::Duplicates => {
+                any_own(&uncounted.sources)
+            }
+            Figure::Written | Figure::DeadLetters | Figure::Skipped => any_own(&uncounted.sinks),
+            Figure::Different => any_own(&uncounted.sinks) || !uncounted.sources.is_empty(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SourceFigures;
+
+    #[test]
+    fn an_upper_bound_needs_the_figures_of_all_its_connectors() {
+        let counted = SourceFigures { connector: "a".to_owned(), ..SourceFigures::default() };
+        let record = TablesRecord(vec![Figures::Source(counted)]);
+        let uncounted = Uncounted { sources: vec!["b".to_owned()], sinks: Vec::new() };
+
+        for (connector, is_met) in [(None, false), (Some("a"), true), (Some("b"), false)] {
+            let entry = serde_json::json!({ "connector": connector, "missed_max": 0 });
+            let expected: ExpectedRows = serde_json::from_value(entry).unwrap();
+            assert_eq!(expected.judge(&record, &uncounted)[0].met, is_met, "{connector:?}");
+        }
     }
 }

@@ -173,7 +173,7 @@ impl Watcher for TableWatcher {
                 .deployment
                 .expected
                 .iter()
-                .flat_map(|expected| expected.judge(&record))
+                .flat_map(|expected| expected.judge(&record, &verdict.uncounted))
                 .collect(),
             remarks: verdict.remarks,
             accounts: self.accounts.clone(),

@@ -5,6 +5,7 @@ use trial_service::RunView;
 use trial_text::format::{count, counted};
 
 use super::TableWatcher;
+use super::expect::Uncounted;
 use super::harm::{self, Harm, Narrator};
 use super::record::{CopyFigures, Figures, TableFigures};
 use super::sink::{Destination, Intake};
@@ -19,6 +20,7 @@ pub(super) struct Verdict {
     pub figures: Vec<Figures>,
     pub harms: Vec<Harm>,
     pub remarks: Vec<String>,
+    pub uncounted: Uncounted,
     /// The reason why nothing counts as a violation in this run.
     excuse: Option<&'static str>,
 }
@@ -40,11 +42,21 @@ impl TableWatcher {
         let mut verdict = Verdict { excuse, ..Verdict::default() };
         self.count_tables(&mut verdict);
 
-        let followed =
-            Vec::from_iter(pipeline.routes.iter().filter_map(|route| self.judge_route(route, &mut verdict)));
+        let mut followed = Vec::new();
+        for route in &pipeline.routes {
+            match self.judge_route(route, &mut verdict) {
+                Some(route) => followed.push(route),
+                None => verdict.uncounted.sources.push(route.connector.clone()),
+            }
+        }
+
         let offsets = run.committed_offsets();
-        for sink in pipeline.sinks.iter().filter(|sink| !self.databases[sink.settings.database].is_damaged) {
-            self.judge_sink(self.destination(sink, &offsets), &followed, run, &mut verdict);
+        for sink in &pipeline.sinks {
+            if self.databases[sink.settings.database].is_damaged {
+                verdict.uncounted.sinks.push(sink.connector.clone());
+            } else {
+                self.judge_sink(self.destination(sink, &offsets), &followed, run, &mut verdict);
+            }
         }
 
         if let Some(excuse) =

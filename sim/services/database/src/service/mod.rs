@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::Time;
-use trial_node::config::Value;
 use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, ServiceSuspect,
     Spanned, WatchOptions, Watcher,
@@ -81,10 +80,10 @@ impl Deployment for TableDeployment {
             self.catalog.databases.iter().map(|it| ServiceHost { name: it.host.clone(), has_disk: true });
 
         // The last rows arrive only with the next poll, so the time to recover must allow for one.
-        let wait_ms = self.pipeline.longest_wait(&self.catalog).as_millis() as i64;
+        let recovery = self.pipeline.longest_wait(&self.catalog);
         Inventory {
             hosts: hosts.collect(),
-            client_configs: vec![BTreeMap::from([("commit.interval.ms".to_owned(), Value::Number(wait_ms))])],
+            recovery,
             notes: self.pipeline.notes.clone(),
             ..Inventory::default()
         }
