@@ -120,6 +120,16 @@ fn clients_move_back_and_records_that_waited_in_the_old_cluster_are_not_lost() {
 }
 
 #[test]
+fn an_outage_counts_even_if_the_old_cluster_returns_before_the_move() {
+    let text = REGION_LOST
+        .replace("duration = \"32s\"", "duration = '55s'")
+        .replace("notice = \"5s\"", "notice = '25s'")
+        .replace("region = \"east\" }", "region = \"east\" }\nfor = '3s'");
+    let outcome = run(&text, &[NO_VIOLATIONS]);
+    assert!(outcome.topic(0, "producers_away_ns") > 2 * SECOND);
+}
+
+#[test]
 fn nobody_moves_if_the_directory_is_lost_with_its_region() {
     let with_directory = |cluster: &str| {
         REGION_LOST.replace("[expect]", &format!("[directory]\ncluster = '{cluster}'\n[expect]"))

@@ -85,9 +85,13 @@ impl<'a> Inquest<'a> {
         firsts.values().map(|it| it.at).min().max(held_up)
     }
 
-    /// Returns the time away of clients that were `back` then, given the times at which the old cluster served them.
+    /// Returns the longest pause between the loss and the time at which clients were `back`, given the times at
+    /// which the old cluster served them.
     pub fn away(&self, back: Time, served_before: impl Iterator<Item = Time>) -> Span {
-        let last = served_before.filter(|at| self.step.moves() && *at <= back).max();
-        back.since(last.map_or(self.lost_at(), |last| last.max(self.lost_at())))
+        let period = self.lost_at()..back;
+        let mut times = Vec::from_iter(served_before.filter(|at| self.step.moves() && period.contains(at)));
+        times.extend([period.start, period.end]);
+        times.sort_unstable();
+        times.windows(2).map(|pair| pair[1].since(pair[0])).max().unwrap_or_default()
     }
 }
