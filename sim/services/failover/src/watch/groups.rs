@@ -112,7 +112,7 @@ impl Inquest<'_> {
             }
 
             let mut skipped = None;
-            for &Stored { offset, record, .. } in &log.entries {
+            for &Stored { offset, record, .. } in log.kept() {
                 let fate = &mut fates[record as usize];
                 *fate = match *fate {
                     Fate::Settled | Fate::Skipped => continue,

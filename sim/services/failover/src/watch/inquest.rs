@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::{Span, Time};
 use trial_service::RunView;
 
-use super::ledger::{Ack, GroupHistory, Ledger, LogIndex, Record};
+use super::ledger::{Ack, GroupHistory, Ledger, Log, LogIndex, Record};
 use crate::plan::{Plan, Step};
 
 /// A first record that waits longer than this shows that its partition or consumer was still out of service.
@@ -38,7 +38,7 @@ impl<'a> Inquest<'a> {
     pub fn new(plan: &'a Plan, index: usize, ledger: &'a Ledger, target: &'a dyn RunView) -> Inquest<'a> {
         let step = &plan.steps[index];
         let mut arrivals = vec![None::<Time>; ledger.records.len()];
-        for stored in ledger.logs.iter().filter(|log| log.cluster == step.to).flat_map(|log| &log.entries) {
+        for stored in ledger.logs.iter().filter(|log| log.cluster == step.to).flat_map(Log::kept) {
             let arrival = &mut arrivals[stored.record as usize];
             *arrival = Some(arrival.map_or(stored.at, |at| at.min(stored.at)));
         }

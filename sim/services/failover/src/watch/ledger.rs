@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::view::BrokerView;
+use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{
-    ClientEvent, Disk, GroupEvent, LeaderEpoch, Offset, RecordId, Time, TopicPartition, TransactionEvent,
-    TransactionOutcome,
+    ClientEvent, Disk, GroupEvent, LeaderEpoch, Offset, ProducerId, RecordId, Time, TopicPartition,
+    TransactionEvent, TransactionOutcome,
 };
+use trial_wire::ControlType;
 
 /// The index of a record in [`Ledger::records`].
 pub(super) type RecordIndex = u32;
@@ -73,6 +74,8 @@ pub(super) struct Log {
     /// The offset up to which `entries` is complete, and the epoch of the leader that showed it.
     end: Offset,
     epoch: LeaderEpoch,
+    /// The offsets of the entries in each open transaction.
+    open: BTreeMap<ProducerId, Vec<Offset>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -81,6 +84,8 @@ pub(super) struct Stored {
     /// The time at which it was committed.
     pub at: Time,
     pub record: RecordIndex,
+    /// True if its transaction aborted, as that of an exactly-once mirror does in a crash.
+    is_aborted: bool,
 }
 
 /// Everything that the consumers with one group id did, in order of time.
@@ -226,12 +231,9 @@ impl Ledger {
 
             let known = log.entries.len();
             let read = broker.records(disk, id, log.end, &mut |record| {
-                let offset = record.offset;
-                let index = record
-                    .id
-                    .filter(|_| offset < leader.high_watermark)
-                    .and_then(|id| find(&self.producers, id));
-                log.entries.extend(index.map(|record| Stored { offset, at, record }));
+                if record.offset < leader.high_watermark {
+                    log.add(at, &record, record.id.and_then(|id| find(&self.producers, id)));
+                }
             });
             // A log that cannot be read now is read at its next change, or on the next leader.
             match read {
@@ -249,6 +251,7 @@ impl Ledger {
                 entries: Vec::new(),
                 end: Offset::ZERO,
                 epoch: LeaderEpoch::NONE,
+                open: BTreeMap::new(),
             });
             self.logs.len() as LogIndex - 1
         })
@@ -258,6 +261,28 @@ impl Ledger {
 impl Log {
     pub fn topic(&self) -> &str {
         self.partition.topic.as_str()
+    }
+
+    /// Lists the entries that no transaction has taken back.
+    pub fn kept(&self) -> impl Iterator<Item = &Stored> {
+        self.entries.iter().filter(|it| !it.is_aborted)
+    }
+
+    /// Takes the next record of the partition, with its index if a workload sent it.
+    fn add(&mut self, at: Time, seen: &LogRecordView<'_>, index: Option<RecordIndex>) {
+        if seen.control {
+            let is_abort = seen.key.map(ControlType::of_key) == Some(Ok(ControlType::Abort));
+            for offset in self.open.remove(&seen.producer_id).unwrap_or_default() {
+                if let Ok(place) = self.entries.binary_search_by_key(&offset, |it| it.offset) {
+                    self.entries[place].is_aborted = is_abort;
+                }
+            }
+        } else if let Some(record) = index {
+            self.entries.push(Stored { offset: seen.offset, at, record, is_aborted: false });
+            if seen.transactional {
+                self.open.entry(seen.producer_id).or_default().push(seen.offset);
+            }
+        }
     }
 
     fn record_at(&self, offset: Offset) -> Option<RecordIndex> {
