@@ -104,6 +104,16 @@ impl Topology {
         all.chain(originals.map(|it| it.source.topic.as_str())).map(str::to_owned).collect()
     }
 
+    /// Lists the topics in `to` that get the records of one in `from`, also by way of other clusters.
+    pub fn destinations(&self, from: usize, topic: &str, to: usize) -> Vec<String> {
+        let mut found = BTreeSet::from([Place { cluster: from, topic: topic.to_owned() }]);
+        for _ in 1..self.clusters.len() {
+            let copies = self.copies.iter().filter(|copy| found.contains(&copy.source));
+            found.extend(Vec::from_iter(copies.map(|copy| copy.target.clone())));
+        }
+        found.into_iter().filter(|it| it.cluster == to).map(|it| it.topic).collect()
+    }
+
     /// Lists these topics of a cluster, and all topics whose records mirrors bring into them.
     pub fn origins(&self, cluster: usize, topics: &[String]) -> BTreeSet<Place> {
         let mut found = BTreeSet::from_iter(topics.iter().map(|it| Place { cluster, topic: it.clone() }));

@@ -48,6 +48,7 @@ impl FailoverWatcher {
             for topic in step.topics() {
                 followed[step.from].insert(topic.to_owned());
                 followed[step.to].extend(plan.topology.counterparts(step.from, topic, step.to));
+                followed[step.to].extend(plan.topology.destinations(step.from, topic, step.to));
             }
         }
 
