@@ -87,7 +87,10 @@ impl Inquest<'_> {
 
     /// Returns the time between the steps that bring the topic's producers to the old cluster.
     fn tenure(&self, topic: &str) -> Range<Time> {
-        let arrives = |step: &&Step| step.to == self.step.from && step.producers.contains_key(topic);
+        // A step that only measures says nothing about the records that a later move leaves behind.
+        let counts = |step: &Step| step.moves() || !self.step.moves();
+        let arrives =
+            |step: &&Step| counts(step) && step.to == self.step.from && step.producers.contains_key(topic);
         let since = self.plan.steps[..self.index].iter().rfind(arrives).map(|step| step.entry.acts_at());
         let next = self.plan.steps[self.index + 1..].iter().find(arrives);
         // Two losses that one cluster rides out share no records.
