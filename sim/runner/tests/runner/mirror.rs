@@ -88,6 +88,13 @@ fn a_consumer_of_the_target_reads_every_record() {
 }
 
 #[test]
+fn a_bound_on_checkpoints_is_missed_if_there_are_none() {
+    let bounds = "[expect]\nmirrors = [{ read_again_max = 1000 }]";
+    let record = run(&file("AB", &[&mirror('A', 'B', ""), bounds]), &[]);
+    assert!(record.expectations.iter().any(|it| !it.met && it.found.contains("wrote no checkpoint")));
+}
+
+#[test]
 fn a_crash_makes_duplicates_unless_the_mirror_is_exactly_once() {
     let text = file("AB", &[&mirror('A', 'B', ""), CRASH]);
     let total = green(&text, &[])[0].total;

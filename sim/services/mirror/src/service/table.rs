@@ -69,11 +69,13 @@ impl ExpectedMirror {
         fits(&self.from, from) && fits(&self.to, to)
     }
 
-    pub(crate) fn judge(&self, record: &MirrorRecord) -> Vec<Expectation> {
-        let expect = |claim: String, met, found| Expectation {
+    /// Judges a flow's figures. A flow that `changes_records` has none, and misses every bound.
+    pub(crate) fn judge(&self, record: &MirrorRecord, changes_records: bool) -> Vec<Expectation> {
+        let unmeasured = "not measured (its transforms or converters change records)";
+        let expect = |claim: String, met: bool, found: String| Expectation {
             what: format!("the mirror from {} to {} {claim}", record.from, record.to),
-            met,
-            found,
+            met: met && !changes_records,
+            found: if changes_records { unmeasured.to_owned() } else { found },
             subject: Subject::Other,
         };
 
@@ -82,17 +84,25 @@ impl ExpectedMirror {
             (self.duplicates_max, false, record.total.duplicates, "writes", "duplicate"),
             (self.lag_records_max, false, record.lag_records_max, "lags by", "record"),
             (self.checkpoints_min, true, record.checkpoints(), "writes", "checkpoint"),
-            (self.read_again_max, false, record.read_again_max(), "would have a group read again", "record"),
         ];
         let counts = counts.into_iter().filter_map(|(bound, is_lower, found, verb, noun)| {
             let (side, met) = if is_lower { ("least", found >= bound?) } else { ("most", found <= bound?) };
             Some(expect(format!("{verb} at {side} {}", counted(bound?, noun)), met, counted(found, noun)))
         });
 
+        let read_again = self.read_again_max.map(|max| {
+            let claim = format!("would have a group read again at most {}", counted(max, "record"));
+            let found = record.read_again_max();
+            match record.total.copied > 0 && record.checkpoints() == 0 {
+                true => expect(claim, false, "not measured (it wrote no checkpoint)".to_owned()),
+                false => expect(claim, found <= max, counted(found, "record")),
+            }
+        });
+
         let waited = record.total.lag_max_ns;
         let lag = self
             .lag_max
             .map(|max| expect(format!("lags by at most {}", max.in_words()), waited <= max.0, span(waited)));
-        counts.chain(lag).collect()
+        counts.chain(read_again).chain(lag).collect()
     }
 }

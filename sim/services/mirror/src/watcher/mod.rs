@@ -166,7 +166,8 @@ impl Watcher for MirrorWatcher {
         for flow @ (watch, _) in &self.flows {
             let record = watch.record(is_done(flow, run));
             let expected = self.deployment.expected.iter().filter(|it| it.fits(&record.from, &record.to));
-            findings.expectations.extend(expected.flat_map(|it| it.judge(&record)));
+            let changes_records = watch.flow.changes_records;
+            findings.expectations.extend(expected.flat_map(|it| it.judge(&record, changes_records)));
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
             findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
             records.push(record);
