@@ -132,7 +132,11 @@ impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
     }
 
     fn is_lost(&self) -> bool {
-        self.cluster.lost_at().is_some() || self.cluster.is_cut_off_from(&self.cluster.run.cluster(self.home))
+        self.is_stopped() || self.cluster.is_cut_off_from(&self.cluster.run.cluster(self.home))
+    }
+
+    fn is_stopped(&self) -> bool {
+        self.cluster.lost_at().is_some()
     }
 
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool {

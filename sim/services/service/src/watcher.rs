@@ -101,6 +101,8 @@ pub trait RunView {
     /// Returns true if faults that never heal have stopped all of the cluster's servers, or cut them off from the
     /// service that asks.
     fn is_lost(&self) -> bool;
+    /// Returns true if those faults have stopped them. A cluster that is only cut off goes on serving its clients.
+    fn is_stopped(&self) -> bool;
     /// Returns true if retention, compaction or a request may have removed the record.
     fn may_be_removed(&self, partition: &TopicPartition, offset: Offset) -> bool;
     /// Returns true if a log was compacted since the load began.

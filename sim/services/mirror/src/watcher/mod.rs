@@ -130,8 +130,8 @@ impl Watcher for MirrorWatcher {
     fn sample(&mut self, run: &dyn RunView) {
         for (watch, workers) in &mut self.flows {
             workers.sample(run);
-            // The records that a lost cluster takes with it do not wait for anything.
-            if !run.is_lost() && run.cluster(&watch.flow.from).is_some_and(|source| !source.is_lost()) {
+            // The records that a stopped cluster takes with it do not wait for anything.
+            if !run.is_lost() && run.cluster(&watch.flow.from).is_some_and(|source| !source.is_stopped()) {
                 watch.sample(run.now());
             }
         }
