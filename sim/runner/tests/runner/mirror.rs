@@ -98,11 +98,12 @@ fn a_crash_makes_duplicates_unless_the_mirror_is_exactly_once() {
 }
 
 #[test]
-fn two_workers_share_the_tasks_only_if_they_can_call_their_leader() {
+fn workers_share_the_tasks_only_if_they_can_call_their_leader() {
     let text = file("AB", &[&mirror('A', 'B', "workers = 3\nconfig.'tasks.max' = 2")]);
     assert_eq!(green(&text, &[])[0].total.copied, 200);
     let record = run(&text, &["dedicated.mode.enable.internal.rest=false", "settle=10s"]);
-    assert_eq!(violated(&record), ["liveness"]);
+    assert_eq!(violated(&record), ["liveness"; 2]);
+    assert!(trial_reports::run_summary(&record, None).to_string().contains("cannot call its leader"));
 }
 
 #[test]
@@ -133,9 +134,11 @@ fn a_group_reads_less_again_with_more_syncs() {
                  config = { 'auto.commit.interval.ms' = 500, 'auto.offset.reset' = 'earliest' }";
     let text = file("AB", &[&mirror('A', 'B', ""), group]);
     let read_again = |settings| green(&text, settings)[0].groups[0].read_again_max;
-    assert!(read_again(&["offset.lag.max=0"]) < 5 && read_again(&[]) > 10);
+    let (close, far) = (read_again(&["offset.lag.max=0"]), read_again(&[]));
+    // A checkpoint is up to a second old, and by default the second sync is that of offset 101.
+    assert!(close <= 30 && far > 100, "{close} and {far}");
 
-    let record = run(&text, &["refresh.groups.interval.seconds=600"]);
+    let record = run(&text, &["emit.checkpoints.interval.seconds=60"]);
     assert!(
         trial_reports::run_summary(&record, None).to_string().contains("wrote no checkpoint for billing")
     );

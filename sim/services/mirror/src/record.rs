@@ -72,7 +72,7 @@ pub struct GroupRecord {
     pub group: String,
     /// The number of its checkpoints.
     pub checkpoints: u64,
-    /// The most records that one of them would have made it read again in its partition.
+    /// The most records that it would have read again in a partition, had it moved just before or after one of them.
     pub read_again_max: u64,
 }
 

@@ -25,6 +25,8 @@ pub(super) struct FlowWatch {
     by_copy: BTreeMap<TopicPartition, usize>,
     checkpoints_tail: Tail,
     pub checkpoints: Vec<SeenCheckpoint>,
+    /// The last translated offset of each group in each pair.
+    translated: BTreeMap<(String, usize), Offset>,
     pub lag: LagSeries,
     /// The records that wait for their copies: now, and at most since the last sample.
     waiting: u64,
@@ -54,7 +56,7 @@ pub(super) struct SeenCheckpoint {
     pub at: Time,
     pub checkpoint: Checkpoint,
     pub pair: usize,
-    /// The records that its group would have read again, had it moved at once.
+    /// The records that its group would have read again, had it moved just before or after this was written.
     pub read_again: u64,
 }
 
@@ -67,6 +69,7 @@ impl FlowWatch {
             by_copy: BTreeMap::new(),
             checkpoints_tail: Tail::default(),
             checkpoints: Vec::new(),
+            translated: BTreeMap::new(),
             lag: LagSeries::default(),
             waiting: 0,
             recent_waiting_max: 0,
@@ -147,8 +150,10 @@ impl FlowWatch {
             if let Some(checkpoint) = content.and_then(|(key, value)| Checkpoint::decode(key, value))
                 && let Some(&pair) = self.by_copy.get(&checkpoint.partition)
             {
-                let read_again =
-                    self.pairs[pair].ledger.read_again(checkpoint.upstream, checkpoint.downstream);
+                let replaced =
+                    self.translated.insert((checkpoint.group.clone(), pair), checkpoint.downstream);
+                let downstream = replaced.map_or(checkpoint.downstream, |it| it.min(checkpoint.downstream));
+                let read_again = self.pairs[pair].ledger.read_again(checkpoint.upstream, downstream);
                 self.checkpoints.push(SeenCheckpoint { at, checkpoint, pair, read_again });
             }
         });
