@@ -165,6 +165,11 @@ impl Investigation<'_> {
     /// Describes the suspects of the chain that are still open, and what it says of things that cannot be changed.
     fn guesses(&self, chain: &Chain) -> Vec<String> {
         let linked = self.unproved().filter(|it| it.suspect.standing == Standing::Linked);
+        let is_proved = |clause: &String| {
+            let mut alike = self.tested.iter().enumerate().filter(|(_, it)| it.suspect.clause == *clause);
+            alike.any(|(index, _)| self.finding_of(index).is_some())
+        };
+        let linked = linked.filter(|it| !is_proved(&it.suspect.clause));
         let open = linked.filter_map(|Tested { suspect, screening, was_doubted, .. }| {
             let state = match screening.as_ref().map(|it| it.effect) {
                 Some(Effect::Stays) => return None,
