@@ -62,7 +62,7 @@ impl Services {
 fn plugins(scenario: &dyn ScenarioView) -> Plugins {
     let plugins = trial_mirror::plugins().into_iter().chain(trial_connect::file_plugins(scenario));
     let plugins = plugins.chain(trial_database::plugins(scenario));
-    plugins.collect::<Plugins>().with(Arc::new(trial_connect::Generator))
+    plugins.collect::<Plugins>().with(Arc::new(trial_connect::Generator::of(scenario)))
 }
 
 impl Default for Services {

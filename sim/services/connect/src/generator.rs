@@ -9,7 +9,10 @@ use trial_connector::{
 };
 use trial_formats::{Codec, Datum, Field, Schema, SchemaType, Shape};
 use trial_node::{Io, Now, Rng, Span, Time};
+use trial_service::ScenarioView;
 use trial_wire::{StrBytes, TopicName};
+
+use crate::Connectors;
 
 /// The most tasks of one generator.
 const TASKS_MAX: usize = 100;
@@ -17,8 +20,20 @@ const TASKS_MAX: usize = 100;
 const POSITION: &str = "position";
 
 /// The generator's class.
-#[derive(Clone, Copy, Debug)]
-pub struct Generator;
+#[derive(Clone, Debug)]
+pub struct Generator {
+    /// The scenario's own connectors, which are part of its load. Those that clients create go on.
+    declared: Vec<String>,
+    load_ends: Time,
+}
+
+impl Generator {
+    /// Makes the class for the workers of a scenario.
+    pub fn of(scenario: &dyn ScenarioView) -> Generator {
+        let declared = Connectors::of(scenario).declared().iter().map(|it| it.name.clone()).collect();
+        Generator { declared, load_ends: Time::ZERO + scenario.duration() }
+    }
+}
 
 #[derive(Clone, Debug)]
 struct GeneratorSettings {
@@ -126,6 +141,7 @@ impl Plugin for Generator {
             partition,
             position,
             next_at: Time::ZERO,
+            until: self.declared.contains(&context.connector).then_some(self.load_ends),
         }))
     }
 }
@@ -139,6 +155,7 @@ struct GeneratorTask {
     partition: SourcePartition,
     position: i64,
     next_at: Time,
+    until: Option<Time>,
 }
 
 impl Machine for GeneratorTask {}
@@ -151,6 +168,11 @@ impl SourceTask for GeneratorTask {
         records: &mut Vec<SourceRecord>,
     ) -> Result<(), ConnectError> {
         if self.next_take().is_none_or(|at| at > now.mono) {
+            return Ok(());
+        }
+
+        if self.until.is_some_and(|until| now.mono >= until) {
+            self.settings.iterations = Some(self.position);
             return Ok(());
         }
 
