@@ -163,7 +163,10 @@ mod tests {
     use crate::prometheus::{Metric, Monitoring, targets::targets};
 
     fn scraped(values: &[Option<f64>]) -> Samples {
-        let targets = targets(&Monitoring::default(), &[]);
+        let scenario =
+            trial_scenarios::Scenario::to_serve("", "duration = '9s'\ncluster.nodes = 1\ntopic = []")
+                .unwrap();
+        let targets = targets(&Monitoring::default(), &scenario.cluster, &[], &[]);
         let mut samples = Samples::new(targets, Time::ZERO, Span::from_secs(10), 500, &|_| true);
         for value in values {
             if let Some(value) = value {

@@ -46,6 +46,9 @@ impl<'a> WorkerProbe<'a> {
 /// A count's metric, and the values of its tags.
 type CountKey = (Metric, Vec<String>);
 
+/// The type of [`JmxExporter::read`].
+type ReadBeans = fn(&ServiceNode, Time, &mut dyn FnMut(Reading<'_>));
+
 /// One worker's exporter.
 #[derive(Clone, Debug)]
 pub(super) struct WorkerExporter {
@@ -53,7 +56,7 @@ pub(super) struct WorkerExporter {
     pub component: &'static str,
     /// Its place among the workers of its component.
     pub number: usize,
-    read: fn(&ServiceNode, Time, &mut dyn FnMut(Reading<'_>)),
+    read: ReadBeans,
     /// The recent values of each count that has a rate, oldest first.
     counts: BTreeMap<CountKey, VecDeque<(Time, f64)>>,
 }

@@ -32,7 +32,7 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
 
     let mut worker_config = workers.config;
     let configs = connectors.iter_mut().map(|connector| &mut connector.config).chain([&mut worker_config]);
-    if configs.fold(false, |any, config| point_at_registry(config) || any) {
+    if configs.map(point_at_registry).sum::<usize>() > 0 {
         outline.sections.push(DraftSection::registry());
     }
     outline.sections.extend(databases.sections(notes));
@@ -101,10 +101,10 @@ fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Co
     (workers, connectors)
 }
 
-/// Replaces the addresses of schema registries. Returns true if there was one.
-fn point_at_registry(config: &mut Configs) -> bool {
+/// Replaces the addresses of schema registries, and returns their number.
+fn point_at_registry(config: &mut Configs) -> usize {
     let urls = config.iter_mut().filter(|(name, _)| name.ends_with(REGISTRY_SETTING));
-    urls.map(|(_, url)| REGISTRY_URL.clone_into(url)).count() > 0
+    urls.map(|(_, url)| REGISTRY_URL.clone_into(url)).count()
 }
 
 /// Adds a connector and returns its config, unless the scenario would be refused with it.
