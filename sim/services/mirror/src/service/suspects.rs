@@ -11,6 +11,9 @@ pub(crate) const AT_LEAST_ONCE: &str = "exactly.once.source.support=disabled";
 /// The start of each suspect that is a limit of the source's retention.
 pub(crate) const OF_TOPIC: &str = "topic.";
 
+/// The start of the suspect that is the copies' number of replicas.
+pub(crate) const OF_REPLICAS: &str = "mirror.config.replication.factor=";
+
 /// The brokers' configs behind a topic's config, each with its unit. The first that is set decides.
 type Defaults = &'static [(&'static str, i64)];
 

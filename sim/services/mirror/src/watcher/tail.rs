@@ -9,6 +9,8 @@ pub(super) struct Tail {
     /// The ids that the topic has had, the present one last.
     topic_ids: Vec<Uuid>,
     leader_epoch: LeaderEpoch,
+    /// The last epoch that began with a loss of committed records.
+    lossy_epoch: Option<LeaderEpoch>,
     /// The offset up to which it has read.
     end: Offset,
 }
@@ -25,16 +27,21 @@ pub(super) enum Continuity {
 }
 
 impl Tail {
-    /// Turns to a leader. Returns `None` if that has been replaced without knowing it.
+    /// Turns to a leader. Returns `None` if its records no longer belong to the partition.
     pub fn follow(&mut self, id: TopicIdPartition, leader: &ReplicaView<'_>) -> Option<Continuity> {
         if !self.topic_ids.contains(&id.topic_id) {
             self.topic_ids.push(id.topic_id);
             self.leader_epoch = leader.leader_epoch;
+            self.lossy_epoch = None;
             self.end = Offset::ZERO;
             return Some(if self.topic_ids.len() > 1 { Continuity::Recreated } else { Continuity::Whole });
         }
-        if self.topic_ids.last() != Some(&id.topic_id) || leader.leader_epoch < self.leader_epoch {
+        if self.topic_ids.last() != Some(&id.topic_id) || Some(leader.leader_epoch) < self.lossy_epoch {
             return None;
+        }
+        // A leader that has not heard of its successor may be the first to commit a record, and to serve it.
+        if leader.leader_epoch < self.leader_epoch {
+            return Some(Continuity::Whole);
         }
 
         self.leader_epoch = leader.leader_epoch;
@@ -42,6 +49,7 @@ impl Tail {
             return Some(Continuity::Whole);
         }
         self.end = leader.log_end_offset;
+        self.lossy_epoch = Some(leader.leader_epoch);
         Some(Continuity::Truncated(self.end))
     }
 

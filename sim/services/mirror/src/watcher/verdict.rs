@@ -8,7 +8,7 @@ use trial_text::format::counted;
 use super::flow::{FlowWatch, Pair};
 use super::ledger::Incident;
 use super::properties::{ABORTED, DUPLICATE, GAP, OFFSET, ORDER};
-use crate::service::suspects::OF_TOPIC;
+use crate::service::suspects::{OF_REPLICAS, OF_TOPIC};
 
 /// A violation of one property by one flow.
 pub(super) struct Verdict {
@@ -21,12 +21,23 @@ pub(super) struct Verdict {
     hindered_from: Option<Time>,
     /// True if the source deleted the record first. Then its retention is to blame, and no setting of the mirror.
     is_deleted: bool,
+    /// True if the target lost copies. Only then can their number of replicas be to blame.
+    is_lost_on_target: bool,
 }
 
 impl Verdict {
     fn new(property: Property, at: Time, summary: String, pair: &Pair) -> Verdict {
         let causes = CauseScope::Partition(pair.copy.clone());
-        Verdict { property, at, summary, steps: Vec::new(), causes, hindered_from: None, is_deleted: false }
+        Verdict {
+            property,
+            at,
+            summary,
+            steps: Vec::new(),
+            causes,
+            hindered_from: None,
+            is_deleted: false,
+            is_lost_on_target: pair.ledger.target_truncated_at.is_some(),
+        }
     }
 
     pub fn violation(&self) -> ServiceViolation {
@@ -38,6 +49,7 @@ impl Verdict {
     pub fn account(&self, watch: &FlowWatch) -> Account {
         let suspects = watch.flow.suspects.iter().filter(|it| it.properties.contains(&self.property));
         let suspects = suspects.filter(|it| it.setting.starts_with(OF_TOPIC) == self.is_deleted);
+        let suspects = suspects.filter(|it| self.is_lost_on_target || !it.setting.starts_with(OF_REPLICAS));
         let period = |from: Time| {
             watch.flow.hosts.iter().map(move |host| ClientPeriod {
                 host: host.clone(),
