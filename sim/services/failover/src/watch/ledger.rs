@@ -71,6 +71,8 @@ pub(super) struct Log {
     pub cluster: usize,
     pub partition: TopicPartition,
     pub entries: Vec<Stored>,
+    /// True if a leader has lacked records that were committed.
+    pub has_lost_records: bool,
     /// The offset up to which `entries` is complete, and the epoch of the leader that showed it.
     end: Offset,
     epoch: LeaderEpoch,
@@ -222,6 +224,7 @@ impl Ledger {
 
             log.epoch = leader.leader_epoch;
             if leader.log_end_offset < log.end {
+                log.has_lost_records = true;
                 log.end = leader.log_end_offset;
                 log.entries.truncate(log.entries.partition_point(|it| it.offset < leader.log_end_offset));
             }
@@ -249,6 +252,7 @@ impl Ledger {
                 cluster,
                 partition: partition.clone(),
                 entries: Vec::new(),
+                has_lost_records: false,
                 end: Offset::ZERO,
                 epoch: LeaderEpoch::NONE,
                 open: BTreeMap::new(),

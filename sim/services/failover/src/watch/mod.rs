@@ -72,6 +72,13 @@ impl FailoverWatcher {
         look(other.as_deref().unwrap_or(run))
     }
 
+    /// Returns true if a step's target has lost committed records. Its own checkers report that with the cause, and
+    /// its offsets then say nothing about the move.
+    fn is_onto_damaged_logs(&self, step: usize) -> bool {
+        let step = &self.deployment.plan.steps[step];
+        step.moves() && self.ledger.logs.iter().any(|log| log.cluster == step.to && log.has_lost_records)
+    }
+
     fn suspected(&self, step: usize, property: Property) -> Vec<SuspectSetting> {
         let suspects =
             self.deployment.suspects_of(step).into_iter().filter(|it| it.properties.contains(&property));
@@ -210,6 +217,10 @@ impl Watcher for FailoverWatcher {
 
         let plan = &self.deployment.plan;
         for (step, Finding { property, at, mut evidence, story }) in found {
+            if self.is_onto_damaged_logs(step) {
+                continue;
+            }
+
             // The watcher belongs to the first cluster, which the report would name otherwise.
             if let Some(first) = evidence.first_mut().filter(|_| plan.topology.clusters.len() > 1) {
                 *first = format!("in cluster {}, {first}", plan.topology.name(plan.steps[step].to));
@@ -237,11 +248,17 @@ impl Watcher for FailoverWatcher {
             )
         });
 
+        let plan = &self.deployment.plan;
+        let unjudged = (0..plan.steps.len()).filter(|step| self.is_onto_damaged_logs(*step)).map(|step| {
+            let target = plan.topology.name(plan.steps[step].to);
+            format!("skips and order after the move to {target} were counted but not judged, because {target} lost committed records")
+        });
+
         let expectations = Vec::from_iter(self.deployment.expected.iter().flat_map(|it| record.judge(it)));
         Findings {
             mishandled: self.dropped_beyond_bounds(&record, &expectations),
             expectations,
-            remarks: remarks.collect::<BTreeSet<_>>().into_iter().collect(),
+            remarks: remarks.chain(unjudged).collect::<BTreeSet<_>>().into_iter().collect(),
             accounts,
             record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record)),
             ..Findings::default()
