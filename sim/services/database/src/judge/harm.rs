@@ -14,6 +14,7 @@ use crate::protocol::{Change, Origin};
 use crate::server::Attachment;
 use crate::service::TableDeployment;
 use crate::service::pipeline::{Reader, Sink};
+use crate::service::suspects::STEADY_CLOCK;
 
 #[derive(Debug)]
 pub(super) struct Harm {
@@ -49,6 +50,8 @@ impl Harm {
         let steps = self.ordered_steps();
         let (from_ns, to_ns) = (steps.first().map_or(0, |(at, _)| at.0), self.at().0);
         let suspects = self.suspects.iter().filter(|suspect| suspect.properties.contains(&self.property));
+        // Nothing in the chain shows a clock that jumped, so only a repeated run may blame one.
+        let suspects = suspects.filter(|suspect| !suspect.setting.contains(STEADY_CLOCK));
         Account {
             property: self.property.name().to_owned(),
             at_ns: to_ns,
@@ -154,7 +157,7 @@ impl Narrator<'_> {
         true
     }
 
-    /// Tells of the start that went past a change, if one did.
+    /// Tells of the start that went past a change, if one did. Returns true if no fault of the cluster can be to blame.
     fn tell_attachment(self, change: &Change, steps: &mut Vec<(Time, String)>) -> bool {
         let position = change.row.position;
         let mut restarts =
@@ -175,7 +178,9 @@ impl Narrator<'_> {
             None => "went to the end of the log",
         };
         steps.push((at, format!("the connector {} {reason}, and {outcome}", self.source.route.connector)));
-        true
+
+        // The cluster may have lost a stored offset.
+        has_lost_slot || stored.is_some()
     }
 
     pub fn repeated(self, repeated: &[Change], delivered: &Delivered) -> Option<Harm> {

@@ -2,7 +2,7 @@
 
 mod check;
 pub(crate) mod pipeline;
-mod suspects;
+pub(crate) mod suspects;
 
 use std::any::Any;
 use std::collections::BTreeMap;

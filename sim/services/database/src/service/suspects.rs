@@ -15,6 +15,8 @@ use crate::plugins::sink::{Dialect, KeyMode};
 use crate::protocol::Action;
 use crate::table::Table;
 
+/// The field of a table that keeps its timestamps from jumping.
+pub(crate) const STEADY_CLOCK: &str = "steady_clock";
 /// Enough connection attempts for an outage of hours.
 const MANY_ATTEMPTS: u32 = 1_000;
 
@@ -138,7 +140,7 @@ fn of_polling(connector: &str, settings: &PollSettings, table: &Table) -> Vec<Se
     }
     if mode.has_timestamps() && !table.steady_clock {
         let words = ("let timestamps jump with the database's clock", "the host may only slew its clock");
-        suspects.push(suspect(field(table, "steady_clock"), (false, true), MISSED_ROW, words));
+        suspects.push(suspect(field(table, STEADY_CLOCK), (false, true), MISSED_ROW, words));
     }
     suspects
 }
