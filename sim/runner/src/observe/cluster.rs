@@ -80,8 +80,8 @@ impl ClusterWatch {
         let mut checkers = Checkers::new(&scenario.checked_properties());
         checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
         let mut deployments = scenario.services.iter().map(|service| &service.deployment);
-        if scenario.has_several_clusters() && deployments.any(|it| it.writes_for_outside_clients()) {
-            // Copies of another cluster's records carry ids that this one's clients never sent.
+        if deployments.any(|it| it.writes_for_outside_clients()) {
+            // Mirrored records and dead letters carry the ids of their originals.
             checkers.admit_outside_clients(scenario.enabled_workloads().any(|it| it.producer().is_some()));
         }
 
