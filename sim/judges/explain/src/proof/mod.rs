@@ -125,6 +125,8 @@ impl ChainProver<'_> {
         // A service knows better which values of its own settings to try.
         let mut settings = settings::suspects(cluster, chain, harm);
         settings.retain(|setting| offered.iter().all(|own| own.title != setting.title));
+        // A longer session leaves a dead instance's work undone, which hides a service's harm without curing it.
+        settings.retain(|setting| offered.is_empty() || !setting.name.starts_with("session.timeout.ms="));
         suspects.extend(offered);
         suspects.extend(settings);
         suspects.extend(clients::suspects(cluster, chain, harm));
