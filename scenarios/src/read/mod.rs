@@ -335,8 +335,10 @@ fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Pur
             errors.extend(scenario.check());
         }
     }
-    if matches!(purpose, Purpose::Run) && clusters.iter().all(|it| it.topics.is_empty() && it.apps.is_empty())
-    {
+    // Connectors make their own topics.
+    let has_connector = |it: &Scenario| !trial_connect::Connectors::of(it).declared().is_empty();
+    let is_idle = |it: &Scenario| it.topics.is_empty() && it.apps.is_empty() && !has_connector(it);
+    if matches!(purpose, Purpose::Run) && clusters.iter().all(is_idle) {
         errors.push(CheckError {
             from: 0,
             mistake: Mistake::based_on(Basis::Topics, "topic", NO_TOPIC.to_owned()),

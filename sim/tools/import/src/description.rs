@@ -92,6 +92,7 @@ impl Description {
         let config = Configs::from(config.map(|(name, value)| (name.to_owned(), value.to_string())));
 
         let node = |index| Node {
+            name: name.to_owned(),
             is_broker: true,
             is_controller: index < 3,
             config: config.clone(),

@@ -1,6 +1,6 @@
 //! Checks the properties of workers and the configs of connectors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_connector::{Plugins, Properties, Validation};
 use trial_node::Span;
@@ -105,7 +105,8 @@ pub(super) fn wrong_connector(connector: &DeclaredConnector, settings: &TaskSett
 }
 
 fn simple_names(plugins: &Plugins) -> String {
-    Vec::from_iter(plugins.iter().filter_map(|plugin| plugin.class().rsplit('.').next())).join(", ")
+    let names = BTreeSet::from_iter(plugins.iter().filter_map(|plugin| plugin.class().rsplit('.').next()));
+    Vec::from_iter(names).join(", ")
 }
 
 fn listed(validation: Validation) -> Vec<Mistake> {

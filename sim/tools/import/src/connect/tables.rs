@@ -22,8 +22,8 @@ pub(super) struct Databases {
 }
 
 impl Databases {
-    /// Adds the tables of a connector, if it uses a database, and replaces its address.
-    pub fn serve(&mut self, connector: &mut Connector) {
+    /// Adds the tables of a connector, if it uses a database, and replaces its address. Sinks read `read_topics`.
+    pub fn serve(&mut self, connector: &mut Connector, read_topics: &[String]) {
         let Some(mut needed) = tables_of(&connector.config) else { return };
         let is_read = !["topics", "topics.regex"].iter().any(|name| connector.config.contains_key(*name));
         let database = self.name_of(is_read, needed.first().and_then(|table| table.host.clone()));
@@ -32,7 +32,8 @@ impl Databases {
         if needed.is_empty() && self.tables.iter().all(|table| table.database != database) {
             let own = |name: &str| connector.config.get(name).cloned();
             let (key, timestamp) = (own("incrementing.column.name"), own("timestamp.column.name"));
-            needed.push(NeededTable { name: "sample".to_owned(), key, timestamp, is_read, host: None });
+            let name = likely_table(&connector.config, read_topics);
+            needed.push(NeededTable { name, key, timestamp, is_read, host: None });
         }
         for table in needed {
             self.add(table, &database, &connector.config);
@@ -98,14 +99,29 @@ impl Databases {
     }
 }
 
+/// Names a table for a source that names none: one whose topic a sink reads, or else one that its lists admit.
+fn likely_table(config: &Configs, read_topics: &[String]) -> String {
+    let prefix = config.get("topic.prefix");
+    let wanted = read_topics.iter().find_map(|topic| topic.strip_prefix(prefix?.as_str()));
+    if let Some(name) = wanted.map(|name| name.trim_start_matches('.')).filter(|name| !name.is_empty()) {
+        return name.to_owned();
+    }
+
+    let schemas = config.get("schema.include.list").or(config.get("database.include.list"));
+    let schema = schemas.and_then(|list| list.split(',').map(str::trim).find(is_plain));
+    schema.map_or("sample".to_owned(), |schema| format!("{schema}.sample"))
+}
+
+fn is_plain(name: &&str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
 /// Lists the fields that transforms name, since a task fails if its table lacks one.
 fn columns_in_transforms(config: &Configs) -> BTreeSet<String> {
     let names_fields = |name: &str| {
         name.starts_with("transforms.")
             && name.splitn(3, '.').last().is_some_and(|it| it == "fields" || it == "field")
     };
-    let is_plain =
-        |name: &&str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
 
     let lists = config.iter().filter(|(name, _)| names_fields(name));
     lists.flat_map(|(_, list)| list.split(',')).map(str::trim).filter(is_plain).map(str::to_owned).collect()

@@ -19,6 +19,13 @@ const CONNECTORS_MAX: usize = 50;
 const DURATION_MIN: Span = Span::from_secs(90);
 /// The default interval at which Strimzi looks for failed connectors.
 const RECONCILIATION: Span = Span::from_secs(120);
+const RENAMED_IN_DEBEZIUM: [(&str, &str); 5] = [
+    ("database.server.name", "topic.prefix"),
+    ("database.whitelist", "database.include.list"),
+    ("schema.whitelist", "schema.include.list"),
+    ("table.blacklist", "table.exclude.list"),
+    ("table.whitelist", "table.include.list"),
+];
 const REGISTRY_SETTING: &str = "schema.registry.url";
 const REGISTRY_URL: &str = "http://registry:8081";
 
@@ -26,8 +33,11 @@ const REGISTRY_URL: &str = "http://registry:8081";
 pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec<String>) -> bool {
     let (workers, mut connectors) = one_cluster(setup, notes);
     let mut databases = Databases::default();
+    let read_topics =
+        Vec::from_iter(connectors.iter().flat_map(|connector| task::topics_of(&connector.config)));
     for connector in &mut connectors {
-        databases.serve(connector);
+        rename_old_settings(connector, notes);
+        databases.serve(connector, &read_topics);
     }
 
     let mut worker_config = workers.config;
@@ -99,6 +109,19 @@ fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Co
         notes.push(format!("left out ({why}): {}", listed(&others)));
     }
     (workers, connectors)
+}
+
+/// Gives the settings of Debezium 1 their present names.
+fn rename_old_settings(connector: &mut Connector, notes: &mut Vec<String>) {
+    if !connector.class().starts_with("io.debezium.") {
+        return;
+    }
+    for (old, new) in RENAMED_IN_DEBEZIUM {
+        if let Some(value) = connector.config.remove(old) {
+            connector.config.entry(new.to_owned()).or_insert(value);
+            notes.push(format!("took {old} as {new}, which is its name since Debezium 2"));
+        }
+    }
 }
 
 /// Replaces the addresses of schema registries, and returns their number.

@@ -41,14 +41,14 @@ metadata: { name: capture, labels: { strimzi.io/cluster: workers } }
 spec:
   class: io.debezium.connector.postgresql.PostgresConnector
   autoRestart: { enabled: true }
-  config: { database.hostname: db.example.com, database.password: hunter2, database.dbname: shop, topic.prefix: shop }
+  config: { database.hostname: db.example.com, database.password: hunter2, database.dbname: shop, database.server.name: shop }
 ---
 apiVersion: kafka.strimzi.io/v1beta2
 kind: KafkaConnector
 metadata: { name: archive, labels: { strimzi.io/cluster: workers } }
 spec:
   class: io.confluent.connect.s3.S3SinkConnector
-  config: { aws.secret.access.key: hunter2, topics: shop.public.sample }
+  config: { aws.secret.access.key: hunter2, topics: shop.public.carts }
 ";
 
 #[test]
@@ -79,11 +79,19 @@ fn strimzis_workers_run_the_classes_that_trial_has() {
             "[connect]\nworkers = 4",
             "\"scheduled.rebalance.max.delay.ms\" = 1000",
             "\n[registry]\n",
+            "name = \"public.carts\"",
+            "\"topic.prefix\" = \"shop\"",
             "[[connector]]\nname = \"capture\"\nauto_restart = \"120s\"",
             "left out the connector archive: Trial has no connector class",
             "!example.com",
         ],
     );
+}
+
+#[test]
+fn a_scenario_of_connectors_can_be_run() {
+    let imported = import(&[("in.json", SOURCE)], &ImportOptions::default());
+    trial_scenarios::Scenario::from_toml("mine.toml", &imported).unwrap();
 }
 
 #[test]
