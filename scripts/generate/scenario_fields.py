@@ -10,7 +10,9 @@ from typing import NamedTuple
 FIELD = re.compile(r"((?: *///.*\n)+)((?: *#\[(?:.|\n)*?\]\n)*) *(?:pub\S* )?(\w+): (.*),\n")
 STRUCT = re.compile(r"(?m)((?:^///.*\n)+)((?:^#.*\n)+)pub\S* struct (\w+) \{\n((?: .*\n|\n)*)\}")
 SERVICE = re.compile(r"(?ms)^impl Service for .*?^\}")
-MANIFEST = re.compile(r'Manifest(?:::new\(| \{)\s*(?:table: )?"(\w+)",\s*(?:plural: )?"(\w+)"')
+MANIFEST = re.compile(r'Manifest(?:::new\(| \{\s*table: )"(\w+)",\s*(?:plural: )?"(\w+)"')
+# Tables that only Trial itself writes.
+INTERNAL = ["connect_files"]
 # Structs whose keys stand among those of the table that holds them.
 INLINED = ["ClientSet"]
 HEAD = "| key | required | meaning |\n|---|---|---|\n"
@@ -93,6 +95,8 @@ def service_tables(crate: Path) -> str:
     for service in SERVICE.findall(source):
         names = MANIFEST.search(service)
         assert names, f"the manifest of a service in {crate} does not begin with its `table` and `plural`"
+        if names[1] in INTERNAL:
+            continue
         for role, key in (("Entry", names[1]), ("Expected", f"expect.{names[2]}")):
             if (struct := re.search(rf"type {role} = (\w+);", service)) and struct[1] in known:
                 text += tables(known, struct[1], f"`[[{key}]]`", f"{key}.")

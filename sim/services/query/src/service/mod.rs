@@ -41,12 +41,12 @@ impl Service for Queries {
     type Expected = ExpectedQuery;
 
     const MANIFEST: Manifest = Manifest {
-        costs: None,
         table: "query",
         plural: "queries",
         properties: crate::properties::ALL,
         configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
         results: Some(results),
+        costs: None,
         in_every_cluster: false,
         on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
     };
