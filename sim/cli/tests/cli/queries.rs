@@ -179,7 +179,7 @@ fn a_plan_from_the_builder_joins_a_global_table() {
         [[expect.queries]]\nname = 'names'\noutputs_min = 50\noutputs_max = 50";
     let file = COUNT.replace("-- more", sql) + rest;
     let services = Services::built_in().with(Queries { plans: vec![builder.build().unwrap()] });
-    let options = ReadOptions { services, ..ReadOptions::default() };
+    let options = ReadOptions { services };
     green(run(&Scenario::from_toml_with("names.toml", &file, &options).unwrap(), &[]));
 }
 

@@ -155,7 +155,7 @@ fn patches_at_the_same_moment_keep_each_others_changes() {
     }
     assert!(client.responses(6).iter().all(|(status, _)| *status == 200));
     let config = client.get("/connectors/g/config");
-    assert!((0..6).all(|number| config[format!("new.{number}")] == number.to_string()), "{config}");
+    assert!((0..6).all(|number| config[format!("new.{number}")] == json!(number.to_string())), "{config}");
     assert_eq!(config.get("old"), None);
 }
 

@@ -22,7 +22,6 @@ fn run(text: &str, settings: &[&str]) -> Outcome {
     let scenario =
         scenario.with_settings(&Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()))).unwrap();
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
-    println!("{}", run_summary(&record, None));
     Outcome { steps: record.services.get("failovers").unwrap().figures().unwrap(), record }
 }
 

@@ -19,7 +19,7 @@ name = "tickets"
 "#;
 
 fn read(rest: &str) -> Result<Scenario, ScenarioError> {
-    let options = ReadOptions { services: Services::built_in().with(Counters), ..ReadOptions::default() };
+    let options = ReadOptions { services: Services::built_in().with(Counters) };
     Scenario::from_toml_with("tickets.toml", &format!("{FILE}{rest}"), &options)
 }
 
@@ -81,7 +81,7 @@ fn a_kill_violates_the_services_own_property_unless_it_keeps_its_state() {
 #[test]
 fn a_service_that_never_recovers_violates_liveness() {
     let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1s'\nkill = 'tickets'");
-    let options = ReadOptions { services: Services::built_in().with(Counters), ..ReadOptions::default() };
+    let options = ReadOptions { services: Services::built_in().with(Counters) };
     let scenario = Scenario::from_toml_with("tickets.toml", &file, &options).unwrap();
 
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;

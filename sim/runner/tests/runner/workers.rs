@@ -39,7 +39,7 @@ const EXACTLY_ONCE: &str = "exactly.once.source.support=enabled";
 
 fn read_at(path: &str, text: &str) -> Result<Scenario, ScenarioError> {
     let services = Services::built_in().with(Connect::new(|_| crate::numbers::plugins()));
-    Scenario::from_toml_with(path, text, &ReadOptions { services, ..ReadOptions::default() })
+    Scenario::from_toml_with(path, text, &ReadOptions { services })
 }
 
 fn run_with(rest: &str, settings: &[&str]) -> RunRecord {

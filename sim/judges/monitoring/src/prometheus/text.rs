@@ -164,7 +164,7 @@ mod tests {
 
     fn scraped(values: &[Option<f64>]) -> Samples {
         let scenario =
-            trial_scenarios::Scenario::to_serve("", "duration = '9s'\ncluster.nodes = 1\ntopic = []")
+            trial_scenarios::Scenario::to_serve("one.toml", "duration = '9s'\ncluster.nodes = 1\ntopic = []")
                 .unwrap();
         let targets = targets(&Monitoring::default(), &scenario.cluster, &[], &[]);
         let mut samples = Samples::new(targets, Time::ZERO, Span::from_secs(10), 500, &|_| true);

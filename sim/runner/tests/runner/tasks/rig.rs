@@ -68,7 +68,7 @@ pub fn run(worker: &str, file: &str, script: &[(u64, Action)]) -> Rig {
     let (report, reports) = mpsc::channel();
     let service = RigService { rig: Rig { settings: settings(worker), script, ..Rig::default() }, report };
 
-    let options = ReadOptions { services: Services::built_in().with(service), ..ReadOptions::default() };
+    let options = ReadOptions { services: Services::built_in().with(service) };
     let scenario = Scenario::from_toml_with("rig.toml", &format!("{FILE}{file}"), &options).unwrap();
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert!(record.violations.is_empty(), "{:?}", record.violations);
