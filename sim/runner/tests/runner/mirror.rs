@@ -105,6 +105,24 @@ fn a_crash_makes_duplicates_unless_the_mirror_is_exactly_once() {
 }
 
 #[test]
+fn an_exactly_once_mirror_without_its_offsets_copies_twice() {
+    let deletion = "[[admin]]\ncluster = 'B'\nat = '8s'\ndelete_topics = ['mm2-offsets.A.internal']";
+    let text = file("AB", &[&mirror('A', 'B', ""), deletion, CRASH]);
+    assert_eq!(violated(&run(&text, &["exactly.once.source.support=enabled"])), ["mirror-duplicate"]);
+}
+
+#[test]
+fn a_retried_batch_is_overtaken_if_several_are_in_flight() {
+    let refusal = "[[fault]]\ncluster = 'B'\nat = '8s'\nwhen = { before = 'Produce', topic = 'A.orders' }\n\
+                   answer_error = 'NOT_ENOUGH_REPLICAS'";
+    for (in_flight, expected) in [(5, vec!["mirror-order"]), (1, vec![])] {
+        let config = format!("config.'target.producer.max.in.flight.requests.per.connection' = {in_flight}");
+        let text = file("AB", &[&mirror('A', 'B', &config), refusal]);
+        assert_eq!(violated(&run(&text, &["network.latency=100ms"])), expected);
+    }
+}
+
+#[test]
 fn workers_share_the_tasks_only_if_they_can_call_their_leader() {
     let text = file("AB", &[&mirror('A', 'B', "workers = 3\nconfig.'tasks.max' = 2")]);
     assert_eq!(green(&text, &[])[0].total.copied, 200);
