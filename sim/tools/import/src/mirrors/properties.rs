@@ -6,6 +6,7 @@ use trial_connector::with_prefix;
 use trial_mirror::{ConfigUse, config_use};
 use trial_scenarios::server_properties::Configs;
 
+use super::settings::{IDENTITY_POLICY, POLICY, SEPARATOR};
 use super::{Mirroring, Site};
 use crate::ImportError;
 use crate::description::listed;
@@ -38,7 +39,16 @@ pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Re
             alias: alias.to_owned(),
             bootstrap: file.get(&format!("{alias}.bootstrap.servers")).cloned().unwrap_or_default(),
         };
-        let config = flow_config(file, &aliases, (from, to), &mut misplaced);
+        let mut config = flow_config(file, &aliases, (from, to), &mut misplaced);
+        let alias =
+            file.get(&format!("{from}->{to}.source.cluster.alias")).or(file.get("source.cluster.alias"));
+        if alias.is_some_and(String::is_empty) && config.get(SEPARATOR).is_some_and(String::is_empty) {
+            config.insert(POLICY.to_owned(), IDENTITY_POLICY.to_owned());
+            mirroring.notes.push(
+                "took the empty alias and separator as IdentityReplicationPolicy, which keeps names too"
+                    .to_owned(),
+            );
+        }
         mirroring.add(place, [site(from), site(to)], 1, config)?;
     }
 

@@ -6,6 +6,9 @@ use trial_scenarios::server_properties::Configs;
 use crate::connect::may_be_copied;
 use crate::description::listed;
 
+pub(super) const POLICY: &str = "replication.policy.class";
+pub(super) const SEPARATOR: &str = "replication.policy.separator";
+pub(super) const IDENTITY_POLICY: &str = "org.apache.kafka.connect.mirror.IdentityReplicationPolicy";
 /// The settings that Kafka 3 still took under another name.
 const RENAMED: [(&str, &str); 3] = [
     ("config.properties.blacklist", "config.properties.exclude"),
@@ -20,6 +23,11 @@ pub(super) fn usable(mut given: Configs, notes: &mut Vec<String>) -> Configs {
             given.entry(new.to_owned()).or_insert(value);
             notes.push(format!("took {old} as {new}; MirrorMaker 4 ignores the old name"));
         }
+    }
+
+    // Under this policy, an empty separator only changes the names of MirrorMaker's own topics.
+    if given.get(POLICY).is_some_and(|class| class == IDENTITY_POLICY) {
+        given.retain(|name, value| name != SEPARATOR || !value.is_empty());
     }
 
     let mut usable = Configs::new();

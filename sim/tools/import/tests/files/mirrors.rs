@@ -62,6 +62,21 @@ fn the_lost_region_picks_the_flow() {
 }
 
 #[test]
+fn an_empty_alias_and_separator_keep_the_names() {
+    let unseparated = format!("{PROPERTIES}replication.policy.separator =\n");
+    assert_has(
+        &import(&[("mm2.properties", &unseparated)], &losing(None)),
+        &["it must fit into a topic's name"],
+    );
+
+    let imported = import(
+        &[("mm2.properties", unseparated.replace("= TRUE", "= false") + "source.cluster.alias =")],
+        &losing(None),
+    );
+    assert_has(&imported, &["mirror.IdentityReplicationPolicy\"", "!\"replication.policy.separator\""]);
+}
+
+#[test]
 fn a_file_that_mirrors_nothing_gets_one_message() {
     let idle = PROPERTIES.replace("east->west.enabled = true", "").replace("= TRUE", "= false");
     let everywhere = import(&[("mm2.properties", format!("{idle}enabled = true"))], &losing(None));
