@@ -243,7 +243,7 @@ fn each_mistake_gets_one_message() {
         (
             "\"Numbers\"",
             "\"io.S3Source\"",
-            "s.toml:21: connector in: Trial has no connector class \"io.S3Source\"; it has Numbers, Discard.",
+            "s.toml:21: connector in: Trial has no connector class \"io.S3Source\"; it has Discard, Numbers.",
         ),
         ("name = \"out\"", "name = \"in\"", "s.toml:23: connector: there is another connector \"in\""),
         ("1, replication.factor = 1 }", "1 }", "s.toml:13: connect: workers get no coordinator"),

@@ -121,7 +121,7 @@ fn each_of_strimzis_connectors_has_its_own_settings() {
             "\"emit.heartbeats.enabled\" = false",
             "\"tasks.max\" = 4",
             "name = \"carts\"",
-            "brokers = 5",
+            "nodes = 5",
             "assumed that spare has 3 brokers",
             "heartbeat connector): sync.group.offsets.enabled",
             "!\"sync.group.offsets.enabled\"",
