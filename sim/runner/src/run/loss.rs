@@ -77,6 +77,8 @@ impl<E: Engine<Member>> Run<E> {
 impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns the time from which all of the cluster's servers are down for good, if they are.
     pub(crate) fn lost_at(&self) -> Option<Time> {
+        // A real cluster has no servers here.
+        self.servers().next()?;
         self.servers().try_fold(Time::ZERO, |latest, (host, _)| Some(latest.max(self.run.stopped_at(host)?)))
     }
 
