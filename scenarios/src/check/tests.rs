@@ -181,7 +181,7 @@ fn errors_name_the_line_and_the_fix() {
         "duration",
         "durration",
         expect![[
-            r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `duration`, `warmup`, `settle`, `cluster`, `machine`, `network`, `topic`, `acl`, `workload`, `query`, `registry`, `rest`, `ksql`, `app`, `fault`, `nemesis`, `admin`, `variants`, `expect`; did you mean "duration"?"#
+            r#"s.toml:4: unknown field `durration`, expected one of `name`, `about`, `duration`, `warmup`, `settle`, `cluster`, `region`, `link`, `machine`, `network`, `topic`, `acl`, `workload`, `query`, `registry`, `rest`, `ksql`, `connect_files`, `connector`, `connect`, `table`, `mirror`, `directory`, `failover`, `app`, `fault`, `nemesis`, `admin`, `variants`, `expect`; did you mean "duration"?"#
         ]],
     );
     refused(r#""20s""#, r#""5s""#, expect![["s.toml:4: duration 5.000s must be longer than warmup 5.000s"]]);
@@ -335,8 +335,8 @@ fn workload_errors_point_at_the_right_workload() {
         "checkers = [\"lost-write\"]",
         second,
         expect![[r#"
-            s.toml:26: unknown field `grup`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`; did you mean "group"?
-                   s.toml:27: unknown field `reached`, expected one of `topic`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`"#]],
+            s.toml:26: unknown field `grup`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`; did you mean "group"?
+                   s.toml:27: unknown field `reached`, expected one of `topic`, `more_topics`, `group`, `clients`, `processing_time`, `rebalance_listener`, `schema`, `key_schema`, `decode`, `start`, `stop`, `user`, `enabled`, `config`"#]],
     );
 }
 
