@@ -85,7 +85,8 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Returns true if no server of the cluster can ever talk to one of `other` again.
     pub(crate) fn is_cut_off_from(&self, other: &Self) -> bool {
         let cuts = self.run.lasting_cuts(|_| true);
-        self.servers().all(|(own, _)| other.servers().all(|(theirs, _)| cuts.contains(&(own, theirs))))
+        let is_cut = |own| other.servers().all(|(theirs, _)| cuts.contains(&(own, theirs)));
+        !cuts.is_empty() && self.servers().all(|(own, _)| is_cut(own))
     }
 
     /// Lists the hosts that faults on whole regions have cut off for good from most of the cluster's voters, while
