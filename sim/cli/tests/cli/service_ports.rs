@@ -91,7 +91,8 @@ fn a_stream_may_be_longer_than_a_body_but_its_values_may_not() {
             "{version}"
         );
 
+        // Over HTTP/2, curl may drop an answer that comes before it has sent its body.
         let foreign = [version, "-H", "Host: other.example", "-A", "Mozilla/5.0", &records];
-        assert!(curl(&foreign, RECORD).contains("\"error_code\":403"), "{version}");
+        assert!(curl(&foreign, "").contains("\"error_code\":403"), "{version}");
     }
 }
