@@ -15,7 +15,7 @@ const TABLES_MAX: usize = 20;
 /// The simulated databases. Their names say nothing of the real hosts.
 #[derive(Default)]
 pub(super) struct Databases {
-    /// Whether each is read, and the real host that it stands for.
+    /// One entry for each: true if sources read it, and the real host that it stands for.
     known: Vec<(bool, Option<String>)>,
     tables: Vec<TableSpec>,
     surplus: Vec<String>,
