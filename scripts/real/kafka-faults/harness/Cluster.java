@@ -222,7 +222,7 @@ final class Cluster {
         return brokers().stream().map(Node::address).collect(Collectors.joining(","));
     }
 
-    private Properties clientConfig(String[] settings, String... defaults) {
+    Properties clientConfig(String[] settings, String... defaults) {
         var config = parse("bootstrap.servers=" + bootstrap(), "enable.metrics.push=false");
         config.putAll(parse(defaults));
         config.putAll(parse(settings));
