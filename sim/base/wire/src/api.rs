@@ -1,7 +1,7 @@
 //! The table of supported APIs, with their versions and listeners.
 
-use kafka_protocol::messages::ApiKey;
-use kafka_protocol::protocol::VersionRange;
+use trial_messages::ApiKey;
+use trial_messages::VersionRange;
 
 /// The listeners that serve an API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! The Kafka wire protocol.
 //!
-//! - [`messages`]: request and response types, re-exported from `kafka-protocol`. No other crate uses that
-//!   library directly.
+//! - [`messages`]: request and response types, generated from Kafka's definitions.
 //! - [`message`]: encodes and decodes message bodies.
 //! - [`frame`]: adds the headers and length prefixes used on sockets.
 //! - [`batch`]: a zero-copy view and a builder for RecordBatch v2.
@@ -28,8 +27,6 @@ pub use codec::{CodecError, CodecLevel, Compression};
 pub use control::{ControlError, ControlRecord, ControlType};
 pub use double::java_double;
 pub use fields::Fields;
-pub use kafka_protocol::error::ResponseError as ErrorCode;
-pub use kafka_protocol::messages;
-pub use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind, TopicName};
-pub use kafka_protocol::protocol::{Message, StrBytes, VersionRange};
+pub use trial_messages as messages;
+pub use trial_messages::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, VersionRange};
 pub use uuid::Uuid;

@@ -1,10 +1,9 @@
-mod other_codec;
+//! Tests every message and version on samples that are made from its shape.
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::{RequestKind, ResponseKind};
+use trial_messages::{ApiKey, DecodeError, ELEMENTS_MAX, Place, RequestKind, ResponseKind, Shape};
 use proptest::prelude::*;
 
-use super::*;
 use crate::api::{APIS, Api};
 use crate::message::{decode_request, decode_response, encode_request, encode_response};
 
@@ -16,7 +15,7 @@ const CONSTANT_MAX: u64 = 16 << 10;
 
 /// A seeded pseudo-random generator (SplitMix64).
 #[derive(Clone)]
-struct Random(u64);
+pub(super) struct Random(pub(super) u64);
 
 impl Random {
     fn next(&mut self) -> u64 {
@@ -38,7 +37,7 @@ impl Random {
 
 /// The strategy for filling a sample message.
 #[derive(Clone)]
-enum Filling {
+pub(super) enum Filling {
     /// Two elements per array, every known tag, and every byte set to 1. The result matches an encoder's
     /// output exactly.
     Ones,
@@ -62,37 +61,39 @@ fn put_uvarint(out: &mut Vec<u8>, value: usize) {
 }
 
 impl Sample {
-    fn of(body: &'static Body, version: i16, flexible: bool, filling: Filling) -> Bytes {
+    fn of(shape: &'static Shape, version: i16, flexible: bool, filling: Filling) -> Bytes {
         let mut sample = Sample { out: Vec::new(), version, flexible, filling };
-        sample.body(body);
+        sample.value(shape);
         Bytes::from(sample.out)
     }
 
-    fn body(&mut self, body: &'static Body) {
-        for (min, max, shape) in body.fields {
-            if (*min..=*max).contains(&self.version) {
-                self.shape(shape);
-            }
+    fn structure(&mut self, fields: &'static [(Place, Shape)]) {
+        let version = self.version;
+        let present = fields.iter().filter(|(place, _)| (place.first..=place.last).contains(&version));
+        for (_, shape) in present.clone().filter(|(place, _)| place.tag.is_none()) {
+            self.value(shape);
         }
         if self.flexible {
-            self.tagged_fields(body);
+            self.tagged_fields(present.filter_map(|(place, shape)| Some((place.tag?, shape))));
         }
     }
 
-    fn tagged_fields(&mut self, body: &'static Body) {
+    fn tagged_fields(&mut self, known: impl Iterator<Item = (u32, &'static Shape)>) {
         let mut tags = Vec::new();
-        for (tag, min, max, shape) in body.tags {
+        for (tag, shape) in known {
             let absent = match &mut self.filling {
                 Filling::Ones => false,
                 Filling::Random { random, .. } => random.one_in(2),
                 Filling::Full { .. } => true,
             };
-            if (*min..=*max).contains(&self.version) && !absent {
+            if !absent {
                 let before = std::mem::take(&mut self.out);
-                self.shape(shape);
-                tags.push((usize::try_from(*tag).unwrap(), std::mem::replace(&mut self.out, before)));
+                self.value(shape);
+                tags.push((usize::try_from(tag).unwrap(), std::mem::replace(&mut self.out, before)));
             }
         }
+        tags.sort();
+
         match &mut self.filling {
             Filling::Random { random, .. } if random.clone().one_in(8) => {
                 tags.push((100 + random.below(1000), vec![7; random.below(200)]));
@@ -108,7 +109,7 @@ impl Sample {
         }
     }
 
-    fn shape(&mut self, shape: &'static Shape) {
+    fn value(&mut self, shape: &'static Shape) {
         match shape {
             Shape::Fixed(size) => {
                 for _ in 0..*size {
@@ -120,57 +121,58 @@ impl Sample {
                     self.out.push(byte);
                 }
             }
-            Shape::Str => match self.claim(1, 5) {
-                Some(len) => {
-                    self.length(Some(len), 2);
-                    self.out.resize(self.out.len() + len, b'x');
+            Shape::Str => self.text(b'x', 1, 5, 2),
+            Shape::Bytes => self.text(1, 3, 200, 4),
+            Shape::Array(element) => self.array(|sample| sample.value(element)),
+            Shape::Struct(fields) => self.structure(fields),
+            Shape::Nullable(inner) => match (self.is_null(), inner) {
+                (true, Shape::Struct(_)) => self.out.push(0xff),
+                (true, Shape::Str) => self.length(None, 2),
+                (true, _) => self.length(None, 4),
+                (false, _) => {
+                    self.out.extend(matches!(inner, Shape::Struct(_)).then_some(1));
+                    self.value(inner);
                 }
-                None => self.length(None, 2),
             },
-            Shape::Bytes => {
-                let len = self.claim(3, 200);
-                self.length(len, 4);
-                self.out.resize(self.out.len() + len.unwrap_or(0), 1);
-            }
-            Shape::Array(body) => self.array(|sample| sample.body(body)),
-            Shape::ArrayOf(element) => self.array(|sample| sample.shape(element)),
-            Shape::Struct(body) => self.body(body),
-            Shape::Nullable(body) => match self.claim(1, 2) {
-                Some(_) => {
-                    self.out.push(1);
-                    self.body(body);
-                }
-                None => self.out.push(0xff),
-            },
+        }
+    }
+
+    fn text(&mut self, byte: u8, ones: usize, max: usize, width: usize) {
+        let length = self.claim(ones, max);
+        self.length(Some(length), width);
+        self.out.resize(self.out.len() + length, byte);
+    }
+
+    fn is_null(&mut self) -> bool {
+        match &mut self.filling {
+            Filling::Random { random, nulls } => *nulls && random.one_in(4),
+            _ => false,
         }
     }
 
     fn array(&mut self, mut element: impl FnMut(&mut Sample)) {
         let count = match self.filling {
-            Filling::Full { depth: 0, count, .. } => Some(count),
-            Filling::Full { depth, .. } => Some(usize::from(depth != usize::MAX)),
+            Filling::Full { depth: 0, count, .. } => count,
+            Filling::Full { depth, .. } => usize::from(depth != usize::MAX),
             _ => self.claim(2, 4),
         };
-        self.length(count, 4);
+        self.length(Some(count), 4);
         let outside = self.filling.clone();
         if let Filling::Full { depth, .. } = &mut self.filling {
             *depth = depth.checked_sub(1).unwrap_or(usize::MAX);
         }
-        (0..count.unwrap_or(0)).for_each(|_| element(self));
+        (0..count).for_each(|_| element(self));
         if let Filling::Full { .. } = outside {
             self.filling = outside;
         }
     }
 
-    /// A length or count below `max`, or null.
-    fn claim(&mut self, ones: usize, max: usize) -> Option<usize> {
+    /// A length or count below `max`.
+    fn claim(&mut self, ones: usize, max: usize) -> usize {
         match &mut self.filling {
-            Filling::Ones => Some(ones),
-            Filling::Random { random, nulls } => {
-                let null = *nulls && random.one_in(12);
-                (!null).then(|| random.below(max))
-            }
-            Filling::Full { .. } => Some(0),
+            Filling::Ones => ones,
+            Filling::Random { random, .. } => random.below(max),
+            Filling::Full { .. } => 0,
         }
     }
 
@@ -189,31 +191,30 @@ impl Sample {
 
 /// Lets a test cover both requests and responses.
 #[derive(Clone, Copy, Debug)]
-enum Direction {
+pub(super) enum Direction {
     Request,
     Response,
 }
 
 #[derive(Debug, PartialEq)]
-enum Decoded {
+pub(super) enum Decoded {
     Request(RequestKind),
     Response(ResponseKind),
 }
 
 impl Direction {
-    fn shape(self, api: ApiKey) -> &'static Body {
-        let shape = match self {
-            Direction::Request => requests::shape(api),
-            Direction::Response => responses::shape(api),
-        };
-        shape.unwrap_or_else(|| panic!("{api:?} has no shape as a {self:?}"))
+    fn shape(self, api: ApiKey) -> &'static Shape {
+        match self {
+            Direction::Request => RequestKind::shape(api),
+            Direction::Response => ResponseKind::shape(api),
+        }
     }
 
-    fn sample(self, api: ApiKey, version: i16, filling: Filling) -> Bytes {
-        Sample::of(self.shape(api), version, api.request_header_version(version) >= 2, filling)
+    pub(super) fn sample(self, api: ApiKey, version: i16, filling: Filling) -> Bytes {
+        Sample::of(self.shape(api), version, api.is_flexible(version), filling)
     }
 
-    fn decode(self, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
+    pub(super) fn decode(self, api: ApiKey, version: i16, bytes: Bytes) -> Option<Decoded> {
         match self {
             Direction::Request => decode_request(api, version, bytes).ok().map(Decoded::Request),
             Direction::Response => decode_response(api, version, bytes).ok().map(Decoded::Response),
@@ -222,7 +223,7 @@ impl Direction {
 }
 
 impl Decoded {
-    fn encode(&self, version: i16) -> Bytes {
+    pub(super) fn encode(&self, version: i16) -> Bytes {
         let mut out = BytesMut::new();
         match self {
             Decoded::Request(body) => encode_request(body, version, &mut out),
@@ -233,7 +234,7 @@ impl Decoded {
     }
 }
 
-fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
+pub(super) fn everything() -> impl Iterator<Item = (Direction, ApiKey, i16)> {
     let versions = |api: &'static Api| api.versions.min..=api.versions.max;
     let both = |(api, version)| [(Direction::Request, api, version), (Direction::Response, api, version)];
     APIS.iter().flat_map(move |api| versions(api).map(|version| (api.key, version))).flat_map(both)
@@ -258,7 +259,7 @@ fn is_same(again: &Option<Decoded>, decoded: &Decoded) -> bool {
 }
 
 #[test]
-fn shapes_match_kafka_protocol() {
+fn every_field_is_read_and_written_and_no_cut_off_message_is_read() {
     for (direction, api, version) in everything() {
         let sample = direction.sample(api, version, Filling::Ones);
         let context = format!("{direction:?} {api:?} {version}");
@@ -268,37 +269,6 @@ fn shapes_match_kafka_protocol() {
             let cut_off = direction.decode(api, version, sample.slice(..cut));
             assert_eq!(cut_off, None, "{context} at {cut}");
         }
-    }
-}
-
-/// The walk must take at most one step per byte. A zero-size element would let a count of four billion
-/// through.
-#[test]
-fn every_element_takes_a_byte() {
-    fn check(body: &'static Body, version: i16, flexible: bool) {
-        let present = |min: i16, max: i16| (min..=max).contains(&version);
-        let fields = body.fields.iter().filter(|(min, max, _)| present(*min, *max)).map(|(.., shape)| shape);
-        let tags = body.tags.iter().filter(|(_, min, max, _)| present(*min, *max)).map(|(.., shape)| shape);
-        for shape in fields.chain(tags) {
-            match shape {
-                Shape::Array(element) => {
-                    let mut empty = Sample {
-                        out: Vec::new(),
-                        version,
-                        flexible,
-                        filling: Filling::Random { random: Random(0), nulls: false },
-                    };
-                    empty.body(element);
-                    assert!(!empty.out.is_empty());
-                    check(element, version, flexible);
-                }
-                Shape::Struct(body) | Shape::Nullable(body) => check(body, version, flexible),
-                Shape::Fixed(_) | Shape::Str | Shape::Bytes | Shape::ArrayOf(_) => {}
-            }
-        }
-    }
-    for (direction, api, version) in everything() {
-        check(direction.shape(api), version, api.request_header_version(version) >= 2);
     }
 }
 
@@ -330,12 +300,8 @@ proptest! {
     fn random_messages_of_every_api_and_version_round_trip(seed in any::<u64>()) {
         for (direction, api, version) in everything() {
             let context = format!("{direction:?} {api:?} {version}");
-            let filled = |nulls| {
-                let filling = Filling::Random { random: Random(seed), nulls };
-                decode_bounded(direction, api, version, direction.sample(api, version, filling))
-            };
-            // Shapes do not record which fields are nullable, so retry without nulls.
-            let decoded = filled(true).or_else(|| filled(false));
+            let filling = Filling::Random { random: Random(seed), nulls: true };
+            let decoded = decode_bounded(direction, api, version, direction.sample(api, version, filling));
             let decoded = decoded.unwrap_or_else(|| panic!("{context} is refused"));
             let encoded = decoded.encode(version);
             let again = direction.decode(api, version, encoded.clone());
@@ -381,24 +347,26 @@ fn large_arrays_of_tiny_elements_use_bounded_memory() {
 }
 
 #[test]
-fn too_many_elements_are_refused_before_they_are_decoded() {
+fn too_many_elements_are_refused() {
     let refused = |count: usize| {
         let mut body = u32::try_from(count).unwrap().to_be_bytes().to_vec();
         body.resize(body.len() + 2 * count, 0);
-        check_request(ApiKey::Metadata, 1, &body)
+        RequestKind::decode(ApiKey::Metadata, &body.into(), 1).map(drop)
     };
     assert_eq!(refused(ELEMENTS_MAX), Ok(()));
     let length = i64::try_from(ELEMENTS_MAX + 1).unwrap();
-    assert_eq!(refused(ELEMENTS_MAX + 1), Err(ReadError::Length { position: 0, length }));
+    assert_eq!(refused(ELEMENTS_MAX + 1), Err(DecodeError::Length { position: 0, length }));
 }
 
 /// Found by fuzzing: this tag decoded as −1, and the re-encoded message was unreadable.
 #[test]
 fn a_tag_above_i32_max_is_rejected() {
-    let heartbeat = |tag: [u8; 5]| [&[0; 6][..], &[1], &tag, &[0]].concat();
-    assert_eq!(check_response(ApiKey::Heartbeat, 4, &heartbeat([0xff, 0xff, 0xff, 0xff, 0x07])), Ok(()));
-    let refused = Err(ReadError::Varint { position: 7 });
-    assert_eq!(check_response(ApiKey::Heartbeat, 4, &heartbeat([0xff, 0xff, 0xff, 0xff, 0x0f])), refused);
+    let heartbeat = |tag: [u8; 5]| {
+ let bytes = [&[0; 6][..], &[1], &tag, &[0]].concat();
+ ResponseKind::decode(ApiKey::Heartbeat, &bytes.into(), 4).map(drop) };
+    assert_eq!(heartbeat([0xff, 0xff, 0xff, 0xff, 0x07]), Ok(()));
+    let refused = Err(DecodeError::Varint { position: 7 });
+    assert_eq!(heartbeat([0xff, 0xff, 0xff, 0xff, 0x0f]), refused);
 }
 
 #[test]

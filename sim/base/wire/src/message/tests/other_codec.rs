@@ -3,8 +3,8 @@
 use kafka_wire::KafkaMessage;
 use kafka_wire_core::{ApiVersion, DecodeLimits};
 
+use super::samples::{Direction, Filling, Random, everything};
 use super::*;
-use crate::message::tests::each_api;
 
 /// Round-trips a message through `kafka-wire`, which is generated independently from Kafka's schemas and must
 /// return the same bytes. Returns `None` if it does not support the version.
