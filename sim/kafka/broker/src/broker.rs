@@ -8,7 +8,7 @@ use trial_metadata::{BootstrapFeatures, StaticConfig, supported_features};
 use trial_node::{
     Decision, HaltReason, Input, Io, Node, NodeId, Now, OpenError, Signal, Span, Time, TraceEvent,
 };
-use trial_wire::api::latest;
+use trial_wire::api::{latest, latest_in};
 use trial_wire::message::request_api;
 use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
@@ -374,7 +374,7 @@ impl Broker {
         self.expire(now, io);
 
         if let Some(body) = self.lifecycle.poll_request(now, self.published.next_offset + -1) {
-            let version = latest(request_api(&body));
+            let version = latest_in(self.effective.behavior.kafka(), request_api(&body));
             self.lifecycle_requests.enqueue(now, (), version, body);
         }
 

@@ -89,6 +89,21 @@ macro_rules! each_api {
             AssignReplicasToDirs: AssignReplicasToDirsRequest, AssignReplicasToDirsResponse;
             ListConfigResources: ListConfigResourcesRequest, ListConfigResourcesResponse;
             DescribeTopicPartitions: DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
+            ShareGroupHeartbeat: ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse;
+            ShareGroupDescribe: ShareGroupDescribeRequest, ShareGroupDescribeResponse;
+            ShareFetch: ShareFetchRequest, ShareFetchResponse;
+            ShareAcknowledge: ShareAcknowledgeRequest, ShareAcknowledgeResponse;
+            InitializeShareGroupState: InitializeShareGroupStateRequest, InitializeShareGroupStateResponse;
+            ReadShareGroupState: ReadShareGroupStateRequest, ReadShareGroupStateResponse;
+            WriteShareGroupState: WriteShareGroupStateRequest, WriteShareGroupStateResponse;
+            DeleteShareGroupState: DeleteShareGroupStateRequest, DeleteShareGroupStateResponse;
+            ReadShareGroupStateSummary: ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse;
+            StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse;
+            StreamsGroupDescribe: StreamsGroupDescribeRequest, StreamsGroupDescribeResponse;
+            DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse;
+            AlterShareGroupOffsets: AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse;
+            DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse;
+            StreamsGroupTopologyDescriptionUpdate: StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse;
         }
     };
 }

@@ -86,10 +86,15 @@ impl Caller {
     }
 }
 
-/// Returns the versions of an API that this broker serves.
-fn offered(broker: &Broker, api: &Api) -> Api {
+/// Returns the versions of an API that this broker serves, or `None` if its version of Kafka lacks the API.
+fn offered(broker: &Broker, api: &Api) -> Option<Api> {
     let config = &broker.effective;
-    if config.unstable_api_versions_enable || config.behavior.is_legacy() { *api } else { api.released() }
+    let kafka = config.behavior.kafka();
+    if config.unstable_api_versions_enable || config.behavior.is_legacy() {
+        api.built_into(kafka)
+    } else {
+        api.released_in(kafka)
+    }
 }
 
 /// Dispatches a request to its handler.
@@ -102,7 +107,7 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
     let from = (caller, &client_id);
     let key = request_api(&body);
 
-    let known = lookup(key).map(|api| offered(broker, api)).is_some_and(|api| {
+    let known = lookup(key).and_then(|api| offered(broker, api)).is_some_and(|api| {
         api.served_on(caller.listener()) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
     });
     if !known {

@@ -119,8 +119,8 @@ configs! {
     "group.consumer.min.session.timeout.ms" group_consumer_min_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
     #[doc = "how long a member of a KIP-848 group may be silent before it is removed, in milliseconds."]
     "group.consumer.session.timeout.ms" group_consumer_session_timeout: Span = "45000", Int(1, i32::MAX), ReadOnly;
-    #[doc = "how long the group coordinator collects non-transactional writes before it appends them, in milliseconds."]
-    "group.coordinator.append.linger.ms" group_coordinator_append_linger: Span = "5", Int(0, i32::MAX), ReadOnly;
+    #[doc = "how long the group coordinator collects non-transactional writes before it appends them, in milliseconds. From Kafka 4.2 the default is -1: no waiting."]
+    "group.coordinator.append.linger.ms" group_coordinator_append_linger: Span = "5", Int(-1, i32::MAX), ReadOnly;
     #[doc = "how long the first rebalance of a new group waits for more members, in milliseconds."]
     "group.initial.rebalance.delay.ms" group_initial_rebalance_delay: Span = "3000", Int(0, i32::MAX), ReadOnly;
     #[doc = "the longest session timeout that a member of a classic group may ask for, in milliseconds."]

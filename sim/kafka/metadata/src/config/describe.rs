@@ -91,7 +91,7 @@ pub fn describe(
     let mut names: BTreeSet<&str> =
         overridden.into_iter().flatten().flat_map(|set| set.keys()).map(|name| name.as_str()).collect();
     if !only_defaults {
-        names.extend(scope.keys().values().filter(|key| !key.internal).map(|key| key.name));
+        names.extend(scope.keys(layers.kafka()).values().filter(|key| !key.internal).map(|key| key.name));
         names.extend(static_config.values.keys().copied());
     }
 
@@ -132,12 +132,15 @@ fn own_entries(scope: ConfigScope, layers: &Layers<'_>) -> Vec<ConfigEntry> {
             doc: Some(doc(scope, key)),
         }
     };
-    let shown = scope.keys().values().filter(|key| !key.internal || layers.own_value(key.name).is_some());
+    let shown = scope
+        .keys(layers.kafka())
+        .values()
+        .filter(|key| !key.internal || layers.own_value(key.name).is_some());
     shown.map(entry).collect()
 }
 
 fn broker_entry(layers: &Layers<'_>, name: &str, wanted: impl Fn(ConfigSource) -> bool) -> ConfigEntry {
-    let keys = ConfigScope::Broker.keys();
+    let keys = ConfigScope::Broker.keys(layers.kafka());
     let key = keys.get(name);
     let typed = key.or_else(|| keys.get(listener_config(name)?));
     let config_type = typed.map_or(ConfigType::Unknown, |key| key.config_type);

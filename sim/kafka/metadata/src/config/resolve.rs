@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Behavior, NodeId};
+use trial_node::{Behavior, KafkaVersion, NodeId};
 use trial_wire::TopicName;
 
 use super::schema::ConfigKey;
@@ -217,6 +217,10 @@ impl<'a> Layers<'a> {
         }
     }
 
+    pub fn kafka(&self) -> KafkaVersion {
+        self.static_config.behavior.kafka()
+    }
+
     /// Yields the values set for `def` in order of precedence, ending with the default.
     ///
     /// Skips invalid dynamic values, which only a controller with different config definitions could have
@@ -249,7 +253,7 @@ impl<'a> Layers<'a> {
                 .get(broker_key)
                 .or_else(|| self.static_config.converted.get(broker_key))
                 .map(|value| (broker_key, value.as_str(), ConfigSource::Static)),
-            Some((broker_key, def.default, ConfigSource::Default)),
+            Some((broker_key, def.default_in(self.kafka()), ConfigSource::Default)),
         ]
         .into_iter()
         .flatten()
@@ -270,7 +274,10 @@ impl<'a> Layers<'a> {
             (of(self.broker), ConfigSource::Broker),
             (of(self.broker_default), ConfigSource::BrokerDefault),
             (self.static_config.values.get(name).map(String::as_str), ConfigSource::Static),
-            (ConfigScope::Broker.keys().get(name).and_then(|key| key.default), ConfigSource::Default),
+            (
+                ConfigScope::Broker.keys(self.kafka()).get(name).and_then(|key| key.default),
+                ConfigSource::Default,
+            ),
         ];
         levels.into_iter().filter_map(|(value, source)| Some((value?, source)))
     }

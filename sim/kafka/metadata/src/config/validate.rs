@@ -1,6 +1,6 @@
 //! Validates config changes that arrive through the admin APIs, with Kafka's rules and sentences.
 
-use trial_node::NodeId;
+use trial_node::{KafkaVersion, NodeId};
 use trial_wire::ErrorCode;
 
 use super::parse::FromConfig;
@@ -68,20 +68,22 @@ pub(crate) fn validate(
     match resource {
         ConfigResource::Topic(_) => check_topic(&before, &after, &changes).map_err(invalid_config),
         ConfigResource::Group(_) => check_group(&after, &changes).map_err(invalid_config),
-        ConfigResource::ClientMetrics(_) => changes.iter().try_for_each(check_subscription),
+        ConfigResource::ClientMetrics(_) => {
+            changes.iter().try_for_each(|change| check_subscription(after.kafka(), change))
+        }
         ConfigResource::Broker(_) => {
             check_broker(&before, &Layers { broker: Some(new), ..before }, &changes).map_err(invalid_request)
         }
         ConfigResource::BrokerDefault => {
             check_broker(&before, &Layers { broker_default: Some(new), ..before }, &changes)
-                .and_then(|()| check_cluster_wide(&changes))
+                .and_then(|()| check_cluster_wide(before.kafka(), &changes))
                 .map_err(invalid_request)
         }
     }
 }
 
 fn check_topic(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let keys = ConfigScope::Topic.keys();
+    let keys = ConfigScope::Topic.keys(after.kafka());
     for (name, value) in changes {
         let key = keys.get(name).ok_or_else(|| format!("Unknown topic config name: {name}"))?;
         check_value(after, ConfigScope::Topic, key, value)?;
@@ -104,7 +106,7 @@ fn check_topic(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -
 fn check_group(after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
     let of_group = |name: &str| number(after, ConfigScope::Group, name);
     for (name, value) in changes {
-        let key = ConfigScope::Group.keys().get(name);
+        let key = ConfigScope::Group.keys(after.kafka()).get(name);
         key.ok_or_else(|| format!("Unknown group config name: {name}"))?.check(value)?;
     }
     for (name, _) in changes {
@@ -126,10 +128,10 @@ fn check_group(after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> 
     Ok(())
 }
 
-fn check_subscription(&(name, value): &(&str, &str)) -> Result<(), Refusal> {
+fn check_subscription(kafka: KafkaVersion, &(name, value): &(&str, &str)) -> Result<(), Refusal> {
     let scope = ConfigScope::ClientMetrics;
     let refuse = |code, message| Err(Refusal { code, message });
-    let (Some(key), Some(def)) = (scope.keys().get(name), scope.def(name)) else {
+    let (Some(key), Some(def)) = (scope.keys(kafka).get(name), scope.def(name)) else {
         return refuse(ErrorCode::InvalidRequest, format!("Unknown client metrics configuration: {name}"));
     };
     key.check(value).or_else(|message| refuse(ErrorCode::InvalidConfig, message))?;
@@ -147,8 +149,11 @@ fn check_subscription(&(name, value): &(&str, &str)) -> Result<(), Refusal> {
 
 /// Unknown names pass, because in Kafka a plugin might read them.
 fn check_broker(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let keys = ConfigScope::Broker.keys();
-    forbid(changes, "Cannot update these configs dynamically", |name| has_mode(name, UpdateMode::ReadOnly))?;
+    let kafka = after.kafka();
+    let keys = ConfigScope::Broker.keys(kafka);
+    forbid(changes, "Cannot update these configs dynamically", |name| {
+        has_mode(kafka, name, UpdateMode::ReadOnly)
+    })?;
     let what =
         "These security configs can be dynamically updated only per-listener using the listener prefix";
     let stores = ["ssl.keystore.", "ssl.truststore.", "ssl.key.password"];
@@ -204,16 +209,16 @@ fn check_thread_counts(before: &Layers<'_>, after: &Layers<'_>) -> Result<(), St
     Err(format!("Log cleaner threads {rule}"))
 }
 
-fn check_cluster_wide(changes: &Changes<'_>) -> Result<(), String> {
+fn check_cluster_wide(kafka: KafkaVersion, changes: &Changes<'_>) -> Result<(), String> {
     let what = "Cannot update these configs at default cluster level, broker id must be specified";
     forbid(changes, what, |name| match listener_config(name) {
         Some(config) => !CLUSTER_LISTENER_CONFIGS.contains(&config),
-        None => has_mode(name, UpdateMode::PerBroker),
+        None => has_mode(kafka, name, UpdateMode::PerBroker),
     })
 }
 
-fn has_mode(name: &str, mode: UpdateMode) -> bool {
-    ConfigScope::Broker.keys().get(name).is_some_and(|key| key.update_mode == mode)
+fn has_mode(kafka: KafkaVersion, name: &str, mode: UpdateMode) -> bool {
+    ConfigScope::Broker.keys(kafka).get(name).is_some_and(|key| key.update_mode == mode)
 }
 
 fn forbid(changes: &Changes<'_>, what: &str, forbidden: impl Fn(&str) -> bool) -> Result<(), String> {
@@ -240,5 +245,5 @@ fn check_value(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey, value: 
 }
 
 fn number(layers: &Layers<'_>, scope: ConfigScope, name: &str) -> Option<i64> {
-    layers.value(scope, scope.keys().get(name)?)?.trim().parse().ok()
+    layers.value(scope, scope.keys(layers.kafka()).get(name)?)?.trim().parse().ok()
 }

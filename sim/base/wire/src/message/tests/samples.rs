@@ -197,6 +197,7 @@ pub(super) enum Direction {
 }
 
 #[derive(Debug, PartialEq)]
+#[allow(clippy::large_enum_variant, reason = "a test holds two at most")]
 pub(super) enum Decoded {
     Request(RequestKind),
     Response(ResponseKind),
