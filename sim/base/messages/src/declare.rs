@@ -26,6 +26,7 @@ macro_rules! structure {
     ($name:ident { $($field:ident $with:ident: $type:ty $(= $default:expr)?, $place:ident $at:tt;)* }) => {
         #[doc = concat!("Kafka's `", stringify!($name), "`.")]
         #[derive(Clone, Debug, PartialEq)]
+        #[non_exhaustive]
         #[allow(missing_docs, reason = "Kafka's protocol guide explains the fields")]
         pub struct $name {
             $(pub $field: $type,)*
@@ -134,12 +135,13 @@ macro_rules! place {
     ($other_steps:ident $($rest:tt)*) => {};
 }
 
-/// Declares the API keys, and the enums of all requests and responses.
+/// Declares the API keys, and the enums of all requests and responses. `in` says how the enum holds a body.
 macro_rules! apis {
-    ($($api:ident = $key:literal: $request:ident, $response:ident, $min:literal..=$max:literal, flexible $flexible:expr;)*) => {
+    ($($api:ident = $key:literal: $request:ident in $held_request:ty, $response:ident in $held_response:ty,
+       $min:literal..=$max:literal, flexible $flexible:expr;)*) => {
         use bytes::{Bytes, BytesMut};
 
-        use crate::{DecodeError, EncodeError, Field, Shape, Version, VersionRange};
+        use crate::*;
 
         /// An API of Kafka. The discriminant is its key.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -187,23 +189,23 @@ macro_rules! apis {
             }
         }
 
-        bodies!(RequestKind, "The body of any request.", $($api $request)*);
-        bodies!(ResponseKind, "The body of any response.", $($api $response)*);
+        bodies!(RequestKind, "The body of any request.", $($api $request $held_request,)*);
+        bodies!(ResponseKind, "The body of any response.", $($api $response $held_response,)*);
     };
 }
 
 macro_rules! bodies {
-    ($kind:ident, $doc:literal, $($api:ident $body:ident)*) => {
+    ($kind:ident, $doc:literal, $($api:ident $body:ident $held:ty,)*) => {
         #[doc = $doc]
         #[derive(Clone, Debug, PartialEq)]
         pub enum $kind {
-            $(#[doc = concat!("A [`", stringify!($body), "`](crate::", stringify!($body), ").")] $api(crate::$body),)*
+            $(#[doc = concat!("A [`", stringify!($body), "`](crate::", stringify!($body), ").")] $api($held),)*
         }
 
         $(impl From<crate::$body> for $kind {
             #[inline]
             fn from(body: crate::$body) -> $kind {
-                $kind::$api(body)
+                $kind::$api(<$held>::from(body))
             }
         })*
 

@@ -50,6 +50,18 @@ impl<T: Field> Field for Option<T> {
     }
 }
 
+impl<T: Field> Field for Box<T> {
+    const SHAPE: Shape = T::SHAPE;
+
+    fn put(&self, out: &mut Encoder<'_>) {
+        T::put(self, out);
+    }
+
+    fn get(from: &mut Decoder<'_>) -> Self {
+        Box::new(T::get(from))
+    }
+}
+
 macro_rules! fixed {
     ($($type:ty: $size:literal, $put:expr, $get:expr;)*) => {$(
         impl Field for $type {

@@ -168,7 +168,9 @@ impl ControlRecord {
             ControlType::KRaftVersion => {
                 ControlRecord::KRaftVersion(message(&bytes, flexible(0)).map_err(failed)?)
             }
-            ControlType::KRaftVoters => ControlRecord::KRaftVoters(message(&bytes, flexible(0)).map_err(failed)?),
+            ControlType::KRaftVoters => {
+                ControlRecord::KRaftVoters(message(&bytes, flexible(0)).map_err(failed)?)
+            }
         })
     }
 
@@ -206,9 +208,9 @@ fn message<M: Field>(bytes: &Bytes, version: Version) -> Result<M, String> {
 #[cfg(test)]
 mod tests {
     use trial_messages::BrokerId;
+    use trial_messages::StrBytes;
     use trial_messages::leader_change_message::Voter;
     use trial_messages::voters_record;
-    use trial_messages::StrBytes;
     use uuid::Uuid;
 
     use super::*;

@@ -28,7 +28,7 @@ pub use codec::{CodecError, CodecLevel, Compression};
 pub use control::{ControlError, ControlRecord, ControlType};
 pub use double::java_double;
 pub use fields::Fields;
+pub use kafka_version::{KafkaVersion, PerVersion, UnknownKafkaVersion};
 pub use trial_messages as messages;
 pub use trial_messages::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, VersionRange};
-pub use kafka_version::{KafkaVersion, PerVersion, UnknownKafkaVersion};
 pub use uuid::Uuid;

@@ -134,7 +134,8 @@ pub fn encode_response_vectored(
 /// [`MessageError`] if the body is malformed, or its API or version is not in [`APIS`](crate::api::APIS).
 pub fn decode_request(api: ApiKey, version: i16, bytes: Bytes) -> Result<RequestKind, MessageError> {
     check_supported(api, version)?;
-    let (body, _) = RequestKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
+    let (body, _) =
+        RequestKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
     Ok(body)
 }
 
@@ -144,7 +145,8 @@ pub fn decode_request(api: ApiKey, version: i16, bytes: Bytes) -> Result<Request
 /// See [`MessageError`].
 pub fn decode_response(api: ApiKey, version: i16, bytes: Bytes) -> Result<ResponseKind, MessageError> {
     check_supported(api, version)?;
-    let (body, position) = ResponseKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
+    let (body, position) =
+        ResponseKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
     match bytes.len() - position {
         0 => Ok(body),
         count => Err(failed(api, version, &ReadError::Trailing { position, count })),

@@ -112,7 +112,7 @@ pub(super) use each_api;
 macro_rules! defaults {
     ($($api:ident: $request:ident, $response:ident;)*) => {
         fn defaults() -> Vec<(RequestKind, ResponseKind)> {
-            vec![$((RequestKind::$api($request::default()), ResponseKind::$api($response::default())),)*]
+            vec![$(($request::default().into(), $response::default().into()),)*]
         }
     };
 }
@@ -521,9 +521,7 @@ fn bytes_after_a_request_are_ignored_and_after_a_response_an_error() {
 
 #[test]
 fn the_newest_commit_names_topics_by_their_ids() {
-    use trial_messages::offset_commit_request::{
-        OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-    };
+    use trial_messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
     let partition = OffsetCommitRequestPartition::default()
         .with_partition_index(2)
         .with_committed_offset(1 << 33)

@@ -135,9 +135,9 @@ fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
 
 #[cfg(test)]
 mod tests {
+    use trial_messages::StrBytes;
     use trial_messages::fetch_response::LeaderIdAndEpoch;
     use trial_messages::{BrokerId, MetadataResponse, TopicName};
-    use trial_messages::StrBytes;
     use uuid::Uuid;
 
     use super::*;

@@ -112,8 +112,8 @@ fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
 
 #[cfg(test)]
 mod tests {
-    use trial_messages::{MetadataRequest, TopicName, TransactionalId};
     use trial_messages::StrBytes;
+    use trial_messages::{MetadataRequest, TopicName, TransactionalId};
     use uuid::Uuid;
 
     use super::request as request_around;

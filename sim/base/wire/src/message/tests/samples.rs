@@ -1,8 +1,8 @@
 //! Tests every message and version on samples that are made from its shape.
 
 use bytes::{Bytes, BytesMut};
-use trial_messages::{ApiKey, DecodeError, ELEMENTS_MAX, Place, RequestKind, ResponseKind, Shape};
 use proptest::prelude::*;
+use trial_messages::{ApiKey, DecodeError, ELEMENTS_MAX, Place, RequestKind, ResponseKind, Shape};
 
 use crate::api::{APIS, Api};
 use crate::message::{decode_request, decode_response, encode_request, encode_response};
@@ -197,7 +197,6 @@ pub(super) enum Direction {
 }
 
 #[derive(Debug, PartialEq)]
-#[allow(clippy::large_enum_variant, reason = "a test holds two at most")]
 pub(super) enum Decoded {
     Request(RequestKind),
     Response(ResponseKind),
@@ -363,8 +362,9 @@ fn too_many_elements_are_refused() {
 #[test]
 fn a_tag_above_i32_max_is_rejected() {
     let heartbeat = |tag: [u8; 5]| {
- let bytes = [&[0; 6][..], &[1], &tag, &[0]].concat();
- ResponseKind::decode(ApiKey::Heartbeat, &bytes.into(), 4).map(drop) };
+        let bytes = [&[0; 6][..], &[1], &tag, &[0]].concat();
+        ResponseKind::decode(ApiKey::Heartbeat, &bytes.into(), 4).map(drop)
+    };
     assert_eq!(heartbeat([0xff, 0xff, 0xff, 0xff, 0x07]), Ok(()));
     let refused = Err(DecodeError::Varint { position: 7 });
     assert_eq!(heartbeat([0xff, 0xff, 0xff, 0xff, 0x0f]), refused);
