@@ -113,6 +113,7 @@ impl Scenario {
     /// The behavior of the scenario's brokers and clients.
     pub fn behavior(&self) -> Behavior {
         let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
+        let base = base.with_kafka(self.cluster.kafka.unwrap_or_default());
         base.mending(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
     }
 

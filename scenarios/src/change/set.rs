@@ -126,6 +126,10 @@ impl Setting {
                 self.set_at(file, key);
                 Ok(())
             }
+            ("kafka", "") => {
+                self.set_at(file, "cluster.kafka");
+                Ok(())
+            }
             _ if self.set_field(file) => Ok(()),
             _ => {
                 let known = broker_configs().iter().chain(TOPIC_CONFIGS).map(|def| def.name).chain(FIELDS);

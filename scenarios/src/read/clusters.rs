@@ -235,6 +235,21 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
     }
 }
 
+/// Gives every cluster of the file this version of Kafka.
+pub(super) fn set_kafka(root: &mut Node, kafka: trial_node::KafkaVersion) {
+    let clusters = match child(root, "cluster") {
+        Some(Node { content: Content::List(clusters), .. }) => clusters.as_mut_slice(),
+        Some(cluster) => std::slice::from_mut(cluster),
+        None => &mut [],
+    };
+    for cluster in clusters {
+        take(cluster, "kafka");
+        if let Content::Table(fields) = &mut cluster.content {
+            fields.push(Node::of_text("kafka", cluster.at, kafka.name()));
+        }
+    }
+}
+
 fn name_of(cluster: &mut Node) -> Option<String> {
     child(cluster, "name")?.text()
 }
