@@ -232,6 +232,9 @@ kafka_faults! {
 
     /// A static member that restarts when a rebalance is due leaves partitions unread.
     RestartSkipsRebalance = 43, "restart-skips-rebalance", legacy: Present, breaks: &[UnseenAfterHeal];
+
+    /// A coordinator change makes a new share group read its topics from the start.
+    LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
 }
 
 impl KafkaFault {
@@ -261,6 +264,8 @@ impl KafkaFault {
                 Presence::Gone
             }
             (RestartSkipsRebalance, V3_9 | V4_0 | V4_2 | V4_3 | V4_4) => Presence::Assumed,
+            (LatestReadsAll, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no share groups"),
+            (LatestReadsAll, V4_2 | V4_3) => Presence::Gone,
             _ => Presence::There,
         }
     }

@@ -88,6 +88,10 @@ known_bugs! {
         /// A new group coordinator knows only the first buffer of its log.
         PartialLoad = "partial-load", "KAFKA-5600";
     }
+    "share groups" {
+        /// No share coordinator is found for a group with a colon in its id.
+        ColonInGroupId = "colon-in-group-id", "KAFKA-20183";
+    }
     "cleaning" {
         /// The cleaner takes a marker for obsolete if its records are in an earlier segment.
         MarkerCleanedEarly = "marker-cleaned-early", "KAFKA-8351";

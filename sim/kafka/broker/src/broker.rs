@@ -314,6 +314,7 @@ impl Broker {
             self.coordinate(now, io, |coordinators, context| {
                 coordinators.groups.timeout(context);
                 coordinators.transactions.timeout(context);
+                coordinators.shares.timeout(context);
             });
         }
         if self.lifecycle.registration_timed_out(now) {
@@ -438,8 +439,7 @@ impl Broker {
             }
             ReplicaOutput::Leadership { tp, leader_epoch } => {
                 self.coordinate(now, io, |coordinators, context| {
-                    coordinators.groups.leadership(context, tp, leader_epoch);
-                    coordinators.transactions.leadership(context, tp, leader_epoch);
+                    coordinators.leadership(context, tp, leader_epoch)
                 });
             }
             ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),

@@ -54,6 +54,10 @@ mod offset_commit;
 mod offset_delete;
 mod offset_fetch;
 mod sasl;
+mod share_group_describe;
+mod share_group_heartbeat;
+mod share_group_offsets;
+mod share_group_state;
 mod sync_group;
 mod txn_offset_commit;
 mod unregister_broker;
@@ -170,6 +174,28 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
         }
         RequestKind::ListGroups(request) => list_groups::serve(broker, now, io, from, &request),
         RequestKind::DeleteGroups(request) => delete_groups::serve(broker, now, io, from, request),
+        RequestKind::ShareGroupHeartbeat(request) => {
+            share_group_heartbeat::serve(broker, now, io, from, request)
+        }
+        RequestKind::ShareGroupDescribe(request) => {
+            share_group_describe::serve(broker, now, io, from, request)
+        }
+        RequestKind::DescribeShareGroupOffsets(request) => {
+            share_group_offsets::describe(broker, now, io, from, request)
+        }
+        RequestKind::AlterShareGroupOffsets(request) => {
+            share_group_offsets::change(broker, now, io, from, request)
+        }
+        RequestKind::DeleteShareGroupOffsets(request) => {
+            share_group_offsets::change(broker, now, io, from, request)
+        }
+        RequestKind::InitializeShareGroupState(_)
+        | RequestKind::ReadShareGroupState(_)
+        | RequestKind::WriteShareGroupState(_)
+        | RequestKind::DeleteShareGroupState(_)
+        | RequestKind::ReadShareGroupStateSummary(_) => {
+            share_group_state::serve(broker, now, io, from, *body)
+        }
         RequestKind::InitProducerId(request) => init_producer_id::serve(broker, now, io, from, request),
         RequestKind::AddPartitionsToTxn(request) => {
             add_partitions_to_txn::serve(broker, now, io, from, request);

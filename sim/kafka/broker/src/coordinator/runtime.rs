@@ -26,7 +26,7 @@ use crate::replica::{ReplicaContext, ReplicaManager, TransactionMarker, Waiter};
 /// can arrive mid-load and get COORDINATOR_LOAD_IN_PROGRESS.
 const LOAD_CHUNK_DELAY: Span = Span::from_millis(1);
 
-/// Runtime settings that differ between group and transaction coordinators.
+/// Runtime settings that differ between the kinds of coordinator.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
     pub kind: CoordinatorKind,
@@ -98,6 +98,8 @@ pub(crate) enum RuntimeOutput {
     Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Send a request and pass the outcome to [`Runtime::handle_response`].
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
+    /// Call a share coordinator and pass the outcome to [`Runtime::share_state`].
+    ShareState { tag: u64, body: RequestKind },
     /// Halt: a coordinator's log is corrupt or unreadable.
     Fatal(String),
 }
@@ -286,6 +288,19 @@ impl<C: Coordinator> Runtime<C> {
         let Some((partition, id)) = self.sends.remove(&tag) else { return };
         let shard = self.shards.get_mut(&partition).expect("requests are removed with their shard");
         context.env(|env| shard.coordinator.handle_response(env, id, response));
+        self.settle(context, partition);
+    }
+
+    /// Handles the outcome of a [`RuntimeOutput::ShareState`]. Stale ones are ignored.
+    pub fn share_state(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        tag: u64,
+        result: Result<ResponseKind, ErrorCode>,
+    ) {
+        let Some((partition, id)) = self.sends.remove(&tag) else { return };
+        let shard = self.shards.get_mut(&partition).expect("requests are removed with their shard");
+        context.env(|env| shard.coordinator.share_state(env, id, result));
         self.settle(context, partition);
     }
 
@@ -495,6 +510,17 @@ impl<C: Coordinator> Runtime<C> {
                     let tag = context.next_id();
                     self.sends.insert(tag, (partition, id));
                     self.outputs.push_back(RuntimeOutput::Send { tag, to, version, body });
+                }
+                CoordinatorOutput::ShareState { id, body } => {
+                    let tag = context.next_id();
+                    self.sends.insert(tag, (partition, id));
+                    self.outputs.push_back(RuntimeOutput::ShareState { tag, body });
+                }
+                CoordinatorOutput::DeleteRecords { before } => {
+                    // After a refusal, the coordinator's next round tries again.
+                    context
+                        .replicate(|replicas, ctx| replicas.delete_own_records(ctx, shard.tp, before))
+                        .ok();
                 }
                 CoordinatorOutput::ProducerId { id } => {
                     let result = context.replicas.take_producer_id();

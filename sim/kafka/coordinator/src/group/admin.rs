@@ -71,6 +71,7 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
         let (state, group_type, protocol_type) = match group {
             Group::Classic(group) => (group.state_name(), "classic", group.protocol_type()),
             Group::Consumer(group) => (group.state_name(), "consumer", StrBytes::from_static_str("consumer")),
+            Group::Share(group) => (group.state_name(), "share", StrBytes::from_static_str("share")),
         };
         let listed = ListedGroup::default()
             .with_group_id(GroupId(id.clone()))
@@ -83,12 +84,14 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
 }
 
 /// Deletes empty groups and their offsets. The empty group id is accepted because old consumers commit to it.
+/// The response starts with `failed`, the share groups whose state could not be deleted.
 pub(super) fn delete(
     groups: &Groups,
     offsets: &Offsets,
     ctx: &mut GroupContext<'_, '_>,
     call: CoordinatorCallId,
     body: DeleteGroupsRequest,
+    mut failed: Vec<DeletableGroupResult>,
 ) {
     let mut records = Vec::new();
     let results = body.groups_names.into_iter().map(|id| {
@@ -104,7 +107,8 @@ pub(super) fn delete(
         let code = error.map_or(0, |error| error.code());
         DeletableGroupResult::default().with_group_id(id).with_error_code(code)
     });
-    let response = DeleteGroupsResponse::default().with_results(results.collect());
+    failed.extend(results);
+    let response = DeleteGroupsResponse::default().with_results(failed);
     if records.is_empty() {
         ctx.out.respond_once_committed(call, response);
     } else {

@@ -2,6 +2,8 @@
 
 use trial_node::{Behavior, Span};
 
+use super::ShareConfig;
+
 /// Group coordinator settings. Names and defaults follow Kafka 4.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
@@ -30,6 +32,8 @@ pub struct GroupConfig {
     pub consumer_assignors: Vec<ServerAssignor>,
     /// `group.consumer.migration.policy` (KIP-848).
     pub consumer_migration_policy: MigrationPolicy,
+    /// The settings of share groups (KIP-932).
+    pub share: ShareConfig,
     /// The faults of Kafka that the coordinator has.
     pub behavior: Behavior,
 }
@@ -91,6 +95,7 @@ impl Default for GroupConfig {
             consumer_max_size: i32::MAX as usize,
             consumer_assignors: vec![ServerAssignor::Uniform, ServerAssignor::Range],
             consumer_migration_policy: MigrationPolicy::Bidirectional,
+            share: ShareConfig::default(),
             behavior: Behavior::default(),
         }
     }

@@ -8,7 +8,7 @@ use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::refusal::{append_error, refuse};
 use super::timers::{Timer, Timers};
-use super::{GroupConfig, classic};
+use super::{GroupConfig, classic, share};
 use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, CoordinatorRecord, Ticket};
 
 /// The inputs and outbox available to a group during one call.
@@ -23,6 +23,7 @@ pub(super) struct GroupContext<'c, 'e> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outbox {
     pub(super) timers: Timers,
+    pub(super) share: share::Operations,
     outputs: VecDeque<CoordinatorOutput>,
     waiting: BTreeMap<Ticket, AfterAppend>,
     tickets: u64,
@@ -37,6 +38,8 @@ pub(super) enum AfterAppend {
     Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Continue in the classic group with this id, if it still exists.
     Classic(StrBytes, classic::AfterAppend),
+    /// Call share coordinators.
+    Share(share::Operation),
 }
 
 impl GroupContext<'_, '_> {
@@ -108,6 +111,11 @@ impl Outbox {
         self.outputs.push_back(CoordinatorOutput::Append { ticket, records, transaction });
     }
 
+    /// Queues any other output.
+    pub(super) fn push(&mut self, output: CoordinatorOutput) {
+        self.outputs.push_back(output);
+    }
+
     /// Emits a trace event.
     pub(super) fn trace(&mut self, event: TraceEvent) {
         self.outputs.push_back(CoordinatorOutput::Trace(event));
@@ -136,7 +144,11 @@ impl Outbox {
                     self.respond(call, refuse(&body, ErrorCode::NotCoordinator))
                 }
                 AfterAppend::Classic(_, then) => classic::refuse_waiting(self, then),
+                AfterAppend::Share(operation) => operation.fail(self, ErrorCode::NotCoordinator),
             }
+        }
+        for operation in self.share.take_all() {
+            operation.fail(self, ErrorCode::NotCoordinator);
         }
     }
 }

@@ -129,7 +129,7 @@ fn own_entries(scope: ConfigScope, layers: &Layers<'_>) -> Vec<ConfigEntry> {
             synonyms: own.into_iter().chain(inherited).collect(),
             read_only: false,
             config_type: key.config_type,
-            doc: Some(doc(scope, key)),
+            doc: Some(doc(layers, scope, key)),
         }
     };
     let shown = scope
@@ -158,7 +158,7 @@ fn broker_entry(layers: &Layers<'_>, name: &str, wanted: impl Fn(ConfigSource) -
         synonyms,
         read_only: !matches!(mode, Some(UpdateMode::PerBroker | UpdateMode::ClusterWide)),
         config_type,
-        doc: key.map(|key| doc(ConfigScope::Broker, key)),
+        doc: key.map(|key| doc(layers, ConfigScope::Broker, key)),
     }
 }
 
@@ -177,6 +177,6 @@ fn broker_synonyms(layers: &Layers<'_>, name: &str) -> Vec<ConfigSynonym> {
     synonyms.into_iter().skip_while(|synonym| synonym.name != name).collect()
 }
 
-fn doc(scope: ConfigScope, key: &ConfigKey) -> &'static str {
-    scope.def(key.name).map_or("changing it has no effect in Trial.", |def| def.doc)
+fn doc(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey) -> &'static str {
+    scope.def_in(key.name, layers.kafka()).map_or("changing it has no effect in Trial.", |def| def.doc)
 }

@@ -60,7 +60,7 @@ impl ConfigScope {
     pub fn check(self, name: &str, value: &str, behavior: Behavior) -> Result<&'static str, ConfigError> {
         let kafka = behavior.kafka();
         let keys = self.keys(kafka);
-        let def = self.def(name).filter(|_| self.absence(name, kafka).is_none());
+        let def = self.def_in(name, kafka).filter(|_| self.absence(name, kafka).is_none());
         def.map_or(Ok(()), |def| def.validate(value))?;
         let Some(key) = keys.get(name) else {
             let names = self.implemented().iter().map(|def| def.name).filter(|other| *other != name);

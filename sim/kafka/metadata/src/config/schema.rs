@@ -85,9 +85,16 @@ impl ConfigScope {
         }
     }
 
-    /// The definition of a config that has an effect in Trial.
+    /// The definition of a config that has an effect in Trial, with the default version of Kafka.
     pub fn def(self, name: &str) -> Option<&'static ConfigDef> {
-        self.implemented().iter().find(|def| def.name == name)
+        self.def_in(name, KafkaVersion::default())
+    }
+
+    /// Like [`ConfigScope::def`], for any version. Share and streams groups begin with 4.2.
+    pub fn def_in(self, name: &str, kafka: KafkaVersion) -> Option<&'static ConfigDef> {
+        let is_of_new_groups = || ["share.", "streams.", "errors."].iter().any(|part| name.contains(part));
+        let def = self.implemented().iter().find(|def| def.name == name);
+        def.filter(|_| kafka >= KafkaVersion::V4_2 || !is_of_new_groups())
     }
 
     /// The configs that a version of Kafka has.
@@ -249,7 +256,6 @@ mod tests {
         // In Trial this config also switches SASL on.
         name == "sasl.enabled.mechanisms"
             || (kafka == KafkaVersion::V3_9 && unused_in_3_9.iter().any(|part| name.contains(part)))
-            || (kafka < KafkaVersion::V4_2 && name.contains("share."))
     }
 
     #[test]
@@ -260,7 +266,7 @@ mod tests {
             for key in scope.keys(kafka).values() {
                 let Some(default) = key.default else { continue };
                 assert_eq!(key.check(default), Ok(()));
-                let def = scope.def(key.name).filter(|def| !differs_on_purpose(def.name, kafka));
+                let def = scope.def_in(key.name, kafka).filter(|def| !differs_on_purpose(def.name, kafka));
                 let Some(def) = def else { continue };
                 assert_eq!(def.default_in(kafka), default, "{} in {kafka}", key.name);
                 let read_only = key.update_mode == UpdateMode::ReadOnly;

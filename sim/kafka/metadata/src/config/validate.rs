@@ -7,7 +7,7 @@ use super::parse::FromConfig;
 use super::resolve::Layers;
 use super::schema::{ConfigKey, UpdateMode, listener_config};
 use super::{
-    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, legacy,
+    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, group, legacy,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
@@ -67,7 +67,7 @@ pub(crate) fn validate(
     let after = Layers { own: Some(new), ..before };
     match resource {
         ConfigResource::Topic(_) => check_topic(&before, &after, &changes).map_err(invalid_config),
-        ConfigResource::Group(_) => check_group(&after, &changes).map_err(invalid_config),
+        ConfigResource::Group(_) => group::check(&after, &changes).map_err(invalid_config),
         ConfigResource::ClientMetrics(_) => {
             changes.iter().try_for_each(|change| check_subscription(after.kafka(), change))
         }
@@ -101,31 +101,6 @@ fn check_topic(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -
         .next()
         .is_some_and(|(on, _)| bool::from_config(on));
     TopicConfig::from_values(|def| after.effective(def)).check_tiering(is_allowed, was_tiered)
-}
-
-fn check_group(after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let of_group = |name: &str| number(after, ConfigScope::Group, name);
-    for (name, value) in changes {
-        let key = ConfigScope::Group.keys(after.kafka()).get(name);
-        key.ok_or_else(|| format!("Unknown group config name: {name}"))?.check(value)?;
-    }
-    for (name, _) in changes {
-        let (Some(value), Some((protocol, rest))) = (of_group(name), name.split_once('.')) else { continue };
-        let [min, max] =
-            ["min", "max"].map(|end| format!("group.{protocol}.{end}.{}", rest.trim_start_matches("num.")));
-        if number(after, ConfigScope::Broker, &min).is_some_and(|min| value < min) {
-            return Err(format!("{name} must be greater than or equal to {min}"));
-        }
-        if number(after, ConfigScope::Broker, &max).is_some_and(|max| value > max) {
-            return Err(format!("{name} must be less than or equal to {max}"));
-        }
-        let session = format!("{protocol}.session.timeout.ms");
-        let heartbeat = format!("{protocol}.heartbeat.interval.ms");
-        if of_group(&session) <= of_group(&heartbeat) {
-            return Err(format!("{session} must be greater than {heartbeat}"));
-        }
-    }
-    Ok(())
 }
 
 fn check_subscription(kafka: KafkaVersion, &(name, value): &(&str, &str)) -> Result<(), Refusal> {
@@ -233,7 +208,10 @@ fn check_value(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey, value: 
     if !(key.is_segment_size() && lowered.is_some_and(|min| bytes(value) >= bytes(min))) {
         key.check(value)?;
     }
-    match scope.def(key.name).filter(|def| def.link != ConfigLink::ReadOnly && def.validate(value).is_err()) {
+    match scope
+        .def_in(key.name, layers.kafka())
+        .filter(|def| def.link != ConfigLink::ReadOnly && def.validate(value).is_err())
+    {
         None => Ok(()),
         Some(def) if def.kind == ConfigKind::Replicas => {
             let why = "must be the literal '*' or a list of replicas in the following format: \
@@ -244,6 +222,6 @@ fn check_value(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey, value: 
     }
 }
 
-fn number(layers: &Layers<'_>, scope: ConfigScope, name: &str) -> Option<i64> {
+pub(super) fn number(layers: &Layers<'_>, scope: ConfigScope, name: &str) -> Option<i64> {
     layers.value(scope, scope.keys(layers.kafka()).get(name)?)?.trim().parse().ok()
 }

@@ -8,6 +8,7 @@
 
 mod cluster;
 mod groups;
+mod share_groups;
 mod topics;
 mod transactions;
 
@@ -83,6 +84,7 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
         RequestKind::DescribeCluster(request) => (false, request.include_cluster_authorized_operations),
         RequestKind::DescribeGroups(request) => (request.include_authorized_operations, false),
         RequestKind::ConsumerGroupDescribe(request) => (request.include_authorized_operations, false),
+        RequestKind::ShareGroupDescribe(request) => (request.include_authorized_operations, false),
         RequestKind::DescribeTopicPartitions(_) => (true, false),
         _ => (false, false),
     }
@@ -123,6 +125,17 @@ impl Gate<'_> {
             Kind::ConsumerGroupDescribe(request) => self.consumer_group_describe(request),
             Kind::ListGroups(_) => self.list_groups(),
             Kind::DeleteGroups(request) => self.delete_groups(request),
+
+            Kind::ShareGroupHeartbeat(request) => self.share_group_heartbeat(request),
+            Kind::ShareGroupDescribe(request) => self.share_group_describe(request),
+            Kind::DescribeShareGroupOffsets(request) => self.describe_share_group_offsets(request),
+            Kind::AlterShareGroupOffsets(request) => self.alter_share_group_offsets(request),
+            Kind::DeleteShareGroupOffsets(request) => self.delete_share_group_offsets(request),
+            Kind::InitializeShareGroupState(_)
+            | Kind::ReadShareGroupState(_)
+            | Kind::WriteShareGroupState(_)
+            | Kind::DeleteShareGroupState(_)
+            | Kind::ReadShareGroupStateSummary(_) => self.share_group_state(request),
 
             Kind::InitProducerId(request) => self.init_producer_id(request),
             Kind::AddPartitionsToTxn(request) => self.add_partitions_to_txn(request),

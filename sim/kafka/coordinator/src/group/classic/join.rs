@@ -110,6 +110,7 @@ fn join_or_create(
             return Ok(());
         }
         Some(Group::Consumer(group)) if !group.is_empty() => return group.join(ctx, caller, body),
+        Some(Group::Share(_)) => return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol)),
         _ if !body.member_id.is_empty() => return fail(ErrorCode::UnknownMemberId),
         Some(Group::Consumer(group)) => group.tombstones(&mut records),
         None => {}

@@ -112,6 +112,7 @@ fn validate(
         None if epoch < 0 => Ok(()),
         None if version >= MEMBER_EPOCH => Err(ErrorCode::GroupIdNotFound),
         None => Err(ErrorCode::IllegalGeneration),
+        Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, epoch, false)?;
             group.member_committed(ctx, &body.member_id);
@@ -138,6 +139,7 @@ fn validate_in_transaction(
         _ if behavior.has_bug(KnownBug::ZombieCommit) => Ok(()),
         None if body.generation_id < 0 => Ok(()),
         None => Err(ErrorCode::IllegalGeneration),
+        Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
         }

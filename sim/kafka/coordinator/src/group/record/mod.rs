@@ -6,6 +6,7 @@
 mod classic;
 mod consumer;
 mod offset;
+mod share;
 #[cfg(test)]
 mod tests;
 pub(super) mod text;
@@ -19,6 +20,10 @@ pub use consumer::{
     RegularExpression, TopicMetadata, TopicPartitions,
 };
 pub use offset::{OffsetCommit, OffsetCommitKey};
+pub use share::{
+    NamedPartitions, ShareGroupEpoch, ShareGroupRecord, ShareMemberAssignment, ShareMemberMetadata,
+    SharePart, ShareStatePartitions, ShareTargetEpoch,
+};
 
 use crate::CoordinatorRecord;
 
@@ -41,6 +46,8 @@ pub enum GroupRecord<'a> {
     },
     /// A record of a KIP-848 group (keys 3 to 8 and 16).
     Consumer(ConsumerGroupRecord<'a>),
+    /// A record of a share group (keys 10 to 15).
+    Share(ShareGroupRecord<'a>),
 }
 
 /// An error decoding a `__consumer_offsets` record.
@@ -60,7 +67,7 @@ pub enum GroupRecordError {
 }
 
 impl<'a> GroupRecord<'a> {
-    /// Decodes a record. Returns `None` for unknown types, such as share group records.
+    /// Decodes a record. Returns `None` for unknown types.
     ///
     /// # Errors
     /// [`GroupRecordError`].
@@ -82,6 +89,7 @@ impl<'a> GroupRecord<'a> {
                 GroupRecord::Group { group, value }
             }
             3..=8 | 16 => GroupRecord::Consumer(ConsumerGroupRecord::read(kind, &mut key, value)?),
+            10..=15 => GroupRecord::Share(ShareGroupRecord::read(kind, &mut key, value)?),
             _ => return Ok(None),
         };
         key.finish()?;
@@ -100,6 +108,7 @@ impl<'a> GroupRecord<'a> {
                 value.as_ref().map(|value| |out: &mut _| value.put(out)),
             ),
             GroupRecord::Consumer(part) => part.encode(),
+            GroupRecord::Share(part) => part.encode(),
         }
     }
 }

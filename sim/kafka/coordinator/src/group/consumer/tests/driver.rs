@@ -133,9 +133,7 @@ impl Driver {
                     assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
                 }
                 CoordinatorOutput::Trace(_) | CoordinatorOutput::Decided(_) => {}
-                other @ (CoordinatorOutput::Send { .. } | CoordinatorOutput::ProducerId { .. }) => {
-                    panic!("{other:?}")
-                }
+                other => panic!("{other:?}"),
             }
         }
     }
