@@ -126,6 +126,9 @@ catalog! {
     "kafka-compaction-duplicates",
     "kafka-sixth-batch",
     "kafka-restart-skips-rebalance",
+    "kafka-aborted-records-stall",
+    "kafka-latest-not-stored",
+    "kafka-throttled-records-dropped",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

@@ -235,6 +235,14 @@ kafka_faults! {
 
     /// A coordinator change makes a new share group read its topics from the start.
     LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
+    /// One large aborted transaction stops a share group.
+    AbortedRecordsStall = 44, "aborted-records-stall", legacy: Present, breaks: &[Liveness];
+
+    /// A new share group skips the records that arrive while its consumers restart.
+    LatestNotStored = 45, "latest-not-stored", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+
+    /// A quota makes a share group drop records that it never delivered.
+    ThrottledRecordsDropped = 46, "throttled-records-dropped", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
 }
 
 impl KafkaFault {
@@ -266,6 +274,9 @@ impl KafkaFault {
             (RestartSkipsRebalance, V3_9 | V4_0 | V4_2 | V4_3 | V4_4) => Presence::Assumed,
             (LatestReadsAll, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no share groups"),
             (LatestReadsAll, V4_2 | V4_3) => Presence::Gone,
+            (AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped, V3_9 | V4_0 | V4_1) => {
+                Presence::Dormant("there are no share groups")
+            }
             _ => Presence::There,
         }
     }

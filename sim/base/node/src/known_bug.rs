@@ -91,6 +91,10 @@ known_bugs! {
     "share groups" {
         /// No share coordinator is found for a group with a colon in its id.
         ColonInGroupId = "colon-in-group-id", "KAFKA-20183";
+        /// Records stay acquired for good if their lock expires during a state write that fails.
+        LockOutlivesRollback = "lock-outlives-rollback", "KAFKA-19476";
+        /// A new leader never delivers the records that its predecessor had locked below finished ones.
+        UnstoredRecordsSkipped = "unstored-records-skipped", "KAFKA-18494";
     }
     "cleaning" {
         /// The cleaner takes a marker for obsolete if its records are in an earlier segment.

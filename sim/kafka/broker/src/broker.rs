@@ -26,6 +26,7 @@ use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
 use crate::replica::{self, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure};
 use crate::security::Security;
+use crate::share::Shares;
 use crate::shutdown::Phase;
 use crate::to_controller::{ControllerResponse, ToController};
 use crate::{BrokerConfig, ProcessRoles, Token, apis, log_dirs};
@@ -68,6 +69,7 @@ pub struct Broker {
     pub(crate) replicas: ReplicaManager,
     metadata_log_dir: String,
     pub(crate) coordinators: Coordinators,
+    pub(crate) shares: Shares,
     /// The last id assigned to an internal request or waiter.
     pub(crate) last_id: u64,
     /// True once the broker has caught up with the metadata log. Replicas ignore metadata until then.
@@ -147,6 +149,7 @@ impl Node for Broker {
             replicas,
             metadata_log_dir,
             coordinators,
+            shares: Shares::default(),
             last_id: 0,
             caught_up: false,
             lifecycle_requests: ToController::new(ChannelPurpose::Lifecycle, lifecycle_timeout),
@@ -217,6 +220,7 @@ impl Node for Broker {
             self.quorum.raft.poll_timeout().unwrap_or(Time::MAX),
             self.replicas.poll_timeout().unwrap_or(Time::MAX),
             self.coordinators.deadline(),
+            self.shares.deadline(),
             self.channels.deadline(),
             self.store.deadline(),
             self.connections.deadline(),
@@ -317,6 +321,7 @@ impl Broker {
                 coordinators.shares.timeout(context);
             });
         }
+        self.share_timeout(now, io);
         if self.lifecycle.registration_timed_out(now) {
             let timeout = self.effective.initial_broker_registration_timeout;
             io.decided([Decision::gave_up("initial.broker.registration.timeout.ms", timeout, now.mono)]);
@@ -354,6 +359,7 @@ impl Broker {
             && !self.quorum.raft.has_outputs()
             && !self.replicas.has_outputs()
             && !self.coordinators.have_outputs()
+            && self.shares.is_idle()
             && !self.channels.have_completions()
     }
 
@@ -373,6 +379,7 @@ impl Broker {
             self.completed(now, io, completion);
         }
         self.expire(now, io);
+        self.drive_shares(now, io);
 
         if let Some(body) = self.lifecycle.poll_request(now, self.published.next_offset + -1) {
             let version = latest_in(self.effective.behavior.kafka(), request_api(&body));
@@ -438,6 +445,9 @@ impl Broker {
                 self.verify_transaction(now, io, verification);
             }
             ReplicaOutput::Leadership { tp, leader_epoch } => {
+                if leader_epoch.is_none() {
+                    self.share_leadership_lost(tp);
+                }
                 self.coordinate(now, io, |coordinators, context| {
                     coordinators.leadership(context, tp, leader_epoch)
                 });
@@ -446,6 +456,7 @@ impl Broker {
             ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
             ReplicaOutput::Trace(event) => io.trace(*event),
             ReplicaOutput::Tier(output) => self.tier_output(now, io, *output),
+            ReplicaOutput::Share(output) => self.share_output(now, io, *output),
             ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
                 self.fail(&error);
             }
@@ -480,6 +491,8 @@ impl Broker {
                 self.coordinator_response(now, io, completion.tag, response);
             }
             ChannelPurpose::Verification => self.verification_answer(now, io, completion),
+            ChannelPurpose::ShareState => self.share_state_completed(now, io, completion),
+            ChannelPurpose::DeadLetters => self.dead_letter_completed(now, io, completion),
             ChannelPurpose::Lifecycle => {
                 if let Some(answer) = self.lifecycle_requests.complete(now, io, channels, completion) {
                     self.lifecycle_answer(now, io, answer);

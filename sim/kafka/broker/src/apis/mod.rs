@@ -140,6 +140,8 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
                 replicas.handle_fetch(ctx, token, token.api_version, request, access)
             });
         }
+        RequestKind::ShareFetch(request) => broker.share_fetch(now, io, token, request),
+        RequestKind::ShareAcknowledge(request) => broker.share_acknowledge(now, io, token, request),
         RequestKind::ListOffsets(request) => {
             broker.replicate(now, io, |replicas, ctx| {
                 replicas.handle_list_offsets(ctx, token, token.api_version, request)

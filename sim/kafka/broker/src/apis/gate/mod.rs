@@ -15,12 +15,13 @@ mod transactions;
 use trial_metadata::MetadataImage;
 use trial_node::Behavior;
 use trial_security::acl::AclOperation;
-use trial_wire::{ErrorCode, RequestKind, ResponseKind};
+use trial_wire::messages::GroupId;
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
 
 use super::coordinated::CoordinatorRequest;
 use super::{add_partitions_to_txn, controller_request::ControllerRequest};
 use crate::security::{Access, Amendment};
-use crate::{Broker, Token};
+use crate::{Broker, Token, share};
 
 /// The outcome of authorizing a request.
 pub(super) enum Authorization {
@@ -102,6 +103,10 @@ impl Gate<'_> {
 
             Kind::Produce(request) => self.produce(request),
             Kind::Fetch(request) => self.fetch(request),
+            Kind::ShareFetch(request) => self.share_request(ApiKey::ShareFetch, &request.group_id),
+            Kind::ShareAcknowledge(request) => {
+                self.share_request(ApiKey::ShareAcknowledge, &request.group_id)
+            }
             Kind::ListOffsets(request) => self.list_offsets(request),
             Kind::OffsetForLeaderEpoch(request) => self.offset_for_leader_epoch(request),
             Kind::DescribeProducers(request) => self.describe_producers(request),
@@ -179,6 +184,12 @@ impl Gate<'_> {
     fn keyed_group<R: CoordinatorRequest>(&self, request: &R) -> Refusal {
         let allowed = self.access.group(AclOperation::Read, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::GroupAuthorizationFailed).into())
+    }
+
+    /// Requires Read on the share group. The handler checks the topics, because a session implies most of them.
+    fn share_request(&self, api: ApiKey, group: &Option<GroupId>) -> Refusal {
+        let allowed = group.as_ref().is_none_or(|group| self.access.group(AclOperation::Read, group));
+        (!allowed).then(|| share::refusal(api, ErrorCode::GroupAuthorizationFailed))
     }
 
     /// Requires Write on the request's transactional id.
