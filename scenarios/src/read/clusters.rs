@@ -222,6 +222,8 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
         Vec::from_iter(it.workloads.iter().filter_map(|it| Some(it.get_ref().pipeline()?.group.to_owned())))
     };
     let all_groups = Vec::from_iter(read.iter().flat_map(|(it, _)| groups(it)));
+    let worker_groups = |it: &Scenario| Vec::from_iter(it.worker_groups().map(str::to_owned));
+    let all_worker_groups = Vec::from_iter(read.iter().flat_map(|(it, _)| worker_groups(it)));
 
     for (index, (scenario, _)) in read.iter_mut().enumerate() {
         scenario.cluster.mend.clone_from(&mend);
@@ -232,6 +234,10 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
             .expect
             .pipelines
             .retain(|it| own.contains(&it.group) || index == 0 && !all_groups.contains(&it.group));
+        let own = worker_groups(scenario);
+        let is_kept =
+            |group: &String| own.contains(group) || index == 0 && !all_worker_groups.contains(group);
+        scenario.expect.share_groups.retain(|it| is_kept(&it.group));
     }
 }
 

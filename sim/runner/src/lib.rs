@@ -29,7 +29,8 @@ mod remarks;
 mod roles;
 mod run;
 mod services;
-pub mod spec;
+pub mod share_groups;
+mod spec;
 mod view;
 
 pub use app::{AppOrder, OutsideHost, ProcessAction};

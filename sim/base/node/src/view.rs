@@ -113,6 +113,9 @@ pub trait BrokerView {
     /// given, otherwise a broker config. This is slow, so avoid calling it on every event.
     fn config(&self, topic: Option<&TopicName>, name: &str) -> Option<String>;
 
+    /// A group's own value of a config according to this broker's metadata, if it has one.
+    fn group_config(&self, group: &str, name: &str) -> Option<String>;
+
     /// Log directories that are offline until restart because of a disk failure (KIP-112). `/` means the
     /// whole disk.
     fn offline_log_dirs(&self) -> Vec<String>;

@@ -53,6 +53,7 @@ impl Checkers {
                         self.proposal_sent(at, broker, occasion, proposal);
                     }
                 }
+                Effect::Close { conn } => self.connection_closed(at, broker.node_id(), *conn),
                 _ => {}
             }
         }
@@ -81,6 +82,7 @@ impl Checkers {
         if let Some(lookups) = &mut self.lookups {
             lookups.responded(at, (broker, &self.model), (conn, response), &mut self.findings);
         }
+        self.share_response(at, broker, conn, response);
         if let ResponseKind::Vote(vote) = &*response.body {
             self.pre_vote.answered(at, broker, vote, &mut self.findings);
         }

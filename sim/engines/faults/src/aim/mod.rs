@@ -182,9 +182,10 @@ impl From<Trigger> for TriggerForm {
     }
 }
 
-const WITH_TOPICS: [ApiKey; 8] = [
+const WITH_TOPICS: [ApiKey; 9] = [
     ApiKey::Produce,
     ApiKey::Fetch,
+    ApiKey::ShareFetch,
     ApiKey::ListOffsets,
     ApiKey::Metadata,
     ApiKey::OffsetCommit,
@@ -193,7 +194,7 @@ const WITH_TOPICS: [ApiKey; 8] = [
     ApiKey::TxnOffsetCommit,
 ];
 
-const WITH_GROUPS: [ApiKey; 10] = [
+const WITH_GROUPS: [ApiKey; 13] = [
     ApiKey::OffsetCommit,
     ApiKey::OffsetFetch,
     ApiKey::FindCoordinator,
@@ -204,6 +205,9 @@ const WITH_GROUPS: [ApiKey; 10] = [
     ApiKey::ConsumerGroupHeartbeat,
     ApiKey::AddOffsetsToTxn,
     ApiKey::TxnOffsetCommit,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
 ];
 
 fn parse_api(name: &str) -> Result<ApiKey, String> {

@@ -620,6 +620,12 @@ impl ClusterModel {
         self.partitions[slot.0 as usize].compacted
     }
 
+    /// Returns a partition's name and committed prefix.
+    pub(crate) fn committed(&self, slot: Slot) -> (&TopicPartition, &Committed) {
+        let partition = &self.partitions[slot.0 as usize];
+        (&partition.name, &partition.committed)
+    }
+
     /// Returns a partition's name and committed prefix, unless it has lost committed records.
     pub(crate) fn intact(&self, slot: Slot) -> Option<(&TopicPartition, &Committed)> {
         let partition = &self.partitions[slot.0 as usize];
