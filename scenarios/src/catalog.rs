@@ -73,6 +73,7 @@ catalog! {
     "streams-unusual-orders",
     "streams-three-items",
     "streams-blue-green",
+    "streams-group-random-faults",
     "streams-join-replay",
     "rest-lost-response",
     "tiered-store-outage",
@@ -133,6 +134,8 @@ catalog! {
     "kafka-aborted-records-stall",
     "kafka-latest-not-stored",
     "kafka-throttled-records-dropped",
+    "kafka-lost-task-assignment",
+    "kafka-endpoint-hides-status",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

@@ -10,6 +10,7 @@ from batches import batch
 from cases.configs import quota, resource
 from cases.security import ALL, DESCRIBE, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter, credential
 from cases.share_groups import STATE_APIS, joining, reset, state
+from cases.streams_groups import first_streams_heartbeat
 from probe import UNKNOWN_ID, Topic, case
 from steps import add_partitions, fetch, first_heartbeat, join, partition_of, produce
 
@@ -72,6 +73,9 @@ def requests(topic, name):
         "Produce": produce(topic, batch()),
         "ShareGroupDescribe": {"groupIds": [name]},
         "ShareGroupHeartbeat": joining(name, topic),
+        "StreamsGroupDescribe": {"groupIds": [name]},
+        "StreamsGroupHeartbeat": first_streams_heartbeat(name, topic),
+        "StreamsGroupTopologyDescriptionUpdate": group | {"memberId": "first", "topologyDescription": {"subtopologies": []}},
         "SyncGroup": group | {"protocolType": "consumer", "protocolName": "range"},
         "TxnOffsetCommit": producer | group | partition_of(topic),
         "UnregisterBroker": {"brokerId": 9},

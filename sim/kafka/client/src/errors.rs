@@ -40,6 +40,7 @@ pub fn name(error: ErrorCode) -> &'static str {
         ErrorCode::FencedMemberEpoch => "FENCED_MEMBER_EPOCH",
         ErrorCode::StaleMemberEpoch => "STALE_MEMBER_EPOCH",
         ErrorCode::UnreleasedInstanceId => "UNRELEASED_INSTANCE_ID",
+        ErrorCode::StreamsInvalidTopology => "STREAMS_INVALID_TOPOLOGY",
         ErrorCode::UnsupportedAssignor => "UNSUPPORTED_ASSIGNOR",
         ErrorCode::TopicAuthorizationFailed => "TOPIC_AUTHORIZATION_FAILED",
         ErrorCode::ClusterAuthorizationFailed => "CLUSTER_AUTHORIZATION_FAILED",
