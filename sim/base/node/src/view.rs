@@ -390,6 +390,28 @@ pub enum CoordinatorEntry<'a> {
         /// The partition's index.
         partition: i32,
     },
+    /// A member of a streams group.
+    StreamsMember {
+        /// The group.
+        group: &'a str,
+        /// The member.
+        member: &'a str,
+        /// The member's epoch.
+        member_epoch: i32,
+    },
+    /// A task that a member of a streams group runs, including one that is pending revocation.
+    ActiveTask {
+        /// The group.
+        group: &'a str,
+        /// The member.
+        member: &'a str,
+        /// The subtopology's id.
+        subtopology: &'a str,
+        /// The partition of the task's inputs.
+        partition: i32,
+        /// The epoch since which the member has the task.
+        assignment_epoch: i32,
+    },
     /// A transactional id.
     Transaction {
         /// The id.

@@ -53,6 +53,7 @@ mod share;
 mod slot_cache;
 mod stale_epoch;
 mod step;
+mod streams_groups;
 #[cfg(test)]
 mod testing;
 mod transaction;
@@ -237,6 +238,7 @@ pub struct Checkers {
     transactions: TransactionChecks,
     coordinators: Option<CoordinatorReplay>,
     stale_epochs: Option<stale_epoch::StaleEpochs>,
+    streams_groups: streams_groups::StreamsGroups,
     lagging: Option<lagging::Lagging>,
     lookups: Option<lookups::Lookups>,
     overdue: overdue::Overdue,
@@ -306,6 +308,7 @@ impl Checkers {
             lagging: wanted(lagging::INFO.property).then(Default::default),
             lookups: wanted(lookups::INFO.property).then(Default::default),
             overdue: Default::default(),
+            streams_groups: Default::default(),
             pre_vote: Default::default(),
             above_high_watermark: wanted(client::above_high_watermark::INFO.property),
             rebuilt_state: wanted(rebuilt_state::INFO.property),
@@ -416,6 +419,7 @@ impl Checkers {
         if let Some(coordinators) = &mut self.coordinators {
             coordinators.down(node);
         }
+        self.streams_groups.down(node);
         if let Some(stale_epochs) = &mut self.stale_epochs {
             stale_epochs.down(node);
         }

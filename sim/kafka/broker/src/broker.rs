@@ -40,6 +40,8 @@ enum Forwarded {
     Client { token: Token, timed_out: Box<ResponseKind>, meant: MeantTopics },
     /// The broker's own request to auto-create a topic.
     AutoCreation { topic: TopicName },
+    /// Its request for the internal topics of a streams group, and the pause after a failure.
+    StreamsTopics { topics: Vec<TopicName>, backoff: Span },
 }
 
 /// A Kafka server: a broker, a controller, or both in one process.
@@ -286,6 +288,14 @@ impl Broker {
         let request = CreateTopicsRequest::default().with_topics(vec![creatable]).with_timeout_ms(timeout_ms);
         let tag = Forwarded::AutoCreation { topic };
         self.forwarding.enqueue(now, tag, latest(ApiKey::CreateTopics), request.into());
+    }
+
+    /// Asks the active controller for the internal topics of a streams group.
+    pub(crate) fn forward_streams_topics(&mut self, now: Now, request: CreateTopicsRequest, backoff: Span) {
+        let timeout_ms = i32::try_from(self.effective.request_timeout.as_millis()).expect("validated to fit");
+        let topics = request.topics.iter().map(|topic| topic.name.clone()).collect();
+        let tag = Forwarded::StreamsTopics { topics, backoff };
+        self.forwarding.enqueue(now, tag, latest(ApiKey::CreateTopics), request.with_timeout_ms(timeout_ms).into());
     }
 
     /// Picks a random live broker, to spread client load. Returns `NodeId::NONE` if none is alive.
@@ -554,6 +564,7 @@ impl Broker {
                 self.throttle_forwarded(now, io, token, &response);
                 self.connections.respond(io, token, response);
             }
+            Forwarded::StreamsTopics { topics, backoff } => self.streams_topics_answered(now.mono + backoff, topics, answer.response),
             Forwarded::AutoCreation { topic } => {
                 self.auto_creating.remove(&topic);
             }

@@ -8,6 +8,7 @@ use trial_node::{
     Decision, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Span, Time, TopicPartition,
     TraceEvent,
 };
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 /// Identifies a request, which must be answered exactly once. Chosen by the caller.
@@ -179,6 +180,16 @@ pub enum CoordinatorOutput {
     DeleteRecords {
         /// The first offset to keep.
         before: Offset,
+    },
+    /// Ask the controller for the internal topics of a streams group, with the rights of a request's sender. The
+    /// request is answered later, and does not wait for them.
+    CreateTopics {
+        /// The request.
+        call: CoordinatorCallId,
+        /// The topics.
+        topics: Vec<CreatableTopic>,
+        /// The time for which a topic is not asked for again after a failure.
+        backoff: Span,
     },
     /// Emit a trace event.
     Trace(TraceEvent),

@@ -203,6 +203,7 @@ const WITH_GROUPS: [ApiKey; 13] = [
     ApiKey::LeaveGroup,
     ApiKey::SyncGroup,
     ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
     ApiKey::AddOffsetsToTxn,
     ApiKey::TxnOffsetCommit,
     ApiKey::ShareGroupHeartbeat,

@@ -459,6 +459,10 @@ impl ClusterModel {
         self.slots.get(&tp).copied()
     }
 
+    pub(crate) fn name_of(&self, id: TopicIdPartition) -> Option<&TopicPartition> {
+        self.slot(id).map(|slot| &self.partitions[slot.0 as usize].name)
+    }
+
     /// Returns the id of the newest partition with this name.
     pub(crate) fn id_of(&self, name: &TopicPartition) -> Option<TopicIdPartition> {
         self.named.get(name).map(|slot| self.partitions[slot.0 as usize].id)

@@ -17,6 +17,7 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::runtime::RuntimeOutput;
 use super::senders::Senders;
+use super::streams_topics::StreamsTopics;
 use super::topics::{configured_partitions, topic_of};
 use super::verifier::{Verification, VerificationResult};
 use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, Verifier};
@@ -41,6 +42,7 @@ pub(crate) struct Coordinators {
     pub calls: Calls,
     pub markers: Markers,
     pub verifier: Verifier,
+    pub(super) streams_topics: StreamsTopics,
     /// The connections on which brokers sent markers, by broker id.
     pub marker_senders: Senders,
     /// The connections on which producers started, by transactional id.
@@ -103,6 +105,7 @@ impl Coordinators {
             calls: Calls::default(),
             markers: Markers::default(),
             verifier: Verifier::default(),
+            streams_topics: StreamsTopics::default(),
             marker_senders: Senders::default(),
             starting_producers: Senders::default(),
             unverified: BTreeMap::new(),
@@ -318,7 +321,9 @@ impl Broker {
                 return;
             };
             match output {
-                RuntimeOutput::Respond { call, body } => {
+                RuntimeOutput::CreateTopics { call, topics, backoff } => self.create_streams_topics(now, call, topics, backoff),
+ RuntimeOutput::Respond { call, mut body } => {
+ self.coordinators.streams_topics.explain(call, &mut body);
                     let complete = self.coordinators.calls.answered(call, body);
                     self.respond_if(io, complete);
                 }
@@ -497,6 +502,14 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
         consumer_max_size: positive(config.group_consumer_max_size),
         consumer_assignors: assignors.collect(),
         consumer_migration_policy: policy,
+        streams: StreamsConfig {
+            session_timeout: config.group_streams_session_timeout,
+            heartbeat_interval: config.group_streams_heartbeat_interval,
+            max_size: positive(config.group_streams_max_size),
+            standby_replicas: positive(config.group_streams_num_standby_replicas),
+            initial_rebalance_delay: config.group_streams_initial_rebalance_delay,
+            assignment_interval: config.group_streams_assignment_interval,
+        },
         share: ShareConfig {
             session_timeout: config.group_share_session_timeout,
             heartbeat_interval: config.group_share_heartbeat_interval,

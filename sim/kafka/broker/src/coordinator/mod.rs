@@ -13,6 +13,7 @@ mod load;
 mod markers;
 mod runtime;
 mod senders;
+mod streams_topics;
 mod shard;
 pub(crate) mod topics;
 mod verifier;

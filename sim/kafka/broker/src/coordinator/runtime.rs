@@ -14,6 +14,7 @@ use trial_node::{
     Io, KafkaFault, KnownBug, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use self::inspect::CoordinatorEvent as Event;
@@ -94,6 +95,8 @@ impl RuntimeContext<'_, '_> {
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub(crate) enum RuntimeOutput {
+    /// See [`CoordinatorOutput::CreateTopics`].
+    CreateTopics { call: CoordinatorCallId, topics: Vec<CreatableTopic>, backoff: Span },
     /// Answer a call.
     Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Send a request and pass the outcome to [`Runtime::handle_response`].
@@ -526,6 +529,9 @@ impl<C: Coordinator> Runtime<C> {
                     let result = context.replicas.take_producer_id();
                     let result = result.ok_or(ErrorCode::CoordinatorLoadInProgress);
                     context.env(|env| shard.coordinator.producer_id(env, id, result));
+                }
+                CoordinatorOutput::CreateTopics { call, topics, backoff } => {
+                    self.outputs.push_back(RuntimeOutput::CreateTopics { call, topics, backoff });
                 }
                 CoordinatorOutput::Decided(decision) => context.io.decided([decision]),
                 CoordinatorOutput::Trace(event) => context.io.trace(event),

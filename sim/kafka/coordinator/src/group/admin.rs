@@ -70,6 +70,7 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
     let listed = groups.iter().filter_map(|(id, group)| {
         let (state, group_type, protocol_type) = match group {
             Group::Classic(group) => (group.state_name(), "classic", group.protocol_type()),
+            Group::Streams(group) => (group.state_name(), "streams", StrBytes::from_static_str("streams")),
             Group::Consumer(group) => (group.state_name(), "consumer", StrBytes::from_static_str("consumer")),
             Group::Share(group) => (group.state_name(), "share", StrBytes::from_static_str("share")),
         };
@@ -78,6 +79,8 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
             .with_protocol_type(protocol_type)
             .with_group_state(StrBytes::from_static_str(state))
             .with_group_type(StrBytes::from_static_str(group_type));
+        // Kafka's filter has another spelling of this one state.
+        let state = if state == "NotReady" { "not_ready" } else { state };
         (passes(&body.states_filter, state) && passes(&body.types_filter, group_type)).then_some(listed)
     });
     ListGroupsResponse::default().with_groups(listed.collect())

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use trial_node::{Decision, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::refusal::{append_error, refuse};
@@ -114,6 +115,11 @@ impl Outbox {
     /// Queues any other output.
     pub(super) fn push(&mut self, output: CoordinatorOutput) {
         self.outputs.push_back(output);
+    }
+
+    /// Has the broker create topics on behalf of a request that is not answered yet.
+    pub(super) fn create_topics(&mut self, call: CoordinatorCallId, topics: Vec<CreatableTopic>, backoff: Span) {
+        self.outputs.push_back(CoordinatorOutput::CreateTopics { call, topics, backoff });
     }
 
     /// Emits a trace event.

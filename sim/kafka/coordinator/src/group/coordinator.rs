@@ -14,6 +14,7 @@ use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
 use super::record::{ClassicGroupMetadata, ConsumerGroupRecord, GroupRecord};
 use super::refusal::{append_error, refuse};
+use super::streams::{self, StreamsGroup};
 use super::share::{self, ShareGroup};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
@@ -40,6 +41,8 @@ pub(super) enum Group {
     Classic(ClassicGroup),
     /// A KIP-848 group.
     Consumer(ConsumerGroup),
+    /// A streams group (KIP-1071).
+    Streams(StreamsGroup),
     /// A share group (KIP-932).
     Share(ShareGroup),
 }
@@ -49,6 +52,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_empty(),
             Group::Consumer(group) => group.is_empty(),
+Group::Streams(group) => group.is_empty(),
             Group::Share(group) => group.is_empty(),
         }
     }
@@ -59,6 +63,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_subscribed_to(topic),
             Group::Consumer(group) => group.is_subscribed_to(topic),
+Group::Streams(group) => group.is_subscribed_to(topic),
             Group::Share(_) => false,
         }
     }
@@ -68,6 +73,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.tombstones(records),
             Group::Consumer(group) => group.tombstones(records),
+Group::Streams(group) => group.tombstones(records),
             Group::Share(group) => group.tombstones(records),
         }
     }
@@ -101,6 +107,7 @@ impl Coordinator for GroupCoordinator {
             }
             Some(GroupRecord::Group { group, value }) => self.replay_classic(group, value),
             Some(GroupRecord::Consumer(part)) => self.replay_consumer(part),
+Some(GroupRecord::Streams(part)) => streams::replay(&mut self.groups, &mut self.out, part),
             Some(GroupRecord::Share(part)) => share::replay(&mut self.groups, &mut self.out, part),
             None => {}
         }
@@ -119,6 +126,7 @@ impl Coordinator for GroupCoordinator {
             match group {
                 Group::Classic(group) => group.activate(&mut ctx),
                 Group::Consumer(group) => group.activate(&mut ctx),
+Group::Streams(group) => group.activate(&mut ctx),
                 Group::Share(group) => group.activate(&mut ctx),
             }
         }
@@ -183,6 +191,8 @@ impl Coordinator for GroupCoordinator {
             RequestKind::DeleteShareGroupOffsets(body) => {
                 share::delete_offsets(&self.groups, &mut ctx, call, body)
             }
+            RequestKind::StreamsGroupHeartbeat(body) => streams::heartbeat(&mut self.groups, &mut ctx, caller, body),
+            RequestKind::StreamsGroupDescribe(body) => ctx.out.respond_once_committed(call, streams::describe(&self.groups, body)),
             other => unreachable!("unexpected request for a group coordinator: {:?}", request_api(&other)),
         }
     }
@@ -235,6 +245,9 @@ impl Coordinator for GroupCoordinator {
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         self.offsets.metadata_changed(&mut ctx);
         for group in self.groups.values_mut() {
+            if let Group::Streams(group) = group {
+ group.metadata_changed();
+ }
             if let Group::Consumer(group) = group {
                 group.metadata_changed(ctx.env.metadata.version());
             }
@@ -262,6 +275,11 @@ impl Coordinator for GroupCoordinator {
                 }
                 Timer::Share(id, timer) => {
                     if let Some(Group::Share(group)) = self.groups.get(&id) {
+                        group.handle_timeout(&mut ctx, timer);
+                    }
+                }
+                Timer::Streams(id, timer) => {
+                    if let Some(Group::Streams(group)) = self.groups.get(&id) {
                         group.handle_timeout(&mut ctx, timer);
                     }
                 }
@@ -295,6 +313,7 @@ impl Coordinator for GroupCoordinator {
             match group {
                 Group::Classic(group) => group.entries(each),
                 Group::Consumer(group) => group.entries(each),
+Group::Streams(group) => group.entries(each),
                 Group::Share(group) => group.entries(each),
             }
         }
@@ -362,7 +381,7 @@ fn heartbeat(
         Some(Group::Consumer(group)) => {
             consumer::heartbeat(Some(group), ctx, consumer::Heartbeat { caller, body, before });
         }
-        Some(Group::Share(_)) => {
+        Some(Group::Share(_) | Group::Streams(_)) => {
             let message = format!("Group {} is not a consumer group.", body.group_id.as_str());
             let response = ConsumerGroupHeartbeatResponse::default()
                 .with_error_code(ErrorCode::GroupIdNotFound.code())

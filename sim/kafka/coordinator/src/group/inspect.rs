@@ -74,14 +74,14 @@ pub enum MemberTimer {
 }
 
 impl GroupCoordinator {
-    /// Copies the coordinator's state, except for share groups.
+    /// Copies the coordinator's state, except for share and streams groups.
     pub fn facts(&self) -> CoordinatorFacts {
         let mut facts = CoordinatorFacts::default();
         for (id, group) in &self.groups {
             let group = match group {
                 Group::Classic(group) => GroupFacts::Classic(group.facts()),
                 Group::Consumer(group) => GroupFacts::Consumer(group.facts()),
-                Group::Share(_) => continue,
+                Group::Share(_) | Group::Streams(_) => continue,
             };
             facts.groups.insert(id.clone(), group);
         }
@@ -116,7 +116,7 @@ fn timer_facts(timer: Timer) -> Option<TimerFacts> {
             consumer::Timer::Join(member) => TimerFacts::Consumer(group, member, MemberTimer::Join),
             consumer::Timer::Sync(member) => TimerFacts::Consumer(group, member, MemberTimer::Sync),
         },
-        Timer::Share(..) => return None,
+        Timer::Share(..) | Timer::Streams(..) => return None,
         Timer::OffsetExpiry => TimerFacts::OffsetExpiry,
     })
 }

@@ -16,6 +16,7 @@ mod offsets;
 pub mod record;
 mod refusal;
 mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -23,5 +24,6 @@ mod topic_hash;
 
 pub use config::{GroupConfig, MigrationPolicy, ServerAssignor};
 pub use coordinator::GroupCoordinator;
+pub use streams::StreamsConfig;
 pub(crate) use refusal::append_error;
 pub use share::ShareConfig;

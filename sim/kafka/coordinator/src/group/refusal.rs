@@ -6,7 +6,7 @@ use trial_wire::messages::{
     DeleteGroupsResponse, DeleteShareGroupOffsetsResponse, DescribeGroupsResponse,
     DescribeShareGroupOffsetsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
     ListGroupsResponse, OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse,
-    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, StreamsGroupDescribeResponse, StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
 };
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
@@ -111,6 +111,15 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
         }
         ResponseKind::DeleteShareGroupOffsets(_) => {
             DeleteShareGroupOffsetsResponse::default().with_error_code(code).into()
+        }
+        ResponseKind::StreamsGroupHeartbeat(_) => StreamsGroupHeartbeatResponse::default().with_error_code(code).into(),
+        ResponseKind::StreamsGroupDescribe(body) => {
+            let groups = body.groups.iter().map(|group| {
+                trial_wire::messages::streams_group_describe_response::DescribedGroup::default()
+                    .with_group_id(group.group_id.clone())
+                    .with_error_code(code)
+            });
+            StreamsGroupDescribeResponse::default().with_groups(groups.collect()).into()
         }
         other => unreachable!("unexpected group coordinator response: {:?}", response_api(other)),
     }

@@ -14,10 +14,10 @@ use trial_workloads::conn_of;
 use crate::conduct::Conduct;
 
 /// The requests that an idle client sends.
-const IDLE_APIS: [ApiKey; 6] = [
+const IDLE_APIS: [ApiKey; 7] = [
     ApiKey::Fetch,
     ApiKey::Heartbeat,
-    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::ConsumerGroupHeartbeat, ApiKey::StreamsGroupHeartbeat,
     ApiKey::Metadata,
     ApiKey::ShareFetch,
     ApiKey::ShareGroupHeartbeat,

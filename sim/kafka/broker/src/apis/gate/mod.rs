@@ -9,6 +9,7 @@
 mod cluster;
 mod groups;
 mod share_groups;
+mod streams_groups;
 mod topics;
 mod transactions;
 
@@ -86,6 +87,7 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
         RequestKind::DescribeGroups(request) => (request.include_authorized_operations, false),
         RequestKind::ConsumerGroupDescribe(request) => (request.include_authorized_operations, false),
         RequestKind::ShareGroupDescribe(request) => (request.include_authorized_operations, false),
+        RequestKind::StreamsGroupDescribe(request) => (request.include_authorized_operations, false),
         RequestKind::DescribeTopicPartitions(_) => (true, false),
         _ => (false, false),
     }
@@ -128,6 +130,9 @@ impl Gate<'_> {
             Kind::OffsetDelete(request) => self.offset_delete(request),
             Kind::DescribeGroups(request) => self.describe_groups(request),
             Kind::ConsumerGroupDescribe(request) => self.consumer_group_describe(request),
+            Kind::StreamsGroupHeartbeat(request) => self.streams_group_heartbeat(request),
+            Kind::StreamsGroupDescribe(request) => self.streams_group_describe(request),
+            Kind::StreamsGroupTopologyDescriptionUpdate(request) => self.topology_description(request),
             Kind::ListGroups(_) => self.list_groups(),
             Kind::DeleteGroups(request) => self.delete_groups(request),
 

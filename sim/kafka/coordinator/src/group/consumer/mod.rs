@@ -29,7 +29,7 @@ mod records;
 mod regex;
 mod target;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 mod timeout;
 
 use std::collections::BTreeMap;

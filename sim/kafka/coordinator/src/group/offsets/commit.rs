@@ -118,6 +118,11 @@ fn validate(
             group.member_committed(ctx, &body.member_id);
             Ok(())
         }
+        Some(Group::Streams(group)) => {
+            let partitions = body.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let partitions = partitions.filter(|partition| exists(ctx, *partition));
+            group.validate_offset_commit(ctx.config.behavior, (&body.member_id, epoch), version >= MEMBER_EPOCH, partitions)
+        }
         Some(Group::Consumer(group)) => {
             group.validate_offset_commit(&body.member_id, epoch, version >= MEMBER_EPOCH)
         }
@@ -143,6 +148,12 @@ fn validate_in_transaction(
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
         }
+        Some(Group::Streams(_)) if anonymous => Ok(()),
+        Some(Group::Streams(group)) => {
+            let partitions = body.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let valid = group.validate_offset_commit(behavior, (&body.member_id, body.generation_id), true, partitions);
+            valid.map_err(|error| if error == ErrorCode::StaleMemberEpoch { ErrorCode::IllegalGeneration } else { error })
+        }
         // A producer may know only the group's id, as all did before KIP-447.
         Some(Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
         Some(Group::Consumer(group)) => {
@@ -154,6 +165,10 @@ fn validate_in_transaction(
             })
         }
     }
+}
+
+fn exists(ctx: &GroupContext<'_, '_>, (topic, partition): (&TopicName, i32)) -> bool {
+    ctx.env.metadata.partition_count(topic).is_some_and(|count| (0..count).contains(&partition))
 }
 
 /// The records of one request.

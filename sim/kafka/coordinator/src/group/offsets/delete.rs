@@ -77,7 +77,7 @@ fn validate<'a>(groups: &'a Groups, body: &OffsetDeleteRequest) -> Result<&'a Gr
             Err(ErrorCode::NonEmptyGroup)
         }
         Group::Share(_) => Err(ErrorCode::GroupIdNotFound),
-        Group::Classic(_) | Group::Consumer(_) => Ok(group),
+        Group::Classic(_) | Group::Consumer(_) | Group::Streams(_) => Ok(group),
     }
 }
 
@@ -109,7 +109,7 @@ fn expire_group(
 ) -> bool {
     let expiry = match group {
         Group::Classic(group) => group.offsets_expire(),
-        Group::Consumer(_) => Expiry::FromCommit,
+        Group::Consumer(_) | Group::Streams(_) => Expiry::FromCommit,
         Group::Share(_) => Expiry::Never,
     };
     let earliest_ms = ctx.env.now.wall_ms.saturating_sub(ctx.env.clock_ahead_ms);

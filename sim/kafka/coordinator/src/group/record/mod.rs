@@ -7,6 +7,7 @@ mod classic;
 mod consumer;
 mod offset;
 mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 pub(super) mod text;
@@ -24,6 +25,8 @@ pub use share::{
     NamedPartitions, ShareGroupEpoch, ShareGroupRecord, ShareMemberAssignment, ShareMemberMetadata,
     SharePart, ShareStatePartitions, ShareTargetEpoch,
 };
+pub(super) use streams::by_subtopology;
+pub use streams::{CopartitionGroup, HeldTasks, InternalTopic, StreamsAssignment, StreamsGroupEpoch, StreamsGroupRecord, StreamsMemberMetadata, StreamsMemberState, StreamsPart, Subtopology, TargetEpoch, TaskId, Tasks, Topology};
 
 use crate::CoordinatorRecord;
 
@@ -48,6 +51,8 @@ pub enum GroupRecord<'a> {
     Consumer(ConsumerGroupRecord<'a>),
     /// A record of a share group (keys 10 to 15).
     Share(ShareGroupRecord<'a>),
+    /// A record of a streams group (keys 17 and 19 to 23).
+    Streams(StreamsGroupRecord<'a>),
 }
 
 /// An error decoding a `__consumer_offsets` record.
@@ -90,6 +95,7 @@ impl<'a> GroupRecord<'a> {
             }
             3..=8 | 16 => GroupRecord::Consumer(ConsumerGroupRecord::read(kind, &mut key, value)?),
             10..=15 => GroupRecord::Share(ShareGroupRecord::read(kind, &mut key, value)?),
+            17 | 19..=23 => GroupRecord::Streams(StreamsGroupRecord::read(kind, &mut key, value)?),
             _ => return Ok(None),
         };
         key.finish()?;
@@ -108,6 +114,7 @@ impl<'a> GroupRecord<'a> {
                 value.as_ref().map(|value| |out: &mut _| value.put(out)),
             ),
             GroupRecord::Consumer(part) => part.encode(),
+            GroupRecord::Streams(record) => record.part.encode(record.group),
             GroupRecord::Share(part) => part.encode(),
         }
     }
