@@ -103,7 +103,7 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &ReadOptions::default())
+        read(file, text, Purpose::Run, &ReadOptions::default(), None)
     }
 
     /// Like [`Scenario::from_toml`], with other services.

@@ -30,7 +30,7 @@ mod roles;
 mod run;
 mod services;
 pub mod share_groups;
-mod spec;
+pub mod spec;
 mod view;
 
 pub use app::{AppOrder, OutsideHost, ProcessAction};

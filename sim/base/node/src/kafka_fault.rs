@@ -238,12 +238,6 @@ kafka_faults! {
     /// A static member that restarts when a rebalance is due leaves partitions unread.
     RestartSkipsRebalance = 43, "restart-skips-rebalance", legacy: Present, breaks: &[UnseenAfterHeal];
 
-    /// One lost heartbeat response leaves the tasks of a streams group without a thread.
-    LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
-
-    /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
-    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
-
     /// One large aborted transaction stops a share group.
     AbortedRecordsStall = 44, "aborted-records-stall", legacy: Present, breaks: &[Liveness];
 
@@ -252,6 +246,12 @@ kafka_faults! {
 
     /// A quota makes a share group drop records that it never delivered.
     ThrottledRecordsDropped = 46, "throttled-records-dropped", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+
+    /// One lost heartbeat response leaves the tasks of a streams group without a thread.
+    LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
+
+    /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
+    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
 
     /// A coordinator change makes a new share group read its topics from the start.
     LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
@@ -289,7 +289,9 @@ impl KafkaFault {
             (AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped, V3_9 | V4_0 | V4_1) => {
                 Presence::Dormant("there are no share groups")
             }
-            (LostTaskAssignment | EndpointHidesStatus, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no streams groups"),
+            (LostTaskAssignment | EndpointHidesStatus, V3_9 | V4_0 | V4_1) => {
+                Presence::Dormant("there are no streams groups")
+            }
             _ => Presence::There,
         }
     }

@@ -17,7 +17,8 @@ use trial_node::{KafkaFault, KafkaVersion};
 use trial_reports::Verdict;
 use trial_runner::RunSpec;
 use trial_runner::spec::Changes;
-use trial_scenarios::{Mask, ProtocolChoice, Setting};
+use trial_scenarios::secret::Mask;
+use trial_scenarios::{ProtocolChoice, Setting};
 
 use crate::flags::{self, EffortArgs, Range};
 use crate::input;

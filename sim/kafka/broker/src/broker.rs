@@ -79,7 +79,7 @@ pub struct Broker {
     lifecycle_requests: ToController<()>,
     replication_requests: ToController<replica::RequestId>,
     forwarding: ToController<Forwarded>,
-    auto_creating: BTreeSet<TopicName>,
+    pub(crate) auto_creating: BTreeSet<TopicName>,
     pub(crate) phase: Phase,
     /// A fatal error that halts the node at the end of this step.
     pub(crate) fatal: Option<String>,
@@ -295,7 +295,12 @@ impl Broker {
         let timeout_ms = i32::try_from(self.effective.request_timeout.as_millis()).expect("validated to fit");
         let topics = request.topics.iter().map(|topic| topic.name.clone()).collect();
         let tag = Forwarded::StreamsTopics { topics, backoff };
-        self.forwarding.enqueue(now, tag, latest(ApiKey::CreateTopics), request.with_timeout_ms(timeout_ms).into());
+        self.forwarding.enqueue(
+            now,
+            tag,
+            latest(ApiKey::CreateTopics),
+            request.with_timeout_ms(timeout_ms).into(),
+        );
     }
 
     /// Picks a random live broker, to spread client load. Returns `NodeId::NONE` if none is alive.
@@ -564,7 +569,9 @@ impl Broker {
                 self.throttle_forwarded(now, io, token, &response);
                 self.connections.respond(io, token, response);
             }
-            Forwarded::StreamsTopics { topics, backoff } => self.streams_topics_answered(now.mono + backoff, topics, answer.response),
+            Forwarded::StreamsTopics { topics, backoff } => {
+                self.streams_topics_answered(now.mono + backoff, topics, answer.response)
+            }
             Forwarded::AutoCreation { topic } => {
                 self.auto_creating.remove(&topic);
             }

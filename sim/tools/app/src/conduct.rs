@@ -145,7 +145,9 @@ impl Conduct {
                 self.join = Some(api);
                 self.session = self.session.max(timeout(join.session_timeout_ms));
             }
-            RequestKind::StreamsGroupHeartbeat(_) | RequestKind::ConsumerGroupHeartbeat(_) => self.join = Some(api),
+            RequestKind::StreamsGroupHeartbeat(_) | RequestKind::ConsumerGroupHeartbeat(_) => {
+                self.join = Some(api)
+            }
             RequestKind::ShareGroupHeartbeat(heartbeat) => {
                 self.join = Some(api);
                 self.group = Some(heartbeat.group_id.to_string());

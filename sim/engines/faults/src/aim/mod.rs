@@ -194,7 +194,7 @@ const WITH_TOPICS: [ApiKey; 9] = [
     ApiKey::TxnOffsetCommit,
 ];
 
-const WITH_GROUPS: [ApiKey; 13] = [
+const WITH_GROUPS: [ApiKey; 14] = [
     ApiKey::OffsetCommit,
     ApiKey::OffsetFetch,
     ApiKey::FindCoordinator,

@@ -177,9 +177,15 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
         RequestKind::ConsumerGroupDescribe(request) => {
             consumer_group_describe::serve(broker, now, io, from, request);
         }
-        RequestKind::StreamsGroupHeartbeat(request) => streams_group_heartbeat::serve(broker, now, io, from, request),
-        RequestKind::StreamsGroupDescribe(request) => streams_group_describe::serve(broker, now, io, from, request),
-        RequestKind::StreamsGroupTopologyDescriptionUpdate(_) => streams_group_topology_description_update::serve(broker, io, caller),
+        RequestKind::StreamsGroupHeartbeat(request) => {
+            streams_group_heartbeat::serve(broker, now, io, from, *request)
+        }
+        RequestKind::StreamsGroupDescribe(request) => {
+            streams_group_describe::serve(broker, now, io, from, request)
+        }
+        RequestKind::StreamsGroupTopologyDescriptionUpdate(_) => {
+            streams_group_topology_description_update::serve(broker, io, caller)
+        }
         RequestKind::ListGroups(request) => list_groups::serve(broker, now, io, from, &request),
         RequestKind::DeleteGroups(request) => delete_groups::serve(broker, now, io, from, request),
         RequestKind::ShareGroupHeartbeat(request) => {

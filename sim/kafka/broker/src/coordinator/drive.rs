@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use trial_coordinator::group::{GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor, ShareConfig};
+use trial_coordinator::group::{
+    GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor, ShareConfig, StreamsConfig,
+};
 use trial_coordinator::share::{ShareCoordinator, ShareCoordinatorConfig};
 use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{
@@ -24,6 +26,7 @@ use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, 
 use crate::channel::{ChannelCompletion, ChannelId, ChannelPurpose};
 use crate::replica::Waiter;
 use crate::security::Access;
+use crate::share::StateCaller;
 use crate::{Broker, Token};
 
 /// The placeholder host in group descriptions. A node cannot see its peers' addresses.
@@ -321,9 +324,11 @@ impl Broker {
                 return;
             };
             match output {
-                RuntimeOutput::CreateTopics { call, topics, backoff } => self.create_streams_topics(now, call, topics, backoff),
- RuntimeOutput::Respond { call, mut body } => {
- self.coordinators.streams_topics.explain(call, &mut body);
+                RuntimeOutput::CreateTopics { call, topics, backoff } => {
+                    self.create_streams_topics(now, call, topics, backoff)
+                }
+                RuntimeOutput::Respond { call, mut body } => {
+                    self.coordinators.streams_topics.explain(call, &mut body);
                     let complete = self.coordinators.calls.answered(call, body);
                     self.respond_if(io, complete);
                 }
@@ -336,14 +341,7 @@ impl Broker {
                     None => self.coordinator_response(now, io, tag, None),
                 },
                 RuntimeOutput::ShareState { tag, body } => {
-                    let key = trial_coordinator::share::messages::keys(&body)[0].clone();
-                    let found = self.find_share_coordinator(now, &key.coordinator_key());
-                    self.share_state_answered(
-                        now,
-                        io,
-                        tag,
-                        found.and(Err(ErrorCode::CoordinatorNotAvailable)),
-                    );
+                    self.share_state_call(StateCaller::Group(tag), body)
                 }
                 RuntimeOutput::Fatal(what) => self.fail(&what),
             }

@@ -13,8 +13,8 @@ mod load;
 mod markers;
 mod runtime;
 mod senders;
-mod streams_topics;
 mod shard;
+mod streams_topics;
 pub(crate) mod topics;
 mod verifier;
 

@@ -2,8 +2,8 @@
 //! authorized operations.
 
 use trial_security::acl::{AclOperation, CLUSTER_NAME, ResourceType};
-use trial_wire::messages::{OffsetFetchResponse, share_group_describe_response};
 use trial_wire::messages::streams_group_describe_response;
+use trial_wire::messages::{OffsetFetchResponse, share_group_describe_response};
 use trial_wire::{ErrorCode, ResponseKind};
 
 use super::access::{Access, authorized_operations};
@@ -174,15 +174,20 @@ fn hide(access: &Access, response: &mut ResponseKind) {
         }
         ResponseKind::StreamsGroupDescribe(described) => {
             for group in &mut described.groups {
-                let parts = group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
+                let parts =
+                    group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
                 let names = parts.flat_map(|part| {
                     let internal = part.repartition_source_topics.iter().chain(&part.state_changelog_topics);
-                    part.source_topics.iter().chain(&part.repartition_sink_topics).chain(internal.map(|it| &it.name))
+                    part.source_topics
+                        .iter()
+                        .chain(&part.repartition_sink_topics)
+                        .chain(internal.map(|it| &it.name))
                 });
                 let may_see_all = { names }.all(|name| topic(name));
 
                 if !may_see_all {
-                    let what = "The described group uses topics that the client is not authorized to describe.";
+                    let what =
+                        "The described group uses topics that the client is not authorized to describe.";
                     *group = streams_group_describe_response::DescribedGroup::default()
                         .with_group_id(group.group_id.clone())
                         .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
@@ -226,7 +231,9 @@ fn add(response: &mut ResponseKind, refused: ResponseKind) {
         (Kind::ConsumerGroupDescribe(all), Kind::ConsumerGroupDescribe(refused)) => {
             all.groups.extend(refused.groups);
         }
-        (Kind::StreamsGroupDescribe(all), Kind::StreamsGroupDescribe(refused)) => all.groups.extend(refused.groups),
+        (Kind::StreamsGroupDescribe(all), Kind::StreamsGroupDescribe(refused)) => {
+            all.groups.extend(refused.groups)
+        }
         (Kind::DeleteGroups(all), Kind::DeleteGroups(refused)) => all.results.extend(refused.results),
         (Kind::ShareGroupDescribe(all), Kind::ShareGroupDescribe(refused)) => {
             all.groups.extend(refused.groups)

@@ -118,7 +118,12 @@ impl Outbox {
     }
 
     /// Has the broker create topics on behalf of a request that is not answered yet.
-    pub(super) fn create_topics(&mut self, call: CoordinatorCallId, topics: Vec<CreatableTopic>, backoff: Span) {
+    pub(super) fn create_topics(
+        &mut self,
+        call: CoordinatorCallId,
+        topics: Vec<CreatableTopic>,
+        backoff: Span,
+    ) {
         self.outputs.push_back(CoordinatorOutput::CreateTopics { call, topics, backoff });
     }
 

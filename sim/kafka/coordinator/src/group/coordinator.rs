@@ -14,8 +14,8 @@ use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
 use super::record::{ClassicGroupMetadata, ConsumerGroupRecord, GroupRecord};
 use super::refusal::{append_error, refuse};
-use super::streams::{self, StreamsGroup};
 use super::share::{self, ShareGroup};
+use super::streams::{self, StreamsGroup};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
 use crate::{
@@ -52,7 +52,7 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_empty(),
             Group::Consumer(group) => group.is_empty(),
-Group::Streams(group) => group.is_empty(),
+            Group::Streams(group) => group.is_empty(),
             Group::Share(group) => group.is_empty(),
         }
     }
@@ -63,7 +63,7 @@ Group::Streams(group) => group.is_empty(),
         match self {
             Group::Classic(group) => group.is_subscribed_to(topic),
             Group::Consumer(group) => group.is_subscribed_to(topic),
-Group::Streams(group) => group.is_subscribed_to(topic),
+            Group::Streams(group) => group.is_subscribed_to(topic),
             Group::Share(_) => false,
         }
     }
@@ -73,7 +73,7 @@ Group::Streams(group) => group.is_subscribed_to(topic),
         match self {
             Group::Classic(group) => group.tombstones(records),
             Group::Consumer(group) => group.tombstones(records),
-Group::Streams(group) => group.tombstones(records),
+            Group::Streams(group) => group.tombstones(records),
             Group::Share(group) => group.tombstones(records),
         }
     }
@@ -107,7 +107,7 @@ impl Coordinator for GroupCoordinator {
             }
             Some(GroupRecord::Group { group, value }) => self.replay_classic(group, value),
             Some(GroupRecord::Consumer(part)) => self.replay_consumer(part),
-Some(GroupRecord::Streams(part)) => streams::replay(&mut self.groups, &mut self.out, part),
+            Some(GroupRecord::Streams(part)) => streams::replay(&mut self.groups, &mut self.out, part),
             Some(GroupRecord::Share(part)) => share::replay(&mut self.groups, &mut self.out, part),
             None => {}
         }
@@ -126,7 +126,7 @@ Some(GroupRecord::Streams(part)) => streams::replay(&mut self.groups, &mut self.
             match group {
                 Group::Classic(group) => group.activate(&mut ctx),
                 Group::Consumer(group) => group.activate(&mut ctx),
-Group::Streams(group) => group.activate(&mut ctx),
+                Group::Streams(group) => group.activate(&mut ctx),
                 Group::Share(group) => group.activate(&mut ctx),
             }
         }
@@ -191,8 +191,12 @@ Group::Streams(group) => group.activate(&mut ctx),
             RequestKind::DeleteShareGroupOffsets(body) => {
                 share::delete_offsets(&self.groups, &mut ctx, call, body)
             }
-            RequestKind::StreamsGroupHeartbeat(body) => streams::heartbeat(&mut self.groups, &mut ctx, caller, body),
-            RequestKind::StreamsGroupDescribe(body) => ctx.out.respond_once_committed(call, streams::describe(&self.groups, body)),
+            RequestKind::StreamsGroupHeartbeat(body) => {
+                streams::heartbeat(&mut self.groups, &mut ctx, caller, *body)
+            }
+            RequestKind::StreamsGroupDescribe(body) => {
+                ctx.out.respond_once_committed(call, streams::describe(&self.groups, body))
+            }
             other => unreachable!("unexpected request for a group coordinator: {:?}", request_api(&other)),
         }
     }
@@ -246,8 +250,8 @@ Group::Streams(group) => group.activate(&mut ctx),
         self.offsets.metadata_changed(&mut ctx);
         for group in self.groups.values_mut() {
             if let Group::Streams(group) = group {
- group.metadata_changed();
- }
+                group.metadata_changed();
+            }
             if let Group::Consumer(group) = group {
                 group.metadata_changed(ctx.env.metadata.version());
             }
@@ -313,7 +317,7 @@ Group::Streams(group) => group.activate(&mut ctx),
             match group {
                 Group::Classic(group) => group.entries(each),
                 Group::Consumer(group) => group.entries(each),
-Group::Streams(group) => group.entries(each),
+                Group::Streams(group) => group.entries(each),
                 Group::Share(group) => group.entries(each),
             }
         }

@@ -24,6 +24,6 @@ mod topic_hash;
 
 pub use config::{GroupConfig, MigrationPolicy, ServerAssignor};
 pub use coordinator::GroupCoordinator;
-pub use streams::StreamsConfig;
 pub(crate) use refusal::append_error;
 pub use share::ShareConfig;
+pub use streams::StreamsConfig;

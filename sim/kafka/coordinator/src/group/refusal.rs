@@ -6,7 +6,8 @@ use trial_wire::messages::{
     DeleteGroupsResponse, DeleteShareGroupOffsetsResponse, DescribeGroupsResponse,
     DescribeShareGroupOffsetsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
     ListGroupsResponse, OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse,
-    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, StreamsGroupDescribeResponse, StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
+    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, StreamsGroupDescribeResponse,
+    StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
 };
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
@@ -112,7 +113,9 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
         ResponseKind::DeleteShareGroupOffsets(_) => {
             DeleteShareGroupOffsetsResponse::default().with_error_code(code).into()
         }
-        ResponseKind::StreamsGroupHeartbeat(_) => StreamsGroupHeartbeatResponse::default().with_error_code(code).into(),
+        ResponseKind::StreamsGroupHeartbeat(_) => {
+            StreamsGroupHeartbeatResponse::default().with_error_code(code).into()
+        }
         ResponseKind::StreamsGroupDescribe(body) => {
             let groups = body.groups.iter().map(|group| {
                 trial_wire::messages::streams_group_describe_response::DescribedGroup::default()

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::Time;
 use trial_wire::StrBytes;
 
-use super::{classic, consumer, streams, share};
+use super::{classic, consumer, share, streams};
 
 /// Identifies a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -17,7 +17,8 @@ use crate::conduct::Conduct;
 const IDLE_APIS: [ApiKey; 7] = [
     ApiKey::Fetch,
     ApiKey::Heartbeat,
-    ApiKey::ConsumerGroupHeartbeat, ApiKey::StreamsGroupHeartbeat,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
     ApiKey::Metadata,
     ApiKey::ShareFetch,
     ApiKey::ShareGroupHeartbeat,

@@ -119,9 +119,17 @@ fn validate(
             Ok(())
         }
         Some(Group::Streams(group)) => {
-            let partitions = body.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let partitions = body
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
             let partitions = partitions.filter(|partition| exists(ctx, *partition));
-            group.validate_offset_commit(ctx.config.behavior, (&body.member_id, epoch), version >= MEMBER_EPOCH, partitions)
+            group.validate_offset_commit(
+                ctx.config.behavior,
+                (&body.member_id, epoch),
+                version >= MEMBER_EPOCH,
+                partitions,
+            )
         }
         Some(Group::Consumer(group)) => {
             group.validate_offset_commit(&body.member_id, epoch, version >= MEMBER_EPOCH)
@@ -150,9 +158,19 @@ fn validate_in_transaction(
         }
         Some(Group::Streams(_)) if anonymous => Ok(()),
         Some(Group::Streams(group)) => {
-            let partitions = body.topics.iter().flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
-            let valid = group.validate_offset_commit(behavior, (&body.member_id, body.generation_id), true, partitions);
-            valid.map_err(|error| if error == ErrorCode::StaleMemberEpoch { ErrorCode::IllegalGeneration } else { error })
+            let partitions = body
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let valid = group.validate_offset_commit(
+                behavior,
+                (&body.member_id, body.generation_id),
+                true,
+                partitions,
+            );
+            valid.map_err(|error| {
+                if error == ErrorCode::StaleMemberEpoch { ErrorCode::IllegalGeneration } else { error }
+            })
         }
         // A producer may know only the group's id, as all did before KIP-447.
         Some(Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),

@@ -64,7 +64,9 @@ fn fetch_group(
         Some(Group::Consumer(group)) => {
             group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch)
         }
-        Some(Group::Streams(group)) => group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch),
+        Some(Group::Streams(group)) => {
+            group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch)
+        }
         Some(Group::Classic(_) | Group::Share(_)) | None => Ok(()),
     };
     if let Err(error) = valid {

@@ -26,7 +26,11 @@ pub use share::{
     SharePart, ShareStatePartitions, ShareTargetEpoch,
 };
 pub(super) use streams::by_subtopology;
-pub use streams::{CopartitionGroup, HeldTasks, InternalTopic, StreamsAssignment, StreamsGroupEpoch, StreamsGroupRecord, StreamsMemberMetadata, StreamsMemberState, StreamsPart, Subtopology, TargetEpoch, TaskId, Tasks, Topology};
+pub use streams::{
+    CopartitionGroup, HeldTasks, InternalTopic, StreamsAssignment, StreamsGroupEpoch, StreamsGroupRecord,
+    StreamsMemberMetadata, StreamsMemberState, StreamsPart, Subtopology, TargetEpoch, TaskId, Tasks,
+    Topology,
+};
 
 use crate::CoordinatorRecord;
 

@@ -132,7 +132,9 @@ impl Driver {
                 | CoordinatorOutput::RespondOnceCommitted { call, body, .. } => {
                     assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
                 }
-                CoordinatorOutput::CreateTopics { .. } | CoordinatorOutput::Trace(_) | CoordinatorOutput::Decided(_) => {}
+                CoordinatorOutput::CreateTopics { .. }
+                | CoordinatorOutput::Trace(_)
+                | CoordinatorOutput::Decided(_) => {}
                 other => panic!("{other:?}"),
             }
         }
@@ -209,7 +211,10 @@ impl Driver {
         self.answers.remove(&call).expect("a committed log leaves no request waiting")
     }
 
-    pub(in crate::group) fn beat(&mut self, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse {
+    pub(in crate::group) fn beat(
+        &mut self,
+        request: ConsumerGroupHeartbeatRequest,
+    ) -> ConsumerGroupHeartbeatResponse {
         match self.ask(1, request) {
             ResponseKind::ConsumerGroupHeartbeat(response) => response,
             other => panic!("{other:?}"),
@@ -364,7 +369,11 @@ pub(in crate::group) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbea
 }
 
 /// A heartbeat that reports the member's partitions of `orders`.
-pub(in crate::group) fn owning(member: &str, epoch: i32, partitions: &[i32]) -> ConsumerGroupHeartbeatRequest {
+pub(in crate::group) fn owning(
+    member: &str,
+    epoch: i32,
+    partitions: &[i32],
+) -> ConsumerGroupHeartbeatRequest {
     let topic =
         TopicPartitions::default().with_topic_id(topic_id("orders")).with_partitions(partitions.to_vec());
     let topics = if partitions.is_empty() { Vec::new() } else { vec![topic] };
