@@ -73,11 +73,16 @@ catalog! {
     "streams-unusual-orders",
     "streams-three-items",
     "streams-blue-green",
+    "streams-group-random-faults",
     "streams-join-replay",
     "rest-lost-response",
     "tiered-store-outage",
     "tiered-broker-replaced",
     "tiered-random-faults",
+    "share-idle-workers",
+    "share-slow-worker",
+    "share-poison-record",
+    "share-random-faults",
     "mirror-both-ways",
     "mirror-retention-gap",
     "region-lost",
@@ -126,6 +131,11 @@ catalog! {
     "kafka-compaction-duplicates",
     "kafka-sixth-batch",
     "kafka-restart-skips-rebalance",
+    "kafka-aborted-records-stall",
+    "kafka-latest-not-stored",
+    "kafka-throttled-records-dropped",
+    "kafka-lost-task-assignment",
+    "kafka-endpoint-hides-status",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

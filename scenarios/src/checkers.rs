@@ -60,6 +60,9 @@ impl Scenario {
         // The contracts know only today's behavior.
         let has_contracts = self.has_probe() && !self.legacy;
         all.retain(|property| has_contracts || !trial_checkers::needs_probe(*property));
+        all.retain(|property| {
+            self.can_have_share_groups() || !trial_checkers::is_about_share_groups(*property)
+        });
         match &self.expect.checkers {
             CheckerSelection::All => all,
             CheckerSelection::Named(names) => names

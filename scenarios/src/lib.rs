@@ -48,6 +48,7 @@ pub use tables::fault::{NO_SLOW_DISK, too_often};
 pub use tables::nemesis::{Aspect, Branch, NemesisEntry};
 pub use tables::network::Network;
 pub use tables::region::{Link, Region};
+pub use tables::share_group::{ExpectedShareGroup, ShareGroup};
 pub use tables::topic::{Topic, is_topic_name};
 pub use tables::variants::{NoSuchVariant, ProtocolChoice, Variant, Variants};
 pub use text::{culprit, explain, of_key};

@@ -26,8 +26,13 @@ impl Scenario {
     }
 
     fn own_notes(&self) -> Vec<String> {
-        let of_clients =
-            [self.ignored_note(), self.idle_note(), self.fencing_note(), self.new_partitions_note()];
+        let of_clients = [
+            self.ignored_note(),
+            self.idle_note(),
+            self.fencing_note(),
+            self.new_partitions_note(),
+            self.protocol_note(),
+        ];
         let of_servers = self.outranked_notes().chain(self.unused_configs_note());
         let of_services = self.inventories().flat_map(|inventory| &inventory.notes);
         let of_tables = self.cluster.notes.iter().chain(&self.machine.notes).chain(of_services);

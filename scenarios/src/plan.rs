@@ -101,7 +101,7 @@ impl ClientNumbers {
         let count = |has: bool| if has { workload.clients() } else { 0 };
         ClientNumbers {
             producer: self.producer + count(workload.producer().is_some()),
-            consumer: self.consumer + count(workload.consumer().is_some()),
+            consumer: self.consumer + count(workload.consumer().is_some() || workload.worker().is_some()),
         }
     }
 

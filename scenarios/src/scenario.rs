@@ -13,8 +13,8 @@ use crate::services::DeployedService;
 use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
 use crate::{
-    AdminEntry, AppEntry, Cluster, Expect, Link, Machine, NemesisEntry, Network, Region, Topic, Variant,
-    Variants,
+    AdminEntry, AppEntry, Cluster, Expect, Link, Machine, NemesisEntry, Network, Region, ShareGroup, Topic,
+    Variant, Variants,
 };
 
 // `read/` knows this type and those of the tables by their names; search there before renaming one.
@@ -65,6 +65,9 @@ pub struct Scenario {
     /// The client workloads.
     #[serde(rename = "workload", default)]
     pub workloads: Vec<Spanned<Workload>>,
+    /// The configs of share groups.
+    #[serde(rename = "share_group", default)]
+    pub share_groups: Vec<Spanned<ShareGroup>>,
     /// The user's own application. With it, `cluster` may be left out, and `duration` too unless there are faults
     /// or admin steps.
     #[serde(rename = "app", default)]
@@ -113,6 +116,7 @@ impl Scenario {
     /// The behavior of the scenario's brokers and clients.
     pub fn behavior(&self) -> Behavior {
         let base = if self.legacy { Behavior::legacy() } else { Behavior::default() };
+        let base = base.with_kafka(self.cluster.kafka.unwrap_or_default());
         base.mending(self.cluster.mend.iter().copied()).with_bug(self.cluster.bug)
     }
 

@@ -56,7 +56,7 @@ impl BenchPlan {
     /// [`BenchPlanError`].
     pub fn of_flags(request: &BenchRequest) -> Result<BenchPlan, BenchPlanError> {
         let contents = request.contents()?;
-        let cluster = ClusterSpec::new(request.brokers, request.broker_config.clone());
+        let cluster = request.cluster();
         Ok(BenchPlan {
             loads: vec![request.load(&contents)],
             question: request.question(None),
@@ -118,6 +118,7 @@ impl BenchPlan {
             question: request.question(Some(BenchQuestion::Latency)),
             contents,
             cluster: ClusterSpec {
+                kafka: request.kafka.or(scenario.cluster.kafka),
                 controllers: scenario.cluster.controllers,
                 combined: scenario.cluster.combined,
                 object_store: scenario.object_store_speed(),
@@ -197,7 +198,7 @@ impl BenchPlan {
             loads: vec![load],
             question: request.question(Some(asked)),
             contents: vec![described.contents],
-            cluster: ClusterSpec::new(request.brokers, request.broker_config.clone()),
+            cluster: request.cluster(),
             machine: None,
             // Ignore the file's duration when simulating: a longer run costs real time and does not improve
             // steady results.

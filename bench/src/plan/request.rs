@@ -26,6 +26,8 @@ pub struct BenchRequest {
     pub brokers: u32,
     /// Their configs.
     pub broker_config: Properties,
+    /// The version of Kafka for Trial's own brokers, in place of the scenario's or the default.
+    pub kafka: Option<trial_node::KafkaVersion>,
     /// The total rate of all producers.
     pub rate: Option<Rate>,
     /// The first and last rate of a linear change.
@@ -80,6 +82,12 @@ pub struct LoadOverrides {
 }
 
 impl BenchRequest {
+    /// The cluster that the flags describe.
+    pub(super) fn cluster(&self) -> trial_scenarios::write::ClusterSpec {
+        let cluster = trial_scenarios::write::ClusterSpec::new(self.brokers, self.broker_config.clone());
+        trial_scenarios::write::ClusterSpec { kafka: self.kafka, ..cluster }
+    }
+
     /// Reads or generates the record payloads.
     pub(super) fn contents(&self) -> Result<Contents, BenchPlanError> {
         let size = match self.size {

@@ -38,7 +38,9 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
         y += BAR_HEIGHT + 16.0;
     }
 
-    outages.retain(|(kind, _), _| *kind != OutageKind::Group);
+    let is_share_group =
+        |name: &str| record.share_groups.iter().any(|it| crate::ShareGroupRecord::name_of(&it.group) == name);
+    outages.retain(|(kind, name), _| *kind != OutageKind::Group || is_share_group(name));
     for ((_, name), own) in outages.iter().take(LANES_MAX) {
         body += &lane(name, own, time, y);
         y += BAR_HEIGHT + 8.0;

@@ -68,6 +68,7 @@ fn work(record: &RunRecord, time: TimeAxis) -> Vec<Section> {
         guest::section(record),
         outside(record),
         pipelines(record),
+        super::share_groups::section(&record.share_groups),
         load(record, time),
         why::slider(record),
     ];

@@ -122,6 +122,9 @@ pub struct RunRecord {
     /// Results per pipeline.
     #[serde(default)]
     pub pipelines: Vec<PipelineRecord>,
+    /// Results per share group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub share_groups: Vec<crate::ShareGroupRecord>,
     /// The figures of each service.
     #[serde(flatten)]
     pub services: crate::ServiceRecords,

@@ -188,6 +188,11 @@ fn traffic(out: &mut Summary, record: &RunRecord) {
     if record.transactions != Transactions::default() {
         out.line("transactions", record.transactions.in_words());
     }
+    for group in &record.share_groups {
+        let mut lines = group.lines().into_iter();
+        out.line("share group", lines.next().unwrap_or_default());
+        lines.for_each(|line| out.more(line));
+    }
     for p in &record.pipelines {
         let counts = format!(
             "{} of {} inputs read, {} lost, {} duplicated; {} written",

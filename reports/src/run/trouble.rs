@@ -164,6 +164,8 @@ pub enum Mishandling {
     Surplus,
     /// Not processed because of an error.
     Failed,
+    /// Delivered again by a share group.
+    Repeated,
 }
 
 /// A single record that may be to blame, by its id in the history.

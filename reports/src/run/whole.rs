@@ -124,6 +124,7 @@ impl RunRecord {
         self.restarts.extend_from_slice(&own.restarts);
         self.producer_ids.extend_from_slice(&own.producer_ids);
         self.pipelines.extend_from_slice(&own.pipelines);
+        self.share_groups.extend_from_slice(&own.share_groups);
         self.outages.extend_from_slice(&own.outages);
         self.unavailability.extend_from_slice(&own.unavailability);
         self.timeline.lanes.extend_from_slice(&own.timeline.lanes);

@@ -10,7 +10,8 @@ use crate::read::spelled;
 use crate::tables::region::unknown_place;
 
 /// The fields of `[cluster]`, which `cluster.NAME.FIELD` sets.
-const CLUSTER_FIELDS: [&str; 13] = [
+const CLUSTER_FIELDS: [&str; 14] = [
+    "kafka",
     "regions",
     "nodes",
     "controllers",

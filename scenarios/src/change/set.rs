@@ -1,12 +1,13 @@
 //! Finds the places in a scenario file that `--set key=value` means.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
 use toml::{Table, Value};
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
+use trial_client::share::ShareConsumerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
 use trial_node::OpenError;
 use trial_service::ConfigNames;
@@ -16,11 +17,12 @@ use super::ChangeError;
 use crate::Scenario;
 use crate::machines::is_inert;
 use crate::secret::{Mask, is_secret};
+use crate::tables::share_group::is_share_group_config;
 use crate::write::section;
 
 const FIELDS: [&str; 6] = ["name", "about", "duration", "warmup", "settle", "machine"];
 const TABLES: [&str; 6] = ["cluster", "machine", "network", "expect", "nemesis", "variants"];
-const LISTS: [&str; 7] = ["topic", "workload", "fault", "admin", "acl", "region", "link"];
+const LISTS: [&str; 8] = ["topic", "workload", "fault", "admin", "acl", "region", "link", "share_group"];
 /// The tables whose keys have dots in them.
 const PROPERTY_TABLES: [&str; 5] = ["config", "features", "producer", "consumer", "users"];
 const CLIENTS: [&str; 2] = ["producer", "consumer"];
@@ -103,6 +105,10 @@ impl Setting {
             return Ok(());
         }
 
+        if self.set_on_share_groups(scenario, file) {
+            return Ok(());
+        }
+
         let is_set_on_servers = scenario.cluster.config.contains_key(key)
             || scenario.topics.iter().any(|topic| topic.get_ref().config.contains_key(key));
         let clients: Vec<&str> = CLIENTS.into_iter().filter(|client| is_client_config(client, key)).collect();
@@ -124,6 +130,10 @@ impl Setting {
             }
             (name, _) if TABLES.contains(&name) || FIELDS.contains(&key) => {
                 self.set_at(file, key);
+                Ok(())
+            }
+            ("kafka", "") => {
+                self.set_at(file, "cluster.kafka");
                 Ok(())
             }
             _ if self.set_field(file) => Ok(()),
@@ -153,12 +163,38 @@ impl Setting {
     fn set_on_clients(&self, scenario: &Scenario, file: &mut Table, clients: &[&str], name: &str) -> bool {
         let mut is_set = !clients.is_empty() && self.set_on_services(scenario, file, |_| true);
         for (entry, workload) in entries(file, "workload").zip(&scenario.workloads) {
+            if !takes_config(workload.get_ref(), name) {
+                continue;
+            }
             for config in clients.iter().filter_map(|client| config_table(workload.get_ref(), client)) {
                 section(entry, config).insert(name.to_owned(), self.value());
                 is_set = true;
             }
         }
         is_set
+    }
+
+    /// Sets a group config in every share group. Returns false if there is more to do: a default of the brokers
+    /// replaces only the groups' own values.
+    fn set_on_share_groups(&self, scenario: &Scenario, file: &mut Table) -> bool {
+        let own = self.key.strip_prefix("group.").unwrap_or(&self.key);
+        let is_default = own != self.key;
+        if !is_share_group_config(own) {
+            return false;
+        }
+
+        let mut listed =
+            BTreeSet::from_iter(scenario.share_groups.iter().map(|it| it.get_ref().name.as_str()));
+        for group in scenario.worker_groups().filter(|group| !is_default && listed.insert(group)) {
+            let entry = Table::from_iter([("name".to_owned(), group.into())]);
+            if let Value::Array(entries) = file.entry("share_group").or_insert(Value::Array(Vec::new())) {
+                entries.push(entry.into());
+            }
+        }
+        for entry in entries(file, "share_group").filter(|entry| !is_default || has_config(entry, own)) {
+            section(entry, "config").insert(own.to_owned(), self.value());
+        }
+        !is_default && !listed.is_empty()
     }
 
     /// Sets a config in all entries of each service that `takes` it.
@@ -316,9 +352,18 @@ fn is_client_config(client: &str, name: &str) -> bool {
     let given = BTreeMap::from([(name.to_owned(), String::new())]);
     let error = match client {
         "producer" => ProducerConfig::from_properties(&given).err(),
+        _ if ["share.acknowledgement.mode", "share.acquire.mode"].contains(&name) => None,
         _ => ConsumerConfig::from_properties(&given).err(),
     };
     !matches!(error, Some(OpenError::UnknownConfig { .. }))
+}
+
+/// Returns false for a consumer config that only the other sort of consumer has.
+fn takes_config(workload: &Workload, name: &str) -> bool {
+    match workload.worker() {
+        Some(_) => ShareConsumerConfig::has(name),
+        None => !name.starts_with("share."),
+    }
 }
 
 /// Returns the table and the name of the client config that `path` means in a workload. `consumer.KEY`,

@@ -117,6 +117,7 @@ impl Scenario {
         problems.of_each(&self.workloads, |index, workload, problems| {
             self.check_workload(index, workload, problems)
         });
+        self.check_share_groups(&mut problems);
         self.check_regions(&mut problems);
         if self.hosts_are_known() {
             problems.of_each(&self.topics, |_, topic, problems| self.check_assignments(topic, problems));

@@ -16,9 +16,10 @@ use crate::tables::region::unknown_place;
 use crate::text::meant;
 
 /// The topics that brokers create for their coordinators, and the configs with their partition counts.
-const COORDINATOR_TOPICS: [(&str, &str); 2] = [
+const COORDINATOR_TOPICS: [(&str, &str); 3] = [
     ("__consumer_offsets", "offsets.topic.num.partitions"),
     ("__transaction_state", "transaction.state.log.num.partitions"),
+    ("__share_group_state", "share.coordinator.state.topic.num.partitions"),
 ];
 
 impl Scenario {
@@ -60,11 +61,14 @@ impl Scenario {
     /// All topics, internal ones too, with the number of partitions that they are created with.
     pub(crate) fn partition_counts(&self) -> impl Iterator<Item = (String, u32)> {
         let declared = self.topics.iter().map(|it| (it.get_ref().name.clone(), it.get_ref().partitions));
-        let of_coordinators = COORDINATOR_TOPICS.into_iter().filter_map(|(topic, config)| {
-            let default = ConfigScope::Broker.def(config)?.default.parse().ok()?;
-            let given = self.cluster.config.get(config).and_then(|count| count.text().parse().ok());
-            Some((topic.to_owned(), given.unwrap_or(default)))
-        });
+        let of_coordinators = COORDINATOR_TOPICS
+            .into_iter()
+            .filter(|(_, config)| self.can_have_share_groups() || !config.starts_with("share."))
+            .filter_map(|(topic, config)| {
+                let default = ConfigScope::Broker.def(config)?.default.parse().ok()?;
+                let given = self.cluster.config.get(config).and_then(|count| count.text().parse().ok());
+                Some((topic.to_owned(), given.unwrap_or(default)))
+            });
         let of_services = self.inventories().flat_map(|inventory| inventory.internal_topics.clone());
         declared.chain(of_services).chain(of_coordinators)
     }
@@ -213,6 +217,9 @@ impl KnownNames {
             Target::GroupCoordinatorOf(group) => {
                 absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))
             }
+            Target::ShareCoordinatorOf(group, tp) => self
+                .unknown_partition(tp)
+                .or_else(|| absent(group, "group", self.groups.as_deref()?, Some(Basis::Groups))),
             Target::TransactionCoordinatorOf(id) => {
                 absent(id, "transactional.id", self.transactional_ids.as_deref()?, Some(Basis::Clients))
             }

@@ -222,6 +222,8 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
         Vec::from_iter(it.workloads.iter().filter_map(|it| Some(it.get_ref().pipeline()?.group.to_owned())))
     };
     let all_groups = Vec::from_iter(read.iter().flat_map(|(it, _)| groups(it)));
+    let worker_groups = |it: &Scenario| Vec::from_iter(it.worker_groups().map(str::to_owned));
+    let all_worker_groups = Vec::from_iter(read.iter().flat_map(|(it, _)| worker_groups(it)));
 
     for (index, (scenario, _)) in read.iter_mut().enumerate() {
         scenario.cluster.mend.clone_from(&mend);
@@ -232,6 +234,25 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
             .expect
             .pipelines
             .retain(|it| own.contains(&it.group) || index == 0 && !all_groups.contains(&it.group));
+        let own = worker_groups(scenario);
+        let is_kept =
+            |group: &String| own.contains(group) || index == 0 && !all_worker_groups.contains(group);
+        scenario.expect.share_groups.retain(|it| is_kept(&it.group));
+    }
+}
+
+/// Gives every cluster of the file this version of Kafka.
+pub(super) fn set_kafka(root: &mut Node, kafka: trial_node::KafkaVersion) {
+    let clusters = match child(root, "cluster") {
+        Some(Node { content: Content::List(clusters), .. }) => clusters.as_mut_slice(),
+        Some(cluster) => std::slice::from_mut(cluster),
+        None => &mut [],
+    };
+    for cluster in clusters {
+        take(cluster, "kafka");
+        if let Content::Table(fields) = &mut cluster.content {
+            fields.push(Node::of_text("kafka", cluster.at, kafka.name()));
+        }
     }
 }
 

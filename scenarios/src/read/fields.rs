@@ -14,7 +14,7 @@ use crate::text::explain;
 const SYNONYMS: &[(&str, &str)] = &[
     ("about", "description"),
     ("add_partitions", "create_partitions"),
-    ("clients", "instances producers consumers"),
+    ("clients", "instances producers consumers workers"),
     ("config", "properties settings"),
     ("consume", "consumer"),
     ("consumer", "consumer_config"),
@@ -29,6 +29,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("producer", "producer_config"),
     ("replication_factor", "replicas"),
     ("schema", "value_schema schema_file reader_schema"),
+    ("share", "worker queue share_consumer"),
     ("sql", "ksql text statements script"),
     ("start", "start_at"),
     ("stop", "stop_at end end_at until"),
@@ -101,6 +102,8 @@ fn standardize_value(table: &str, entry: &mut Node, findings: &mut Findings) {
         ("ConsumeEntry", "config") | (_, "consumer") => {
             configs::client(ClientKind::Consumer, entry, findings)
         }
+        ("ShareEntry", "config") => configs::client(ClientKind::ShareConsumer, entry, findings),
+        ("ShareGroup", "config") => configs::server(ConfigScope::Group, entry, findings),
         ("Cluster", "config") | (_, "broker_config") => configs::server(ConfigScope::Broker, entry, findings),
         (_, "config") if let Some(names) = findings.reading.and_then(|service| service.configs) => {
             configs::service(names, entry, findings)

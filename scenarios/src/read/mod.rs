@@ -18,6 +18,7 @@ use std::fmt;
 use std::path::Path;
 
 use serde::Deserialize;
+use trial_node::KafkaVersion;
 
 pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
@@ -102,7 +103,7 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &ReadOptions::default())
+        read(file, text, Purpose::Run, &ReadOptions::default(), None)
     }
 
     /// Like [`Scenario::from_toml`], with other services.
@@ -110,7 +111,19 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn from_toml_with(file: &str, text: &str, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, options)
+        read(file, text, Purpose::Run, options, None)
+    }
+
+    /// Like [`Scenario::from_toml`]. A version of `kafka` takes the place of the one in each `[cluster]`.
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn from_toml_as(
+        kafka: Option<KafkaVersion>,
+        file: &str,
+        text: &str,
+    ) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Run, &ReadOptions::default(), kafka)
     }
 
     /// Validates a scenario that was built in code. `origin` stands for it in error messages.
@@ -119,7 +132,7 @@ impl Scenario {
     /// [`ScenarioError`] with every problem found.
     pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
         let root = Node::of_value("", draft.to_table().into(), &mut 0);
-        let source = TreeOrigin { file: origin, text: "", left_out: Vec::new() };
+        let source = TreeOrigin { file: origin, text: "", left_out: Vec::new(), kafka: None };
         read_tree(source, root, Purpose::Run, &ReadOptions::default()).map_err(|error| {
             let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
             ScenarioError { line: 0, more, ..error }
@@ -128,7 +141,13 @@ impl Scenario {
 
     /// Parses an edited copy of the scenario's text.
     pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(&self.name, text, if legacy { Purpose::LegacyReplay } else { Purpose::Serve }, &self.read_with)
+        read(
+            &self.name,
+            text,
+            if legacy { Purpose::LegacyReplay } else { Purpose::Serve },
+            &self.read_with,
+            None,
+        )
     }
 
     /// Parses and validates a scenario for `trial serve`. Topics are optional because clients create their own.
@@ -136,16 +155,33 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Serve, &ReadOptions::default())
+        Scenario::to_serve_as(None, file, text)
     }
 
-    /// Like [`Scenario::to_serve`], for `trial test`. `amend` changes the file's application, or else an empty one,
+    /// Like [`Scenario::to_serve`], with the `kafka` of [`Scenario::from_toml_as`].
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn to_serve_as(
+        kafka: Option<KafkaVersion>,
+        file: &str,
+        text: &str,
+    ) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Serve, &ReadOptions::default(), kafka)
+    }
+
+    /// Like [`Scenario::to_serve_as`], for `trial test`. `amend` changes the file's application, or else an empty one,
     /// before faults are checked against its hosts and topics. The caller checks the changed entry.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn to_test(file: &str, text: &str, amend: &dyn Fn(&mut AppEntry)) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Test(amend), &ReadOptions::default())
+    pub fn to_test(
+        kafka: Option<KafkaVersion>,
+        file: &str,
+        text: &str,
+        amend: &dyn Fn(&mut AppEntry),
+    ) -> Result<Scenario, ScenarioError> {
+        read(file, text, Purpose::Test(amend), &ReadOptions::default(), kafka)
     }
 
     /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
@@ -153,12 +189,21 @@ impl Scenario {
     /// # Errors
     /// [`ScenarioError`] with every problem found.
     pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(
-            file,
-            text,
-            if legacy { Purpose::LegacyReplay } else { Purpose::Replay },
-            &ReadOptions::default(),
-        )
+        Scenario::recorded_as(None, file, text, legacy)
+    }
+
+    /// Like [`Scenario::recorded`], with the `kafka` of [`Scenario::from_toml_as`].
+    ///
+    /// # Errors
+    /// [`ScenarioError`] with every problem found.
+    pub fn recorded_as(
+        kafka: Option<KafkaVersion>,
+        file: &str,
+        text: &str,
+        legacy: bool,
+    ) -> Result<Scenario, ScenarioError> {
+        let purpose = if legacy { Purpose::LegacyReplay } else { Purpose::Replay };
+        read(file, text, purpose, &ReadOptions::default(), kafka)
     }
 }
 
@@ -167,10 +212,11 @@ fn read(
     text: &str,
     purpose: Purpose<'_>,
     options: &ReadOptions,
+    kafka: Option<KafkaVersion>,
 ) -> Result<Scenario, ScenarioError> {
     let (text, left_out) = server_properties::embed(text, file)?;
     let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
-    read_tree(TreeOrigin { file, text: &text, left_out }, root, purpose, options)
+    read_tree(TreeOrigin { file, text: &text, left_out, kafka }, root, purpose, options)
 }
 
 /// The origin of a tree.
@@ -180,6 +226,8 @@ struct TreeOrigin<'a> {
     text: &'a str,
     /// The part of each cluster's `properties` that was left out.
     left_out: Vec<LeftOut>,
+    /// The version of Kafka that a flag asks for.
+    kafka: Option<KafkaVersion>,
 }
 
 fn read_tree(
@@ -188,12 +236,15 @@ fn read_tree(
     purpose: Purpose<'_>,
     options: &ReadOptions,
 ) -> Result<Scenario, ScenarioError> {
-    let TreeOrigin { file, text, left_out } = source;
+    let TreeOrigin { file, text, left_out, kafka } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
     let as_written = root.to_value();
     name_after_file(&mut root, file);
     if matches!(purpose, Purpose::Test(_)) || app::has(&root, "app") {
         app::add_defaults(&mut root, text.len());
+    }
+    if let Some(kafka) = kafka {
+        clusters::set_kafka(&mut root, kafka);
     }
 
     let services = options.services.manifests().collect();
@@ -212,6 +263,7 @@ fn read_tree(
         scenario.read_with = options.clone();
         scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
         scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
+        scenario.fit_variants();
         if let Err(error) = scenario.machine.load(file) {
             let table = place(text, &nodes, 0, "machine");
             findings

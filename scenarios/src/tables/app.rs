@@ -446,7 +446,7 @@ mod tests {
             app.output_topics = vec!["out".to_owned()];
             app.partitions = Some(4);
         };
-        let edited = Scenario::to_test("a.toml", FAULTS, &flags).unwrap().with_settings(&[]).unwrap();
+        let edited = Scenario::to_test(None, "a.toml", FAULTS, &flags).unwrap().with_settings(&[]).unwrap();
         assert_eq!(Vec::from_iter(edited.app_hosts()), ["app-0", "app-1"]);
     }
 

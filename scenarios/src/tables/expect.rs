@@ -48,6 +48,9 @@ pub struct Expect {
     /// Expected pipeline results, by group.
     #[serde(default)]
     pub pipelines: Vec<ExpectedPipeline>,
+    /// Expected results of share groups.
+    #[serde(default)]
+    pub share_groups: Vec<crate::ExpectedShareGroup>,
     /// The minimum number of acknowledged records.
     pub acked_min: Option<u64>,
     /// The minimum number of failed records, by Kafka error name.

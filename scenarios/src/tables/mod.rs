@@ -10,6 +10,7 @@ pub(crate) mod machine;
 pub(crate) mod nemesis;
 pub(crate) mod network;
 pub(crate) mod region;
+pub(crate) mod share_group;
 pub(crate) mod topic;
 pub(crate) mod variants;
 pub(crate) mod workload;

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use trial_node::KafkaVersion;
 
 use crate::Scenario;
 use crate::check::Problems;
@@ -45,9 +46,10 @@ pub struct Variant {
 
 /// The scenario does not offer the requested variant.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("scenario {scenario} has no variant {key}={value}; {}", match .offered.as_slice() {
-    [] => format!("list the {key} values under [variants] in the scenario file"),
-    offered => format!("choose from {}", offered.join(", ")),
+#[error("{}", match (.too_old, .offered.as_slice()) {
+    (Some(kafka), _) => format!("Kafka {kafka} has no {key}={value}; it came in 4.0"),
+    (None, []) => format!("scenario {scenario} has no variant {key}={value}; list the {key} values under [variants] in the scenario file"),
+    (None, offered) => format!("scenario {scenario} has no variant {key}={value}; choose from {}", offered.join(", ")),
 })]
 pub struct NoSuchVariant {
     /// The scenario's name.
@@ -58,6 +60,8 @@ pub struct NoSuchVariant {
     pub value: String,
     /// The available values.
     pub offered: Vec<String>,
+    /// The scenario's version of Kafka, if that is what lacks the value.
+    pub too_old: Option<KafkaVersion>,
 }
 
 impl ProtocolChoice {
@@ -134,6 +138,8 @@ impl Scenario {
     pub fn choose(mut self, wanted: Variant) -> Result<Scenario, NoSuchVariant> {
         let no_such = |key, value: String, offered: Vec<String>| NoSuchVariant {
             scenario: self.name.clone(),
+            too_old: (self.predates_variants() && value != ProtocolChoice::Classic.name())
+                .then(|| self.behavior().kafka()),
             key,
             value,
             offered,

@@ -31,6 +31,8 @@ pub struct ClusterSpec {
     pub racks: Vec<String>,
     /// The rack of each of the `controllers`, if they have any.
     pub controller_racks: Vec<String>,
+    /// The version of Kafka, unless the file is to name none.
+    pub kafka: Option<trial_node::KafkaVersion>,
     /// The restart policy.
     pub supervisor: Option<Supervisor>,
     /// Feature levels.
@@ -80,7 +82,8 @@ impl ClusterSpec {
 impl DraftSection {
     /// `[cluster]`.
     pub fn cluster(cluster: &ClusterSpec) -> DraftSection {
-        let mut entries = cluster.counts();
+        let mut entries = Vec::from_iter(cluster.kafka.map(|kafka| Entry::value("kafka", kafka.name())));
+        entries.extend(cluster.counts());
         for (key, racks) in [("racks", &cluster.racks), ("controller_racks", &cluster.controller_racks)] {
             if !racks.is_empty() {
                 entries.push(Entry::new(key, Item::List(racks.clone())));

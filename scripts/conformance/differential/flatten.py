@@ -12,7 +12,7 @@ from protocol import api_names
 IDENTITY = (
     "apiKey", "name", "topic", "topicName", "topicId", "index", "partition", "partitionIndex", "partitionId", "groupId",
     "transactionalId", "memberId", "key", "nodeId", "brokerId", "replicaId", "resourceType", "resourceName", "patternType",
-    "principal", "operation", "user", "mechanism", "feature", "entityType", "entity", "producerId",
+    "principal", "operation", "user", "mechanism", "feature", "entityType", "entity", "producerId", "subtopologyId",
 )  # fmt: skip
 # Of these, only the first that an entry has identifies it.
 ALTERNATIVES = ("name", "topicId", "key", "nodeId", "transactionalId", "producerId")

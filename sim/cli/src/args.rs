@@ -4,7 +4,7 @@ use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
     bench, campaign, compare, debug, import, inspect, list, log, manual, replay, run, serve, shrink, size,
-    sql, test, verify, why,
+    sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -44,6 +44,8 @@ pub enum Command {
     Test(Box<test::TestArgs>),
     /// Run a scenario under random faults with many seeds, then group and shrink the failures.
     Campaign(campaign::CampaignArgs),
+    /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
+    Upgrade(upgrade::UpgradeArgs),
     /// Reduce a failing scenario or recorded session to a small one that fails in the same way.
     Shrink(shrink::ShrinkArgs),
     /// Run jobs for another trial process.
@@ -91,6 +93,7 @@ impl Command {
             Command::Run(args) => run::run(&args),
             Command::Test(args) => test::test(&args),
             Command::Campaign(args) => campaign::campaign(&args),
+            Command::Upgrade(args) => upgrade::upgrade(&args),
             Command::Shrink(args) => shrink::shrink(&args),
             Command::Bench(args) => bench::bench(&args),
             Command::Size(args) => size::size(&args),

@@ -40,6 +40,7 @@ mod shrink;
 mod size;
 mod sql;
 mod test;
+mod upgrade;
 mod verify;
 mod why;
 

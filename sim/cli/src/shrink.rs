@@ -88,9 +88,10 @@ fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
     ensure!(
         args.seed.is_none()
             && !args.nemesis
+            && args.choices.variant.kafka.is_none()
             && args.choices.alerts.files.is_empty()
             && args.choices.variant.variant() == Variant::default(),
-        "a session has its own seed, faults and variant, and no alerts; remove those flags"
+        "a session has its own seed, faults, version and variant, and no alerts; remove those flags"
     );
     let session = SessionFile::open(file)?;
     let spec = RunSpec { changes: args.choices.causes.changes(), ..session.spec()? };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_checkers::{Allowed, CauseKind, Checkers};
-use trial_node::KafkaFault;
+use trial_node::{KafkaFault, Presence};
 use trial_reports::{CauseRecord, Expectation, Note, Subject};
 use trial_scenarios::Scenario;
 use trial_text::format::counted;
@@ -74,7 +74,18 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
             )
         });
 
-        if scenario.behavior().has(*fault) {
+        let kafka = scenario.behavior().kafka();
+        let absence = match fault.presence(kafka) {
+            Presence::Gone => Some(format!("Kafka {kafka} has fixed {name}")),
+            // The scenario may have switched on what the fault needs.
+            Presence::Dormant(why) if cause.is_none() => {
+                Some(format!("no {name} in Kafka {kafka}, where {why}"))
+            }
+            _ => None,
+        };
+        if let Some(what) = absence {
+            Expectation { what, met: cause.is_none(), found, subject: Subject::Other }
+        } else if scenario.behavior().has(*fault) {
             // A consumer that this fault kills is started again, and only rarely does its group then fail to form.
             let may_break_nothing =
                 fault.breaks().is_empty() || *fault == KafkaFault::EarlyUpgradeKillsConsumer;

@@ -205,7 +205,12 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
 
 fn setup(scenario: &Scenario) -> SetupWorkload {
     let topics = scenario.initial_topics().map(|topic| new_topic(scenario, topic));
-    SetupWorkload { brokers: scenario.cluster.nodes, topics: topics.collect(), config: BTreeMap::new() }
+    SetupWorkload {
+        brokers: scenario.cluster.nodes,
+        topics: topics.collect(),
+        group_configs: scenario.share_group_configs(),
+        config: BTreeMap::new(),
+    }
 }
 
 /// Adds a workload's consumers to their group, or each as a reader of its own.

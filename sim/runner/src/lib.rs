@@ -29,6 +29,7 @@ mod remarks;
 mod roles;
 mod run;
 mod services;
+pub mod share_groups;
 pub mod spec;
 mod view;
 

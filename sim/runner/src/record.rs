@@ -15,7 +15,7 @@ use trial_world::{ClusterId, Engine};
 use crate::member::Member;
 use crate::observe::ClusterWatch;
 use crate::run::{Run, RunError};
-use crate::{bounds, causes};
+use crate::{bounds, causes, share_groups};
 
 impl<E: Engine<Member>> Run<E> {
     /// Judges the run and returns its record.
@@ -66,6 +66,8 @@ impl<E: Engine<Member>> Run<E> {
             self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
         record.compression.partial |= record.outside.as_ref().is_some_and(|outside| outside.sent_records > 0);
 
+        share_groups::add_to(&mut record, &self.watch.of(cluster).checkers);
+
         let mut expectations = Vec::new();
         let mut remarks = Vec::new();
         let all_findings = self.ask_services(cluster, |watcher, run| watcher.findings(run));
@@ -104,6 +106,7 @@ impl<E: Engine<Member>> Run<E> {
             record.expectations.extend(causes::expectations(&watch.scenario, &record.causes));
         }
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
+        record.expectations.extend(share_groups::bounds(&watch.scenario.expect, &record));
 
         if let Some(reason) = self.stopped {
             cut_short(&mut record, reason);

@@ -97,6 +97,12 @@ impl<E: Engine<Member>> Roles for ClusterView<'_, E> {
         self.coordinator(trial_coordinator::TRANSACTION_STATE, transactional_id)
     }
 
+    fn share_coordinator_of(&self, group: &str, tp: &TopicPartition) -> Option<String> {
+        let topic_id = self.newest()?.image().topic_named(&tp.topic)?.id;
+        let key = trial_coordinator::share_key(group, topic_id, tp.partition);
+        self.coordinator(trial_coordinator::SHARE_GROUP_STATE, &key)
+    }
+
     fn leader_of(&self, tp: &TopicPartition) -> Option<String> {
         self.partition(tp).and_then(|(leader, _)| self.name_of(leader))
     }

@@ -18,6 +18,7 @@ mod tests;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_node::KafkaVersion;
 use trial_scenarios::{ChangeError, NoSuchVariant, RemovedFaults, Scenario, ScenarioError, Variant, catalog};
 use trial_world::Wire;
 
@@ -146,6 +147,9 @@ pub enum SpecError {
     /// A known bug was asked of a real cluster.
     #[error("a bug cannot be put back into a real cluster; remove --bug or cluster.bug")]
     BugInRealCluster,
+    /// Another version of Kafka was asked of a recording, whose requests depend on the answers of its own.
+    #[error("a recorded session keeps the version of Kafka that its clients met; remove --kafka")]
+    SessionHasVersion,
     /// Something that works with one cluster only was asked of several.
     #[error("{0} works with one cluster, and this scenario has several; keep one [[cluster]]")]
     SeveralClusters(&'static str),
@@ -256,20 +260,20 @@ impl ScenarioSource {
         matches!(self, ScenarioSource::Stored { .. })
     }
 
-    /// Parses the text. Only a stored text may need `legacy` to be understood.
+    /// Parses the text, for a version of `kafka` if one is given. Only a stored text may need `legacy` to be understood.
     ///
     /// # Errors
     /// [`SpecError::NotInCatalog`], [`SpecError::Scenario`].
-    pub fn parse(&self, legacy: bool) -> Result<Scenario, SpecError> {
+    pub fn parse(&self, kafka: Option<KafkaVersion>, legacy: bool) -> Result<Scenario, SpecError> {
         let file = self.file_name();
         match self {
             ScenarioSource::Catalog(name) => {
                 let text = self.text().ok_or_else(|| SpecError::NotInCatalog(name.clone()))?;
-                Ok(Scenario::from_toml(&file, text)?)
+                Ok(Scenario::from_toml_as(kafka, &file, text)?)
             }
-            ScenarioSource::File { text, .. } => Ok(Scenario::from_toml(&file, text)?),
+            ScenarioSource::File { text, .. } => Ok(Scenario::from_toml_as(kafka, &file, text)?),
             ScenarioSource::Stored { text, removed_faults, .. } => {
-                let mut scenario = Scenario::recorded(&file, text, legacy)?;
+                let mut scenario = Scenario::recorded_as(kafka, &file, text, legacy)?;
                 scenario.removed_faults = removed_faults.clone();
                 Ok(scenario)
             }

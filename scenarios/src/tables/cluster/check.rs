@@ -98,7 +98,7 @@ impl Scenario {
 
     fn check_features(&self, problems: &mut Problems) {
         let features = self.cluster.features.iter().map(|(name, level)| (name.as_str(), *level));
-        if let Err(error) = BootstrapFeatures::new(features) {
+        if let Err(error) = BootstrapFeatures::new_for(self.behavior(), features) {
             problems.add("features", format!("cluster.features: {error}"));
         }
     }
@@ -121,6 +121,9 @@ pub(crate) fn wrong_configs(
 fn wrong_config(behavior: Behavior, scope: ConfigScope, name: &str, value: &str) -> Option<String> {
     let error = scope.check(name, value, behavior).err()?;
     let ConfigError::Unknown { nearest, .. } = error else { return Some(error.to_string()) };
+    if let Some(absence) = scope.absence(name, behavior.kafka()) {
+        return Some(absence);
+    }
     let near = nearest.map_or(String::new(), |near| format!("; did you mean {near}?"));
     Some(format!("{name} is not a supported config (see `trial list --configs`){near}"))
 }

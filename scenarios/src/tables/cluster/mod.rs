@@ -4,13 +4,14 @@
 mod check;
 mod supervisor;
 mod users;
+mod version;
 
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
-use trial_node::{KafkaFault, KnownBug, NodeId};
+use trial_node::{KafkaFault, KafkaVersion, KnownBug, NodeId};
 use trial_text::dashed;
 
 use crate::Scenario;
@@ -28,6 +29,9 @@ pub struct Cluster {
     /// of several clusters has a region of its own name by default.
     #[serde(default)]
     pub regions: Vec<String>,
+    /// The version of Kafka that brokers and clients follow, from `"3.9"` to `"4.4"`. Defaults to `"4.1"`.
+    #[serde(default, deserialize_with = "version::kafka")]
+    pub kafka: Option<KafkaVersion>,
     /// The number of brokers, 1 to 99. Their hosts are named `broker-1` and up.
     pub nodes: u32,
     /// The number of controllers on machines of their own, up to 9. Their hosts are named `controller-1` and
@@ -129,7 +133,9 @@ impl Cluster {
 impl Scenario {
     /// The effective value of a numeric broker config.
     pub(crate) fn limit(&self, key: &str) -> u64 {
-        let default = ConfigDef::find(broker_configs(), key).ok().and_then(|def| def.default.parse().ok());
+        let default = ConfigDef::find(broker_configs(), key)
+            .ok()
+            .and_then(|def| def.default_in(self.behavior().kafka()).parse().ok());
         number(&self.cluster.config, key).or(default).expect("the config has a numeric default")
     }
 }

@@ -82,6 +82,7 @@ impl Cluster {
             | Target::FollowersOf(_)
             | Target::GroupCoordinatorOf(_)
             | Target::TransactionCoordinatorOf(_)
+            | Target::ShareCoordinatorOf(..)
             | Target::Controller
             | Target::Broker(_)
             | Target::AllBrokers

@@ -69,6 +69,6 @@ impl Scenario {
 
 /// A workload's consumer and producer configs.
 fn configs(workload: &Workload) -> impl Iterator<Item = &BTreeMap<String, Value>> {
-    let consumer = workload.consumer().map(|consumer| consumer.config);
+    let consumer = workload.consumer().map(|it| it.config).or(workload.worker().map(|it| it.config));
     consumer.into_iter().chain(workload.producer().map(|producer| producer.config))
 }

@@ -129,10 +129,17 @@ impl Scenario {
                 (0..t.partitions as i32).map(|index| TopicPartition::new(t.name.clone(), index))
             })
         };
+        let of_workers = |tp: TopicPartition| {
+            let workloads = self.enabled_workloads().filter(|it| it.topics().contains(&tp.topic.as_str()));
+            let groups =
+                std::collections::BTreeSet::from_iter(workloads.filter_map(|it| Some(it.worker()?.group)));
+            groups.into_iter().map(move |group| Target::ShareCoordinatorOf(group.to_owned(), tp.clone()))
+        };
         let roles = partitions(1)
             .map(Target::LeaderOf)
             .chain(self.groups().map(|group| Target::GroupCoordinatorOf(group.to_owned())))
-            .chain(self.transactional_ids().map(Target::TransactionCoordinatorOf));
+            .chain(self.transactional_ids().map(Target::TransactionCoordinatorOf))
+            .chain(partitions(1).flat_map(of_workers));
 
         let has_effect =
             |attack: &Attack| *attack != Attack::Fault(FaultKind::SlowDisk) || self.machine.has_disk();

@@ -32,6 +32,11 @@ impl Scenario {
 
     /// The group ids of all workloads and services.
     pub(crate) fn groups(&self) -> impl Iterator<Item = &str> {
+        self.consumer_groups().chain(self.worker_groups())
+    }
+
+    /// Like [`Scenario::groups`], without share groups.
+    pub(crate) fn consumer_groups(&self) -> impl Iterator<Item = &str> {
         let of_services = self.inventories().flat_map(|inventory| &inventory.groups).map(String::as_str);
         self.workloads.iter().filter_map(|workload| group(workload.get_ref())).chain(of_services)
     }
@@ -78,6 +83,7 @@ impl Scenario {
                 .extend(unknown.map(|what| Mistake::based_on(Basis::Topics, format!("\"{topic}\""), what)));
         }
         problems.extend(self.conflicting_config(workload));
+        problems.extend(self.wrong_worker(workload));
         problems.extend(self.crowded_probe(index));
         problems.extend(self.wrong_user(workload));
         problems.extend(self.wrong_schemas(workload));

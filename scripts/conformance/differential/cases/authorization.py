@@ -9,6 +9,8 @@ import functools
 from batches import batch
 from cases.configs import quota, resource
 from cases.security import ALL, DESCRIBE, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter, credential
+from cases.share_groups import STATE_APIS, joining, reset, state
+from cases.streams_groups import first_streams_heartbeat
 from probe import UNKNOWN_ID, Topic, case
 from steps import add_partitions, fetch, first_heartbeat, join, partition_of, produce
 
@@ -25,6 +27,7 @@ def requests(topic, name):
         "AlterClientQuotas": {"entries": [quota(("user", name))]},
         "AlterConfigs": resources,
         "AlterPartitionReassignments": partition_of(topic),
+        "AlterShareGroupOffsets": group | {"topics": [reset(topic, 0)]},
         "AlterUserScramCredentials": {"upsertions": [credential(name)]},
         "ConsumerGroupDescribe": {"groupIds": [name]},
         "ConsumerGroupHeartbeat": first_heartbeat(name, topic),
@@ -34,6 +37,7 @@ def requests(topic, name):
         "DeleteAcls": {"filters": [acl_filter(name)]},
         "DeleteGroups": {"groupsNames": [name]},
         "DeleteRecords": partition_of(topic),
+        "DeleteShareGroupOffsets": group | {"topics": [{"topicName": topic.name}]},
         "DeleteTopics": {"topicNames": [topic.name], "topics": [{"topicId": topic.id}], "timeoutMs": 30_000},
         "DescribeAcls": acl_filter(name),
         "DescribeClientQuotas": {},
@@ -43,6 +47,7 @@ def requests(topic, name):
         "DescribeLogDirs": {"topics": None},
         "DescribeProducers": indexes,
         "DescribeQuorum": {"topics": [{"topicName": "__cluster_metadata", "partitions": [{}]}]},
+        "DescribeShareGroupOffsets": {"groups": [group | {"topics": [{"topicName": topic.name, "partitions": [0]}]}]},
         "DescribeTopicPartitions": {"topics": [{"name": topic.name}]},
         "DescribeTransactions": {"transactionalIds": [name]},
         "DescribeUserScramCredentials": {"users": [{"name": name}]},
@@ -66,12 +71,17 @@ def requests(topic, name):
         "OffsetFetch": group | indexes | {"groups": [group | indexes]},
         "OffsetForLeaderEpoch": {"topics": [{"topic": topic.name, "partitions": [{}]}]},
         "Produce": produce(topic, batch()),
+        "ShareGroupDescribe": {"groupIds": [name]},
+        "ShareGroupHeartbeat": joining(name, topic),
+        "StreamsGroupDescribe": {"groupIds": [name]},
+        "StreamsGroupHeartbeat": first_streams_heartbeat(name, topic),
+        "StreamsGroupTopologyDescriptionUpdate": group | {"memberId": "first", "topologyDescription": {"subtopologies": []}},
         "SyncGroup": group | {"protocolType": "consumer", "protocolName": "range"},
         "TxnOffsetCommit": producer | group | partition_of(topic),
         "UnregisterBroker": {"brokerId": 9},
         "UpdateFeatures": {"featureUpdates": [{"feature": "group.version", "maxVersionLevel": 1}]},
         "WriteTxnMarkers": {"markers": [indexes]},
-    }
+    } | dict.fromkeys(STATE_APIS, state(name, topic))
 
 
 @functools.cache

@@ -1,6 +1,8 @@
 //! Selects how closely nodes follow Apache Kafka.
 
-use crate::kafka_fault::{KafkaFault, Legacy};
+use trial_wire::KafkaVersion;
+
+use crate::kafka_fault::{KafkaFault, Legacy, Presence};
 use crate::known_bug::KnownBug;
 
 /// The number of words that hold one bit per fault. It grows with the list of faults.
@@ -9,6 +11,7 @@ const FAULT_WORDS: usize = words_for(KafkaFault::ALL[KafkaFault::ALL.len() - 1] 
 /// The behavior of a cluster and its clients. The default is that of Kafka 4.1, known faults included.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Behavior {
+    kafka: KafkaVersion,
     /// The numbers of the mended faults.
     mended: NumberSet<FAULT_WORDS>,
     legacy: bool,
@@ -23,6 +26,18 @@ impl Behavior {
         Behavior { legacy: true, ..Behavior::default() }.mending(mended)
     }
 
+    /// Returns this behavior for another version of Kafka.
+    #[must_use]
+    pub fn with_kafka(self, kafka: KafkaVersion) -> Behavior {
+        Behavior { kafka, ..self }
+    }
+
+    /// The version of Kafka that brokers and clients follow.
+    #[inline]
+    pub fn kafka(self) -> KafkaVersion {
+        self.kafka
+    }
+
     /// Returns this behavior without the given faults.
     #[must_use]
     pub fn mending(mut self, faults: impl IntoIterator<Item = KafkaFault>) -> Behavior {
@@ -32,10 +47,10 @@ impl Behavior {
         self
     }
 
-    /// Returns true unless the fault is mended.
+    /// Returns true unless the fault is mended, by the user or in this version of Kafka.
     #[inline]
     pub fn has(self, fault: KafkaFault) -> bool {
-        !self.mended.contains(fault as usize)
+        !self.mended.contains(fault as usize) && fault.presence(self.kafka) != Presence::Gone
     }
 
     /// Returns this behavior with a bug put back.
@@ -97,12 +112,20 @@ mod tests {
     }
 
     #[test]
+    fn a_version_lacks_the_faults_that_kafka_has_fixed() {
+        let has = |fault| KafkaVersion::ALL.map(|kafka| Behavior::default().with_kafka(kafka).has(fault));
+        assert_eq!(has(KafkaFault::LateMarker), [true, true, true, false, false, false]);
+        assert_eq!(has(KafkaFault::ClockBehind), [true; 6], "one config brings it to 3.9");
+    }
+
+    #[test]
     fn mending_a_fault_leaves_the_others() {
         assert!(KafkaFault::ALL.is_sorted(), "the last fault sizes the set");
 
         for fault in KafkaFault::ALL {
             let behavior = Behavior::default().mending([*fault]);
-            assert_eq!(Vec::from_iter(KafkaFault::ALL.iter().filter(|it| !behavior.has(**it))), [fault]);
+            let mended = KafkaFault::ALL.iter().filter(|it| behavior.mended.contains(**it as usize));
+            assert_eq!((Vec::from_iter(mended), behavior.has(*fault)), (vec![fault], false));
         }
     }
 }

@@ -6,6 +6,7 @@
 use std::str::FromStr;
 
 use trial_text::{dashed, nearest};
+use trial_wire::KafkaVersion;
 
 use crate::Property::{self, *};
 use crate::{TopicPartition, TraceEvent};
@@ -30,6 +31,11 @@ pub const LOSS: &[Property] = &[
     OneOwner,
     StaleCommit,
     GroupPosition,
+    ShareSkip,
+    ShareOutcome,
+    ShareDeadLetter,
+    ShareRedelivery,
+    ShareOneHolder,
     LeaderCompleteness,
     LogMatching,
     IsrAdmission,
@@ -58,6 +64,26 @@ const OUTAGE: &[Property] = &[Liveness, UnseenAfterHeal, ExactlyOnce, Conservati
 pub(crate) enum Legacy {
     Present,
     Mended,
+}
+
+/// The state of a fault in one version of Kafka.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Presence {
+    /// A real cluster showed it.
+    There,
+    /// Nobody tried it on a real cluster of this version. Trial assumes that it is there.
+    Assumed,
+    /// A new cluster cannot meet it, for the given reason.
+    Dormant(&'static str),
+    /// Kafka has fixed it.
+    Gone,
+}
+
+impl Presence {
+    /// Returns true if a new cluster can meet the fault.
+    pub fn can_strike(self) -> bool {
+        matches!(self, Presence::There | Presence::Assumed)
+    }
 }
 
 macro_rules! kafka_faults {
@@ -211,9 +237,65 @@ kafka_faults! {
 
     /// A static member that restarts when a rebalance is due leaves partitions unread.
     RestartSkipsRebalance = 43, "restart-skips-rebalance", legacy: Present, breaks: &[UnseenAfterHeal];
+
+    /// One large aborted transaction stops a share group.
+    AbortedRecordsStall = 44, "aborted-records-stall", legacy: Present, breaks: &[Liveness];
+
+    /// A new share group skips the records that arrive while its consumers restart.
+    LatestNotStored = 45, "latest-not-stored", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+
+    /// A quota makes a share group drop records that it never delivered.
+    ThrottledRecordsDropped = 46, "throttled-records-dropped", legacy: Present, breaks: &[ShareSkip, ShareOutcome, Liveness];
+
+    /// One lost heartbeat response leaves the tasks of a streams group without a thread.
+    LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
+
+    /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
+    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
+
+    /// A coordinator change makes a new share group read its topics from the start.
+    LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
 }
 
 impl KafkaFault {
+    /// The fault's state in a version of Kafka, as `scripts/real/found-in-kafka` found it.
+    #[inline]
+    pub fn presence(self, kafka: KafkaVersion) -> Presence {
+        use KafkaFault::*;
+        use KafkaVersion::*;
+
+        match (self, kafka) {
+            (MinIsrRaised | ElrCleared | MovedReplicaStaysEligible, V3_9 | V4_0) => {
+                Presence::Dormant("eligible leader replicas are off")
+            }
+            (
+                ZombieRejoins
+                | BackgroundRevocation
+                | FencedCommit
+                | StaticSelfFence
+                | MigrationPause
+                | DowngradeForgetsPartitions
+                | EarlyUpgradeKillsConsumer,
+                V3_9,
+            ) => Presence::Dormant("the new group protocol is off"),
+            (LastEpoch, V3_9) => Presence::Dormant("transactions are at version 0"),
+            (ClockBehind, V3_9) => Presence::Dormant("timestamps may lie any time ahead"),
+            (BackgroundRevocation | LateMarker, V4_2 | V4_3 | V4_4) | (LastEpoch, V4_3 | V4_4) => {
+                Presence::Gone
+            }
+            (RestartSkipsRebalance, V3_9 | V4_0 | V4_2 | V4_3 | V4_4) => Presence::Assumed,
+            (LatestReadsAll, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no share groups"),
+            (LatestReadsAll, V4_2 | V4_3) => Presence::Gone,
+            (AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped, V3_9 | V4_0 | V4_1) => {
+                Presence::Dormant("there are no share groups")
+            }
+            (LostTaskAssignment | EndpointHidesStatus, V3_9 | V4_0 | V4_1) => {
+                Presence::Dormant("there are no streams groups")
+            }
+            _ => Presence::There,
+        }
+    }
+
     /// Returns the trace event that reports this fault. Pass `tp` if the harm starts in one partition.
     pub fn met(self, tp: Option<TopicPartition>, what: impl Into<String>) -> TraceEvent {
         TraceEvent::KafkaFault { fault: self, tp, what: what.into() }

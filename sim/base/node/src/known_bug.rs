@@ -88,6 +88,18 @@ known_bugs! {
         /// A new group coordinator knows only the first buffer of its log.
         PartialLoad = "partial-load", "KAFKA-5600";
     }
+    "share groups" {
+        /// No share coordinator is found for a group with a colon in its id.
+        ColonInGroupId = "colon-in-group-id", "KAFKA-20183";
+        /// Records stay acquired for good if their lock expires during a state write that fails.
+        LockOutlivesRollback = "lock-outlives-rollback", "KAFKA-19476";
+        /// A new leader never delivers the records that its predecessor had locked below finished ones.
+        UnstoredRecordsSkipped = "unstored-records-skipped", "KAFKA-18494";
+    }
+    "streams groups" {
+        /// A task's owner cannot commit if a heartbeat raises its epoch while the commit is on the way.
+        OwnerFenced = "owner-fenced", "KAFKA-19779";
+    }
     "cleaning" {
         /// The cleaner takes a marker for obsolete if its records are in an earlier segment.
         MarkerCleanedEarly = "marker-cleaned-early", "KAFKA-8351";

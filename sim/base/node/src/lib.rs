@@ -46,7 +46,7 @@ pub use id::{
 pub use io::{
     CloseReason, ConnId, Effect, HaltReason, Input, Io, Message, Node, OpenError, Request, Response, Signal,
 };
-pub use kafka_fault::KafkaFault;
+pub use kafka_fault::{KafkaFault, Presence};
 pub use known_bug::{BugError, KnownBug};
 pub use measure::{Intended, Measure};
 pub use pending::{Pending, Symptom};
@@ -54,3 +54,4 @@ pub use property::{Property, PropertyInfo, ServiceProperty};
 pub use rng::Rng;
 pub use time::{Now, Span, Time};
 pub use trace::TraceEvent;
+pub use trial_wire::KafkaVersion;

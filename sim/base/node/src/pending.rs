@@ -100,6 +100,8 @@ pub enum Symptom {
     ConsumerRevoking,
     /// A consumer has uncommitted offsets.
     OffsetsUncommitted,
+    /// A share group has not finished all records of a partition.
+    ShareGroupBehind,
     /// The final audit's client is not running.
     AuditDown,
     /// The final audit found no partitions for a topic.

@@ -87,6 +87,11 @@ properties! {
         GroupPosition = "group-position", "a partition's new owner resumed at the wrong offset";
         StaleCommit = "stale-commit", "a member committed an offset for a partition that it no longer owned";
         OneOwner = "one-owner", "two members of a group owned the same partition";
+        ShareSkip = "share-skip", "a share group passed over a record that it never delivered";
+        ShareOutcome = "share-outcome", "a share group dropped a record that was not accepted, rejected or exhausted";
+        ShareDeadLetter = "share-dead-letter", "a rejected or exhausted record did not reach the dead letter queue";
+        ShareRedelivery = "share-redelivery", "a share group delivered a record again after confirming its end";
+        ShareOneHolder = "share-one-holder", "two members of a share group held the same record";
         AboveHighWatermark = "above-high-watermark", "a consumer read a record above the high watermark";
         ServedChecksum = "served-checksum", "a broker served a corrupt batch";
         OffsetLookup = "offset-lookup", "a broker told a consumer a wrong offset";

@@ -1,11 +1,14 @@
 //! Trace events, which appear in the report's timeline and in the lines leading up to a violation.
 
+mod share;
+
 use std::fmt;
 
 use trial_wire::{StrBytes, TopicName};
 
 use crate::KafkaFault;
 use crate::id::{Endpoint, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicPartition};
+pub use share::{ShareChange, ShareEvent};
 
 /// A notable event at a node. Deliberately rare: none is emitted per record or per request.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -237,6 +240,8 @@ pub enum TraceEvent {
         /// The group.
         group: StrBytes,
     },
+    /// A partition leader reports on a share group.
+    Share(Box<ShareEvent>),
     /// A coordinator is aborting a transaction that timed out.
     TransactionTimedOut {
         /// The transactional id.
@@ -376,6 +381,7 @@ impl TraceEvent {
             TraceEvent::GroupRebalanced { .. } => "group-rebalanced",
             TraceEvent::GroupUpgraded { .. } => "group-upgraded",
             TraceEvent::GroupDowngraded { .. } => "group-downgraded",
+            TraceEvent::Share(event) => event.kind(),
             TraceEvent::TransactionTimedOut { .. } => "transaction-timed-out",
             TraceEvent::ProducerFenced { .. } => "producer-fenced",
             TraceEvent::TopicCreated { .. } => "topic-created",
@@ -435,7 +441,7 @@ impl TraceEvent {
     }
 
     /// All event names, used for suggestions in error messages.
-    pub const KINDS: [&'static str; 46] = [
+    pub const KINDS: [&'static str; 54] = [
         "broker-started",
         "broker-unfenced",
         "broker-fenced",
@@ -470,6 +476,14 @@ impl TraceEvent {
         "group-rebalanced",
         "group-upgraded",
         "group-downgraded",
+        "share-partition-loaded",
+        "share-load-failed",
+        "share-locks-expired",
+        "share-records-exhausted",
+        "share-write-failed",
+        "share-records-skipped",
+        "dead-letters-written",
+        "dead-letters-lost",
         "transaction-timed-out",
         "producer-fenced",
         "topic-created",
@@ -560,6 +574,7 @@ impl fmt::Display for TraceEvent {
             TraceEvent::GroupUpgraded { group } | TraceEvent::GroupDowngraded { group } => {
                 write!(f, " {}", group.as_str())
             }
+            TraceEvent::Share(event) => write!(f, " {event}"),
             TraceEvent::TransactionTimedOut { transactional_id, producer_id, producer_epoch }
             | TraceEvent::ProducerFenced { transactional_id, producer_id, producer_epoch } => {
                 let id = transactional_id.as_str();

@@ -113,6 +113,9 @@ pub trait BrokerView {
     /// given, otherwise a broker config. This is slow, so avoid calling it on every event.
     fn config(&self, topic: Option<&TopicName>, name: &str) -> Option<String>;
 
+    /// A group's own value of a config according to this broker's metadata, if it has one.
+    fn group_config(&self, group: &str, name: &str) -> Option<String>;
+
     /// Log directories that are offline until restart because of a disk failure (KIP-112). `/` means the
     /// whole disk.
     fn offline_log_dirs(&self) -> Vec<String>;
@@ -321,13 +324,15 @@ pub struct CoordinatorView {
     pub applied: Offset,
 }
 
-/// The two kinds of coordinator.
+/// The kinds of coordinator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum CoordinatorKind {
     /// A group coordinator, backed by a partition of `__consumer_offsets`.
     Group,
     /// A transaction coordinator, backed by a partition of `__transaction_state`.
     Transaction,
+    /// A share coordinator, backed by a partition of `__share_group_state` (KIP-932).
+    Share,
 }
 
 /// A piece of coordinator state that must be recoverable from the log.
@@ -385,6 +390,28 @@ pub enum CoordinatorEntry<'a> {
         /// The partition's index.
         partition: i32,
     },
+    /// A member of a streams group.
+    StreamsMember {
+        /// The group.
+        group: &'a str,
+        /// The member.
+        member: &'a str,
+        /// The member's epoch.
+        member_epoch: i32,
+    },
+    /// A task that a member of a streams group runs, including one that is pending revocation.
+    ActiveTask {
+        /// The group.
+        group: &'a str,
+        /// The member.
+        member: &'a str,
+        /// The subtopology's id.
+        subtopology: &'a str,
+        /// The partition of the task's inputs.
+        partition: i32,
+        /// The epoch since which the member has the task.
+        assignment_epoch: i32,
+    },
     /// A transactional id.
     Transaction {
         /// The id.
@@ -410,6 +437,75 @@ pub enum CoordinatorEntry<'a> {
         topic: &'a str,
         /// The partition's index.
         partition: i32,
+    },
+    /// A share group, which may be empty.
+    ShareGroup {
+        /// The group.
+        group: &'a str,
+        /// The group epoch, or 0 if none was written.
+        epoch: i32,
+        /// The group epoch of the target assignment.
+        assignment_epoch: i32,
+        /// The number of members.
+        members: usize,
+    },
+    /// A partition assigned to a member of a share group.
+    ShareAssigned {
+        /// The group.
+        group: &'a str,
+        /// The member.
+        member: &'a str,
+        /// The member's epoch.
+        member_epoch: i32,
+        /// The topic.
+        topic_id: trial_wire::Uuid,
+        /// The partition's index.
+        partition: i32,
+    },
+    /// A partition whose state a share group has asked a share coordinator to initialize.
+    ShareInitialization {
+        /// The group.
+        group: &'a str,
+        /// The topic.
+        topic_id: trial_wire::Uuid,
+        /// The partition's index.
+        partition: i32,
+        /// True once the share coordinator has confirmed it.
+        done: bool,
+    },
+    /// A share group's progress in a partition, as its share coordinator has stored it.
+    ShareState {
+        /// The group.
+        group: &'a str,
+        /// The topic.
+        topic_id: trial_wire::Uuid,
+        /// The partition's index.
+        partition: i32,
+        /// The group epoch at which it was initialized.
+        state_epoch: i32,
+        /// The epoch of the last leader that read it.
+        leader_epoch: LeaderEpoch,
+        /// All records below this offset are done. -1 until a leader has written it.
+        start_offset: Offset,
+        /// The number of records from the start offset on that are done, or -1.
+        delivery_complete_count: i32,
+    },
+    /// Delivered records of the preceding [`CoordinatorEntry::ShareState`], from its start offset on.
+    ShareBatch {
+        /// The group.
+        group: &'a str,
+        /// The topic.
+        topic_id: trial_wire::Uuid,
+        /// The partition's index.
+        partition: i32,
+        /// The first record's offset.
+        first_offset: Offset,
+        /// The last record's offset.
+        last_offset: Offset,
+        /// 0 available, 2 acknowledged, 3 archiving, 4 archived.
+        delivery_state: i8,
+        /// The number of deliveries so far.
+        delivery_count: i16,
     },
 }
 

@@ -2,15 +2,14 @@
 //! headers and footers. A control record's key is a two-byte version followed by a two-byte type (KIP-98).
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{
+use trial_messages::{
     EndTxnMarker, KRaftVersionRecord, LeaderChangeMessage, SnapshotFooterRecord, SnapshotHeaderRecord,
     VotersRecord,
 };
-use kafka_protocol::protocol::{Decodable, Encodable};
+use trial_messages::{Field, Version, decode, encode};
 
 use crate::batch::{Batch, BatchBuilder};
 use crate::codec::Compression;
-use crate::message::shape::check_control;
 use crate::primitive::Reader;
 
 /// The type of a control record. The discriminant is the type id in its key.
@@ -117,22 +116,22 @@ impl ControlRecord {
     /// Encodes the record's value, using the message's own `version` field.
     ///
     /// # Panics
-    /// If that version does not exist, which is a bug in the caller.
+    /// If that version lacks a field that is set, which is a bug in the caller.
     pub fn value(&self) -> Bytes {
         let mut out = BytesMut::new();
         match self {
             ControlRecord::Abort(marker) | ControlRecord::Commit(marker) => {
                 // This is the only message without a version field, so write the version first.
                 out.put_i16(0);
-                marker.encode(&mut out, 0)
+                encode(marker, MARKER, &mut out)
             }
-            ControlRecord::LeaderChange(message) => message.encode(&mut out, message.version),
-            ControlRecord::SnapshotHeader(message) => message.encode(&mut out, message.version),
-            ControlRecord::SnapshotFooter(message) => message.encode(&mut out, message.version),
-            ControlRecord::KRaftVersion(message) => message.encode(&mut out, message.version),
-            ControlRecord::KRaftVoters(message) => message.encode(&mut out, message.version),
+            ControlRecord::LeaderChange(message) => encode(message, flexible(message.version), &mut out),
+            ControlRecord::SnapshotHeader(message) => encode(message, flexible(message.version), &mut out),
+            ControlRecord::SnapshotFooter(message) => encode(message, flexible(message.version), &mut out),
+            ControlRecord::KRaftVersion(message) => encode(message, flexible(message.version), &mut out),
+            ControlRecord::KRaftVoters(message) => encode(message, flexible(message.version), &mut out),
         }
-        .expect("our own control records have versions that exist");
+        .expect("our own control records fit their versions");
         out.freeze()
     }
 
@@ -155,21 +154,23 @@ impl ControlRecord {
 
         let bytes = Bytes::copy_from_slice(value);
         Ok(match kind {
-            ControlType::Abort => ControlRecord::Abort(marker(kind, bytes).map_err(failed)?),
-            ControlType::Commit => ControlRecord::Commit(marker(kind, bytes).map_err(failed)?),
+            ControlType::Abort => ControlRecord::Abort(marker(bytes).map_err(failed)?),
+            ControlType::Commit => ControlRecord::Commit(marker(bytes).map_err(failed)?),
             ControlType::LeaderChange => {
-                ControlRecord::LeaderChange(message(kind, bytes, version.min(1)).map_err(failed)?)
+                ControlRecord::LeaderChange(message(&bytes, flexible(version.min(1))).map_err(failed)?)
             }
             ControlType::SnapshotHeader => {
-                ControlRecord::SnapshotHeader(message(kind, bytes, 0).map_err(failed)?)
+                ControlRecord::SnapshotHeader(message(&bytes, flexible(0)).map_err(failed)?)
             }
             ControlType::SnapshotFooter => {
-                ControlRecord::SnapshotFooter(message(kind, bytes, 0).map_err(failed)?)
+                ControlRecord::SnapshotFooter(message(&bytes, flexible(0)).map_err(failed)?)
             }
             ControlType::KRaftVersion => {
-                ControlRecord::KRaftVersion(message(kind, bytes, 0).map_err(failed)?)
+                ControlRecord::KRaftVersion(message(&bytes, flexible(0)).map_err(failed)?)
             }
-            ControlType::KRaftVoters => ControlRecord::KRaftVoters(message(kind, bytes, 0).map_err(failed)?),
+            ControlType::KRaftVoters => {
+                ControlRecord::KRaftVoters(message(&bytes, flexible(0)).map_err(failed)?)
+            }
         })
     }
 
@@ -188,23 +189,28 @@ impl ControlRecord {
     }
 }
 
-fn marker(kind: ControlType, mut bytes: Bytes) -> Result<EndTxnMarker, String> {
-    bytes.advance(2);
-    message(kind, bytes, 0)
+/// A transaction marker is the only control record that is not flexible.
+const MARKER: Version = Version { number: 0, flexible: false };
+
+fn flexible(number: i16) -> Version {
+    Version { number, flexible: true }
 }
 
-/// Validates lengths before decoding, because the decoder allocates whatever they claim.
-fn message<M: Decodable>(kind: ControlType, mut bytes: Bytes, version: i16) -> Result<M, String> {
-    check_control(kind, version, &bytes).map_err(|error| error.to_string())?;
-    M::decode(&mut bytes, version).map_err(|error| format!("{error:#}"))
+fn marker(mut bytes: Bytes) -> Result<EndTxnMarker, String> {
+    bytes.advance(2);
+    message(&bytes, MARKER)
+}
+
+fn message<M: Field>(bytes: &Bytes, version: Version) -> Result<M, String> {
+    decode(bytes, version).map(|(message, _)| message).map_err(|error| error.to_string())
 }
 
 #[cfg(test)]
 mod tests {
-    use kafka_protocol::messages::BrokerId;
-    use kafka_protocol::messages::leader_change_message::Voter;
-    use kafka_protocol::messages::voters_record;
-    use kafka_protocol::protocol::StrBytes;
+    use trial_messages::BrokerId;
+    use trial_messages::StrBytes;
+    use trial_messages::leader_change_message::Voter;
+    use trial_messages::voters_record;
     use uuid::Uuid;
 
     use super::*;

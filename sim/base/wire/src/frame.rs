@@ -2,8 +2,8 @@
 //! header format depends on the API and version (KIP-482).
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
-use kafka_protocol::protocol::StrBytes;
+use trial_messages::StrBytes;
+use trial_messages::{ApiKey, RequestKind, ResponseKind};
 
 use crate::message::{
     MessageError, decode_request, decode_response, encode_request, encode_request_vectored, encode_response,

@@ -1,7 +1,6 @@
 //! The Kafka wire protocol.
 //!
-//! - [`messages`]: request and response types, re-exported from `kafka-protocol`. No other crate uses that
-//!   library directly.
+//! - [`messages`]: request and response types, generated from Kafka's definitions.
 //! - [`message`]: encodes and decodes message bodies.
 //! - [`frame`]: adds the headers and length prefixes used on sockets.
 //! - [`batch`]: a zero-copy view and a builder for RecordBatch v2.
@@ -19,6 +18,7 @@ mod double;
 mod fields;
 pub mod frame;
 pub mod http;
+mod kafka_version;
 pub mod message;
 pub mod older;
 pub mod primitive;
@@ -28,8 +28,7 @@ pub use codec::{CodecError, CodecLevel, Compression};
 pub use control::{ControlError, ControlRecord, ControlType};
 pub use double::java_double;
 pub use fields::Fields;
-pub use kafka_protocol::error::ResponseError as ErrorCode;
-pub use kafka_protocol::messages;
-pub use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind, TopicName};
-pub use kafka_protocol::protocol::{Message, StrBytes, VersionRange};
+pub use kafka_version::{KafkaVersion, PerVersion, UnknownKafkaVersion};
+pub use trial_messages as messages;
+pub use trial_messages::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, VersionRange};
 pub use uuid::Uuid;

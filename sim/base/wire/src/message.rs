@@ -1,17 +1,16 @@
 //! Encodes and decodes request and response bodies, for socket frames, the trace hash and the wire check.
 
-mod by_topic_id;
 mod plain;
-pub(crate) mod shape;
 mod vectored_fetch;
 mod vectored_produce;
 
 use std::fmt;
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::{ApiKey, RequestKind, ResponseKind};
+use trial_messages::{ApiKey, RequestKind, ResponseKind};
 
 use crate::api::lookup;
+use crate::primitive::ReadError;
 
 /// A message could not be encoded or decoded.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -28,46 +27,16 @@ pub struct MessageError {
 /// Bytes reserved before encoding. Most messages fit without growing the buffer.
 const RESERVE: usize = 256;
 
-macro_rules! apis {
-    ($($api:ident),* $(,)?) => {
-        /// Returns a request's API key.
-        #[inline]
-        pub fn request_api(body: &RequestKind) -> ApiKey {
-            match body {
-                $(RequestKind::$api(_) => ApiKey::$api,)*
-                _ => unreachable!("every variant of this version of kafka-protocol is listed"),
-            }
-        }
-
-        /// Returns a response's API key.
-        #[inline]
-        pub fn response_api(body: &ResponseKind) -> ApiKey {
-            match body {
-                $(ResponseKind::$api(_) => ApiKey::$api,)*
-                _ => unreachable!("every variant of this version of kafka-protocol is listed"),
-            }
-        }
-    };
+/// Returns a request's API key.
+#[inline]
+pub fn request_api(body: &RequestKind) -> ApiKey {
+    body.api()
 }
 
-apis! {
-    Produce, Fetch, ListOffsets, Metadata, OffsetCommit, OffsetFetch, FindCoordinator, JoinGroup,
-    Heartbeat, LeaveGroup, SyncGroup, DescribeGroups, ListGroups, SaslHandshake, ApiVersions, CreateTopics,
-    DeleteTopics, DeleteRecords, InitProducerId, OffsetForLeaderEpoch, AddPartitionsToTxn, AddOffsetsToTxn,
-    EndTxn, WriteTxnMarkers, TxnOffsetCommit, DescribeAcls, CreateAcls, DeleteAcls, DescribeConfigs,
-    AlterConfigs, AlterReplicaLogDirs, DescribeLogDirs, SaslAuthenticate, CreatePartitions,
-    CreateDelegationToken, RenewDelegationToken, ExpireDelegationToken, DescribeDelegationToken,
-    DeleteGroups, ElectLeaders, IncrementalAlterConfigs, AlterPartitionReassignments,
-    ListPartitionReassignments, OffsetDelete, DescribeClientQuotas, AlterClientQuotas,
-    DescribeUserScramCredentials, AlterUserScramCredentials, Vote, BeginQuorumEpoch, EndQuorumEpoch,
-    DescribeQuorum, AlterPartition, UpdateFeatures, Envelope, FetchSnapshot, DescribeCluster,
-    DescribeProducers, BrokerRegistration, BrokerHeartbeat, UnregisterBroker, DescribeTransactions,
-    ListTransactions, AllocateProducerIds, ConsumerGroupHeartbeat, ConsumerGroupDescribe,
-    ControllerRegistration, GetTelemetrySubscriptions, PushTelemetry, AssignReplicasToDirs,
-    ListConfigResources, DescribeTopicPartitions, ShareGroupHeartbeat, ShareGroupDescribe, ShareFetch,
-    ShareAcknowledge, AddRaftVoter, RemoveRaftVoter, UpdateRaftVoter, InitializeShareGroupState,
-    ReadShareGroupState, WriteShareGroupState, DeleteShareGroupState, ReadShareGroupStateSummary,
-    DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets,
+/// Returns a response's API key.
+#[inline]
+pub fn response_api(body: &ResponseKind) -> ApiKey {
+    body.api()
 }
 
 macro_rules! throttled {
@@ -91,7 +60,9 @@ throttled! {
     DescribeAcls, CreateAcls, DeleteAcls, DescribeConfigs, AlterConfigs, DescribeLogDirs, CreatePartitions,
     DeleteGroups, ElectLeaders, IncrementalAlterConfigs, AlterPartitionReassignments, ListPartitionReassignments,
     OffsetDelete, DescribeClientQuotas, AlterClientQuotas, UpdateFeatures, DescribeCluster, DescribeProducers,
-    DescribeTransactions, ListTransactions, ConsumerGroupHeartbeat, ConsumerGroupDescribe,
+    DescribeTransactions, ListTransactions, ConsumerGroupHeartbeat, ConsumerGroupDescribe, ShareGroupHeartbeat,
+    ShareGroupDescribe, ShareFetch, ShareAcknowledge, DescribeShareGroupOffsets, AlterShareGroupOffsets,
+    DeleteShareGroupOffsets, StreamsGroupHeartbeat, StreamsGroupDescribe,
 }
 
 /// Appends a request's body in `version` to `out`.
@@ -100,7 +71,7 @@ throttled! {
 /// [`MessageError`] when the version does not exist or cannot express a field that is set.
 pub fn encode_request(body: &RequestKind, version: i16, out: &mut BytesMut) -> Result<(), MessageError> {
     out.reserve(RESERVE);
-    if plain::request(body, version, out) || by_topic_id::encode(body, version, out) {
+    if plain::request(body, version, out) {
         return Ok(());
     }
     body.encode(out, version).map_err(|error| failed(request_api(body), version, &error))
@@ -161,29 +132,28 @@ pub fn encode_response_vectored(
 ///
 /// # Errors
 /// [`MessageError`] if the body is malformed, or its API or version is not in [`APIS`](crate::api::APIS).
-pub fn decode_request(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<RequestKind, MessageError> {
+pub fn decode_request(api: ApiKey, version: i16, bytes: Bytes) -> Result<RequestKind, MessageError> {
     check_supported(api, version)?;
-    shape::check_request(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
-    match by_topic_id::decode(api, version, &bytes) {
-        Some(body) => body.map_err(|error| failed(api, version, &error)),
-        None => RequestKind::decode(api, &mut bytes, version).map_err(|error| failed(api, version, &error)),
-    }
+    let (body, _) =
+        RequestKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
+    Ok(body)
 }
 
 /// Like [`decode_request`], but for a response, which is equally untrusted. Trailing bytes are an error.
 ///
 /// # Errors
 /// See [`MessageError`].
-pub fn decode_response(api: ApiKey, version: i16, mut bytes: Bytes) -> Result<ResponseKind, MessageError> {
+pub fn decode_response(api: ApiKey, version: i16, bytes: Bytes) -> Result<ResponseKind, MessageError> {
     check_supported(api, version)?;
-    shape::check_response(api, version, &bytes).map_err(|error| failed(api, version, &error))?;
-    let body =
-        ResponseKind::decode(api, &mut bytes, version).map_err(|error| failed(api, version, &error))?;
-    check_no_trailing_bytes(api, version, &bytes)?;
-    Ok(body)
+    let (body, position) =
+        ResponseKind::decode(api, &bytes, version).map_err(|error| failed(api, version, &error))?;
+    match bytes.len() - position {
+        0 => Ok(body),
+        count => Err(failed(api, version, &ReadError::Trailing { position, count })),
+    }
 }
 
-/// Rejects unsupported APIs and versions. They have no shape to validate, so they must not reach the decoder.
+/// Rejects the APIs and versions that no node handles, although the codec could read them.
 fn check_supported(api: ApiKey, version: i16) -> Result<(), MessageError> {
     match lookup(api) {
         Some(line) if line.supports(version) => Ok(()),
@@ -194,13 +164,6 @@ fn check_supported(api: ApiKey, version: i16) -> Result<(), MessageError> {
 #[cold]
 fn failed(api: ApiKey, version: i16, error: &dyn fmt::Display) -> MessageError {
     MessageError { api, version, what: format!("{error:#}") }
-}
-
-fn check_no_trailing_bytes(api: ApiKey, version: i16, rest: &Bytes) -> Result<(), MessageError> {
-    if rest.is_empty() {
-        return Ok(());
-    }
-    Err(MessageError { api, version, what: format!("{} unexpected bytes after the body", rest.len()) })
 }
 
 /// Returns the size of a request's header and length field, in bytes.

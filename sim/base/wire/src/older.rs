@@ -3,13 +3,13 @@
 //! A few APIs moved their fields when they learned to batch. A client builds and reads only the batched
 //! shape; [`fit_request`] and [`lift_response`] translate at the connection, where the version is known.
 
-use kafka_protocol::messages::find_coordinator_response::Coordinator;
-use kafka_protocol::messages::offset_fetch_request::OffsetFetchRequestTopic;
-use kafka_protocol::messages::offset_fetch_response::{
+use trial_messages::find_coordinator_response::Coordinator;
+use trial_messages::offset_fetch_request::OffsetFetchRequestTopic;
+use trial_messages::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopic,
     OffsetFetchResponseTopics,
 };
-use kafka_protocol::messages::{
+use trial_messages::{
     ApiKey, ApiVersionsResponse, FindCoordinatorResponse, OffsetFetchRequest, OffsetFetchResponse,
     RequestKind, ResponseKind,
 };
@@ -110,10 +110,10 @@ fn lift_topic(topic: OffsetFetchResponseTopic) -> OffsetFetchResponseTopics {
 #[cfg(test)]
 mod tests {
     use bytes::{Bytes, BytesMut};
-    use kafka_protocol::messages::delete_topics_request::DeleteTopicState;
-    use kafka_protocol::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
-    use kafka_protocol::messages::offset_fetch_response::OffsetFetchResponsePartition;
-    use kafka_protocol::messages::{DeleteTopicsRequest, FindCoordinatorRequest, GroupId, TopicName};
+    use trial_messages::delete_topics_request::DeleteTopicState;
+    use trial_messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
+    use trial_messages::offset_fetch_response::OffsetFetchResponsePartition;
+    use trial_messages::{DeleteTopicsRequest, FindCoordinatorRequest, GroupId, TopicName};
 
     use super::*;
     use crate::frame::decode_response_frame;

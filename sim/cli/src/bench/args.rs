@@ -57,6 +57,10 @@ pub struct Bench {
     /// Number of brokers to simulate or serve. A scenario file sets its own.
     #[arg(long, default_value_t = BROKERS, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Target")]
     pub brokers: u32,
+    /// The version of Kafka that the simulated or served brokers behave like, from 3.9 to 4.4. The clients keep
+    /// their settings, so that results compare.
+    #[arg(long, value_name = "VERSION", conflicts_with_all = ["bootstrap", "rabbitmq"], help_heading = "Target")]
+    pub kafka: Option<trial_node::KafkaVersion>,
     /// Set a config on the simulated or served brokers. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Target")]
     pub broker_config: Vec<(String, String)>,

@@ -61,6 +61,7 @@ fn request(bench: &Bench) -> BenchRequest {
         is_real: bench.is_real(),
         brokers: bench.brokers,
         broker_config: properties(&bench.broker_config),
+        kafka: bench.kafka,
         rate: bench.rate,
         ramp: bench.ramp,
         burst: bench.burst,

@@ -52,7 +52,9 @@ impl Served {
 /// The default scenario of `trial serve`, with the benchmark's broker count and configs.
 fn serve_scenario(cluster: &ClusterSpec) -> Result<String> {
     let mut scenario: toml::Table = trial_scenarios::BARE.parse()?;
-    scenario["cluster"].as_table_mut().expect("serve.toml has a cluster").extend(cluster.servers());
+    let table = scenario["cluster"].as_table_mut().expect("serve.toml has a cluster");
+    table.extend(cluster.servers());
+    table.extend(cluster.kafka.map(|kafka| ("kafka".to_owned(), kafka.name().into())));
 
     let config = scenario["cluster"]["config"].as_table_mut().expect("serve.toml sets broker configs");
     for name in [

@@ -83,7 +83,8 @@ fn open(args: &CampaignArgs) -> Result<Campaign> {
 
     let folder = args.results.report.clone().unwrap_or_else(|| {
         let shard = args.shard.map_or(String::new(), |shard| format!("-{shard}"));
-        format!("trial-report/{}-campaign{shard}", input::report_name(named, &scenario.name)).into()
+        let kafka = spec.changes.kafka.map_or(String::new(), |kafka| format!("-kafka{kafka}"));
+        format!("trial-report/{}{kafka}-campaign{shard}", input::report_name(named, &scenario.name)).into()
     });
 
     let (scenario, dropped) = match Rehearsal::of(&scenario).filter(|_| !args.nemesis) {

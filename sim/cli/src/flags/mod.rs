@@ -16,4 +16,4 @@ pub use past_run::PastRunArgs;
 pub use proof::ProofArgs;
 pub use search::{EffortArgs, SearchArgs};
 pub use values::{Choice, Range, jobs, one_of, range, real_time, seed};
-pub use variant::VariantArgs;
+pub use variant::{VariantArgs, group_protocol};

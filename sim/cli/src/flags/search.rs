@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::Args;
 use trial_campaign::Pool;
 use trial_runner::RunSpec;
+use trial_runner::spec::Changes;
 
 use super::{AlertArgs, CauseArgs, VariantArgs, jobs, real_time};
 
@@ -39,7 +40,7 @@ impl SearchArgs {
     pub fn applied_to(&self, spec: RunSpec) -> RunSpec {
         RunSpec {
             variant: self.variant.variant(),
-            changes: self.causes.changes(),
+            changes: Changes { kafka: self.variant.kafka, ..self.causes.changes() },
             alerts: self.alerts.spec(),
             ..spec
         }

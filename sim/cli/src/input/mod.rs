@@ -65,7 +65,7 @@ fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
         None => return unknown(named),
     };
 
-    let scenario = source.parse(false)?;
+    let scenario = source.parse(None, false)?;
     if is_file(named) {
         print_notes(&source.file_name(), &scenario);
     }

@@ -48,7 +48,8 @@ impl PastRun {
             Some(folder) => of_report(folder)?.into_spec()?,
             None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
             None => {
-                let spec = RunSpec::new(input::source(&named)?, 1);
+                let mut spec = RunSpec::new(input::source(&named)?, 1);
+                spec.changes.kafka = args.variant.kafka;
                 source = Some(spec.source.clone());
                 recipe::stored(&spec, &spec.unedited_scenario()?)
             }
@@ -61,6 +62,7 @@ impl PastRun {
             transaction_version: wanted.transaction_version.or(found.variant.transaction_version),
         };
         let changes = args.changes.added_to(Changes {
+            kafka: args.variant.kafka,
             nemesis: args.nemesis,
             mend: args.mend.clone(),
             ..Changes::default()

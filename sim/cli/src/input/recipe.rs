@@ -65,7 +65,7 @@ impl Recipe {
     pub fn into_spec(self) -> Result<RunSpec> {
         let Recipe { scenario, variant, legacy, removed_faults, seed, turmoil, corpus, session } = self;
         let source = ScenarioSource::Stored { path: FILE.to_owned(), text: scenario, removed_faults };
-        let variants = source.parse(legacy)?.all_variants();
+        let variants = source.parse(None, legacy)?.all_variants();
         let variant = variants.iter().find(|known| known.to_string() == variant).unwrap_or(&variants[0]);
 
         let engine = if turmoil { EngineKind::Turmoil } else { EngineKind::World };

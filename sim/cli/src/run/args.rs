@@ -105,7 +105,11 @@ impl RunArgs {
 
         let mut spec = RunSpec {
             source: input::source(&self.scenario)?,
-            changes: self.changes.added_to(Changes { nemesis: self.nemesis, ..self.causes.changes() }),
+            changes: self.changes.added_to(Changes {
+                kafka: self.variant.kafka,
+                nemesis: self.nemesis,
+                ..self.causes.changes()
+            }),
             seed: self.seed,
             variant: self.variant.variant(),
             engine: self.real_cluster().map_or_else(|| self.engine.clone(), EngineKind::Real),

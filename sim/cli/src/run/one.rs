@@ -109,9 +109,10 @@ fn execute(args: &RunArgs, prepared: PreparedRun) -> Result<Finished> {
     Ok(finished)
 }
 
-/// Returns the default report folder, which is unique per scenario or file, seed, variant and engine.
+/// Returns the default report folder, which is unique per scenario or file, seed, version, variant and engine.
 fn default_folder(args: &RunArgs, spec: &RunSpec, scenario: &Scenario) -> PathBuf {
     let mut name = format!("{}-{}", input::report_name(&args.scenario, &scenario.name), spec.seed);
+    name.extend(spec.changes.kafka.map(|kafka| format!("-kafka{kafka}")));
     if spec.variant != scenario.all_variants()[0] {
         name.extend(spec.variant.group_protocol.map(|protocol| format!("-{}", protocol.name())));
         name.extend(spec.variant.transaction_version.map(|version| format!("-tv{version}")));

@@ -102,7 +102,7 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     };
     // The scenario's own file connectors are valid only with the relay.
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
-    let written = Scenario::to_serve(&path, &text)?;
+    let written = Scenario::to_serve_as(args.variant.kafka, &path, &text)?;
     ensure!(
         args.connect_files.is_some() || written.file_relay().is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"

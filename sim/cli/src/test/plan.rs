@@ -113,7 +113,7 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
         args.amend(app);
     };
     let read = input::served_text(named).and_then(|(file, text)| {
-        let scenario = Scenario::to_test(&file, &text, &amend)?;
+        let scenario = Scenario::to_test(args.variant.kafka, &file, &text, &amend)?;
         input::print_notes(&file, &scenario);
         Ok(scenario)
     });
@@ -152,15 +152,19 @@ fn under_random_faults(named: &str, scenario: Scenario) -> Result<Scenario> {
     Ok(Scenario::to_serve(named, &text)?)
 }
 
-/// Returns the default cluster in the variant that the flags ask for, if they ask for one.
+/// Returns the default cluster in the variant and version that the flags ask for, if they ask for one.
 fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
     ensure!(
         args.variant.group_protocol.is_none(),
         "--group-protocol picks a variant of a scenario; an application chooses its own with group.protocol"
     );
-    let Some(version) = args.variant.transaction_version else { return Ok(None) };
-    let text = format!("{}\n[variants]\ntransaction_version = [{version}]\n", trial_scenarios::BARE);
-    Ok(Some(Scenario::to_serve("serve.toml", &text)?))
+    let mut text = trial_scenarios::BARE.to_owned();
+    match args.variant.transaction_version {
+        Some(version) => text += &format!("\n[variants]\ntransaction_version = [{version}]\n"),
+        None if args.variant.kafka.is_none() => return Ok(None),
+        None => {}
+    }
+    Ok(Some(Scenario::to_serve_as(args.variant.kafka, "serve.toml", &text)?.choose(args.variant.variant())?))
 }
 
 /// Returns the folder of a scenario's file, unless it is the current one or the scenario was piped in.

@@ -80,6 +80,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);
+    words.value("kafka", args.variant.kafka);
     words.value("group-protocol", args.variant.group_protocol.map(|protocol| protocol.name()));
     words.value("transaction-version", args.variant.transaction_version);
     words

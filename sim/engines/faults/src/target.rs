@@ -15,7 +15,7 @@ use trial_wire::StrBytes;
 /// - `"controller"`, `"all_controllers"`, `"all_brokers"` or `"all_clients"`;
 /// - `"sender"`, in a fault that has a trigger;
 /// - a table with one key: `leader_of`, `followers_of`, `broker`, `rack`, `region`, `cluster`,
-///   `group_coordinator_of`, `transaction_coordinator_of` or `instance_of`;
+///   `group_coordinator_of`, `transaction_coordinator_of`, `share_coordinator_of` or `instance_of`;
 /// - a list of the above.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Target {
@@ -29,6 +29,8 @@ pub enum Target {
     GroupCoordinatorOf(String),
     /// The transaction coordinator for a `transactional.id`.
     TransactionCoordinatorOf(String),
+    /// The share coordinator for a share group and a partition, written as `workers:jobs-0`.
+    ShareCoordinatorOf(String, TopicPartition),
     /// The hosts on which a service is processing a partition.
     InstanceOf(TopicPartition),
     /// The active controller (the quorum leader).
@@ -123,6 +125,10 @@ pub trait Roles {
     fn group_coordinator_of(&self, group: &str) -> Option<String>;
     /// The broker that coordinates a `transactional.id`.
     fn transaction_coordinator_of(&self, transactional_id: &str) -> Option<String>;
+    /// The broker that stores a share group's state in a partition. A cluster that cannot tell has none.
+    fn share_coordinator_of(&self, _group: &str, _tp: &TopicPartition) -> Option<String> {
+        None
+    }
     /// A partition's leader, if it exists and has one.
     fn leader_of(&self, tp: &TopicPartition) -> Option<String>;
     /// A partition's followers; empty if the partition does not exist.
@@ -175,6 +181,7 @@ impl Target {
             Target::FollowersOf(tp) => names.extend(roles.followers_of(tp)),
             Target::GroupCoordinatorOf(group) => names.extend(roles.group_coordinator_of(group)),
             Target::TransactionCoordinatorOf(id) => names.extend(roles.transaction_coordinator_of(id)),
+            Target::ShareCoordinatorOf(group, tp) => names.extend(roles.share_coordinator_of(group, tp)),
             Target::InstanceOf(tp) => names.extend(roles.instances_of(tp)),
             Target::Controller => names.extend(roles.controller()),
             Target::Broker(index) => {
@@ -230,6 +237,7 @@ impl fmt::Display for Target {
             Target::FollowersOf(tp) => write!(f, "followers of {tp}"),
             Target::GroupCoordinatorOf(group) => write!(f, "coordinator of group {group}"),
             Target::TransactionCoordinatorOf(id) => write!(f, "coordinator of transactional id {id}"),
+            Target::ShareCoordinatorOf(group, tp) => write!(f, "share coordinator of group {group} in {tp}"),
             Target::InstanceOf(tp) => write!(f, "instance that reads {tp}"),
             Target::Controller => f.write_str("controller"),
             Target::Broker(index) => write!(f, "broker {index}"),
@@ -252,7 +260,7 @@ impl fmt::Display for Target {
 
 const EXPECTED: &str = "a host name, \"controller\", \"all_controllers\", \"all_brokers\", \"all_clients\", a table \
                         with one of leader_of, followers_of, broker, rack, region, cluster, instance_of, \
-                        group_coordinator_of and transaction_coordinator_of, or a list of these";
+                        group_coordinator_of, transaction_coordinator_of and share_coordinator_of, or a list of these";
 const KEYS: &[&str] = &[
     "leader_of",
     "followers_of",
@@ -263,6 +271,7 @@ const KEYS: &[&str] = &[
     "instance_of",
     "group_coordinator_of",
     "transaction_coordinator_of",
+    "share_coordinator_of",
 ];
 
 /// Parses a partition name such as `orders-0`, splitting at the last dash.
@@ -328,6 +337,19 @@ impl<'de> Deserialize<'de> for Target {
                     "cluster" => Target::Cluster(map.next_value()?),
                     "group_coordinator_of" => Target::GroupCoordinatorOf(map.next_value()?),
                     "transaction_coordinator_of" => Target::TransactionCoordinatorOf(map.next_value()?),
+                    "share_coordinator_of" => {
+                        let key: String = map.next_value()?;
+                        let expected = || {
+                            de::Error::custom(format!(
+                                "{key:?}: expected a group and a partition, as in \"workers:jobs-0\""
+                            ))
+                        };
+                        let (group, partition) = key.rsplit_once(':').ok_or_else(expected)?;
+                        Target::ShareCoordinatorOf(
+                            group.to_owned(),
+                            parse_partition(partition).map_err(de::Error::custom)?,
+                        )
+                    }
                     other => return Err(de::Error::unknown_field(other, KEYS)),
                 };
                 match map.next_key::<String>()? {
@@ -365,6 +387,7 @@ impl Serialize for Target {
             }
             Target::GroupCoordinatorOf(group) => entry("group_coordinator_of", group),
             Target::TransactionCoordinatorOf(id) => entry("transaction_coordinator_of", id),
+            Target::ShareCoordinatorOf(group, tp) => entry("share_coordinator_of", &format!("{group}:{tp}")),
             Target::Rack(rack) => entry("rack", rack),
             Target::Region(region) => entry("region", region),
             Target::Cluster(cluster) => entry("cluster", cluster),

@@ -34,6 +34,7 @@ impl Victims for Target {
             | Target::FollowersOf(_)
             | Target::GroupCoordinatorOf(_)
             | Target::TransactionCoordinatorOf(_)
+            | Target::ShareCoordinatorOf(..)
             | Target::InstanceOf(_)
             | Target::Controller => vec![format!("the {self}")],
             _ => vec![self.to_string()],

@@ -129,8 +129,7 @@ impl Channel {
     pub fn version(&self, key: ApiKey) -> Result<i16, ConnectFailure> {
         let theirs = self.about.api_keys.iter().find(|theirs| theirs.api_key == key as i16);
         let ours = api::lookup(key).expect("we only send known APIs").versions;
-        // Version 10 and later identify topics by id.
-        let newest = if matches!(key, ApiKey::OffsetCommit | ApiKey::OffsetFetch) { 9 } else { ours.max };
+        let newest = api::latest_of_client(trial_wire::KafkaVersion::default(), key);
         let version = theirs.map(|theirs| (theirs.min_version, theirs.max_version.min(newest)));
         match version {
             Some((least, version)) if version >= least.max(ours.min) => Ok(version),

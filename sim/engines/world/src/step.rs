@@ -6,7 +6,7 @@ use std::ops::ControlFlow;
 use bytes::Bytes;
 use trial_node::{Effect, Input, Io, Message, Node, Span, Time};
 use trial_wire::ApiKey;
-use trial_wire::api::lookup;
+use trial_wire::api::latest;
 use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::message::{
     decode_request, decode_response, encode_request, encode_response, encode_response_vectored, request_api,
@@ -380,11 +380,10 @@ impl<N: Node> World<N> {
     }
 }
 
-/// The version to encode a request body in. An unknown ApiVersions version from a newer client is treated as
-/// version 0 (KIP-511).
-fn body_version(api: ApiKey, version: i16) -> i16 {
-    let known = api != ApiKey::ApiVersions || lookup(api).is_some_and(|api| api.supports(version));
-    if known { version } else { 0 }
+/// Returns false for an ApiVersions request of a version that the cluster may not know. It counts as version 0,
+/// whose body is empty (KIP-511).
+fn has_body(api: ApiKey, version: i16) -> bool {
+    api != ApiKey::ApiVersions || (0..=latest(api)).contains(&version)
 }
 
 impl Sim {
@@ -441,14 +440,16 @@ pub(crate) fn hash_message(
             | u64::from(api as i16 as u16) << 48
     };
     let size = match message {
-        Message::Request(request) => {
+        Message::Request(request) => 'size: {
             let api = request_api(&request.body);
             let version = request.api_version;
             let about = about(api, version, request.correlation_id);
             let out = trace.begin(now, host, HashedKind::SendRequest, conn, about);
             out.extend_from_slice(request.client_id.as_bytes());
             let start = out.len();
-            let version = body_version(api, version);
+            if !has_body(api, version) {
+                break 'size request_overhead(api, 0, &request.client_id);
+            }
             encode_request(&request.body, version, out)?;
             if wire == Wire::Bytes {
                 *request.body = decode_request(api, version, Bytes::copy_from_slice(&out[start..]))?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_coordinator::group::{GroupConfig, GroupCoordinator};
+use trial_coordinator::share::{ShareCoordinator, ShareCoordinatorConfig};
 use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{Coordinator, LogRecord, Marker};
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, CoordinatorView, LogRecordView};
@@ -25,6 +26,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 enum ReplayedCoordinator {
     Group(GroupCoordinator),
     Transaction(TransactionCoordinator),
+    Share(ShareCoordinator),
 }
 
 #[derive(Debug)]
@@ -70,6 +72,9 @@ impl CoordinatorReplay {
                 CoordinatorKind::Transaction => ReplayedCoordinator::Transaction(
                     TransactionCoordinator::new(TransactionConfig::default()),
                 ),
+                CoordinatorKind::Share => {
+                    ReplayedCoordinator::Share(ShareCoordinator::new(ShareCoordinatorConfig::default()))
+                }
             },
         });
 
@@ -154,6 +159,7 @@ impl ReplayedCoordinator {
         match self {
             ReplayedCoordinator::Group(coordinator) => read(coordinator, record),
             ReplayedCoordinator::Transaction(coordinator) => read(coordinator, record),
+            ReplayedCoordinator::Share(coordinator) => read(coordinator, record),
         }
     }
 
@@ -161,6 +167,7 @@ impl ReplayedCoordinator {
         match self {
             ReplayedCoordinator::Group(coordinator) => coordinator.entries(each),
             ReplayedCoordinator::Transaction(coordinator) => coordinator.entries(each),
+            ReplayedCoordinator::Share(coordinator) => coordinator.entries(each),
         }
     }
 }

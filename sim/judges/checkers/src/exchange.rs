@@ -26,6 +26,7 @@ impl Checkers {
         if let Some(stale_epochs) = &mut self.stale_epochs {
             stale_epochs.received(broker, (&self.model, &self.quorum_model), conn, request);
         }
+        self.streams_groups.received(broker.node_id(), &self.model, conn, request);
         if let Some(lookups) = &mut self.lookups {
             lookups.received(broker, &self.model, conn, request);
         }
@@ -53,6 +54,7 @@ impl Checkers {
                         self.proposal_sent(at, broker, occasion, proposal);
                     }
                 }
+                Effect::Close { conn } => self.connection_closed(at, broker.node_id(), *conn),
                 _ => {}
             }
         }
@@ -81,6 +83,8 @@ impl Checkers {
         if let Some(lookups) = &mut self.lookups {
             lookups.responded(at, (broker, &self.model), (conn, response), &mut self.findings);
         }
+        self.share_response(at, broker, conn, response);
+        self.streams_groups.responded(at, broker, (conn, response), &mut self.findings);
         if let ResponseKind::Vote(vote) = &*response.body {
             self.pre_vote.answered(at, broker, vote, &mut self.findings);
         }

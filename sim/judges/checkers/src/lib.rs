@@ -10,6 +10,7 @@
 //! - [`Checkers::client_event`] for every `Effect::History`
 //! - [`Checkers::broker_stepped`] after every broker step, including startup
 //! - [`Checkers::request_arrived`] before a broker handles a request, and [`Checkers::broker_acted`] after each step
+//! - [`Checkers::share_request`], [`Checkers::connection_closed`] and [`Checkers::connections_closed`] for share groups
 //! - [`Checkers::broker_down`] when a broker stops
 //! - [`Checkers::healed`] when the last fault ends
 //!
@@ -48,9 +49,11 @@ mod quorum;
 mod rebuilt_state;
 mod served;
 mod settings;
+mod share;
 mod slot_cache;
 mod stale_epoch;
 mod step;
+mod streams_groups;
 #[cfg(test)]
 mod testing;
 mod transaction;
@@ -73,6 +76,7 @@ pub use liveness::{ClusterState, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
+pub use share::{ShareCounts, ShareStall, is_about_share_groups};
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
 
@@ -141,6 +145,11 @@ macro_rules! properties {
             liveness::INFO,
             served::INFO,
             quorum::metadata_agreement::INFO,
+            share::ONE_HOLDER,
+            share::REDELIVERY,
+            share::SKIP,
+            share::OUTCOME,
+            share::DEAD_LETTER,
             contracts::PARTITIONS,
             contracts::TRANSACTIONS,
             contracts::GROUPS,
@@ -229,6 +238,7 @@ pub struct Checkers {
     transactions: TransactionChecks,
     coordinators: Option<CoordinatorReplay>,
     stale_epochs: Option<stale_epoch::StaleEpochs>,
+    streams_groups: streams_groups::StreamsGroups,
     lagging: Option<lagging::Lagging>,
     lookups: Option<lookups::Lookups>,
     overdue: overdue::Overdue,
@@ -256,6 +266,8 @@ pub struct Checkers {
     stranded: BTreeMap<NodeId, KafkaFault>,
     /// Set if external clients may write too.
     outside: Option<Box<outside::OutsideWrites>>,
+    /// Set if the cluster can have share groups.
+    share: Option<Box<share::ShareGroups>>,
     findings: Findings,
 }
 
@@ -296,6 +308,7 @@ impl Checkers {
             lagging: wanted(lagging::INFO.property).then(Default::default),
             lookups: wanted(lookups::INFO.property).then(Default::default),
             overdue: Default::default(),
+            streams_groups: Default::default(),
             pre_vote: Default::default(),
             above_high_watermark: wanted(client::above_high_watermark::INFO.property),
             rebuilt_state: wanted(rebuilt_state::INFO.property),
@@ -312,6 +325,7 @@ impl Checkers {
             data_loss: data_loss::DataLoss::default(),
             late_end_txn: Default::default(),
             outside: None,
+            share: None,
             findings: Findings::new(properties),
         }
     }
@@ -350,6 +364,9 @@ impl Checkers {
 
     /// Takes note of a trace event that calls for a check or may explain later violations. It never hides one.
     pub fn traced(&mut self, at: Time, node: NodeId, event: &TraceEvent) {
+        if let Some(share) = &mut self.share {
+            share.traced(&self.model, event);
+        }
         match event {
             TraceEvent::KafkaFault { fault, tp, what } => {
                 if matches!(fault, KafkaFault::LateRegistration | KafkaFault::UnregisteredAlive) {
@@ -402,6 +419,7 @@ impl Checkers {
         if let Some(coordinators) = &mut self.coordinators {
             coordinators.down(node);
         }
+        self.streams_groups.down(node);
         if let Some(stale_epochs) = &mut self.stale_epochs {
             stale_epochs.down(node);
         }
@@ -627,6 +645,7 @@ impl Checkers {
             self.findings.of(*property);
             checker.finish(at, &self.history, &mut self.findings);
         }
+        self.check_share_groups(at);
         self.check_liveness(at, state);
     }
 

@@ -110,6 +110,7 @@ impl Checkers {
         fenced_replica::check(at, broker, &mut self.findings);
         self.findings.forgotten.expire_after(settings::producer_expiration(broker));
         self.history.readers.offsets_retention = settings::offsets_retention(broker);
+        self.share.iter_mut().for_each(|share| share.learn(broker));
         let mut topics = BTreeMap::new();
         broker.partitions(&mut |p| topics.entry(p.topic.clone()).or_insert((p.id.topic_id, 0)).1 += 1);
         self.history.learn_topics(&topics);
@@ -168,6 +169,9 @@ impl Checkers {
         let change = self.model.change();
         if change.now.head.leader && !change.appended.is_empty() {
             self.history.appended_to(change.name, tp.topic_id);
+        }
+        if let Some(share) = &mut self.share {
+            share.replica_changed(at, tp, &change);
         }
         if let Some(outside) = &mut self.outside {
             outside.appended((broker, disk), tp, &change);

@@ -190,6 +190,10 @@ impl BrokerView for FakeBroker {
     fn node_id(&self) -> NodeId {
         NodeId(self.id)
     }
+    fn group_config(&self, _: &str, name: &str) -> Option<String> {
+        self.config(None, name)
+    }
+
     fn config(&self, _: Option<&TopicName>, name: &str) -> Option<String> {
         let mut configs = self.configs.iter().chain(&[("cleanup.policy", "delete")]);
         configs.find(|(key, _)| *key == name).map(|(_, value)| (*value).to_owned())

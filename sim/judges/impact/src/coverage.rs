@@ -97,6 +97,14 @@ const LATER_KINDS: &[&str] = &[
     "local-start-advanced",
     "remote-segment-deleted",
     "follower-started-from-store",
+    "share-partition-loaded",
+    "share-load-failed",
+    "share-locks-expired",
+    "share-records-exhausted",
+    "share-write-failed",
+    "share-records-skipped",
+    "dead-letters-written",
+    "dead-letters-lost",
 ];
 
 /// Lists everything that coverage counts, area by area.

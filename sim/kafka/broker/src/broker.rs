@@ -8,7 +8,7 @@ use trial_metadata::{BootstrapFeatures, StaticConfig, supported_features};
 use trial_node::{
     Decision, HaltReason, Input, Io, Node, NodeId, Now, OpenError, Signal, Span, Time, TraceEvent,
 };
-use trial_wire::api::latest;
+use trial_wire::api::{latest, latest_in};
 use trial_wire::message::request_api;
 use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
@@ -26,6 +26,7 @@ use crate::quorum::{Quorum, env};
 use crate::quotas::Quotas;
 use crate::replica::{self, ReplicaContext, ReplicaManager, ReplicaOutput, RequestFailure};
 use crate::security::Security;
+use crate::share::Shares;
 use crate::shutdown::Phase;
 use crate::to_controller::{ControllerResponse, ToController};
 use crate::{BrokerConfig, ProcessRoles, Token, apis, log_dirs};
@@ -39,6 +40,8 @@ enum Forwarded {
     Client { token: Token, timed_out: Box<ResponseKind>, meant: MeantTopics },
     /// The broker's own request to auto-create a topic.
     AutoCreation { topic: TopicName },
+    /// Its request for the internal topics of a streams group, and the pause after a failure.
+    StreamsTopics { topics: Vec<TopicName>, backoff: Span },
 }
 
 /// A Kafka server: a broker, a controller, or both in one process.
@@ -68,6 +71,7 @@ pub struct Broker {
     pub(crate) replicas: ReplicaManager,
     metadata_log_dir: String,
     pub(crate) coordinators: Coordinators,
+    pub(crate) shares: Shares,
     /// The last id assigned to an internal request or waiter.
     pub(crate) last_id: u64,
     /// True once the broker has caught up with the metadata log. Replicas ignore metadata until then.
@@ -75,7 +79,7 @@ pub struct Broker {
     lifecycle_requests: ToController<()>,
     replication_requests: ToController<replica::RequestId>,
     forwarding: ToController<Forwarded>,
-    auto_creating: BTreeSet<TopicName>,
+    pub(crate) auto_creating: BTreeSet<TopicName>,
     pub(crate) phase: Phase,
     /// A fatal error that halts the node at the end of this step.
     pub(crate) fatal: Option<String>,
@@ -147,6 +151,7 @@ impl Node for Broker {
             replicas,
             metadata_log_dir,
             coordinators,
+            shares: Shares::default(),
             last_id: 0,
             caught_up: false,
             lifecycle_requests: ToController::new(ChannelPurpose::Lifecycle, lifecycle_timeout),
@@ -217,6 +222,7 @@ impl Node for Broker {
             self.quorum.raft.poll_timeout().unwrap_or(Time::MAX),
             self.replicas.poll_timeout().unwrap_or(Time::MAX),
             self.coordinators.deadline(),
+            self.shares.deadline(),
             self.channels.deadline(),
             self.store.deadline(),
             self.connections.deadline(),
@@ -284,6 +290,19 @@ impl Broker {
         self.forwarding.enqueue(now, tag, latest(ApiKey::CreateTopics), request.into());
     }
 
+    /// Asks the active controller for the internal topics of a streams group.
+    pub(crate) fn forward_streams_topics(&mut self, now: Now, request: CreateTopicsRequest, backoff: Span) {
+        let timeout_ms = i32::try_from(self.effective.request_timeout.as_millis()).expect("validated to fit");
+        let topics = request.topics.iter().map(|topic| topic.name.clone()).collect();
+        let tag = Forwarded::StreamsTopics { topics, backoff };
+        self.forwarding.enqueue(
+            now,
+            tag,
+            latest(ApiKey::CreateTopics),
+            request.with_timeout_ms(timeout_ms).into(),
+        );
+    }
+
     /// Picks a random live broker, to spread client load. Returns `NodeId::NONE` if none is alive.
     pub(crate) fn some_live_broker(&self, io: &mut Io<'_>) -> NodeId {
         let alive: Vec<NodeId> = self.published.alive_brokers().map(|(broker, _)| broker.broker_id).collect();
@@ -314,8 +333,10 @@ impl Broker {
             self.coordinate(now, io, |coordinators, context| {
                 coordinators.groups.timeout(context);
                 coordinators.transactions.timeout(context);
+                coordinators.shares.timeout(context);
             });
         }
+        self.share_timeout(now, io);
         if self.lifecycle.registration_timed_out(now) {
             let timeout = self.effective.initial_broker_registration_timeout;
             io.decided([Decision::gave_up("initial.broker.registration.timeout.ms", timeout, now.mono)]);
@@ -353,6 +374,7 @@ impl Broker {
             && !self.quorum.raft.has_outputs()
             && !self.replicas.has_outputs()
             && !self.coordinators.have_outputs()
+            && self.shares.is_idle()
             && !self.channels.have_completions()
     }
 
@@ -372,9 +394,10 @@ impl Broker {
             self.completed(now, io, completion);
         }
         self.expire(now, io);
+        self.drive_shares(now, io);
 
         if let Some(body) = self.lifecycle.poll_request(now, self.published.next_offset + -1) {
-            let version = latest(request_api(&body));
+            let version = latest_in(self.effective.behavior.kafka(), request_api(&body));
             self.lifecycle_requests.enqueue(now, (), version, body);
         }
 
@@ -437,15 +460,18 @@ impl Broker {
                 self.verify_transaction(now, io, verification);
             }
             ReplicaOutput::Leadership { tp, leader_epoch } => {
+                if leader_epoch.is_none() {
+                    self.share_leadership_lost(tp);
+                }
                 self.coordinate(now, io, |coordinators, context| {
-                    coordinators.groups.leadership(context, tp, leader_epoch);
-                    coordinators.transactions.leadership(context, tp, leader_epoch);
+                    coordinators.leadership(context, tp, leader_epoch)
                 });
             }
             ReplicaOutput::Committed { waiter, result } => self.committed(now, io, waiter, result),
             ReplicaOutput::Verified { waiter, result } => self.verified(now, io, waiter, result),
             ReplicaOutput::Trace(event) => io.trace(*event),
             ReplicaOutput::Tier(output) => self.tier_output(now, io, *output),
+            ReplicaOutput::Share(output) => self.share_output(now, io, *output),
             ReplicaOutput::DirectoryFailed { path, error, .. } if path == self.metadata_log_dir => {
                 self.fail(&error);
             }
@@ -480,6 +506,8 @@ impl Broker {
                 self.coordinator_response(now, io, completion.tag, response);
             }
             ChannelPurpose::Verification => self.verification_answer(now, io, completion),
+            ChannelPurpose::ShareState => self.share_state_completed(now, io, completion),
+            ChannelPurpose::DeadLetters => self.dead_letter_completed(now, io, completion),
             ChannelPurpose::Lifecycle => {
                 if let Some(answer) = self.lifecycle_requests.complete(now, io, channels, completion) {
                     self.lifecycle_answer(now, io, answer);
@@ -540,6 +568,9 @@ impl Broker {
                 meant.report_late(&response, io);
                 self.throttle_forwarded(now, io, token, &response);
                 self.connections.respond(io, token, response);
+            }
+            Forwarded::StreamsTopics { topics, backoff } => {
+                self.streams_topics_answered(now.mono + backoff, topics, answer.response)
             }
             Forwarded::AutoCreation { topic } => {
                 self.auto_creating.remove(&topic);

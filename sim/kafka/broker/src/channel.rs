@@ -32,6 +32,10 @@ pub enum ChannelPurpose {
     SegmentWriter,
     /// Reads of that topic, likewise.
     SegmentReader,
+    /// Reads and writes of share partitions' state, sent to the share coordinator's broker listener, likewise.
+    ShareState,
+    /// Writes to dead letter queues, and their creation, likewise.
+    DeadLetters,
 }
 
 /// Identifies a channel.
@@ -102,6 +106,8 @@ impl ReconnectPolicy {
             | ChannelPurpose::Replication
             | ChannelPurpose::Forwarding
             | ChannelPurpose::Coordinator
+            | ChannelPurpose::ShareState
+            | ChannelPurpose::DeadLetters
             | ChannelPurpose::Verification => (50, 50),
             ChannelPurpose::SegmentWriter | ChannelPurpose::SegmentReader => (50, 1_000),
             ChannelPurpose::Fetcher => (0, 0),

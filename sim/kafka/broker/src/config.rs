@@ -104,8 +104,7 @@ impl BrokerConfig {
     /// [`OpenError::Config`] for the first unknown feature or out-of-range level.
     pub fn bootstrap_features(&self) -> Result<BootstrapFeatures, OpenError> {
         let chosen = self.features.iter().map(|(name, level)| (name.as_str(), *level));
-        BootstrapFeatures::new(chosen)
-            .map(|features| features.with_behavior(self.behavior))
+        BootstrapFeatures::new_for(self.behavior, chosen)
             .map_err(|error| OpenError::Config { key: "feature".to_owned(), what: error.to_string() })
     }
 }

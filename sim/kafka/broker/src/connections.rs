@@ -42,6 +42,8 @@ struct Connection {
     session: Option<Box<SaslSession>>,
     /// Changes to apply to the current request's response.
     amendment: Option<Box<Amendment>>,
+    /// True if its end is to be reported.
+    is_watched: bool,
 }
 
 /// A final response to send before closing a connection.
@@ -57,6 +59,8 @@ pub struct Connections {
     closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
     /// Muted connections, ordered by unmute time.
     muted: BTreeSet<(Time, ConnId)>,
+    /// Watched connections that have ended.
+    ended: VecDeque<ConnId>,
     behavior: Behavior,
 }
 
@@ -79,6 +83,7 @@ impl Connections {
                 muted_until: None,
                 session,
                 amendment: None,
+                is_watched: false,
             },
         );
     }
@@ -166,9 +171,20 @@ impl Connections {
 
     /// Removes a closed connection. Returns false if it was not an inbound connection.
     pub fn closed(&mut self, conn: ConnId) -> bool {
-        let was_ours = self.connections.remove(&conn).is_some();
+        let Some(connection) = self.connections.remove(&conn) else { return false };
         self.ready.retain(|call| call.token.conn != conn);
-        was_ours
+        self.ended.extend(connection.is_watched.then_some(conn));
+        true
+    }
+
+    /// Has [`Connections::next_ended`] report the end of a connection, whichever side closes it.
+    pub(crate) fn report_end(&mut self, conn: ConnId) {
+        self.connections.entry(conn).and_modify(|connection| connection.is_watched = true);
+    }
+
+    /// Returns the next watched connection that has ended.
+    pub(crate) fn next_ended(&mut self) -> Option<ConnId> {
+        self.ended.pop_front()
     }
 
     /// Queues an incoming request.
@@ -181,9 +197,9 @@ impl Connections {
         }
     }
 
-    /// Returns true if no request is ready to be served.
+    /// Returns true if no request is ready to be served, and no end is to be reported.
     pub fn is_idle(&self) -> bool {
-        self.ready.is_empty()
+        self.ready.is_empty() && self.ended.is_empty()
     }
 
     /// Returns true if a request on this connection would be served at once.
@@ -307,6 +323,16 @@ fn advertise(port: u16, response: &mut ResponseKind) {
         }
         ResponseKind::Fetch(fetch) => {
             for endpoint in &mut fetch.node_endpoints {
+                replace(&mut endpoint.port);
+            }
+        }
+        ResponseKind::ShareFetch(fetch) => {
+            for endpoint in &mut fetch.node_endpoints {
+                replace(&mut endpoint.port);
+            }
+        }
+        ResponseKind::ShareAcknowledge(acknowledge) => {
+            for endpoint in &mut acknowledge.node_endpoints {
                 replace(&mut endpoint.port);
             }
         }

@@ -75,6 +75,11 @@ fn messages(response: &mut ResponseKind) {
             }
         };
     }
+    macro_rules! fill_states {
+        ($response:expr) => {
+            fill!($response.results.iter_mut().flat_map(|topic| &mut topic.partitions), share_sentence)
+        };
+    }
 
     let null = |_: i16| None;
     let sentence_or_empty = |code: i16| Some(sentence(code).unwrap_or_default());
@@ -115,6 +120,23 @@ fn messages(response: &mut ResponseKind) {
             );
         }
         Kind::ListPartitionReassignments(it) => fill!([it], if_denied),
+        Kind::AlterShareGroupOffsets(it) => {
+            fill!(it.responses.iter_mut().flat_map(|topic| &mut topic.partitions), share_sentence);
+            fill!([it], share_sentence);
+        }
+        Kind::DeleteShareGroupOffsets(it) => {
+            fill!(&mut it.responses, share_sentence);
+            fill!([it], share_sentence);
+        }
+        Kind::DescribeShareGroupOffsets(it) => {
+            let topics = it.groups.iter_mut().flat_map(|group| &mut group.topics);
+            fill!(topics.flat_map(|topic| &mut topic.partitions), share_sentence);
+        }
+        Kind::InitializeShareGroupState(it) => fill_states!(it),
+        Kind::ReadShareGroupState(it) => fill_states!(it),
+        Kind::WriteShareGroupState(it) => fill_states!(it),
+        Kind::DeleteShareGroupState(it) => fill_states!(it),
+        Kind::ReadShareGroupStateSummary(it) => fill_states!(it),
         Kind::UnregisterBroker(it) => fill!([it], sentence_or_empty),
         Kind::UpdateFeatures(it) => fill!([it], if_denied),
         _ => {}
@@ -137,6 +159,23 @@ pub(crate) fn sentence(code: i16) -> Option<StrBytes> {
         ErrorCode::UnknownTopicId => "This server does not host this topic ID.",
         ErrorCode::UnknownTopicOrPartition => "This server does not host this topic-partition.",
         _ => return None,
+    }))
+}
+
+/// Like [`sentence`], with the errors that only the APIs of share groups spell out.
+fn share_sentence(code: i16) -> Option<StrBytes> {
+    Some(StrBytes::from_static_str(match ErrorCode::try_from_code(code)? {
+        ErrorCode::FencedLeaderEpoch => {
+            "The leader epoch in the request is older than the epoch on the broker."
+        }
+        ErrorCode::FencedStateEpoch => {
+            "The share coordinator rejected the request because the share-group state epoch did not match."
+        }
+        ErrorCode::InvalidGroupId => "The group id is invalid.",
+        ErrorCode::NonEmptyGroup => "The group is not empty.",
+        ErrorCode::NotCoordinator => "This is not the correct coordinator.",
+        ErrorCode::UnsupportedVersion => "The version of API is not supported.",
+        _ => return sentence(code),
     }))
 }
 

@@ -25,6 +25,7 @@ mod quorum;
 mod quotas;
 pub mod replica;
 mod security;
+mod share;
 mod shutdown;
 #[cfg(test)]
 mod testing;
@@ -39,4 +40,5 @@ pub use coordinator::{CoordinatorEvent, GroupShard};
 pub use gauges::{Gauges, ReplicaGauges, ReplicationGauges};
 pub use object_store::OBJECT_STORE_PORT;
 pub use security::{CLIENT_PORT, TLS_PORT, tls_login};
+pub use share::{DeadLetterCounts, ShareGauges, SharePartitionGauges};
 pub use token::Token;

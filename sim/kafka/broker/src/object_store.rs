@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use trial_node::{ConnId, Decision, Endpoint, Io, Now, Time};
-use trial_wire::api::latest;
+use trial_wire::api::latest_in;
 use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::message::request_api;
 use trial_wire::{StrBytes, TopicName};
@@ -62,7 +62,8 @@ impl Broker {
             }
             TierOutput::ToBroker { to: (node, purpose), id, body } => match self.published.endpoint(node) {
                 Some(endpoint) => {
-                    let request = (id.0, latest(request_api(&body)), *body);
+                    let version = latest_in(self.effective.behavior.kafka(), request_api(&body));
+                    let request = (id.0, version, *body);
                     let timeout = self.effective.request_timeout;
                     self.channels.send(now, io, ChannelId { node, purpose }, endpoint, request, timeout);
                 }

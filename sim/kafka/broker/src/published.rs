@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use trial_metadata::config::TopicConfig;
+use trial_metadata::config::{ShareGroupConfig, TopicConfig};
+use trial_metadata::feature::SHARE_VERSION_FEATURE;
 use trial_metadata::{
     BrokerRegistration, ConfigResource, FaultSignatures, LeaderRecoveryState, MetadataDelta, MetadataImage,
     StaticConfig,
@@ -93,6 +94,16 @@ impl PublishedMetadata {
         self.endpoints.get(&node)
     }
 
+    /// Returns true unless `share.version` has switched share groups off.
+    pub fn has_share_groups(&self) -> bool {
+        self.image.features().get(SHARE_VERSION_FEATURE.as_bytes()).is_some_and(|level| *level > 0)
+    }
+
+    /// The effective configs of a share group. They are parsed anew on each call.
+    pub fn share_config(&self, group: &StrBytes) -> ShareGroupConfig {
+        ShareGroupConfig::resolve(&self.static_config, &self.image, self.node_id, group)
+    }
+
     /// The registered brokers that are not fenced.
     pub fn alive_brokers(&self) -> impl Iterator<Item = (&BrokerRegistration, &Endpoint)> {
         let alive = self.image.brokers().values().filter(|broker| !broker.fenced);
@@ -131,6 +142,14 @@ impl trial_coordinator::ClusterMetadata for PublishedMetadata {
         let overrides = self.image.config(&ConfigResource::Group(group.clone()))?;
         let text = overrides.get(name.as_bytes())?.trim();
         text.parse().ok().map(Span::from_millis)
+    }
+
+    fn group_value(&self, group: &StrBytes, name: &str) -> Option<&str> {
+        let of = |resource, name: &str| Some(self.image.config(&resource)?.get(name.as_bytes())?.trim());
+        of(ConfigResource::Group(group.clone()), name).or_else(|| {
+            let synonym = format!("group.{name}");
+            of(ConfigResource::Broker(self.node_id), &synonym).or(of(ConfigResource::BrokerDefault, &synonym))
+        })
     }
 
     fn feature_level(&self, feature: &str) -> i16 {

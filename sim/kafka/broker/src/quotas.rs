@@ -197,6 +197,7 @@ impl Broker {
             RequestKind::Fetch(fetch) if is_consumers(fetch) => {
                 (QuotaKey::ConsumerByteRate, 0, fetch.session_epoch <= 0)
             }
+            RequestKind::ShareFetch(_) => (QuotaKey::ConsumerByteRate, 0, false),
             _ => return,
         };
 
@@ -209,8 +210,13 @@ impl Broker {
         let client_id = &client_id;
 
         let Some((_, quota)) = quota_of(&self.published.image, key, &user, client_id) else { return };
-        if let RequestKind::Fetch(fetch) = request {
-            limit(fetch, quota, self.quotas.windows);
+        let windows = self.quotas.windows;
+        match request {
+            RequestKind::Fetch(fetch) => limit((&mut fetch.min_bytes, &mut fetch.max_bytes), quota, windows),
+            RequestKind::ShareFetch(fetch) => {
+                limit((&mut fetch.min_bytes, &mut fetch.max_bytes), quota, windows)
+            }
+            _ => {}
         }
         let noted = InProgress { key, client_id: client_id.clone(), user, bytes, is_full };
         self.quotas.in_progress.insert(token.conn, noted);
@@ -259,6 +265,30 @@ impl Broker {
         };
 
         self.mute(now, io, token, &client_id, throttled_ms);
+    }
+
+    /// Charges the records of a ShareFetch response to the client's quota, unless that exceeds it. Then it mutes the
+    /// connection, and returns the throttle time in milliseconds.
+    pub(crate) fn throttle_share_fetch(
+        &mut self,
+        now: Now,
+        io: &mut Io<'_>,
+        token: Token,
+        bytes: usize,
+    ) -> i32 {
+        let Some(InProgress { key, client_id, user, .. }) = self.quotas.in_progress.remove(&token.conn)
+        else {
+            return 0;
+        };
+        let Some(quota) = quota_of(&self.published.image, key, &user, &client_id) else { return 0 };
+
+        let client = quota.0.clone();
+        let throttled_ms = self.quotas.record(now, key, quota, bytes as u64);
+        if throttled_ms > 0 {
+            self.quotas.unrecord(now, key, client, bytes as u64);
+        }
+        self.mute(now, io, token, &client_id, throttled_ms);
+        to_wire(throttled_ms)
     }
 
     /// Returns the client id to forward a request with, if the client has a mutation quota. It encodes the
@@ -334,12 +364,12 @@ fn is_consumers(request: &FetchRequest) -> bool {
 }
 
 /// Caps the fetch size at the quota for the whole window. A larger response would always be throttled.
-fn limit(request: &mut FetchRequest, quota: QuotaValue, windows: Windows) {
+fn limit((min_bytes, max_bytes): (&mut i32, &mut i32), quota: QuotaValue, windows: Windows) {
     let window_ms = u128::from((windows.num - 1) * windows.size_ms);
     let most = u128::from(quota.millionths()) * window_ms / 1_000_000_000;
     let most = i32::try_from(most).unwrap_or(i32::MAX);
-    request.max_bytes = request.max_bytes.min(most);
-    request.min_bytes = request.min_bytes.min(request.max_bytes);
+    *max_bytes = most.min(*max_bytes);
+    *min_bytes = (*min_bytes).min(*max_bytes);
 }
 
 /// Empties a throttled response. A throttled full fetch does not create a session.

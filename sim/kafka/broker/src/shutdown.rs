@@ -5,6 +5,7 @@ use trial_node::{Decision, HaltReason, Io, Now, Span, Time, TraceEvent};
 use crate::Broker;
 use crate::lifecycle::LifecycleEvent;
 use crate::quorum::env;
+use crate::share::Shares;
 
 /// The timeout for a controlled shutdown (fixed at 5 min in Kafka).
 const CONTROLLED_SHUTDOWN_TIMEOUT: Span = Span::from_secs(300);
@@ -58,6 +59,7 @@ impl Broker {
         self.connections.close_clients(io);
         self.lifecycle.stop();
         self.coordinators.stop();
+        self.shares = Shares::default();
         // Logs that were never loaded may still need recovery, so don't mark the shutdown as clean.
         if self.caught_up {
             let done = self.replicate(now, io, |replicas, ctx| replicas.shutdown(ctx));

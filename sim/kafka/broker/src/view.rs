@@ -46,6 +46,12 @@ impl BrokerView for Broker {
         value.map(str::to_owned)
     }
 
+    fn group_config(&self, group: &str, name: &str) -> Option<String> {
+        let resource = trial_metadata::record::ConfigResource::Group(group.to_owned().into());
+        let mut overrides = self.published.image.config(&resource)?.iter();
+        overrides.find(|(key, _)| key.as_str() == name).map(|(_, value)| value.to_string())
+    }
+
     fn offline_log_dirs(&self) -> Vec<String> {
         let offline = self.replicas.directories().filter(|directory| !directory.online);
         offline.map(|directory| format!("/{}", directory.path)).collect()

@@ -40,6 +40,7 @@ pub fn name(error: ErrorCode) -> &'static str {
         ErrorCode::FencedMemberEpoch => "FENCED_MEMBER_EPOCH",
         ErrorCode::StaleMemberEpoch => "STALE_MEMBER_EPOCH",
         ErrorCode::UnreleasedInstanceId => "UNRELEASED_INSTANCE_ID",
+        ErrorCode::StreamsInvalidTopology => "STREAMS_INVALID_TOPOLOGY",
         ErrorCode::UnsupportedAssignor => "UNSUPPORTED_ASSIGNOR",
         ErrorCode::TopicAuthorizationFailed => "TOPIC_AUTHORIZATION_FAILED",
         ErrorCode::ClusterAuthorizationFailed => "CLUSTER_AUTHORIZATION_FAILED",
@@ -84,6 +85,11 @@ pub fn name(error: ErrorCode) -> &'static str {
         ErrorCode::UnknownTopicId => "UNKNOWN_TOPIC_ID",
         ErrorCode::InconsistentTopicId => "INCONSISTENT_TOPIC_ID",
         ErrorCode::FetchSessionTopicIdError => "FETCH_SESSION_TOPIC_ID_ERROR",
+        ErrorCode::InvalidRecordState => "INVALID_RECORD_STATE",
+        ErrorCode::ShareSessionNotFound => "SHARE_SESSION_NOT_FOUND",
+        ErrorCode::InvalidShareSessionEpoch => "INVALID_SHARE_SESSION_EPOCH",
+        ErrorCode::FencedStateEpoch => "FENCED_STATE_EPOCH",
+        ErrorCode::ShareSessionLimitReached => "SHARE_SESSION_LIMIT_REACHED",
         _ => "UNKNOWN_SERVER_ERROR",
     }
 }

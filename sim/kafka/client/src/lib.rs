@@ -1,7 +1,7 @@
 //! Sans-IO Kafka clients.
 //!
 //! - [`network`] manages connections, requests and metadata for all clients.
-//! - [`producer`], [`consumer`] and [`admin`] are the clients. Each is a state machine driven by its caller.
+//! - [`producer`], [`consumer`], [`share`] and [`admin`] are the clients. Each is a state machine driven by its caller.
 
 pub mod admin;
 pub mod consumer;
@@ -9,6 +9,7 @@ pub mod errors;
 pub mod network;
 pub mod producer;
 pub mod properties;
+pub mod share;
 pub mod timeout;
 
 pub use admin::NewTopic;

@@ -1,7 +1,8 @@
-//! The group and transaction coordinators, as sans-IO state machines.
+//! The group, transaction and share coordinators, as sans-IO state machines.
 //!
-//! A coordinator holds the state of one `__consumer_offsets` or `__transaction_state` partition and runs on
-//! that partition's leader. It turns requests into records, and only [`Coordinator::replay`] changes its
+//! A coordinator holds the state of one partition of `__consumer_offsets`, `__transaction_state` or
+//! `__share_group_state`, and runs on that partition's leader.
+//! It turns requests into records, and only [`Coordinator::replay`] changes its
 //! durable state. A coordinator loaded from the log therefore matches the one that wrote it.
 //!
 //! # Driving a [`Coordinator`]
@@ -18,6 +19,7 @@
 //! 4. Call [`Coordinator::resign`] when the leader epoch the coordinator was loaded in ends.
 
 pub mod group;
+pub mod share;
 pub mod transaction;
 
 mod partition;
@@ -25,9 +27,11 @@ mod pattern;
 mod runtime;
 
 pub use partition::{
-    CONSUMER_OFFSETS, REMOTE_LOG_METADATA, TRANSACTION_STATE, is_internal, is_of_brokers, partition_for,
+    CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE, is_internal, is_of_brokers,
+    partition_for,
 };
 pub use runtime::{
     ClusterMetadata, Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput,
     CoordinatorRecord, CorruptRecord, LogRecord, Marker, SendId, Ticket,
 };
+pub use share::share_key;

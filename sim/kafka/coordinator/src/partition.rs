@@ -8,8 +8,8 @@ pub const TRANSACTION_STATE: &str = "__transaction_state";
 /// The topic in which brokers record their remote segments (KIP-405). To clients it is an ordinary topic.
 pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
-/// Kafka's topic for share groups, which are not implemented.
-const SHARE_GROUP_STATE: &str = "__share_group_state";
+/// The topic that stores share coordinator state (KIP-932).
+pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 
 /// Returns true for internal topics, which clients may not write to.
 pub fn is_internal(topic: &str) -> bool {

@@ -8,6 +8,7 @@ use trial_node::{
     Decision, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Span, Time, TopicPartition,
     TraceEvent,
 };
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
 /// Identifies a request, which must be answered exactly once. Chosen by the caller.
@@ -90,6 +91,11 @@ pub trait ClusterMetadata {
         None
     }
 
+    /// The value that a group config was given at run time: for this group, or else for the broker.
+    fn group_value(&self, _group: &StrBytes, _name: &str) -> Option<&str> {
+        None
+    }
+
     /// The finalized level of a feature (`transaction.version`, `group.version`); 0 if it has none.
     fn feature_level(&self, feature: &str) -> i16;
 }
@@ -162,6 +168,29 @@ pub enum CoordinatorOutput {
         /// Identifies the allocation. Shares its id space with [`CoordinatorOutput::Send`].
         id: SendId,
     },
+    /// Send a request about one share partition to its share coordinator, with retries, and pass the result to
+    /// [`Coordinator::share_state`].
+    ShareState {
+        /// Identifies the request. Shares its id space with [`CoordinatorOutput::Send`].
+        id: SendId,
+        /// The request.
+        body: RequestKind,
+    },
+    /// Advance the start of the coordinator's log. Nothing happens if the offset is not committed.
+    DeleteRecords {
+        /// The first offset to keep.
+        before: Offset,
+    },
+    /// Ask the controller for the internal topics of a streams group, with the rights of a request's sender. The
+    /// request is answered later, and does not wait for them.
+    CreateTopics {
+        /// The request.
+        call: CoordinatorCallId,
+        /// The topics.
+        topics: Vec<CreatableTopic>,
+        /// The time for which a topic is not asked for again after a failure.
+        backoff: Span,
+    },
     /// Emit a trace event.
     Trace(TraceEvent),
     /// Note that a setting decided a branch or a wait.
@@ -218,6 +247,15 @@ pub trait Coordinator: Clone + fmt::Debug {
         _env: &mut CoordinatorContext<'_>,
         _id: SendId,
         _result: Result<ProducerId, ErrorCode>,
+    ) {
+    }
+
+    /// Reports the result of a [`CoordinatorOutput::ShareState`].
+    fn share_state(
+        &mut self,
+        _env: &mut CoordinatorContext<'_>,
+        _id: SendId,
+        _result: Result<ResponseKind, ErrorCode>,
     ) {
     }
 

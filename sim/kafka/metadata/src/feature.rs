@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use trial_node::Behavior;
 use trial_text::nearest;
-use trial_wire::StrBytes;
+use trial_wire::{KafkaVersion, PerVersion, StrBytes};
 
 use crate::config::suggestion;
 use crate::record::BrokerFeature;
@@ -24,17 +24,21 @@ pub struct FeatureDef {
 
 /// Controls the record types and versions allowed in the metadata log.
 pub const METADATA_VERSION_FEATURE: &str = "metadata.version";
-/// The level of `metadata.version` that new clusters start at: 4.1-IV1.
+/// The level of `metadata.version` that new clusters of the default version start at: 4.1-IV1.
 pub const METADATA_VERSION: i16 = 27;
-/// The last level that changed the metadata records: 4.0-IV1. No cluster can be downgraded past it, and none of
-/// Trial's starts below it.
-pub const OLDEST_METADATA_VERSION: i16 = 23;
+/// The levels that changed the metadata records: 3.7-IV2, 4.0-IV1, 4.3-IV0, 4.4-IV1 and 4.4-IV2. No cluster can be
+/// downgraded past one of them.
+pub(crate) const RECORD_CHANGES: [i16; 5] = [17, 23, 30, 32, 33];
+/// The lowest level at which one of Trial's clusters starts.
+const OLDEST_METADATA_VERSION: PerVersion<i16> = [17, 23, 23, 23, 23, 23];
 /// The only level of `metadata.version` in old sessions.
 const LEGACY_METADATA_VERSION: i16 = 25;
 /// Controls the quorum's protocol. A quorum with fixed voters starts at level 0 (KIP-853).
 pub const KRAFT_VERSION_FEATURE: &str = "kraft.version";
-const SHARE_VERSION_FEATURE: &str = "share.version";
-const STREAMS_VERSION_FEATURE: &str = "streams.version";
+/// Level 1 enables share groups (KIP-932), and level 2 their dead letter queues (KIP-1191).
+pub const SHARE_VERSION_FEATURE: &str = "share.version";
+/// Level 1 enables streams groups (KIP-1071).
+pub const STREAMS_VERSION_FEATURE: &str = "streams.version";
 /// Controls the available group protocols. Level 1 enables KIP-848.
 pub const GROUP_VERSION_FEATURE: &str = "group.version";
 /// Controls the transaction protocol. Level 1 uses flexible log records. Level 2 bumps the epoch with every
@@ -44,26 +48,45 @@ pub const TRANSACTION_VERSION_FEATURE: &str = "transaction.version";
 /// Enables eligible leader replicas (KIP-966). New clusters have it on since Kafka 4.1.
 pub const ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE: &str = "eligible.leader.replicas.version";
 
+/// A feature's lowest, highest and default level in Kafka 3.9 to 4.4.
+struct FeatureRow {
+    name: &'static str,
+    min: PerVersion<i16>,
+    max: PerVersion<i16>,
+    default: PerVersion<i16>,
+}
+
+const ZERO: PerVersion<i16> = [0; KafkaVersion::ALL.len()];
+const METADATA_VERSIONS: PerVersion<i16> = [21, 25, METADATA_VERSION, 29, 30, 33];
+
 /// All supported features, sorted by name.
-pub static FEATURES: &[FeatureDef] = &[
-    FeatureDef { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: 0, max: 1, default: 1 },
-    FeatureDef { name: GROUP_VERSION_FEATURE, min: 0, max: 1, default: 1 },
-    FeatureDef { name: KRAFT_VERSION_FEATURE, min: 0, max: 1, default: 0 },
-    FeatureDef { name: METADATA_VERSION_FEATURE, min: 7, max: METADATA_VERSION, default: METADATA_VERSION },
-    FeatureDef { name: SHARE_VERSION_FEATURE, min: 0, max: 1, default: 0 },
-    FeatureDef { name: STREAMS_VERSION_FEATURE, min: 0, max: 0, default: 0 },
-    FeatureDef { name: TRANSACTION_VERSION_FEATURE, min: 0, max: 2, default: 2 },
+#[rustfmt::skip]
+static FEATURES: &[FeatureRow] = &[
+    FeatureRow { name: ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, min: ZERO, max: [0, 1, 1, 1, 1, 1], default: [0, 0, 1, 1, 1, 1] },
+    FeatureRow { name: GROUP_VERSION_FEATURE, min: ZERO, max: [0, 1, 1, 1, 1, 1], default: [0, 1, 1, 1, 1, 1] },
+    FeatureRow { name: KRAFT_VERSION_FEATURE, min: ZERO, max: [1, 1, 1, 1, 1, 1], default: ZERO },
+    FeatureRow { name: METADATA_VERSION_FEATURE, min: [1, 7, 7, 7, 7, 7], max: METADATA_VERSIONS, default: METADATA_VERSIONS },
+    FeatureRow { name: SHARE_VERSION_FEATURE, min: ZERO, max: [0, 0, 1, 1, 1, 2], default: [0, 0, 0, 1, 1, 2] },
+    FeatureRow { name: STREAMS_VERSION_FEATURE, min: ZERO, max: [0, 0, 0, 1, 1, 1], default: [0, 0, 0, 1, 1, 1] },
+    FeatureRow { name: TRANSACTION_VERSION_FEATURE, min: ZERO, max: [0, 2, 2, 2, 2, 2], default: [0, 2, 2, 2, 2, 2] },
 ];
 
-/// Returns [`FEATURES`], or what they were when an old session was recorded.
+impl FeatureRow {
+    fn def(&self, kafka: KafkaVersion) -> FeatureDef {
+        let [min, max, default] = [&self.min, &self.max, &self.default].map(|row| kafka.of(row));
+        FeatureDef { name: self.name, min, max, default }
+    }
+}
+
+/// Returns all features, sorted by name. One that the version of Kafka lacks has only level 0.
 pub fn features(behavior: Behavior) -> impl Iterator<Item = FeatureDef> {
     let level = LEGACY_METADATA_VERSION;
-    FEATURES.iter().filter_map(move |def| match def.name {
-        _ if !behavior.is_legacy() => Some(*def),
+    FEATURES.iter().map(move |row| row.def(behavior.kafka())).filter_map(move |def| match def.name {
+        _ if !behavior.is_legacy() => Some(def),
         KRAFT_VERSION_FEATURE | SHARE_VERSION_FEATURE | STREAMS_VERSION_FEATURE => None,
-        METADATA_VERSION_FEATURE => Some(FeatureDef { min: level, max: level, default: level, ..*def }),
-        ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE => Some(FeatureDef { default: 0, ..*def }),
-        _ => Some(*def),
+        METADATA_VERSION_FEATURE => Some(FeatureDef { min: level, max: level, default: level, ..def }),
+        ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE => Some(FeatureDef { default: 0, ..def }),
+        _ => Some(def),
     })
 }
 
@@ -95,10 +118,22 @@ pub enum FeatureError {
         /// The highest supported level.
         max: i16,
     },
+    /// Only a later version of Kafka has the level.
+    #[error("Kafka {kafka} has no level {level} of {name}; it came in {since}")]
+    Later {
+        /// The feature.
+        name: &'static str,
+        /// The level.
+        level: i16,
+        /// The cluster's version.
+        kafka: KafkaVersion,
+        /// The first version with the level.
+        since: KafkaVersion,
+    },
 }
 
 fn names() -> impl Iterator<Item = &'static str> {
-    FEATURES.iter().map(|def| def.name)
+    FEATURES.iter().map(|row| row.name)
 }
 
 impl BootstrapFeatures {
@@ -109,24 +144,35 @@ impl BootstrapFeatures {
     pub fn new<'a>(
         chosen: impl IntoIterator<Item = (&'a str, i16)>,
     ) -> Result<BootstrapFeatures, FeatureError> {
-        let mut features = BootstrapFeatures::default();
+        BootstrapFeatures::new_for(Behavior::default(), chosen)
+    }
+
+    /// Like [`BootstrapFeatures::new`], for a cluster with the given behavior.
+    ///
+    /// # Errors
+    /// A [`FeatureError`] for the first unknown feature or unsupported level.
+    pub fn new_for<'a>(
+        behavior: Behavior,
+        chosen: impl IntoIterator<Item = (&'a str, i16)>,
+    ) -> Result<BootstrapFeatures, FeatureError> {
+        let kafka = behavior.kafka();
+        let mut features = BootstrapFeatures { chosen: BTreeMap::new(), behavior };
         for (name, level) in chosen {
-            let def = FEATURES.iter().find(|def| def.name == name);
-            let def = def.ok_or_else(|| FeatureError::Unknown { name: name.to_owned() })?;
-            let FeatureDef { name, min, max, .. } = *def;
-            let min = if name == METADATA_VERSION_FEATURE { OLDEST_METADATA_VERSION } else { min };
+            let row = FEATURES.iter().find(|row| row.name == name);
+            let row = row.ok_or_else(|| FeatureError::Unknown { name: name.to_owned() })?;
+            let FeatureDef { name, min, max, .. } = row.def(kafka);
+            let min = if name == METADATA_VERSION_FEATURE { kafka.of(&OLDEST_METADATA_VERSION) } else { min };
+
+            let since = KafkaVersion::ALL.into_iter().find(|other| level <= other.of(&row.max));
+            if let Some(since) = since.filter(|since| *since > kafka) {
+                return Err(FeatureError::Later { name, level, kafka, since });
+            }
             if !(min..=max).contains(&level) {
                 return Err(FeatureError::Level { name, level, min, max });
             }
             features.chosen.insert(name, level);
         }
         Ok(features)
-    }
-
-    /// Returns these levels with the defaults of the given behavior.
-    #[must_use]
-    pub fn with_behavior(self, behavior: Behavior) -> BootstrapFeatures {
-        BootstrapFeatures { behavior, ..self }
     }
 
     /// The level that a new cluster starts at.
@@ -154,6 +200,20 @@ pub fn supported_features(behavior: Behavior) -> Vec<BrokerFeature> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_version_of_kafka_selects_the_levels() {
+        let features = |kafka, chosen: &[(&str, i16)]| {
+            BootstrapFeatures::new_for(Behavior::default().with_kafka(kafka), chosen.iter().copied())
+        };
+        let old = features(KafkaVersion::V3_9, &[("group.version", 0)]).unwrap();
+        assert_eq!(Vec::from_iter(old.levels()), [("metadata.version", 21)]);
+        assert_eq!(features(KafkaVersion::V4_4, &[]).unwrap().level(SHARE_VERSION_FEATURE), 2);
+        assert_eq!(
+            features(KafkaVersion::V4_2, &[("share.version", 2)]).unwrap_err().to_string(),
+            "Kafka 4.2 has no level 2 of share.version; it came in 4.4"
+        );
+    }
 
     #[test]
     fn new_clusters_start_at_the_default_levels_unless_others_are_chosen() {

@@ -55,7 +55,7 @@ impl<L: ReplicatedLog> Raft<L> {
     }
 
     pub(crate) fn send_fetch(&mut self, ctx: &RaftContext<'_>, to: NodeId) {
-        let version = api::latest(ApiKey::Fetch);
+        let version = api::latest_in(self.config.behavior.kafka(), ApiKey::Fetch);
         let epoch = self.election.epoch;
         let end = self.log_end();
         let body = messages::fetch_request(&self.config, version, epoch, end, self.high_watermark);

@@ -504,7 +504,8 @@ impl<L: ReplicatedLog> Raft<L> {
         body: RequestKind,
     ) {
         let id = self.peers.sent(to, request_type, ctx.now.mono + self.config.request_timeout);
-        self.outputs.push_back(RaftOutput::Request { to, id, api_version: api::latest(api), body });
+        let api_version = api::latest_in(self.config.behavior.kafka(), api);
+        self.outputs.push_back(RaftOutput::Request { to, id, api_version, body });
     }
 
     /// Returns the log's end offset and epoch. An empty log takes its epoch from the preceding snapshot.

@@ -79,6 +79,9 @@ impl ClusterWatch {
     ) -> ClusterWatch {
         let mut checkers = Checkers::new(&scenario.checked_properties());
         checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
+        if scenario.can_have_share_groups() {
+            checkers.follow_share_groups(crate::share_groups::has_dead_letter_queues(&scenario));
+        }
         let mut deployments = scenario.services.iter().map(|service| &service.deployment);
         if deployments.any(|it| it.writes_for_outside_clients()) {
             // Mirrored records and dead letters carry the ids of their originals.
@@ -170,7 +173,11 @@ impl ClusterWatch {
             self.checkers.received(at, server.node, *conn, request);
             if let Some(Member::Broker(broker)) = node {
                 self.checkers.request_arrived(&**broker, *conn, request);
+                self.checkers.share_request(at, &**broker, *conn, request);
             }
+        }
+        if let (Role::Server(server), Input::Closed { conn, .. }) = (row.role, input) {
+            self.checkers.connection_closed(at, server.node, *conn);
         }
         if let (Some(contracts), Some(Member::Broker(broker))) = (&mut self.contracts, node) {
             let moment = Moment { at, now: clock.now(at), damaged: self.checkers.is_damaged() };
@@ -247,6 +254,7 @@ impl ClusterWatch {
         match (event, row.role) {
             (Lifecycle::Killed | Lifecycle::Halted(_) | Lifecycle::PoweredOff, Role::Server(server)) => {
                 self.checkers.broker_down(server.node, *event == Lifecycle::PoweredOff);
+                self.checkers.connections_closed(at, server.node);
                 if let Some(contracts) = &mut self.contracts {
                     contracts.down(server.node, *event == Lifecycle::PoweredOff);
                 }

@@ -127,6 +127,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         let run = self.run;
         let ends = self.log_ends();
         let stranded = self.stranded();
+        let mut workers = Vec::new();
         for (host, row) in self.hosts() {
             if let Some(server) = row.server().filter(|server| !server.is_broker) {
                 state.controllers.extend([(server.node, row.name.as_str())]);
@@ -139,7 +140,9 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
             match (run.world.node(host).filter(|_| !is_stranded), row.role) {
                 (Some(Member::Broker(broker)), _) => state.brokers.push(&**broker as &dyn BrokerView),
                 (Some(Member::Client(client)), _) => {
-                    unfinished.extend(self.note_client(&client.view(), &ends, &mut state))
+                    let view = client.view();
+                    unfinished.extend(self.note_client(&view, &ends, &mut state));
+                    workers.extend(view.workers);
                 }
                 (Some(Member::Service(_)), _) | (None, Role::Outside | Role::App(_)) => {}
                 (None, Role::Server(server)) if is_struck && !awaits_restart => {
@@ -153,6 +156,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         let mut pending = trial_checkers::pending(&state);
         pending.extend(unfinished);
+        pending.extend(crate::share_groups::pending(run.world.now(), &workers, &self.watch.checkers));
         pending
     }
 

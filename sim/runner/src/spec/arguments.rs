@@ -29,6 +29,7 @@ impl RunSpec {
             }
         }
         words.pair("--seed", self.seed.to_string());
+        words.each("--kafka", self.changes.kafka.map(|kafka| kafka.name()));
         words.each("--group-protocol", self.variant.group_protocol.map(|protocol| protocol.name()));
         words.each("--transaction-version", self.variant.transaction_version.map(|level| level.to_string()));
         if matches!(self.engine, EngineKind::Turmoil | EngineKind::Tcp) {

@@ -1,7 +1,7 @@
 //! The ways in which a run differs from its scenario, and the order in which they apply.
 
 use serde::{Deserialize, Serialize};
-use trial_node::KnownBug;
+use trial_node::{KafkaVersion, KnownBug};
 use trial_scenarios::{RemovedFaults, Scenario, Setting};
 
 use super::{RunSpec, SpecError, as_text};
@@ -9,6 +9,9 @@ use super::{RunSpec, SpecError, as_text};
 /// The differences between a run and its scenario. They apply in the order of the fields.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Changes {
+    /// The version of Kafka, in place of `cluster.kafka`.
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "as_text::option")]
+    pub kafka: Option<KafkaVersion>,
     /// Replaces the scenario's faults with random ones if true.
     pub nemesis: bool,
     /// The causes whose violations do not fail the run, named as in `expect.allow`.
@@ -69,7 +72,11 @@ impl RunSpec {
     /// # Errors
     /// [`SpecError`].
     pub fn unedited_scenario(&self) -> Result<Scenario, SpecError> {
-        let mut scenario = self.source.parse(self.legacy)?;
+        if self.changes.kafka.is_some() && (self.session.is_some() || self.legacy) {
+            return Err(SpecError::SessionHasVersion);
+        }
+
+        let mut scenario = self.source.parse(self.changes.kafka, self.legacy)?;
         if self.changes.nemesis {
             scenario = scenario.under_nemesis();
         }

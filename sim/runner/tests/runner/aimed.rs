@@ -258,7 +258,7 @@ fn healing_disarms() {
 fn every_error_can_be_encoded_in_every_version() {
     let mut client = Client::on(OutsideHost::App(0));
     for api in AIMED_APIS {
-        let versions = trial_wire::api::lookup(api).unwrap().released().versions;
+        let versions = trial_wire::api::served(Default::default(), api).unwrap().versions;
         for version in versions.min..=versions.max {
             // Zeros decode to an empty request, once the lengths of a flexible version are 1.
             let decode =

@@ -15,6 +15,7 @@ mod registry;
 mod rest;
 mod schemas;
 mod services;
+mod share;
 mod small;
 mod supervisor;
 mod tables;

@@ -77,7 +77,8 @@ impl TopicSetup {
         };
 
         let missing = missing_topics(plan, &counts, settings, &existing)?;
-        if missing.is_empty() {
+        // The coordinator of a streams group has them created.
+        if missing.is_empty() || settings.streams_group {
             return Ok(Some(counts));
         }
         admin.call(now, AdminCall::CreateTopics(missing));

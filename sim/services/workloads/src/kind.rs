@@ -21,6 +21,7 @@ use super::pipeline::{PipelineEntry, Semantics};
 use super::probe::ProbeEntry;
 use super::produce::ProduceEntry;
 use super::schedule::{RateChange, Schedule};
+use super::share::ShareEntry;
 use super::skipped::SkippedRecord;
 use super::timing::Lifetime;
 use super::value_size::ValueSize;
@@ -86,6 +87,7 @@ kinds! {
     "pipeline" => Pipeline(PipelineEntry),
     "bank" => Bank(BankEntry),
     "lists" => Lists(ListsEntry),
+    "share" => Share(ShareEntry),
     "probe" => Probe(ProbeEntry),
 }
 
@@ -153,6 +155,11 @@ pub trait Kind: fmt::Debug {
 
     /// Describes each client's consumer, if it has one.
     fn consumer(&self) -> Option<ConsumerRole<'_>> {
+        None
+    }
+
+    /// Describes each client's share consumer, if it has one.
+    fn worker(&self) -> Option<WorkerRole<'_>> {
         None
     }
 
@@ -274,6 +281,15 @@ impl ConsumerRole<'_> {
         let level = self.config.get("isolation.level");
         level.map_or(self.read_committed, |level| level.text() == "read_committed")
     }
+}
+
+/// The share consumer settings of a workload's clients.
+#[derive(Clone, Copy, Debug)]
+pub struct WorkerRole<'a> {
+    /// Kafka share consumer configs.
+    pub config: &'a BTreeMap<String, Value>,
+    /// The share group.
+    pub group: &'a str,
 }
 
 /// A workload that writes one output record per input record.

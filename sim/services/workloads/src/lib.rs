@@ -22,6 +22,7 @@ mod records;
 mod schedule;
 mod schemas;
 mod setup;
+mod share;
 mod skipped;
 mod source;
 mod steering;
@@ -39,7 +40,7 @@ pub use config::{ClientConfig, Corpus, HostedClients, Keys, Rate, RateError, Sha
 pub use consume::{ConsumeEntry, ConsumeWorkload};
 pub use drain::DrainWorkload;
 pub use kind::{
-    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, Workload, topic_name,
+    ClientContext, ConsumerRole, InvalidField, Kind, Pipeline, ProducerRole, WorkerRole, Workload, topic_name,
 };
 pub use lists::{ListsEntry, ListsWorkload};
 pub use named_file::NamedFile;
@@ -57,13 +58,14 @@ pub use schemas::{
     Unreadable, UserSchema, WriterSchemas, serializer_failure,
 };
 pub use setup::SetupWorkload;
+pub use share::{Job, OnFailure, ShareEntry, ShareWorkload};
 pub use skipped::SkippedRecord;
 pub use source::PollLoop;
 pub use steering::Steering;
 pub use stream::StreamWorkload;
 pub use timing::Lifetime;
 pub use value_size::ValueSize;
-pub use view::{AssignedPartition, ClientView, ConsumerView, ProducerView, TransactionView};
+pub use view::{AssignedPartition, ClientView, ConsumerView, ProducerView, TransactionView, WorkerView};
 
 #[cfg(test)]
 mod tests;

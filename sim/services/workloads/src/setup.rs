@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_client::admin::{Admin, AdminCall, AdminConfig, NewTopic};
+use trial_client::admin::{Admin, AdminCall, AdminConfig, AlterConfig, ConfigTarget, NewTopic};
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
@@ -23,6 +23,8 @@ pub struct SetupWorkload {
     pub brokers: u32,
     /// The topics to create.
     pub topics: Vec<NewTopic>,
+    /// Group configs, by group. They are set first, so that no member finds a topic before they hold.
+    pub group_configs: BTreeMap<String, BTreeMap<String, String>>,
     /// Kafka admin client configs.
     pub config: BTreeMap<String, String>,
 }
@@ -52,6 +54,7 @@ impl SetupWorkload {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SetupProgress {
     AwaitBrokers,
+    Configuring,
     Creating,
     AwaitLeaders,
     Done,
@@ -124,16 +127,49 @@ impl Setup {
         match self.stage {
             SetupProgress::AwaitBrokers => {
                 if self.admin.metadata().broker_count() >= self.plan.brokers as usize {
-                    self.create(now);
+                    self.configure_groups(now);
                 } else {
                     self.refresh_metadata(now, io);
                 }
             }
+            SetupProgress::Configuring => self.take_configuration(now, io),
             SetupProgress::Creating => self.take_answer(now, io),
             SetupProgress::AwaitLeaders if self.all_led() => self.stage = SetupProgress::Done,
             SetupProgress::AwaitLeaders => self.refresh_metadata(now, io),
             SetupProgress::Done => {}
         }
+    }
+
+    fn configure_groups(&mut self, now: Now) {
+        if self.plan.group_configs.is_empty() {
+            return self.create(now);
+        }
+
+        let text = |text: &String| StrBytes::from_string(text.clone());
+        let groups = self.plan.group_configs.iter().map(|(group, configs)| {
+            let changes = configs
+                .iter()
+                .map(|(name, value)| AlterConfig { name: text(name), value: Some(text(value)) });
+            (ConfigTarget::Group(text(group)), changes.collect())
+        });
+        self.stage = SetupProgress::Configuring;
+        self.admin.call(now, AdminCall::AlterConfigs(groups.collect()));
+    }
+
+    fn take_configuration(&mut self, now: Now, io: &mut Io<'_>) {
+        let Some((_, answer)) = self.admin.answers().next() else { return };
+        let Ok(ResponseKind::IncrementalAlterConfigs(response)) = answer else {
+            // The cluster may still be starting.
+            self.configure_groups(now);
+            return self.admin.poll(now, io);
+        };
+
+        let failed =
+            response.responses.iter().find_map(|it| Some((it, ErrorCode::try_from_code(it.error_code)?)));
+        let Some((group, error)) = failed else { return self.create(now) };
+        let why = group.error_message.as_ref().map_or("", |message| message.as_str());
+        let name = group.resource_name.as_str();
+        io.halt(HaltReason::Fatal(format!("cannot configure group {name}: {} {why}", errors::name(error))));
     }
 
     /// Handles the answer to the call that creates topics or adds partitions, if it has come.

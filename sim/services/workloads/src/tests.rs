@@ -204,7 +204,12 @@ fn setup_waits_for_brokers_then_creates_topics_and_waits_for_leaders() {
         assignments: Vec::new(),
         configs: properties(&[("min.insync.replicas", "2")]),
     };
-    let plan = SetupWorkload { brokers: 3, topics: vec![topic], config: BTreeMap::new() };
+    let plan = SetupWorkload {
+        brokers: 3,
+        topics: vec![topic],
+        group_configs: BTreeMap::new(),
+        config: BTreeMap::new(),
+    };
     let mut bench = bench(cluster, vec![Arc::new(plan)]);
     bench.run_until(seconds(5));
     assert!(!bench.machine.is_done());

@@ -2,7 +2,7 @@
 
 use trial_client::network::Holdup;
 use trial_node::{Offset, Time, TopicPartition, TransactionId};
-use trial_wire::StrBytes;
+use trial_wire::{StrBytes, TopicName};
 
 /// A snapshot of a client process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -11,6 +11,8 @@ pub struct ClientView {
     pub producers: Vec<ProducerView>,
     /// The consumers, by number.
     pub consumers: Vec<ConsumerView>,
+    /// The members of share groups that are not shutting down.
+    pub workers: Vec<WorkerView>,
     /// The scheduled times of the operator's calls that are under way or still to come, in order.
     pub unfinished_calls: Vec<Time>,
 }
@@ -88,4 +90,23 @@ pub struct AssignedPartition {
     /// The high watermark, or the last stable offset under `read_committed`, from the latest Fetch response.
     /// `None` before the first.
     pub end_offset: Option<Offset>,
+}
+
+/// A snapshot of a worker in a share group.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct WorkerView {
+    /// The run-wide consumer number.
+    pub number: u32,
+    /// `group.id`.
+    pub group: StrBytes,
+    /// The topic that it subscribes to.
+    pub topic: TopicName,
+    /// True while it considers itself a member.
+    pub is_member: bool,
+    /// The number of assigned partitions.
+    pub partitions: usize,
+    /// The number of records that it is working on.
+    pub held: usize,
+    /// The oldest unanswered request and the last error.
+    pub holdup: Holdup,
 }

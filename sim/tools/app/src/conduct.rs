@@ -36,7 +36,8 @@ pub(crate) struct Conduct {
     pub transactional_id: Option<String>,
     /// The topics that it has fetched or asked about.
     pub named_topics: BTreeSet<String>,
-    /// The offset that it last fetched from, for each partition of the input.
+    /// The offset that it last fetched from, for each partition of the input. In a share group, it is the end of
+    /// what was delivered.
     pub positions: BTreeMap<i32, i64>,
     /// The number of responses that brought it input.
     pub deliveries: u64,
@@ -74,9 +75,23 @@ impl Conduct {
         self.write(api).is_some()
     }
 
-    /// The request with which it commits offsets, if it does.
+    pub fn is_in_share_group(&self) -> bool {
+        self.join == Some(ApiKey::ShareGroupHeartbeat)
+    }
+
+    /// The request that brings its input.
+    pub fn fetch_api(&self) -> ApiKey {
+        if self.is_in_share_group() { ApiKey::ShareFetch } else { ApiKey::Fetch }
+    }
+
+    /// The request with which it commits offsets or acknowledges records, if it does.
     pub fn commit(&self) -> Option<ApiKey> {
-        [ApiKey::TxnOffsetCommit, ApiKey::OffsetCommit].into_iter().find(|api| self.sends(*api))
+        let commits = [ApiKey::TxnOffsetCommit, ApiKey::OffsetCommit, ApiKey::ShareAcknowledge];
+        // Otherwise a share consumer's acknowledgements travel with its fetches.
+        commits
+            .into_iter()
+            .find(|api| self.sends(*api))
+            .or(self.is_in_share_group().then_some(ApiKey::ShareFetch))
     }
 
     /// Counts its requests that write to the output.
@@ -130,7 +145,16 @@ impl Conduct {
                 self.join = Some(api);
                 self.session = self.session.max(timeout(join.session_timeout_ms));
             }
-            RequestKind::ConsumerGroupHeartbeat(_) => self.join = Some(api),
+            RequestKind::StreamsGroupHeartbeat(_) | RequestKind::ConsumerGroupHeartbeat(_) => {
+                self.join = Some(api)
+            }
+            RequestKind::ShareGroupHeartbeat(heartbeat) => {
+                self.join = Some(api);
+                self.group = Some(heartbeat.group_id.to_string());
+            }
+            RequestKind::ShareAcknowledge(acknowledge) if !acknowledge.topics.is_empty() => {
+                self.wrote(api, None)
+            }
             RequestKind::InitProducerId(init) if init.transactional_id.is_some() => {
                 self.transaction_timeout = self.transaction_timeout.max(timeout(init.transaction_timeout_ms));
             }
@@ -180,8 +204,32 @@ impl Conduct {
                 }
                 has_input
             }
+            ResponseKind::ShareFetch(fetch) => self.share_fetched(fetch),
             _ => false,
         }
+    }
+
+    /// Returns true if the response brings input.
+    fn share_fetched(&mut self, fetch: &trial_wire::messages::ShareFetchResponse) -> bool {
+        let mut has_input = false;
+        for topic in &fetch.responses {
+            if !self.is_input(&TopicName::default(), topic.topic_id) {
+                continue;
+            }
+            // Once a partition is answered without an error, the group has its start offset there.
+            for data in topic.partitions.iter().filter(|data| data.error_code == 0) {
+                let end = data.acquired_records.iter().map(|range| range.last_offset + 1).max();
+                let position = self.positions.entry(data.partition_index).or_default();
+                *position = end.unwrap_or(0).max(*position);
+                has_input |= end.is_some();
+            }
+        }
+
+        if has_input {
+            self.deliveries += 1;
+            self.last_write = None;
+        }
+        has_input
     }
 
     fn produce(&mut self, produce: &ProduceRequest) {

@@ -26,6 +26,10 @@ pub(crate) fn usual_fix(evidence: &Evidence<'_>) -> Option<&'static str> {
     let gravest = findings.strike.as_ref().and(evidence.gravest())?;
 
     match script {
+        Script::AbortedInput if findings.conduct.is_in_share_group() => Some(
+            "Its share group delivers aborted records. Set the group's share.isolation.level to read_committed, here \
+             in a [[share_group]] of the scenario.",
+        ),
         Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(
             "It reads with isolation.level=read_uncommitted, so it sees aborted records. Set read_committed.",
         ),
@@ -74,6 +78,10 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
         {
             "It writes with acks=0 or acks=1, so a record can be lost with its leader. Set acks=all."
         }
+        _ if has_input && conduct.is_in_share_group() => {
+            "It lets go of records before their outputs are safe. Accept a record only after its deliveries are \
+             confirmed, and release it if one fails. With implicit acknowledgement, flush and check before the next poll."
+        }
         _ if has_input && evidence.went_on_after_abort() && !conduct.sends(ApiKey::OffsetCommit) => {
             "After it aborted a transaction, it committed later offsets without writing the aborted inputs again. \
              Seek back to the committed offsets after an abort."
@@ -109,6 +117,10 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
     Some(match evidence.script {
         Script::CloseAfter(_) if conduct.has_writes_without_idempotence && !has_restarted => {
             "Its producer is not idempotent, so a retry writes the records again. Set enable.idempotence=true."
+        }
+        _ if conduct.is_in_share_group() => {
+            "A share group delivers at least once, and no transaction covers an acknowledgement. Make the work \
+             idempotent, or promise at-least-once."
         }
         _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => {
             "It commits the offset of the last record that it processed. Commit the next one: that offset plus 1."

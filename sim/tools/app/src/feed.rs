@@ -153,6 +153,14 @@ pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
 
 /// Returns the offsets that the application has committed in the input, by partition.
 pub(crate) fn committed(rig: &Rig<'_>) -> BTreeMap<i32, i64> {
+    if rig.conduct().is_in_share_group() {
+        let position = |partition: &i32| {
+            let tp = trial_node::TopicPartition::new(rig.plan.input_topic.clone()?, *partition);
+            Some((*partition, rig.run().share_group_position(rig.conduct().group.as_ref()?, &tp)?.0))
+        };
+        return rig.conduct().positions.keys().filter_map(position).collect();
+    }
+
     let all = rig.run().committed_offsets().into_iter();
     let own = all.filter(|((group, _), _)| Some(group) == rig.conduct().group.as_ref());
     let of_input = own.filter(|((_, tp), _)| Some(tp.topic.as_str()) == rig.plan.input_topic.as_deref());

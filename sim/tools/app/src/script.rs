@@ -378,6 +378,7 @@ fn broker_fault(fault: &BrokerFault) -> Json {
             json!({ "partition": { "between": [{ "leader_of": partition }, { "followers_of": partition }] } })
         }
         BrokerFault::KillGroupCoordinator(group) => json!({ "kill": { "group_coordinator_of": group } }),
+        BrokerFault::KillShareCoordinator(key) => json!({ "kill": { "share_coordinator_of": key } }),
         BrokerFault::KillTransactionCoordinator(id) => {
             json!({ "kill": { "transaction_coordinator_of": id } })
         }

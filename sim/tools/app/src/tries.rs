@@ -58,6 +58,8 @@ pub(crate) enum BrokerFault {
     IsolateLeader(String),
     KillGroupCoordinator(String),
     KillTransactionCoordinator(String),
+    /// The share coordinator of a group in a partition, as in `workers:jobs-0`.
+    KillShareCoordinator(String),
 }
 
 /// The request at which a fault strikes.
@@ -80,8 +82,8 @@ impl Aim {
         Aim { is_after: true, next: write.followed_by, ..Aim::before(write) }
     }
 
-    pub fn after_input(topic: &str) -> Aim {
-        Aim { is_after: true, api: ApiKey::Fetch, topic: Some(topic.to_owned()), nth: 1, next: None }
+    pub fn after_input(topic: &str, conduct: &Conduct) -> Aim {
+        Aim { is_after: true, api: conduct.fetch_api(), topic: Some(topic.to_owned()), nth: 1, next: None }
     }
 
     /// Writes it as the `when` of a fault.
@@ -122,6 +124,9 @@ impl Script {
             Script::Broker(_, BrokerFault::IsolateLeader(_)) => "broker-isolate:leader".to_owned(),
             Script::Broker(_, BrokerFault::KillGroupCoordinator(_)) => {
                 "broker-kill:group-coordinator".to_owned()
+            }
+            Script::Broker(_, BrokerFault::KillShareCoordinator(_)) => {
+                "broker-kill:share-coordinator".to_owned()
             }
             Script::Broker(_, BrokerFault::KillTransactionCoordinator(_)) => {
                 "broker-kill:transaction-coordinator".to_owned()
@@ -189,7 +194,13 @@ impl<'a> Menu<'a> {
         let is_output =
             |write: &&Write| write.topic.as_ref().is_some_and(|topic| plan.sink.topics().contains(topic));
         let output = conduct.writes.iter().find(is_output).or(conduct.write(ApiKey::Produce));
-        Menu { plan, conduct, is_fast, output, input: plan.input_topic.as_deref().map(Aim::after_input) }
+        Menu {
+            plan,
+            conduct,
+            is_fast,
+            output,
+            input: plan.input_topic.as_deref().map(|topic| Aim::after_input(topic, conduct)),
+        }
     }
 
     fn before(&self, api: ApiKey) -> Option<Aim> {
@@ -265,7 +276,12 @@ impl<'a> Menu<'a> {
         let mut scripts = vec![Script::Restart(None), Script::Restart(Some(input.clone()))];
 
         // The last moment before the offsets move is the one at which a zombie has done the most.
-        let commits = [ApiKey::AddOffsetsToTxn, ApiKey::TxnOffsetCommit, ApiKey::OffsetCommit];
+        let commits = [
+            ApiKey::AddOffsetsToTxn,
+            ApiKey::TxnOffsetCommit,
+            ApiKey::OffsetCommit,
+            ApiKey::ShareAcknowledge,
+        ];
         let before_commit = commits.into_iter().find_map(|api| self.before(api));
         let moments = [Some(input.clone()), before_commit, self.before(ApiKey::EndTxn)];
         scripts.extend(moments.iter().flatten().cloned().map(Script::Pause));
@@ -328,6 +344,14 @@ impl<'a> Menu<'a> {
                 &self.conduct.transactional_id,
                 BrokerFault::KillTransactionCoordinator,
             ),
+            self.input
+                .clone()
+                .zip(self.conduct.group.as_ref())
+                .filter(|_| self.conduct.is_in_share_group())
+                .map(|(aim, group)| {
+                    let key = format!("{group}:{}", first_partition(&aim));
+                    Script::Broker(aim, BrokerFault::KillShareCoordinator(key))
+                }),
             Some(Script::RollingRestart),
         ];
         scripts.into_iter().flatten().collect()

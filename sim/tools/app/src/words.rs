@@ -49,6 +49,9 @@ pub(crate) fn fault(script: &Script, who: &str) -> String {
         Script::Broker(_, BrokerFault::KillGroupCoordinator(_)) => {
             "the group's coordinator was killed".to_owned()
         }
+        Script::Broker(_, BrokerFault::KillShareCoordinator(_)) => {
+            "the share coordinator was killed".to_owned()
+        }
         Script::Broker(_, BrokerFault::KillTransactionCoordinator(_)) => {
             "the transaction's coordinator was killed".to_owned()
         }

@@ -18,6 +18,8 @@ use trial_world::Role;
 /// Settings shared by all clients in the run.
 #[derive(Clone)]
 pub(crate) struct ClientSettings {
+    /// The version of Kafka whose clients they follow.
+    pub kafka: trial_node::KafkaVersion,
     pub bootstrap: Vec<Endpoint>,
     /// Empty if the scenario has no schema registry.
     pub registry: Vec<Endpoint>,
@@ -38,7 +40,7 @@ impl ClientSettings {
     ) -> HostPlan {
         let config = ClientConfig {
             // The cluster is under test, so a fault of Kafka's producer must not cost records.
-            behavior: Behavior::default().mending([KafkaFault::FirstBatchOvertaken]),
+            behavior: Behavior::default().with_kafka(self.kafka).mending([KafkaFault::FirstBatchOvertaken]),
             client_id: StrBytes::from_string(format!("{}{name}", self.prefix)),
             bootstrap: self.bootstrap.clone(),
             workloads: vec![workload],

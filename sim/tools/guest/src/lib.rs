@@ -163,6 +163,7 @@ fn set_up<'a>(
     cluster.admin().check_services(&needs)?;
 
     let common = ClientSettings {
+        kafka: plan.scenario.behavior().kafka(),
         bootstrap: cluster.address().bootstrap.clone(),
         registry: cluster.address().registry_ports(),
         login: cluster.address().security.client_configs(),

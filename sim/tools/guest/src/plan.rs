@@ -259,6 +259,10 @@ fn skipped_settings(scenario: &Scenario) -> Vec<String> {
         ),
         (!scenario.expect.shows.is_empty(), "expect.shows: only applies to a simulated cluster"),
         (scenario.nemesis.is_some(), "nemesis: only applies to a simulated cluster"),
+        (
+            !scenario.share_group_configs().is_empty(),
+            "share groups: their checkers need the brokers' side; use `trial bench --queue` to measure one",
+        ),
         (!scenario.acls.is_empty(), "acl: a run only modifies its own topics and groups"),
         (!scenario.admin.is_empty(), "admin: a run only modifies its own topics and groups"),
         (!scenario.machine.is_free(), "machine: only applies to a simulated cluster"),

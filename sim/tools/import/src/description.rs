@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use trial_metadata::feature::features;
+use trial_node::{Behavior, KafkaVersion};
 use trial_remote::GroupInfo;
 use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::Configs;
@@ -12,11 +14,13 @@ use crate::{ImportError, ImportOptions};
 pub(crate) const BROKERS_MAX: u32 = 99;
 /// The brokers of a cluster that no file describes.
 pub(crate) const BROKERS_ASSUMED: u32 = 3;
-/// The features that change what a run does: name, highest level, and the Kafka release that made it the default.
-pub(crate) const FEATURES: [(&str, i16, (u32, u32)); 3] = [
-    ("eligible.leader.replicas.version", 1, (4, 1)),
-    ("group.version", 1, (4, 0)),
-    ("transaction.version", 2, (4, 0)),
+/// The features that change what a run does.
+pub(crate) const FEATURES: [&str; 5] = [
+    "eligible.leader.replicas.version",
+    "group.version",
+    "share.version",
+    "streams.version",
+    "transaction.version",
 ];
 
 /// The result of reading any source.
@@ -31,7 +35,9 @@ pub(crate) struct Description {
     pub has_zones: bool,
     /// True if a service runs the brokers, and may set configs that neither the source nor its manual shows.
     pub has_hidden_defaults: bool,
-    /// The features that are below their highest level.
+    /// The major and minor number of the oldest Kafka release among the nodes, if the source shows one.
+    pub release: Option<(u32, u32)>,
+    /// The feature levels that the source shows.
     pub features: BTreeMap<&'static str, i16>,
     pub topics: Vec<Topic>,
     pub groups: Vec<GroupInfo>,
@@ -78,10 +84,43 @@ pub(crate) struct Topic {
 }
 
 impl Description {
-    /// Switches off the features that a new cluster of this Kafka release lacks.
+    /// Notes the Kafka release of a node. In a mixed cluster, the oldest one counts.
     pub fn set_release(&mut self, release: (u32, u32)) {
+        self.release = Some(self.release.map_or(release, |other| other.min(release)));
+    }
+
+    /// Sets the features to those of a cluster that was created with this release, and upgraded since.
+    pub fn keep_features_of(&mut self, release: (u32, u32)) {
+        let defaults = features(Behavior::default().with_kafka(KafkaVersion::nearest(release)));
         self.features
-            .extend(FEATURES.iter().filter(|(.., since)| release < *since).map(|(name, ..)| (*name, 0)));
+            .extend(defaults.filter(|def| FEATURES.contains(&def.name)).map(|def| (def.name, def.default)));
+    }
+
+    /// The version for the scenario.
+    pub fn kafka(&self) -> Option<KafkaVersion> {
+        self.release.map(KafkaVersion::nearest)
+    }
+
+    /// Returns a note if Trial lacks the release.
+    pub fn release_note(&self) -> Option<String> {
+        let (major, minor) = self.release?;
+        let kafka = self.kafka()?;
+        // A tag such as `4` stands for the newest release of its line.
+        let is_met = kafka.numbers() == (major, minor) || (minor == u32::MAX && kafka.numbers().0 == major);
+        let found = if minor == u32::MAX { major.to_string() } else { format!("{major}.{minor}") };
+        (!is_met).then(|| {
+            format!("found Kafka {found}; the scenario has {kafka}, the nearest version that Trial models")
+        })
+    }
+
+    /// Lists the feature levels that differ from those of a new cluster of the scenario's version.
+    pub fn own_features(&self) -> BTreeMap<String, i16> {
+        let defaults = features(Behavior::default().with_kafka(self.kafka().unwrap_or_default()));
+        let own = defaults.filter_map(|def| {
+            let level = (*self.features.get(def.name)?).min(def.max);
+            (level != def.default).then(|| (def.name.to_owned(), level))
+        });
+        own.collect()
     }
 
     /// Makes up a cluster with the usual settings for production. `name` stands for it in the note.
@@ -111,9 +150,9 @@ impl Description {
     /// Puts controllers in the place of a ZooKeeper ensemble.
     pub fn replace_zookeeper(&mut self, servers: usize) {
         self.nodes.extend(vec![Node { is_controller: true, ..Node::default() }; servers]);
-        self.set_release((3, 9));
+        self.set_release(KafkaVersion::V3_9.numbers());
         self.notes.push(format!(
-            "replaced ZooKeeper with {}: Trial behaves like Kafka 4, whose failover times differ",
+            "replaced ZooKeeper with {}: Trial always runs KRaft, whose failover times differ",
             counted(servers, "dedicated controller")
         ));
     }

@@ -113,6 +113,7 @@ fn convert(
     connect: ConnectSetup,
     options: &ImportOptions,
 ) -> Result<Imported, ImportError> {
+    cluster.notes.extend(cluster.release_note());
     let mut left_out = LeftOut::default();
     let layout = Layout::new(&mut cluster, options, &mut left_out)?;
     let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {

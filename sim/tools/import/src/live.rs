@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use trial_remote::{ClusterError, QuotaInfo, Survey};
 
-use crate::description::{Description, FEATURES, Node, Topic, counted};
+use crate::description::{Description, FEATURES, Node, Topic, counted, release};
 use crate::properties::{self, QUORUM_LISTS};
 
 /// The internal topics, and the prefix of the broker configs that create them.
@@ -16,10 +16,8 @@ pub(crate) fn describe(mut survey: Survey) -> Description {
     let mut cluster = Description { origin: "a running cluster".to_owned(), ..Description::default() };
     cluster.leave_out("could not be read", &survey.unread.iter().map(unread).collect::<Vec<_>>());
     add_nodes(&survey, &mut cluster);
-    for (name, highest, _) in FEATURES {
-        let level = survey.features.get(name).copied().unwrap_or(0);
-        cluster.features.extend((level < highest).then_some((name, level)));
-    }
+    cluster.release = survey.info.software.release.and_then(release);
+    cluster.features.extend(FEATURES.map(|name| (name, survey.features.get(name).copied().unwrap_or(0))));
     for topic in survey.info.topics.into_iter().filter(|topic| !topic.internal) {
         let assignments = survey.assignments.remove(&topic.name).unwrap_or_default();
         // A partition that is being moved has extra replicas.

@@ -140,7 +140,8 @@ pub(crate) fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSect
         racks: racks(brokers),
         controller_racks: racks(controllers),
         supervisor: cluster.supervisor,
-        features: cluster.features.iter().map(|(name, level)| ((*name).to_owned(), *level)).collect(),
+        kafka: cluster.kafka(),
+        features: cluster.own_features(),
         config: config.clone(),
         ..ClusterSpec::default()
     });

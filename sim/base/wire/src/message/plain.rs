@@ -1,14 +1,14 @@
 //! Fast encoders for Produce and Fetch, which make up nearly all messages in a run.
 //!
 //! They handle only *plain* messages: flexible versions that use topic ids and have no unusual tagged fields.
-//! Everything else goes to `kafka-protocol`. Both paths produce identical bytes.
+//! Everything else goes to the generated encoders. Both paths produce identical bytes.
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
-use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use kafka_protocol::messages::{
+use trial_messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
+use trial_messages::fetch_response::{FetchableTopicResponse, PartitionData};
+use trial_messages::produce_request::{PartitionProduceData, TopicProduceData};
+use trial_messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use trial_messages::{
     FetchRequest, FetchResponse, ProduceRequest, ProduceResponse, RequestKind, ResponseKind,
 };
 

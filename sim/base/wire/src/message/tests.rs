@@ -1,15 +1,17 @@
-use kafka_protocol::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
-use kafka_protocol::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
-use kafka_protocol::messages::fetch_response::{
+mod other_codec;
+mod samples;
+
+use trial_messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use trial_messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic, ReplicaState};
+use trial_messages::fetch_response::{
     EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, PartitionData as FetchedPartition,
 };
-use kafka_protocol::messages::metadata_response::{
+use trial_messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
-use kafka_protocol::messages::*;
-use kafka_protocol::protocol::{StrBytes, VersionRange};
+use trial_messages::produce_request::{PartitionProduceData, TopicProduceData};
+use trial_messages::produce_response::{PartitionProduceResponse, TopicProduceResponse};
+use trial_messages::*;
 use uuid::Uuid;
 
 use super::*;
@@ -87,6 +89,21 @@ macro_rules! each_api {
             AssignReplicasToDirs: AssignReplicasToDirsRequest, AssignReplicasToDirsResponse;
             ListConfigResources: ListConfigResourcesRequest, ListConfigResourcesResponse;
             DescribeTopicPartitions: DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse;
+            ShareGroupHeartbeat: ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse;
+            ShareGroupDescribe: ShareGroupDescribeRequest, ShareGroupDescribeResponse;
+            ShareFetch: ShareFetchRequest, ShareFetchResponse;
+            ShareAcknowledge: ShareAcknowledgeRequest, ShareAcknowledgeResponse;
+            InitializeShareGroupState: InitializeShareGroupStateRequest, InitializeShareGroupStateResponse;
+            ReadShareGroupState: ReadShareGroupStateRequest, ReadShareGroupStateResponse;
+            WriteShareGroupState: WriteShareGroupStateRequest, WriteShareGroupStateResponse;
+            DeleteShareGroupState: DeleteShareGroupStateRequest, DeleteShareGroupStateResponse;
+            ReadShareGroupStateSummary: ReadShareGroupStateSummaryRequest, ReadShareGroupStateSummaryResponse;
+            StreamsGroupHeartbeat: StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse;
+            StreamsGroupDescribe: StreamsGroupDescribeRequest, StreamsGroupDescribeResponse;
+            DescribeShareGroupOffsets: DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse;
+            AlterShareGroupOffsets: AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse;
+            DeleteShareGroupOffsets: DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse;
+            StreamsGroupTopologyDescriptionUpdate: StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse;
         }
     };
 }
@@ -95,7 +112,7 @@ pub(super) use each_api;
 macro_rules! defaults {
     ($($api:ident: $request:ident, $response:ident;)*) => {
         fn defaults() -> Vec<(RequestKind, ResponseKind)> {
-            vec![$((RequestKind::$api($request::default()), ResponseKind::$api($response::default())),)*]
+            vec![$(($request::default().into(), $response::default().into()),)*]
         }
     };
 }
@@ -301,7 +318,7 @@ fn filled_messages_round_trip_in_every_version() {
     }
 }
 
-/// Compares the fast encoder with `kafka-protocol`. Returns true if the message was plain.
+/// Compares the fast encoder with the generated one. Returns true if the message was plain.
 fn same_request_both_ways(body: &RequestKind, version: i16) -> bool {
     let (mut ours, mut theirs) = (BytesMut::new(), BytesMut::new());
     let plain = plain::request(body, version, &mut ours);
@@ -342,7 +359,7 @@ fn tagged() -> std::collections::BTreeMap<i32, Bytes> {
 }
 
 #[test]
-fn plain_fetches_are_encoded_as_kafka_protocol_encodes_them() {
+fn plain_fetches_are_encoded_as_the_generated_code_encodes_them() {
     for version in 15..=18 {
         let partition = FetchPartition::default()
             .with_partition(3)
@@ -387,7 +404,7 @@ fn plain_fetches_are_encoded_as_kafka_protocol_encodes_them() {
 }
 
 #[test]
-fn plain_fetch_responses_are_encoded_as_kafka_protocol_encodes_them() {
+fn plain_fetch_responses_are_encoded_as_the_generated_code_encodes_them() {
     for version in 15..=18 {
         let partition = FetchedPartition::default()
             .with_partition_index(3)
@@ -432,7 +449,7 @@ fn plain_fetch_responses_are_encoded_as_kafka_protocol_encodes_them() {
 }
 
 #[test]
-fn plain_produces_are_encoded_as_kafka_protocol_encodes_them() {
+fn plain_produces_are_encoded_as_the_generated_code_encodes_them() {
     let RequestKind::Produce(request) = produce_request(13) else { unreachable!() };
     changes!(request, RequestKind::Produce, same_request_both_ways, 13,
         plain: [
@@ -503,10 +520,8 @@ fn bytes_after_a_request_are_ignored_and_after_a_response_an_error() {
 }
 
 #[test]
-fn topics_are_named_by_their_ids_where_kafka_protocol_cannot() {
-    use kafka_protocol::messages::offset_commit_request::{
-        OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-    };
+fn the_newest_commit_names_topics_by_their_ids() {
+    use trial_messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
     let partition = OffsetCommitRequestPartition::default()
         .with_partition_index(2)
         .with_committed_offset(1 << 33)
@@ -539,7 +554,7 @@ fn truncated_messages_are_errors() {
     }
 }
 
-/// The first two requests and the first response would abort the process if they reached `kafka-protocol`.
+/// A decoder that believed these counts would abort the process.
 #[test]
 fn inflated_counts_are_rejected() {
     let refused = |api, version, bytes: &'static [u8]| {

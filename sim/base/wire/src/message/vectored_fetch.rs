@@ -4,8 +4,8 @@
 use std::ops::RangeInclusive;
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::fetch_response::{FetchableTopicResponse, PartitionData};
-use kafka_protocol::messages::{FetchResponse, ResponseKind};
+use trial_messages::fetch_response::{FetchableTopicResponse, PartitionData};
+use trial_messages::{FetchResponse, ResponseKind};
 
 use super::plain::is_plain_fetch_response;
 use crate::Fields;
@@ -135,9 +135,9 @@ fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
 
 #[cfg(test)]
 mod tests {
-    use kafka_protocol::messages::fetch_response::LeaderIdAndEpoch;
-    use kafka_protocol::messages::{BrokerId, MetadataResponse, TopicName};
-    use kafka_protocol::protocol::StrBytes;
+    use trial_messages::StrBytes;
+    use trial_messages::fetch_response::LeaderIdAndEpoch;
+    use trial_messages::{BrokerId, MetadataResponse, TopicName};
     use uuid::Uuid;
 
     use super::*;

@@ -4,8 +4,8 @@
 use std::ops::RangeInclusive;
 
 use bytes::{Bytes, BytesMut};
-use kafka_protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
-use kafka_protocol::messages::{ProduceRequest, RequestKind};
+use trial_messages::produce_request::{PartitionProduceData, TopicProduceData};
+use trial_messages::{ProduceRequest, RequestKind};
 
 use super::plain::has_no_tagged_fields;
 use crate::Fields;
@@ -112,8 +112,8 @@ fn put_no_tagged_fields(out: &mut Fields<'_>, version: i16) {
 
 #[cfg(test)]
 mod tests {
-    use kafka_protocol::messages::{MetadataRequest, TopicName, TransactionalId};
-    use kafka_protocol::protocol::StrBytes;
+    use trial_messages::StrBytes;
+    use trial_messages::{MetadataRequest, TopicName, TransactionalId};
     use uuid::Uuid;
 
     use super::request as request_around;

@@ -182,9 +182,10 @@ impl From<Trigger> for TriggerForm {
     }
 }
 
-const WITH_TOPICS: [ApiKey; 8] = [
+const WITH_TOPICS: [ApiKey; 9] = [
     ApiKey::Produce,
     ApiKey::Fetch,
+    ApiKey::ShareFetch,
     ApiKey::ListOffsets,
     ApiKey::Metadata,
     ApiKey::OffsetCommit,
@@ -193,7 +194,7 @@ const WITH_TOPICS: [ApiKey; 8] = [
     ApiKey::TxnOffsetCommit,
 ];
 
-const WITH_GROUPS: [ApiKey; 10] = [
+const WITH_GROUPS: [ApiKey; 14] = [
     ApiKey::OffsetCommit,
     ApiKey::OffsetFetch,
     ApiKey::FindCoordinator,
@@ -202,8 +203,12 @@ const WITH_GROUPS: [ApiKey; 10] = [
     ApiKey::LeaveGroup,
     ApiKey::SyncGroup,
     ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
     ApiKey::AddOffsetsToTxn,
     ApiKey::TxnOffsetCommit,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
 ];
 
 fn parse_api(name: &str) -> Result<ApiKey, String> {

@@ -20,6 +20,10 @@ pub(super) fn groups(request: &RequestKind) -> Vec<StrBytes> {
         RequestKind::LeaveGroup(it) => &it.group_id,
         RequestKind::SyncGroup(it) => &it.group_id,
         RequestKind::ConsumerGroupHeartbeat(it) => &it.group_id,
+        RequestKind::StreamsGroupHeartbeat(it) => &it.group_id,
+        RequestKind::ShareGroupHeartbeat(it) => &it.group_id,
+        RequestKind::ShareFetch(it) => return it.group_id.iter().map(|id| id.0.clone()).collect(),
+        RequestKind::ShareAcknowledge(it) => return it.group_id.iter().map(|id| id.0.clone()).collect(),
         RequestKind::AddOffsetsToTxn(it) => &it.group_id,
         RequestKind::TxnOffsetCommit(it) => &it.group_id,
         RequestKind::OffsetFetch(it) if it.groups.is_empty() => &it.group_id,
@@ -38,6 +42,10 @@ pub(super) fn names_topic(request: &RequestKind, topics: TopicFilter<'_>) -> boo
     match request {
         RequestKind::Produce(it) => it.topic_data.iter().any(|it| topics.admits(&it.name, it.topic_id)),
         RequestKind::Fetch(it) => it.topics.iter().any(|it| topics.admits(&it.topic, it.topic_id)),
+        // Within a session, it names only the partitions that change. The response tells the topics.
+        RequestKind::ShareFetch(it) => {
+            it.share_session_epoch > 0 || it.topics.iter().any(|it| topics.admits("", it.topic_id))
+        }
         RequestKind::ListOffsets(it) => it.topics.iter().any(|it| named(&it.name)),
         RequestKind::Metadata(it) => it.topics.as_ref().is_none_or(|asked| {
             asked.iter().any(|it| topics.admits(it.name.as_ref().map_or("", |name| name), it.topic_id))
@@ -57,7 +65,7 @@ pub(super) fn names_topic(request: &RequestKind, topics: TopicFilter<'_>) -> boo
     }
 }
 
-/// Returns true if the response reports no error for the topics that pass the filter. A Fetch must bring records.
+/// Returns true if the response reports no error for the topics that pass the filter. A fetch must bring records.
 pub(super) fn took_effect(response: &ResponseKind, topics: TopicFilter<'_>) -> bool {
     let mut is_named = topics.is_open();
     let mut is_fine = true;
@@ -82,6 +90,14 @@ pub(super) fn took_effect(response: &ResponseKind, topics: TopicFilter<'_>) -> b
             let mut records = wanted.flat_map(|it| &it.partitions).filter_map(|it| it.records.as_ref());
             return records
                 .any(|records| Batches::new(records.clone()).flatten().any(|it| !it.header().is_control()));
+        }
+        ResponseKind::ShareFetch(it) => {
+            let wanted = it.responses.iter().filter(|it| topics.admits("", it.topic_id));
+            return wanted.flat_map(|it| &it.partitions).any(|it| !it.acquired_records.is_empty());
+        }
+        ResponseKind::ShareAcknowledge(it) => {
+            it.error_code == 0
+                && it.responses.iter().flat_map(|it| &it.partitions).all(|it| it.error_code == 0)
         }
         ResponseKind::Produce(it) => {
             each!(&it.responses, partition_responses.error_code, topic_id);
@@ -130,6 +146,7 @@ pub(super) fn took_effect(response: &ResponseKind, topics: TopicFilter<'_>) -> b
         ResponseKind::Heartbeat(it) => it.error_code == 0,
         ResponseKind::SyncGroup(it) => it.error_code == 0,
         ResponseKind::ConsumerGroupHeartbeat(it) => it.error_code == 0,
+        ResponseKind::StreamsGroupHeartbeat(it) => it.error_code == 0,
         ResponseKind::InitProducerId(it) => it.error_code == 0,
         ResponseKind::AddOffsetsToTxn(it) => it.error_code == 0,
         ResponseKind::EndTxn(it) => it.error_code == 0,

@@ -12,8 +12,9 @@ use crate::{ClientProperty, Property, PropertyInfo};
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     property: Property::OneOwner,
     about: "A partition is assigned to at most one group member per generation (classic protocol) or member \
-            epoch (KIP-848). A member that has not yet noticed its removal belongs to an earlier epoch.",
-    source: "Kafka documentation, Consumer groups; KIP-848",
+            epoch (KIP-848). A member that has not yet noticed its removal belongs to an earlier epoch. In a \
+            streams group, a task moves only after its owner has given it up or was removed.",
+    source: "Kafka documentation, Consumer groups; KIP-848; KIP-1071",
 };
 
 #[derive(Default)]

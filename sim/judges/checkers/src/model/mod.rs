@@ -459,6 +459,10 @@ impl ClusterModel {
         self.slots.get(&tp).copied()
     }
 
+    pub(crate) fn name_of(&self, id: TopicIdPartition) -> Option<&TopicPartition> {
+        self.slot(id).map(|slot| &self.partitions[slot.0 as usize].name)
+    }
+
     /// Returns the id of the newest partition with this name.
     pub(crate) fn id_of(&self, name: &TopicPartition) -> Option<TopicIdPartition> {
         self.named.get(name).map(|slot| self.partitions[slot.0 as usize].id)
@@ -618,6 +622,12 @@ impl ClusterModel {
     /// Returns true if the partition may have been compacted at any time, whatever its policy is now.
     pub(crate) fn was_compacted(&self, slot: Slot) -> bool {
         self.partitions[slot.0 as usize].compacted
+    }
+
+    /// Returns a partition's name and committed prefix.
+    pub(crate) fn committed(&self, slot: Slot) -> (&TopicPartition, &Committed) {
+        let partition = &self.partitions[slot.0 as usize];
+        (&partition.name, &partition.committed)
     }
 
     /// Returns a partition's name and committed prefix, unless it has lost committed records.

@@ -58,6 +58,11 @@ impl TransactionChecks {
         self.decisions.add_admin_marker(producer, commit, tp);
     }
 
+    /// Returns the aborted transactions in a partition's committed prefix, if they are followed.
+    pub(crate) fn aborted(&self, slot: Slot) -> Option<&[trial_node::view::AbortedTransactionView]> {
+        self.committed.get(&slot).map(LogTransactions::aborted)
+    }
+
     /// Returns true if the change needs checking. Most partitions have no transactions.
     #[inline]
     pub(crate) fn concerns(&self, change: &Change<'_>) -> bool {

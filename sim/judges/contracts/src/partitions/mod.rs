@@ -161,7 +161,7 @@ impl Requests {
     fn asked(&mut self, scene: &Scene<'_>, call: Call, request: &Request) {
         let at_once = scene.broker.serves_at_once(call.0);
         let version = request.api_version;
-        if !scene::is_served(request) {
+        if !scene::is_served(scene.config.behavior.kafka(), request) {
             return;
         }
 

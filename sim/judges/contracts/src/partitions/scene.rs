@@ -146,9 +146,9 @@ pub(super) fn fencing(replica: &Replica, epoch: i32, needs_leader: bool) -> Resu
 }
 
 /// Returns false for a request whose version closes the connection.
-pub(super) fn is_served(request: &Request) -> bool {
-    api::lookup(message::request_api(&request.body))
-        .is_some_and(|api| api.released().supports(request.api_version))
+pub(super) fn is_served(kafka: trial_node::KafkaVersion, request: &Request) -> bool {
+    api::served(kafka, message::request_api(&request.body))
+        .is_some_and(|api| api.supports(request.api_version))
 }
 
 /// Spells an error code for a message.

@@ -2,7 +2,7 @@
 
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
-use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use trial_node::view::{BrokerView, CoordinatorKind, ReplicaView};
 use trial_node::{ConnId, Effect, LeaderEpoch, Message, Offset, TopicIdPartition};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes, TopicName};
@@ -48,6 +48,7 @@ pub(super) fn internal_topic(kind: CoordinatorKind) -> TopicName {
     TopicName(StrBytes::from_static_str(match kind {
         CoordinatorKind::Group => CONSUMER_OFFSETS,
         CoordinatorKind::Transaction => TRANSACTION_STATE,
+        CoordinatorKind::Share => SHARE_GROUP_STATE,
     }))
 }
 
@@ -56,6 +57,7 @@ pub(super) fn home(broker: &Broker, kind: CoordinatorKind, key: &str) -> Home {
     let count = match kind {
         CoordinatorKind::Group => config.offsets_topic_num_partitions,
         CoordinatorKind::Transaction => config.transaction_state_log_num_partitions,
+        CoordinatorKind::Share => config.share_coordinator_state_topic_num_partitions,
     };
     match TransactionsView(broker).image().topic_named(&internal_topic(kind)) {
         None => Home::NoTopic,

@@ -41,7 +41,7 @@ impl Recorder {
                 broker.coordinator_entries(id, &mut |entry| self.group_entry(at, host, entry))
             }
             CoordinatorKind::Transaction if has_replayed => self.transactions(at, host, broker, id),
-            CoordinatorKind::Transaction => {}
+            CoordinatorKind::Transaction | CoordinatorKind::Share => {}
         }
     }
 

@@ -44,7 +44,7 @@ impl Recorder {
                 Role::Workload(index) => {
                     let workload = scenario.workloads[index].get_ref();
                     host.group = workload.consumer().and_then(|role| role.group).map(str::to_owned);
-                    host.settings = settings(workload);
+                    host.settings = settings(workload, scenario.behavior().kafka());
                     host.is_probe = matches!(workload, Workload::Probe(_));
                 }
                 Role::Operator | Role::Service(_) | Role::Auditor | Role::Outside | Role::App(_) => {}
@@ -109,7 +109,7 @@ impl Recorder {
 }
 
 /// The effective settings of a workload's clients.
-fn settings(workload: &Workload) -> BTreeMap<String, String> {
+fn settings(workload: &Workload, kafka: trial_node::KafkaVersion) -> BTreeMap<String, String> {
     let mut settings =
         Vec::from_iter(workload.pipeline().map(|it| ("semantics", it.semantics.name().to_owned())));
     if let Some(Ok(config)) =
@@ -119,7 +119,7 @@ fn settings(workload: &Workload) -> BTreeMap<String, String> {
             ("acks", if config.acks < 0 { "all".to_owned() } else { config.acks.to_string() }),
             ("buffer.memory", config.buffer_memory.to_string()),
             ("max.block.ms", config.max_block.as_millis().to_string()),
-            ("linger.ms", config.linger.as_millis().to_string()),
+            ("linger.ms", config.linger_in(kafka).as_millis().to_string()),
             ("delivery.timeout.ms", config.delivery_timeout.as_millis().to_string()),
             ("request.timeout.ms", config.network.request_timeout.as_millis().to_string()),
         ]);

@@ -83,7 +83,7 @@ impl<'a> Facts<'a> {
     /// Explains the records that people may mean by a word, whether services or clients mishandled them.
     pub(super) fn harmed(&'a self, how: Mishandling) -> Vec<Chain> {
         let others = match how {
-            Mishandling::Late => Vec::new(),
+            Mishandling::Late | Mishandling::Repeated => Vec::new(),
             Mishandling::Dropped => {
                 let losing = self.record.pipelines.iter().filter(|it| it.lost > 0);
                 let of_pipelines = losing.filter_map(|it| self.any_dropped(&it.group));
@@ -138,5 +138,6 @@ pub(super) fn none_was(how: Mishandling) -> &'static str {
         Mishandling::Dropped => "no query or pipeline dropped a record",
         Mishandling::Surplus => "no surplus record was written",
         Mishandling::Failed => "no record failed",
+        Mishandling::Repeated => "no record was delivered again",
     }
 }

@@ -107,7 +107,7 @@ impl<'a> Facts<'a> {
                 !self.roster.hosts[event.host.0 as usize].is_server
                     && event.at.since(call.sent) > super::MOMENT
                     && at.is_none_or(|at| call.sent <= at)
-                    && (call.api != ApiKey::Fetch as i16 || is_hit())
+                    && (![ApiKey::Fetch as i16, ApiKey::ShareFetch as i16].contains(&call.api) || is_hit())
             },
         );
         let slowest = calls.max_by_key(|(event, call)| event.at.since(call.sent))?;

@@ -32,6 +32,12 @@ impl Inquiry<'_> {
             self.say(first, format!("by {}, {example}", when(first)));
         }
 
+        if *how == Mishandling::Repeated {
+            // Locks last a minute at most, so an earlier fault cannot have cost one.
+            let window = super::facts::before(first, trial_node::Span::from_secs(60));
+            self.tell_faults(&|it| it.overlaps(window, first));
+        }
+
         if let Some(error) = &entry.fatal_error {
             self.say(first, format!("{by} stopped with this error: {error}"));
             if entry.input.is_none() {
@@ -47,6 +53,7 @@ impl Inquiry<'_> {
             Mishandling::Late => format!("{by} dropped {} as late", counted(entry.count, "record")),
             Mishandling::Dropped => format!("{by} dropped {}", counted(entry.count, "record")),
             Mishandling::Surplus => format!("{by} wrote {}", counted(entry.count, "surplus record")),
+            Mishandling::Repeated => format!("{by} delivered records again {}", counted(entry.count, "time")),
             Mishandling::Failed => format!("{by} failed on {}", counted(entry.count, "record")),
         }
     }

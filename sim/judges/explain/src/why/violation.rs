@@ -54,6 +54,9 @@ impl<'a> Inquiry<'a> {
         if violation.kafka_property() == Some(Property::ServedChecksum) {
             self.tell_faults(&|it| it.harm == Harm::Damages && it.from <= at);
         }
+        if violation.kafka_property().is_some_and(trial_checkers::is_about_share_groups) {
+            self.share_events(place.partition, at);
+        }
         if !self.has_root() {
             self.last_milestones(place.partition, at);
         }
@@ -151,6 +154,17 @@ impl<'a> Inquiry<'a> {
         of_record
             .or_else(|| partition.filter(|_| is_blamed || offset.is_none()).and_then(latest))
             .or_else(|| self.roster.all_partitions().into_iter().rev().filter(|_| is_blamed).find_map(latest))
+    }
+
+    /// Tells what the leaders of a partition last reported about share groups.
+    fn share_events(&mut self, partition: Option<PartitionIndex>, at: Time) {
+        let is_of_share_group = |kind: &str| kind.starts_with("share-") || kind.starts_with("dead-letters-");
+        let related = self.facts.rare(at).rev().filter(|event| {
+            matches!(&event.fact, Fact::Traced(of, note) if *of == partition && is_of_share_group(&note.kind))
+        });
+        for event in related.take(MILESTONES) {
+            self.tell(event);
+        }
     }
 
     fn last_milestones(&mut self, partition: Option<PartitionIndex>, at: Time) {

@@ -85,12 +85,20 @@ impl<'a> Analysis<'a> {
         analysis
     }
 
-    pub fn add_outages(&self, record: &mut RunRecord) {
-        let groups = Vec::from_iter(self.notes.groups.all.iter().flat_map(|group| self.group_outages(group)));
+    pub fn add_outages(&self, record: &mut RunRecord, share_stalls: &[trial_checkers::ShareStall]) {
+        let mut groups =
+            Vec::from_iter(self.notes.groups.all.iter().flat_map(|group| self.group_outages(group)));
+        groups.extend(self.share_outages(share_stalls));
         // The waits of services and external clients are not followed, so those may have noticed anything.
         let has_other_clients = !record.services.0.is_empty() || record.outside.is_some();
 
-        let is_noticed = |tp: &_, period| has_other_clients || self.is_partition_noticed(tp, period, &groups);
+        let stalls_workers = |tp: &TopicPartition, period: Period| {
+            let mut stalls = share_stalls.iter().filter(|it| it.tp == *tp);
+            stalls.any(|it| Period::new(it.from, it.to).overlap(period).is_some())
+        };
+        let is_noticed = |tp: &_, period| {
+            has_other_clients || stalls_workers(tp, period) || self.is_partition_noticed(tp, period, &groups)
+        };
         record.outages = self.topic_outages(&is_noticed);
         record.outages.extend(groups);
         for outage in &self.quorum {
@@ -115,7 +123,11 @@ impl<'a> Analysis<'a> {
 
     /// Explains what is left of an outage with the outages of a coordinator's partition.
     pub fn explain_coordinator(&self, outage: &mut Explanation, tp: &TopicPartition) {
-        let role = if tp.topic.as_str() == TRANSACTION_STATE { " for transactions" } else { "" };
+        let role = match tp.topic.as_str() {
+            TRANSACTION_STATE => " for transactions",
+            trial_coordinator::SHARE_GROUP_STATE => " for share state",
+            _ => "",
+        };
         let behind = outage.unexplained().into_iter().flat_map(|part| self.outages_of(tp, part));
         for finding in behind.flat_map(|behind| behind.findings) {
             let state = match finding.kind {

@@ -54,6 +54,11 @@ impl Suspect {
         self.sides.contains_key(&host)
     }
 
+    /// Returns true if the fault names a host and cuts links.
+    pub fn cuts_off(&self, host: HostId) -> bool {
+        self.harm == Harm::Cuts && self.names(host)
+    }
+
     /// Returns true if the fault affects the link between two hosts, in either direction.
     pub fn separates(&self, one: HostId, other: HostId) -> bool {
         let side = |host| self.sides.get(&host).copied().or(self.others);

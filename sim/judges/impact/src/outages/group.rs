@@ -211,6 +211,7 @@ impl Group {
             RequestKind::JoinGroup(_) => true,
             RequestKind::LeaveGroup(_) => false,
             RequestKind::ConsumerGroupHeartbeat(beat) if beat.member_epoch <= 0 => beat.member_epoch == 0,
+            RequestKind::StreamsGroupHeartbeat(beat) if beat.member_epoch <= 0 => beat.member_epoch == 0,
             _ => return,
         };
         self.first_join.get_or_insert(Period::new(at, Time::MAX));

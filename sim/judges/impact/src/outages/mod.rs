@@ -19,12 +19,14 @@ mod partitions;
 mod period;
 mod queues;
 mod quorum;
+mod share_outages;
 
 use std::collections::BTreeMap;
 
 use trial_checkers::Checkers;
 use trial_client::errors;
 use trial_faults::{FaultPlan, Hosts};
+use trial_node::trace::ShareChange;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
 use trial_reports::{BrokerError, ClientPeriod, Fencing, RunRecord};
@@ -57,6 +59,7 @@ struct Host {
     is_operator: bool,
     connections: Connections,
     transactional_id: Option<String>,
+    share_group: Option<String>,
     times_fenced: u64,
 }
 
@@ -70,6 +73,8 @@ pub struct Impact {
     load_begins: Time,
     partitions: Partitions,
     groups: Groups,
+    /// The times at which locks of a share group expired in a partition.
+    lock_expiries: BTreeMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
     /// True if two workloads have the same `transactional.id`.
     pub has_rival_producers: bool,
     /// Failed records, by the producer's error and the broker's.
@@ -82,6 +87,12 @@ impl Impact {
         let servers = table.servers(cluster);
         let hosts = table.all().map(|(_, row)| Host {
             name: row.name.clone(),
+            share_group: match row.role {
+                Role::Workload(index) if row.cluster == cluster => {
+                    scenario.workloads[index].get_ref().worker().map(|role| role.group.to_owned())
+                }
+                _ => None,
+            },
             is_operator: matches!(row.role, Role::Operator),
             ..Host::default()
         });
@@ -176,7 +187,7 @@ impl Impact {
 
         let faults = Faults::new(&record.timeline, injected);
         let analysis = Analysis::new(&self, load, faults, &record.timeline, end);
-        analysis.add_outages(record);
+        analysis.add_outages(record, &checkers.share_stalls());
         analysis.add_anomalies(record, &lost, checkers);
         record.fenced = self.fenced();
         for ((producer_error, broker_error), count) in self.broker_errors {
@@ -221,6 +232,11 @@ impl Impact {
                 for group in &mut self.groups.all {
                     group.new_leader(at, tp, *log_end_offset);
                 }
+            }
+            Effect::Trace(TraceEvent::Share(event))
+                if matches!(event.change, ShareChange::LocksExpired { .. }) =>
+            {
+                self.lock_expiries.entry((event.group.clone(), event.tp.clone())).or_default().push(at);
             }
             Effect::Trace(TraceEvent::TopicDeleted { topic }) => {
                 for group in &mut self.groups.all {

@@ -32,6 +32,11 @@ impl Analysis<'_> {
             TRANSACTION_STATE => {
                 notes.hosts.iter().any(|it| coordinates(TRANSACTION_STATE, &it.transactional_id))
             }
+            trial_coordinator::SHARE_GROUP_STATE => {
+                let of_workers = notes.hosts.iter().filter_map(|it| it.share_group.as_deref());
+                let names = Vec::from_iter(of_workers.map(trial_reports::ShareGroupRecord::name_of));
+                groups.iter().any(|outage| names.contains(&outage.name) && touches(&period_of(outage)))
+            }
             _ => {
                 let refusals = notes.partitions.get(tp).into_iter().flat_map(|it| &it.refusals);
                 let mut stalls = notes.groups.all.iter().flat_map(|group| &group.stalls);

@@ -155,6 +155,28 @@ metrics! {
         "Remote segments of led partitions, by tiered topic and in total.";
     RemoteReadQueue: Gauge "org_apache_kafka_storage_internals_log_remotestoragethreadpool_remotelogreadertaskqueuesize"
         "Remote reads that wait for a thread. Only with tiered storage.";
+    ShareGroups: Gauge "kafka_server_group_coordinator_metrics_share_group_count"
+        "Share groups that the broker coordinates, by state. From Kafka 4.2 on.";
+    ShareSessions: Gauge "kafka_server_sharesessioncache_sharesessionscount"
+        "Open share sessions.";
+    ShareSessionPartitions: Gauge "kafka_server_sharesessioncache_sharepartitionscount"
+        "Partitions in those sessions.";
+    ShareSessionEvictions: Counter "kafka_server_sharesessioncache_sharesessionevictions_total"
+        "Share sessions that ended with their connections.";
+    ShareAcknowledgements: Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total"
+        "Records that members of share groups acknowledged, by type.";
+    ShareInFlightRecords: Gauge "kafka_server_sharepartitionmetrics_inflightmessagecount"
+        "Records from a share partition's start offset to the last one delivered.";
+    ShareInFlightBatches: Gauge "kafka_server_sharepartitionmetrics_inflightbatchcount"
+        "Batches of those records.";
+    ShareLockTimeouts: Counter "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total"
+        "Records whose locks expired, by share partition.";
+    ShareDeadLetters: Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total"
+        "Records written to a share group's dead letter queue.";
+    ShareDeadLetterProduces: Counter "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total"
+        "Writes to that queue.";
+    ShareDeadLetterFailures: Counter "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total"
+        "Writes to that queue that failed.";
     ReplicationIn: Counter "kafka_server_brokertopicmetrics_replicationbytesin_total"
         "Bytes fetched from leaders.";
     ReplicationOut: Counter "kafka_server_brokertopicmetrics_replicationbytesout_total"

@@ -16,6 +16,7 @@ mod quantiles;
 mod remote;
 mod requests;
 mod series;
+mod share;
 mod store;
 mod targets;
 mod text;

@@ -107,6 +107,7 @@ impl NodeMetrics {
             self.coordinator(node, out);
             self.counters.topics.scrape(node.image(), out);
             super::remote::scrape(node, out);
+            super::share::scrape(node, out);
             replicas(node, out);
         }
     }

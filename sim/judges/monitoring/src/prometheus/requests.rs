@@ -174,6 +174,7 @@ impl OfKind {
             R::SyncGroup(r) => add(r.error_code),
             R::Heartbeat(r) => add(r.error_code),
             R::ConsumerGroupHeartbeat(r) => add(r.error_code),
+            R::StreamsGroupHeartbeat(r) => add(r.error_code),
             R::InitProducerId(r) => add(r.error_code),
             R::EndTxn(r) => add(r.error_code),
             R::SaslAuthenticate(r) => add(r.error_code),

@@ -11,13 +11,14 @@ use super::{Caller, offered};
 use crate::{Broker, Token};
 
 pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, request: &ApiVersionsRequest) {
-    let own = lookup(ApiKey::ApiVersions).expect("ApiVersions is in the API table");
+    let own = lookup(ApiKey::ApiVersions).and_then(|api| offered(broker, api));
+    let own = own.expect("every version of Kafka serves ApiVersions");
     let version = caller.token.api_version;
     if !own.supports(version) {
         // Every client can parse version 0, and the response lists the versions it can retry with.
         let response = ApiVersionsResponse::default()
             .with_error_code(ErrorCode::UnsupportedVersion.code())
-            .with_api_keys(vec![line(own)]);
+            .with_api_keys(vec![line(&own)]);
         let token = Token { api_version: 0, ..caller.token };
         return broker.connections.respond(io, token, ResponseKind::ApiVersions(response));
     }
@@ -29,7 +30,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     } else {
         let served = APIS.iter().filter(|api| api.served_on(caller.listener()));
         let mut response = ApiVersionsResponse::default()
-            .with_api_keys(served.map(|api| line(&offered(broker, api))).collect());
+            .with_api_keys(served.filter_map(|api| offered(broker, api)).map(|api| line(&api)).collect());
         if version >= 3 {
             let image = &broker.published.image;
             let behavior = broker.effective.behavior;

@@ -1,11 +1,12 @@
-//! FindCoordinator: looks up the coordinator of a group or transactional id. Versions 4 and later accept
-//! several keys (KIP-699).
+//! FindCoordinator: looks up the coordinator of a group, a transactional id or a share partition. Versions 4 and
+//! later accept several keys (KIP-699).
 
+use trial_coordinator::share::SharePartitionKey;
 use trial_node::view::CoordinatorKind;
-use trial_node::{Decision, Endpoint, Io, NodeId, Now};
+use trial_node::{Behavior, Decision, Endpoint, Io, KafkaVersion, NodeId, Now};
 use trial_wire::messages::find_coordinator_response::Coordinator;
 use trial_wire::messages::{BrokerId, FindCoordinatorRequest, FindCoordinatorResponse};
-use trial_wire::{ErrorCode, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, ResponseKind};
 
 use super::Caller;
 use crate::Broker;
@@ -15,7 +16,10 @@ use crate::coordinator::topics;
 /// The first version that names several keys.
 const BATCHED_VERSION: i16 = 4;
 /// The key types that Kafka defines: group, transaction and share partition.
-const KEY_TYPES: [i8; 3] = [0, 1, 2];
+const KEY_TYPES: [i8; 3] = [0, 1, SHARE_KEY];
+const SHARE_KEY: i8 = 2;
+/// The first version that accepts the keys of share partitions.
+const SHARE_VERSION: i16 = 6;
 
 pub(super) fn serve(
     broker: &mut Broker,
@@ -24,13 +28,23 @@ pub(super) fn serve(
     caller: Caller,
     request: &FindCoordinatorRequest,
 ) {
-    let response = if caller.token.api_version >= BATCHED_VERSION {
+    let version = caller.token.api_version;
+    let kind = match request.key_type {
+        0 => Ok(CoordinatorKind::Group),
+        1 => Ok(CoordinatorKind::Transaction),
+        other if names_share_partitions(broker.effective.behavior, version, other) => {
+            Ok(CoordinatorKind::Share)
+        }
+        _ => Err(ErrorCode::InvalidRequest),
+    };
+
+    let response = if version >= BATCHED_VERSION {
         let found = request.coordinator_keys.iter().map(|key| {
             let mut found = Coordinator::default().with_key(key.clone());
             if !KEY_TYPES.contains(&request.key_type) {
                 found.error_message = sentence(ErrorCode::InvalidRequest.code());
             }
-            match find(broker, now, request.key_type, key) {
+            match kind.and_then(|kind| find(broker, now, kind, key)) {
                 Ok((node, endpoint)) => found
                     .with_node_id(BrokerId(node.0))
                     .with_host(endpoint.host)
@@ -40,7 +54,7 @@ pub(super) fn serve(
         });
         FindCoordinatorResponse::default().with_coordinators(found.collect())
     } else {
-        match find(broker, now, request.key_type, &request.key) {
+        match kind.and_then(|kind| find(broker, now, kind, &request.key)) {
             Ok((node, endpoint)) => FindCoordinatorResponse::default()
                 .with_node_id(BrokerId(node.0))
                 .with_host(endpoint.host)
@@ -56,17 +70,36 @@ pub(super) fn serve(
     broker.connections.respond(io, caller.token, ResponseKind::FindCoordinator(response));
 }
 
+/// Returns true if the keys of a request are those of share partitions, and this broker has share coordinators.
+pub(super) fn names_share_partitions(behavior: Behavior, version: i16, key_type: i8) -> bool {
+    key_type == SHARE_KEY && version >= SHARE_VERSION && behavior.kafka() >= KafkaVersion::V4_2
+}
+
+impl Broker {
+    /// Looks up the coordinator of a [`trial_coordinator::share_key`], as FindCoordinator does.
+    ///
+    /// # Errors
+    /// COORDINATOR_NOT_AVAILABLE, or INVALID_REQUEST for a malformed key.
+    pub(crate) fn find_share_coordinator(&mut self, now: Now, key: &str) -> Result<NodeId, ErrorCode> {
+        find(self, now, CoordinatorKind::Share, key).map(|(node, _)| node)
+    }
+}
+
 fn find(
     broker: &mut Broker,
     now: Now,
-    key_type: i8,
-    key: &StrBytes,
+    kind: CoordinatorKind,
+    key: &str,
 ) -> Result<(NodeId, Endpoint), ErrorCode> {
-    let kind = match key_type {
-        0 => CoordinatorKind::Group,
-        1 => CoordinatorKind::Transaction,
-        _ => return Err(ErrorCode::InvalidRequest),
+    let canonical;
+    let key = if kind == CoordinatorKind::Share {
+        let parsed = SharePartitionKey::parse(key, broker.effective.behavior);
+        canonical = parsed.ok_or(ErrorCode::InvalidRequest)?.coordinator_key();
+        &canonical
+    } else {
+        key
     };
+
     let topic = topics::topic_of(kind);
     if broker.published.image.topic_named(&topic).is_none() {
         broker.auto_create_topic(now, topic);

@@ -54,6 +54,13 @@ mod offset_commit;
 mod offset_delete;
 mod offset_fetch;
 mod sasl;
+mod share_group_describe;
+mod share_group_heartbeat;
+mod share_group_offsets;
+mod share_group_state;
+mod streams_group_describe;
+mod streams_group_heartbeat;
+mod streams_group_topology_description_update;
 mod sync_group;
 mod txn_offset_commit;
 mod unregister_broker;
@@ -86,10 +93,15 @@ impl Caller {
     }
 }
 
-/// Returns the versions of an API that this broker serves.
-fn offered(broker: &Broker, api: &Api) -> Api {
+/// Returns the versions of an API that this broker serves, or `None` if its version of Kafka lacks the API.
+fn offered(broker: &Broker, api: &Api) -> Option<Api> {
     let config = &broker.effective;
-    if config.unstable_api_versions_enable || config.behavior.is_legacy() { *api } else { api.released() }
+    let kafka = config.behavior.kafka();
+    if config.unstable_api_versions_enable || config.behavior.is_legacy() {
+        api.built_into(kafka)
+    } else {
+        api.released_in(kafka)
+    }
 }
 
 /// Dispatches a request to its handler.
@@ -102,7 +114,7 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
     let from = (caller, &client_id);
     let key = request_api(&body);
 
-    let known = lookup(key).map(|api| offered(broker, api)).is_some_and(|api| {
+    let known = lookup(key).and_then(|api| offered(broker, api)).is_some_and(|api| {
         api.served_on(caller.listener()) && (api.supports(token.api_version) || key == ApiKey::ApiVersions)
     });
     if !known {
@@ -131,6 +143,8 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
                 replicas.handle_fetch(ctx, token, token.api_version, request, access)
             });
         }
+        RequestKind::ShareFetch(request) => broker.share_fetch(now, io, token, request),
+        RequestKind::ShareAcknowledge(request) => broker.share_acknowledge(now, io, token, request),
         RequestKind::ListOffsets(request) => {
             broker.replicate(now, io, |replicas, ctx| {
                 replicas.handle_list_offsets(ctx, token, token.api_version, request)
@@ -163,8 +177,39 @@ pub(crate) fn serve(broker: &mut Broker, now: Now, io: &mut Io<'_>, call: Inboun
         RequestKind::ConsumerGroupDescribe(request) => {
             consumer_group_describe::serve(broker, now, io, from, request);
         }
+        RequestKind::StreamsGroupHeartbeat(request) => {
+            streams_group_heartbeat::serve(broker, now, io, from, *request)
+        }
+        RequestKind::StreamsGroupDescribe(request) => {
+            streams_group_describe::serve(broker, now, io, from, request)
+        }
+        RequestKind::StreamsGroupTopologyDescriptionUpdate(_) => {
+            streams_group_topology_description_update::serve(broker, io, caller)
+        }
         RequestKind::ListGroups(request) => list_groups::serve(broker, now, io, from, &request),
         RequestKind::DeleteGroups(request) => delete_groups::serve(broker, now, io, from, request),
+        RequestKind::ShareGroupHeartbeat(request) => {
+            share_group_heartbeat::serve(broker, now, io, from, request)
+        }
+        RequestKind::ShareGroupDescribe(request) => {
+            share_group_describe::serve(broker, now, io, from, request)
+        }
+        RequestKind::DescribeShareGroupOffsets(request) => {
+            share_group_offsets::describe(broker, now, io, from, request)
+        }
+        RequestKind::AlterShareGroupOffsets(request) => {
+            share_group_offsets::change(broker, now, io, from, request)
+        }
+        RequestKind::DeleteShareGroupOffsets(request) => {
+            share_group_offsets::change(broker, now, io, from, request)
+        }
+        RequestKind::InitializeShareGroupState(_)
+        | RequestKind::ReadShareGroupState(_)
+        | RequestKind::WriteShareGroupState(_)
+        | RequestKind::DeleteShareGroupState(_)
+        | RequestKind::ReadShareGroupStateSummary(_) => {
+            share_group_state::serve(broker, now, io, from, *body)
+        }
         RequestKind::InitProducerId(request) => init_producer_id::serve(broker, now, io, from, request),
         RequestKind::AddPartitionsToTxn(request) => {
             add_partitions_to_txn::serve(broker, now, io, from, request);

@@ -3,25 +3,30 @@
 
 use std::collections::BTreeMap;
 
-use trial_coordinator::group::{GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor};
+use trial_coordinator::group::{
+    GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor, ShareConfig, StreamsConfig,
+};
+use trial_coordinator::share::{ShareCoordinator, ShareCoordinatorConfig};
 use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{
-    CONSUMER_OFFSETS, CoordinatorCall, CoordinatorCallId, TRANSACTION_STATE, partition_for,
+    CONSUMER_OFFSETS, CoordinatorCall, CoordinatorCallId, SHARE_GROUP_STATE, TRANSACTION_STATE, partition_for,
 };
 use trial_metadata::{BrokerConfig, MetadataDelta};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
-use trial_node::{Io, KafkaFault, NodeId, Now, Span, Time, TopicIdPartition};
+use trial_node::{Io, KafkaFault, KafkaVersion, LeaderEpoch, NodeId, Now, Span, Time, TopicIdPartition};
 use trial_security::acl::AclOperation;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::runtime::RuntimeOutput;
 use super::senders::Senders;
+use super::streams_topics::StreamsTopics;
 use super::topics::{configured_partitions, topic_of};
 use super::verifier::{Verification, VerificationResult};
 use super::{Calls, Markers, PartialResponse, Runtime, RuntimeContext, Settings, Verifier};
 use crate::channel::{ChannelCompletion, ChannelId, ChannelPurpose};
 use crate::replica::Waiter;
 use crate::security::Access;
+use crate::share::StateCaller;
 use crate::{Broker, Token};
 
 /// The placeholder host in group descriptions. A node cannot see its peers' addresses.
@@ -32,11 +37,15 @@ const CLIENT_HOST: &str = "/";
 pub(crate) struct Coordinators {
     pub groups: Runtime<GroupCoordinator>,
     pub transactions: Runtime<TransactionCoordinator>,
+    pub shares: Runtime<ShareCoordinator>,
     /// The partition count of `__consumer_offsets` at startup.
     pub(super) group_partitions: Option<i32>,
+    /// Likewise for `__share_group_state`.
+    share_partitions: Option<i32>,
     pub calls: Calls,
     pub markers: Markers,
     pub verifier: Verifier,
+    pub(super) streams_topics: StreamsTopics,
     /// The connections on which brokers sent markers, by broker id.
     pub marker_senders: Senders,
     /// The connections on which producers started, by transactional id.
@@ -82,17 +91,42 @@ impl Coordinators {
             append_linger: Span::ZERO,
         };
 
+        let shares = Settings {
+            kind: CoordinatorKind::Share,
+            topic: SHARE_GROUP_STATE,
+            load_buffer_size: positive(config.share_coordinator_load_buffer_size),
+            append_timeout: config.share_coordinator_write_timeout,
+            append_linger: config.share_coordinator_append_linger,
+        };
+
         Coordinators {
             groups: Runtime::new(groups, group_config(config)),
             transactions: Runtime::new(transactions, transaction_config(config)),
+            shares: Runtime::new(shares, share_config(config)),
             group_partitions: None,
+            share_partitions: None,
             calls: Calls::default(),
             markers: Markers::default(),
             verifier: Verifier::default(),
+            streams_topics: StreamsTopics::default(),
             marker_senders: Senders::default(),
             starting_producers: Senders::default(),
             unverified: BTreeMap::new(),
             changed: Vec::new(),
+        }
+    }
+
+    /// Loads or removes the coordinator of a partition whose leader has changed, if it has one.
+    pub fn leadership(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        tp: TopicIdPartition,
+        leader_epoch: Option<LeaderEpoch>,
+    ) {
+        self.groups.leadership(context, tp, leader_epoch);
+        self.transactions.leadership(context, tp, leader_epoch);
+        if context.published.static_config.behavior.kafka() >= KafkaVersion::V4_2 {
+            self.shares.leadership(context, tp, leader_epoch);
         }
     }
 
@@ -104,18 +138,20 @@ impl Coordinators {
         match kind {
             CoordinatorKind::Group => self.groups.check(partition),
             CoordinatorKind::Transaction => self.transactions.check(partition),
+            CoordinatorKind::Share => self.shares.check(partition),
         }
     }
 
     /// Returns the observer view of a loaded coordinator.
     pub fn view(&self, tp: TopicIdPartition) -> Option<CoordinatorView> {
-        self.groups.view(tp).or_else(|| self.transactions.view(tp))
+        self.groups.view(tp).or_else(|| self.transactions.view(tp)).or_else(|| self.shares.view(tp))
     }
 
     /// Calls `each` for every durable entry of a loaded coordinator.
     pub fn entries(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         self.groups.entries(tp, each);
         self.transactions.entries(tp, each);
+        self.shares.entries(tp, each);
     }
 
     /// The partitions that have a local coordinator of `kind`.
@@ -123,18 +159,20 @@ impl Coordinators {
         match kind {
             CoordinatorKind::Group => self.groups.partitions().collect(),
             CoordinatorKind::Transaction => self.transactions.partitions().collect(),
+            CoordinatorKind::Share => self.shares.partitions().collect(),
         }
     }
 
     /// The next timer deadline, or [`Time::MAX`] if there is none.
     pub fn deadline(&self) -> Time {
-        self.groups.deadline().min(self.transactions.deadline())
+        self.groups.deadline().min(self.transactions.deadline()).min(self.shares.deadline())
     }
 
     /// Drops all coordinators and pending requests at shutdown.
     pub fn stop(&mut self) {
         self.groups.stop();
         self.transactions.stop();
+        self.shares.stop();
         self.calls = Calls::default();
         self.markers = Markers::default();
         self.verifier = Verifier::default();
@@ -145,16 +183,18 @@ impl Coordinators {
         self.changed.clear();
         self.groups.events.clear();
         self.transactions.events.clear();
+        self.shares.events.clear();
     }
 
     pub fn have_outputs(&self) -> bool {
-        self.groups.has_outputs() || self.transactions.has_outputs()
+        self.groups.has_outputs() || self.transactions.has_outputs() || self.shares.has_outputs()
     }
 
-    /// Collects the changed partitions of both runtimes into `changed`.
+    /// Collects the changed partitions of all runtimes into `changed`.
     pub fn note_changed(&mut self) {
         self.groups.take_changed(&mut self.changed);
         self.transactions.take_changed(&mut self.changed);
+        self.shares.take_changed(&mut self.changed);
     }
 }
 
@@ -180,6 +220,7 @@ impl Broker {
     pub(crate) fn start_coordinators(&mut self) {
         if !self.effective.behavior.is_legacy() {
             self.coordinators.group_partitions = Some(self.internal_partitions(CoordinatorKind::Group));
+            self.coordinators.share_partitions = Some(self.internal_partitions(CoordinatorKind::Share));
         }
         if self.effective.behavior.has(KafkaFault::TransactionLogExpanded) {
             let count = self.internal_partitions(CoordinatorKind::Transaction);
@@ -187,11 +228,13 @@ impl Broker {
         }
     }
 
-    /// Maps a group id or transactional id to its coordinator partition.
+    /// Maps a group id, transactional id or share key to its coordinator partition.
     pub(crate) fn coordinator_partition(&self, kind: CoordinatorKind, key: &str) -> i32 {
         let mut count = self.internal_partitions(kind);
         if kind == CoordinatorKind::Group {
             count = self.coordinators.group_partitions.unwrap_or(count);
+        } else if kind == CoordinatorKind::Share {
+            count = self.coordinators.share_partitions.unwrap_or(count);
         } else if !self.effective.behavior.is_legacy() {
             // Unless the count is pinned, added partitions stay unused, so that no id ever moves.
             let configured = configured_partitions(&self.effective, kind);
@@ -237,6 +280,7 @@ impl Broker {
         self.coordinate(now, io, |coordinators, context| match kind {
             CoordinatorKind::Group => coordinators.groups.handle(context, partition, request),
             CoordinatorKind::Transaction => coordinators.transactions.handle(context, partition, request),
+            CoordinatorKind::Share => coordinators.shares.handle(context, partition, request),
         });
     }
 
@@ -245,8 +289,11 @@ impl Broker {
         let concerned = !(delta.partitions.is_empty() && delta.deleted_topics.is_empty());
         let concerns_both = concerned || !delta.brokers.is_empty();
         if concerns_both || !delta.acls.is_empty() {
-            self.coordinate(now, io, |Coordinators { groups, transactions, .. }, context| {
+            self.coordinate(now, io, |Coordinators { groups, transactions, shares, .. }, context| {
                 groups.metadata_changed(context);
+                if !delta.deleted_topics.is_empty() {
+                    shares.metadata_changed(context);
+                }
                 if concerns_both {
                     transactions.metadata_changed(context);
                 }
@@ -270,12 +317,18 @@ impl Broker {
     /// Executes the coordinators' pending outputs.
     pub(crate) fn coordinator_outputs(&mut self, now: Now, io: &mut Io<'_>) {
         loop {
-            let Coordinators { groups, transactions, .. } = &mut self.coordinators;
-            let Some(output) = groups.poll_output().or_else(|| transactions.poll_output()) else {
+            let Coordinators { groups, transactions, shares, .. } = &mut self.coordinators;
+            let Some(output) =
+                groups.poll_output().or_else(|| transactions.poll_output()).or_else(|| shares.poll_output())
+            else {
                 return;
             };
             match output {
-                RuntimeOutput::Respond { call, body } => {
+                RuntimeOutput::CreateTopics { call, topics, backoff } => {
+                    self.create_streams_topics(now, call, topics, backoff)
+                }
+                RuntimeOutput::Respond { call, mut body } => {
+                    self.coordinators.streams_topics.explain(call, &mut body);
                     let complete = self.coordinators.calls.answered(call, body);
                     self.respond_if(io, complete);
                 }
@@ -287,6 +340,9 @@ impl Broker {
                     }
                     None => self.coordinator_response(now, io, tag, None),
                 },
+                RuntimeOutput::ShareState { tag, body } => {
+                    self.share_state_call(StateCaller::Group(tag), body)
+                }
                 RuntimeOutput::Fatal(what) => self.fail(&what),
             }
         }
@@ -309,6 +365,19 @@ impl Broker {
         });
     }
 
+    /// Delivers the outcome of a call to a share coordinator to the group coordinator that made it.
+    pub(crate) fn share_state_answered(
+        &mut self,
+        now: Now,
+        io: &mut Io<'_>,
+        tag: u64,
+        result: Result<ResponseKind, ErrorCode>,
+    ) {
+        self.coordinate(now, io, |coordinators, context| {
+            coordinators.groups.share_state(context, tag, result)
+        });
+    }
+
     /// Delivers the result of a commit wait to its owner.
     pub(crate) fn committed(
         &mut self,
@@ -318,8 +387,11 @@ impl Broker {
         result: Result<(), ErrorCode>,
     ) {
         let complete = self.coordinate(now, io, |coordinators, context| {
-            let Coordinators { groups, transactions, markers, .. } = coordinators;
-            if groups.committed(context, waiter, result) || transactions.committed(context, waiter, result) {
+            let Coordinators { groups, transactions, shares, markers, .. } = coordinators;
+            if groups.committed(context, waiter, result)
+                || transactions.committed(context, waiter, result)
+                || shares.committed(context, waiter, result)
+            {
                 return None;
             }
             markers.committed(waiter, result)
@@ -428,6 +500,29 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
         consumer_max_size: positive(config.group_consumer_max_size),
         consumer_assignors: assignors.collect(),
         consumer_migration_policy: policy,
+        streams: StreamsConfig {
+            session_timeout: config.group_streams_session_timeout,
+            heartbeat_interval: config.group_streams_heartbeat_interval,
+            max_size: positive(config.group_streams_max_size),
+            standby_replicas: positive(config.group_streams_num_standby_replicas),
+            initial_rebalance_delay: config.group_streams_initial_rebalance_delay,
+            assignment_interval: config.group_streams_assignment_interval,
+        },
+        share: ShareConfig {
+            session_timeout: config.group_share_session_timeout,
+            heartbeat_interval: config.group_share_heartbeat_interval,
+            max_size: positive(config.group_share_max_size),
+            assignment_interval: config.group_share_assignment_interval,
+            initialize_retry_interval: config.group_share_initialize_retry_interval,
+        },
+    }
+}
+
+fn share_config(config: &BrokerConfig) -> ShareCoordinatorConfig {
+    ShareCoordinatorConfig {
+        updates_per_snapshot: config.share_coordinator_updates_per_snapshot.unsigned_abs(),
+        prune_interval: config.share_coordinator_state_topic_prune_interval,
+        cold_snapshot_interval: config.share_coordinator_cold_partition_snapshot_interval,
     }
 }
 

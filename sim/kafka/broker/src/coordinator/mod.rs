@@ -1,11 +1,11 @@
-//! Hosts the group and transaction coordinators. The broker runs one for each partition of
-//! `__consumer_offsets` and `__transaction_state` that it leads.
+//! Hosts the group, transaction and share coordinators. The broker runs one for each partition of
+//! `__consumer_offsets`, `__transaction_state` and `__share_group_state` that it leads.
 //!
 //! - [`Runtime`] loads coordinators, appends their records and holds responses until those are committed.
 //! - [`Calls`] matches coordinator responses to client requests.
 //! - [`Markers`] tracks WriteTxnMarkers requests in progress.
 //! - [`Verifier`] sends verification requests to transaction coordinators (KIP-890).
-//! - [`topics`] defines the two internal topics.
+//! - [`topics`] defines the internal topics.
 
 mod calls;
 mod drive;
@@ -14,6 +14,7 @@ mod markers;
 mod runtime;
 mod senders;
 mod shard;
+mod streams_topics;
 pub(crate) mod topics;
 mod verifier;
 

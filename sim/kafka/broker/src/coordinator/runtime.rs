@@ -14,6 +14,7 @@ use trial_node::{
     Io, KafkaFault, KnownBug, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
 
 use self::inspect::CoordinatorEvent as Event;
@@ -26,7 +27,7 @@ use crate::replica::{ReplicaContext, ReplicaManager, TransactionMarker, Waiter};
 /// can arrive mid-load and get COORDINATOR_LOAD_IN_PROGRESS.
 const LOAD_CHUNK_DELAY: Span = Span::from_millis(1);
 
-/// Runtime settings that differ between group and transaction coordinators.
+/// Runtime settings that differ between the kinds of coordinator.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Settings {
     pub kind: CoordinatorKind,
@@ -94,10 +95,14 @@ impl RuntimeContext<'_, '_> {
 #[derive(Clone, Debug, PartialEq)]
 #[allow(clippy::large_enum_variant, reason = "boxing would cost an allocation per message")]
 pub(crate) enum RuntimeOutput {
+    /// See [`CoordinatorOutput::CreateTopics`].
+    CreateTopics { call: CoordinatorCallId, topics: Vec<CreatableTopic>, backoff: Span },
     /// Answer a call.
     Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Send a request and pass the outcome to [`Runtime::handle_response`].
     Send { tag: u64, to: NodeId, version: i16, body: RequestKind },
+    /// Call a share coordinator and pass the outcome to [`Runtime::share_state`].
+    ShareState { tag: u64, body: RequestKind },
     /// Halt: a coordinator's log is corrupt or unreadable.
     Fatal(String),
 }
@@ -286,6 +291,19 @@ impl<C: Coordinator> Runtime<C> {
         let Some((partition, id)) = self.sends.remove(&tag) else { return };
         let shard = self.shards.get_mut(&partition).expect("requests are removed with their shard");
         context.env(|env| shard.coordinator.handle_response(env, id, response));
+        self.settle(context, partition);
+    }
+
+    /// Handles the outcome of a [`RuntimeOutput::ShareState`]. Stale ones are ignored.
+    pub fn share_state(
+        &mut self,
+        context: &mut RuntimeContext<'_, '_>,
+        tag: u64,
+        result: Result<ResponseKind, ErrorCode>,
+    ) {
+        let Some((partition, id)) = self.sends.remove(&tag) else { return };
+        let shard = self.shards.get_mut(&partition).expect("requests are removed with their shard");
+        context.env(|env| shard.coordinator.share_state(env, id, result));
         self.settle(context, partition);
     }
 
@@ -496,10 +514,24 @@ impl<C: Coordinator> Runtime<C> {
                     self.sends.insert(tag, (partition, id));
                     self.outputs.push_back(RuntimeOutput::Send { tag, to, version, body });
                 }
+                CoordinatorOutput::ShareState { id, body } => {
+                    let tag = context.next_id();
+                    self.sends.insert(tag, (partition, id));
+                    self.outputs.push_back(RuntimeOutput::ShareState { tag, body });
+                }
+                CoordinatorOutput::DeleteRecords { before } => {
+                    // After a refusal, the coordinator's next round tries again.
+                    context
+                        .replicate(|replicas, ctx| replicas.delete_own_records(ctx, shard.tp, before))
+                        .ok();
+                }
                 CoordinatorOutput::ProducerId { id } => {
                     let result = context.replicas.take_producer_id();
                     let result = result.ok_or(ErrorCode::CoordinatorLoadInProgress);
                     context.env(|env| shard.coordinator.producer_id(env, id, result));
+                }
+                CoordinatorOutput::CreateTopics { call, topics, backoff } => {
+                    self.outputs.push_back(RuntimeOutput::CreateTopics { call, topics, backoff });
                 }
                 CoordinatorOutput::Decided(decision) => context.io.decided([decision]),
                 CoordinatorOutput::Trace(event) => context.io.trace(event),

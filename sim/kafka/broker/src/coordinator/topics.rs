@@ -1,7 +1,8 @@
 //! Names and settings of the internal topics that store coordinator state.
 
-use trial_coordinator::{CONSUMER_OFFSETS, REMOTE_LOG_METADATA, TRANSACTION_STATE};
+use trial_coordinator::{CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use trial_metadata::BrokerConfig;
+use trial_node::KafkaVersion;
 use trial_node::view::CoordinatorKind;
 use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use trial_wire::{StrBytes, TopicName};
@@ -11,6 +12,7 @@ pub(crate) fn topic_of(kind: CoordinatorKind) -> TopicName {
     TopicName(StrBytes::from_static_str(match kind {
         CoordinatorKind::Group => CONSUMER_OFFSETS,
         CoordinatorKind::Transaction => TRANSACTION_STATE,
+        CoordinatorKind::Share => SHARE_GROUP_STATE,
     }))
 }
 
@@ -19,6 +21,7 @@ pub(crate) fn configured_partitions(config: &BrokerConfig, kind: CoordinatorKind
     match kind {
         CoordinatorKind::Group => config.offsets_topic_num_partitions,
         CoordinatorKind::Transaction => config.transaction_state_log_num_partitions,
+        CoordinatorKind::Share => config.share_coordinator_state_topic_num_partitions,
     }
 }
 
@@ -42,6 +45,17 @@ pub(crate) fn creatable(config: &BrokerConfig, topic: TopicName) -> CreatableTop
                 ("min.insync.replicas", config.transaction_state_log_min_isr.to_string()),
                 ("segment.bytes", config.transaction_state_log_segment_bytes.to_string()),
                 ("unclean.leader.election.enable", "false".to_owned()),
+            ],
+        ),
+        SHARE_GROUP_STATE if config.behavior.kafka() >= KafkaVersion::V4_2 => (
+            config.share_coordinator_state_topic_num_partitions,
+            config.share_coordinator_state_topic_replication_factor,
+            vec![
+                ("cleanup.policy", "delete".to_owned()),
+                ("compression.type", "producer".to_owned()),
+                ("min.insync.replicas", config.share_coordinator_state_topic_min_isr.to_string()),
+                ("retention.ms", "-1".to_owned()),
+                ("segment.bytes", config.share_coordinator_state_topic_segment_bytes.to_string()),
             ],
         ),
         REMOTE_LOG_METADATA if config.remote_storage_system_enable => (

@@ -1,6 +1,6 @@
 //! Notes the settings that decide what a leader accepts.
 
-use trial_coordinator::TRANSACTION_STATE;
+use trial_coordinator::{SHARE_GROUP_STATE, TRANSACTION_STATE};
 use trial_node::{Decision, DecisionPace, Now, Time, TopicPartition};
 use trial_storage::{AppendError, RecordFault};
 
@@ -47,6 +47,7 @@ impl PendingWork {
 
         let setting = match partition.topic.as_str() {
             TRANSACTION_STATE => "transaction.state.log.min.isr",
+            SHARE_GROUP_STATE => "share.coordinator.state.topic.min.isr",
             _ => "min.insync.replicas",
         };
         let decision = match is_refused {

@@ -91,6 +91,23 @@ impl ReplicaManager {
         self.settle(ctx);
     }
 
+    /// Deletes the records below `before` for the coordinator of an internal partition, without waiting for
+    /// followers.
+    ///
+    /// # Errors
+    /// Those of DeleteRecords.
+    pub(crate) fn delete_own_records(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        tp: TopicIdPartition,
+        before: Offset,
+    ) -> Result<(), ErrorCode> {
+        let topic = ctx.metadata.topic_name(tp.topic_id).ok_or(ErrorCode::UnknownTopicId)?.clone();
+        let deleted = self.advance_log_start(ctx, &topic, tp, before.0);
+        self.settle(ctx);
+        deleted.map(drop)
+    }
+
     /// Advances the leader's log start offset. Returns the partition, the target offset and the low
     /// watermark.
     fn delete_records(
@@ -105,7 +122,16 @@ impl ReplicaManager {
             return Err(ErrorCode::InvalidTopicException);
         }
 
-        let tp = TopicIdPartition { topic_id, partition };
+        self.advance_log_start(ctx, topic, TopicIdPartition { topic_id, partition }, offset)
+    }
+
+    fn advance_log_start(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        topic: &TopicName,
+        tp: TopicIdPartition,
+        offset: i64,
+    ) -> Result<(TopicIdPartition, Offset, Offset), ErrorCode> {
         let Some(partition) = self.partitions.get_mut(&tp) else { return Err(self.not_hosted(ctx, tp)) };
         if !partition.is_leader() {
             return Err(ErrorCode::NotLeaderOrFollower);

@@ -306,6 +306,7 @@ impl ReplicaManager {
         }
 
         let Some(fetcher) = self.fetchers.get_mut(&leader) else { return };
+        let kafka = self.config.behavior.kafka();
         let (in_flight, version, body) = if let Some((tp, epoch, timestamp)) = fetcher.next_lookup() {
             let Some(name) = ctx.metadata.topic_name(tp.topic_id) else { return };
             let wanted = ListOffsetsPartition::default()
@@ -317,7 +318,11 @@ impl ReplicaManager {
                 .with_replica_id(BrokerId(self.node_id.0))
                 .with_topics(vec![topic]);
             let in_flight = InFlight::Lookup(tp, epoch, timestamp);
-            (in_flight, api::latest(ApiKey::ListOffsets), Box::new(RequestKind::ListOffsets(request)))
+            (
+                in_flight,
+                api::latest_in(kafka, ApiKey::ListOffsets),
+                Box::new(RequestKind::ListOffsets(request)),
+            )
         } else if let Some(lookup) = fetcher.next_epoch_lookup() {
             let Some(name) = ctx.metadata.topic_name(lookup.tp.topic_id) else { return };
             let body = Box::new(lookup.request(self.node_id, name));
@@ -336,7 +341,7 @@ impl ReplicaManager {
             request.session_epoch = fetcher.session_epoch;
             request.topics = topics;
             request.forgotten_topics_data = forgotten;
-            (InFlight::Fetch, api::latest(ApiKey::Fetch), Box::new(RequestKind::Fetch(request)))
+            (InFlight::Fetch, api::latest_in(kafka, ApiKey::Fetch), Box::new(RequestKind::Fetch(request)))
         } else {
             return;
         };

@@ -157,6 +157,24 @@ impl ReplicaManager {
         })
     }
 
+    /// Looks up an offset in the local log as a consumer would, on behalf of this broker.
+    pub(super) fn find_own_offset(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        tp: TopicIdPartition,
+        leader_epoch: LeaderEpoch,
+        timestamp: i64,
+    ) -> Result<Option<Offset>, ErrorCode> {
+        let topic = self.served(tp)?.topic.clone();
+        let wanted = ListOffsetsPartition::default()
+            .with_partition_index(tp.partition)
+            .with_current_leader_epoch(leader_epoch.0)
+            .with_timestamp(timestamp);
+        let params =
+            LookupParams { replica: -1, read_committed: false, version: OFFSET_NOT_AVAILABLE_VERSION };
+        Ok(self.find_offset(ctx, &topic, &wanted, params)?.map(|found| found.offset))
+    }
+
     /// Handles an OffsetForLeaderEpoch request (KIP-101, KIP-320).
     pub fn handle_offset_for_leader_epoch(
         &mut self,

@@ -12,6 +12,7 @@
 //! - [`ReplicaManager::append_own`], [`ReplicaManager::await_committed`], [`ReplicaManager::read_local`] and
 //!   [`ReplicaManager::verify_own`] on behalf of coordinators, which start and stop on
 //!   [`ReplicaOutput::Leadership`].
+//! - [`ReplicaManager::read_shared`] and its neighbors on behalf of share partitions.
 //! - [`ReplicaManager::append_marker`] for each marker in a WriteTxnMarkers request.
 //! - [`ReplicaManager::handle_verification`] with the result of each [`ReplicaOutput::VerifyTransaction`].
 //! - [`ReplicaManager::handle_timeout`] at or after [`ReplicaManager::poll_timeout`].
@@ -42,6 +43,7 @@ mod purgatory;
 mod read_replica;
 mod record_errors;
 mod retention;
+mod shared;
 mod slots;
 #[cfg(test)]
 mod tests;
@@ -89,6 +91,7 @@ pub(crate) use directories::as_disk_error;
 pub use directories::{DirectoryView, FoundDirectory, LogDirectory};
 pub use local::LogBounds;
 pub use metadata::{MetadataCache, PartitionState, RegisteredBroker};
+pub use shared::{ShareOutput, SharedRead, SharedRecords, StartAt};
 pub use tier::{Job, RemoteCounts, RemoteGauges, TierOutput};
 pub use transactions::TransactionMarker;
 pub use verification::inspect::{TransactionsView, UnverifiedWrite};
@@ -189,6 +192,8 @@ pub enum ReplicaOutput {
     Trace(Box<TraceEvent>),
     /// Do something for tiered storage.
     Tier(Box<TierOutput>),
+    /// Tell the share partitions something.
+    Share(Box<ShareOutput>),
     /// A log directory failed and its replicas are offline. Report the id to the controller (KIP-858), or
     /// halt if the directory holds the metadata log.
     DirectoryFailed {
@@ -334,6 +339,9 @@ impl PendingWork {
         let last_stable_offset = partition.log.last_stable_offset();
         let stable_moved = partition.noted_last_stable_offset != last_stable_offset;
         partition.noted_last_stable_offset = last_stable_offset;
+        if (flags.high_watermark || stable_moved) && std::mem::take(&mut partition.wakes_shares) {
+            self.outputs.push_back(ReplicaOutput::Share(Box::new(ShareOutput::Readable(partition.id))));
+        }
         for watcher in &partition.watchers {
             let readable = match watcher.bound {
                 ReadBound::LogEnd => flags.log_end,

@@ -102,6 +102,8 @@ pub(super) struct Partition {
     pub throttled: Throttled,
     pub paces: super::decisions::Paces,
     pub watchers: Vec<Watcher>,
+    /// True if a share partition has read since it was last told of new records.
+    pub wakes_shares: bool,
     /// The generation of the last change list that included this replica.
     pub changed_in: u64,
     /// The last stable offset when watchers were last notified.
@@ -139,6 +141,7 @@ impl Partition {
             paces: Default::default(),
             throttled: Throttled::default(),
             watchers: Vec::new(),
+            wakes_shares: false,
             changed_in: u64::MAX,
             noted_last_stable_offset: Offset::UNKNOWN,
         }

@@ -2,10 +2,13 @@
 //! authorized operations.
 
 use trial_security::acl::{AclOperation, CLUSTER_NAME, ResourceType};
-use trial_wire::messages::OffsetFetchResponse;
+use trial_wire::messages::streams_group_describe_response;
+use trial_wire::messages::{OffsetFetchResponse, share_group_describe_response};
 use trial_wire::{ErrorCode, ResponseKind};
 
 use super::access::{Access, authorized_operations};
+
+const HIDDEN_TOPICS: &str = "The group has described topic(s) that the client is not authorized to describe.";
 
 /// Changes to the response of a request in progress.
 #[derive(Clone, Debug, Default)]
@@ -73,6 +76,16 @@ impl Amendment {
                     of_group.authorized_operations = group(&of_group.group_id);
                 }
             }
+            ResponseKind::ShareGroupDescribe(described) => {
+                for of_group in described.groups.iter_mut().filter(|group| group.error_code == 0) {
+                    of_group.authorized_operations = group(&of_group.group_id);
+                }
+            }
+            ResponseKind::StreamsGroupDescribe(described) => {
+                for of_group in described.groups.iter_mut().filter(|group| group.error_code == 0) {
+                    of_group.authorized_operations = group(&of_group.group_id);
+                }
+            }
             ResponseKind::DescribeTopicPartitions(described) => {
                 let invalid = ErrorCode::InvalidRequest.code();
                 for of_topic in described.topics.iter_mut().filter(|topic| topic.error_code != invalid) {
@@ -107,6 +120,23 @@ fn hide(access: &Access, response: &mut ResponseKind) {
         ResponseKind::ListGroups(listed) => {
             listed.groups.retain(|found| access.group(AclOperation::Describe, &found.group_id));
         }
+        ResponseKind::ShareGroupDescribe(described) => {
+            for group in &mut described.groups {
+                let mut assigned =
+                    group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
+                if !assigned.all(|assigned| topic(&assigned.topic_name)) {
+                    *group = share_group_describe_response::DescribedGroup::default()
+                        .with_group_id(group.group_id.clone())
+                        .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
+                        .with_error_message(Some(trial_wire::StrBytes::from_static_str(HIDDEN_TOPICS)));
+                }
+            }
+        }
+        ResponseKind::DescribeShareGroupOffsets(described) => {
+            for group in &mut described.groups {
+                group.topics.retain(|found| topic(&found.topic_name));
+            }
+        }
         ResponseKind::ListTransactions(listed) => listed
             .transaction_states
             .retain(|found| access.transactional_id(AclOperation::Describe, &found.transactional_id)),
@@ -137,10 +167,31 @@ fn hide(access: &Access, response: &mut ResponseKind) {
 
                 if !may_see_all {
                     group.error_code = ErrorCode::TopicAuthorizationFailed.code();
-                    let what =
-                        "The group has described topic(s) that the client is not authorized to describe.";
-                    group.error_message = Some(trial_wire::StrBytes::from_static_str(what));
+                    group.error_message = Some(trial_wire::StrBytes::from_static_str(HIDDEN_TOPICS));
                     group.members.clear();
+                }
+            }
+        }
+        ResponseKind::StreamsGroupDescribe(described) => {
+            for group in &mut described.groups {
+                let parts =
+                    group.topology.iter().flat_map(|topology| topology.subtopologies.iter().flatten());
+                let names = parts.flat_map(|part| {
+                    let internal = part.repartition_source_topics.iter().chain(&part.state_changelog_topics);
+                    part.source_topics
+                        .iter()
+                        .chain(&part.repartition_sink_topics)
+                        .chain(internal.map(|it| &it.name))
+                });
+                let may_see_all = { names }.all(|name| topic(name));
+
+                if !may_see_all {
+                    let what =
+                        "The described group uses topics that the client is not authorized to describe.";
+                    *group = streams_group_describe_response::DescribedGroup::default()
+                        .with_group_id(group.group_id.clone())
+                        .with_error_code(ErrorCode::TopicAuthorizationFailed.code())
+                        .with_error_message(Some(what.into()));
                 }
             }
         }
@@ -180,7 +231,30 @@ fn add(response: &mut ResponseKind, refused: ResponseKind) {
         (Kind::ConsumerGroupDescribe(all), Kind::ConsumerGroupDescribe(refused)) => {
             all.groups.extend(refused.groups);
         }
+        (Kind::StreamsGroupDescribe(all), Kind::StreamsGroupDescribe(refused)) => {
+            all.groups.extend(refused.groups)
+        }
         (Kind::DeleteGroups(all), Kind::DeleteGroups(refused)) => all.results.extend(refused.results),
+        (Kind::ShareGroupDescribe(all), Kind::ShareGroupDescribe(refused)) => {
+            all.groups.extend(refused.groups)
+        }
+        (Kind::DescribeShareGroupOffsets(all), Kind::DescribeShareGroupOffsets(refused)) => {
+            for group in refused.groups {
+                match all.groups.iter_mut().find(|other| other.group_id == group.group_id) {
+                    Some(other) if other.error_code == 0 => other.topics.extend(group.topics),
+                    Some(_) => {}
+                    None => all.groups.push(group),
+                }
+            }
+        }
+        (Kind::AlterShareGroupOffsets(all), Kind::AlterShareGroupOffsets(refused)) if all.error_code == 0 => {
+            all.responses.extend(refused.responses);
+        }
+        (Kind::DeleteShareGroupOffsets(all), Kind::DeleteShareGroupOffsets(refused))
+            if all.error_code == 0 =>
+        {
+            all.responses.extend(refused.responses);
+        }
         (Kind::CreateTopics(all), Kind::CreateTopics(refused)) => all.topics.extend(refused.topics),
         (Kind::DeleteTopics(all), Kind::DeleteTopics(refused)) => all.responses.extend(refused.responses),
         (Kind::CreatePartitions(all), Kind::CreatePartitions(refused)) => {

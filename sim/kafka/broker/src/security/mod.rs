@@ -192,6 +192,7 @@ impl Broker {
         let mut ctx = AuthContext {
             now: now.mono,
             version: token.api_version,
+            kafka: self.config.behavior.kafka(),
             credentials: &Users { passwords: &self.config.users, image: &self.published.image },
             session_lifetime: self.effective.connections_max_reauth,
             nonce: &mut || {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use trial_node::{Span, Time};
 use trial_security::{Credentials, KafkaPrincipal, SaslError, SaslMechanism, SaslServer, SaslServerStep};
-use trial_wire::api::lookup;
+use trial_wire::api::served;
 use trial_wire::messages::{
     SaslAuthenticateRequest, SaslAuthenticateResponse, SaslHandshakeRequest, SaslHandshakeResponse,
 };
@@ -54,6 +54,7 @@ enum SaslState {
 pub(crate) struct AuthContext<'a> {
     pub now: Time,
     pub version: i16,
+    pub kafka: trial_node::KafkaVersion,
     pub credentials: &'a dyn Credentials,
     /// `connections.max.reauth.ms`; zero means sessions never expire.
     pub session_lifetime: Span,
@@ -103,7 +104,8 @@ impl SaslSession {
         match (state, request) {
             (SaslState::Fresh, RequestKind::ApiVersions(_)) => {
                 // After an unsupported version, the client retries with an older one (KIP-511).
-                let spoken = lookup(ApiKey::ApiVersions).is_some_and(|api| api.supports(ctx.version));
+                let spoken =
+                    served(ctx.kafka, ApiKey::ApiVersions).is_some_and(|api| api.supports(ctx.version));
                 self.state = if spoken { SaslState::Versioned } else { SaslState::Fresh };
                 AuthAction::Serve
             }

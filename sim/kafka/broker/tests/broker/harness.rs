@@ -104,6 +104,11 @@ impl Cluster {
         }
     }
 
+    /// Sets the behavior of all brokers from their next start on.
+    pub fn behave(&mut self, behavior: trial_node::Behavior) {
+        self.hosts.iter_mut().for_each(|host| host.config.behavior = behavior);
+    }
+
     /// `n` brokers, started, registered and unfenced.
     pub fn running(n: usize, properties: &[(&str, &str)]) -> Cluster {
         let mut cluster = Cluster::new(n, properties);

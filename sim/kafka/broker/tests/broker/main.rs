@@ -9,4 +9,5 @@ mod harness;
 mod log_dirs;
 mod quotas;
 mod security;
+mod shares;
 mod versions;

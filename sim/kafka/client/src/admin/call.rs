@@ -46,6 +46,8 @@ pub enum ConfigTarget {
     Topic(TopicName),
     /// A broker, by id. The empty name selects the cluster-wide default.
     Broker(StrBytes),
+    /// A group, by id.
+    Group(StrBytes),
 }
 
 impl ConfigTarget {
@@ -54,6 +56,7 @@ impl ConfigTarget {
         match self {
             ConfigTarget::Topic(name) => (2, name.0.clone()),
             ConfigTarget::Broker(id) => (4, id.clone()),
+            ConfigTarget::Group(id) => (32, id.clone()),
         }
     }
 }

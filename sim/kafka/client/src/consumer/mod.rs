@@ -27,7 +27,10 @@ use records::Fetched;
 use session::FetchSessions;
 
 pub use config::{ConsumerConfig, ResetPolicy};
-pub use group::{Assignor, CommitId, GroupMetadata, GroupProtocol, MembershipConfig, decode_assignment};
+pub use group::{
+    Assignor, CommitId, GroupMetadata, GroupProtocol, MembershipConfig, StreamsApplication, StreamsMember,
+    StreamsTask, StreamsTasks, decode_assignment,
+};
 pub use partition::FetchPosition;
 pub use records::FetchedBatch;
 

@@ -399,7 +399,7 @@ impl<C> NetworkClient<C> {
             None => {
                 let connection =
                     self.connections.get_mut(node).expect("the connection just received a response");
-                connection.negotiated(&response.api_keys);
+                connection.negotiated(self.config.behavior.kafka(), &response.api_keys);
                 if self.config.login.is_none() {
                     connection
                         .make_ready(connection.conn().expect("the connection just received a response"));
@@ -440,7 +440,8 @@ impl<C> NetworkClient<C> {
 
     fn send_login(&mut self, now: Now, node: NodeId, api: ApiKey, body: RequestKind, io: &mut Io<'_>) {
         // If the broker does not support the API, send it anyway and let the broker reject it.
-        let version = self.version(node, api).unwrap_or_else(|| api::latest(api));
+        let version =
+            self.version(node, api).unwrap_or_else(|| api::latest_in(self.config.behavior.kafka(), api));
         let message = (api, version, Box::new(body));
         self.dispatch(now, io, node, message, Purpose::Login, self.config.request_timeout);
     }

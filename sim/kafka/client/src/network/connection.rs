@@ -4,21 +4,12 @@ use std::collections::VecDeque;
 
 use trial_node::{ConnId, Endpoint, NodeId, Rng, Time};
 use trial_wire::messages::api_versions_response::ApiVersion;
-use trial_wire::{ApiKey, api};
+use trial_wire::{ApiKey, KafkaVersion, api};
 
 use crate::timeout;
 
 use super::config::NetworkConfig;
 use super::sasl::SaslExchange;
-
-/// Returns the highest API version the clients use. OffsetCommit and OffsetFetch stop at 9: version 10
-/// requires topic ids, which a consumer may not know yet for a new assignment.
-fn newest(ours: &api::Api) -> i16 {
-    match ours.key {
-        ApiKey::OffsetCommit | ApiKey::OffsetFetch => 9,
-        _ => ours.versions.max,
-    }
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
@@ -232,13 +223,13 @@ impl<C> Connection<C> {
     }
 
     /// Selects the highest version of each API that both sides support.
-    pub fn negotiated(&mut self, theirs: &[ApiVersion]) {
+    pub fn negotiated(&mut self, kafka: KafkaVersion, theirs: &[ApiVersion]) {
         self.versions.clear();
         for ours in api::APIS {
             let Some(theirs) = theirs.iter().find(|theirs| theirs.api_key == ours.key as i16) else {
                 continue;
             };
-            let version = newest(ours).min(theirs.max_version);
+            let version = api::latest_of_client(kafka, ours.key).min(theirs.max_version);
             if version >= ours.versions.min.max(theirs.min_version) {
                 self.versions.push((ours.key as i16, version));
             }

@@ -23,6 +23,8 @@ pub struct ProducerConfig {
     pub batch_size: usize,
     /// `linger.ms`: how long a batch waits for more records.
     pub linger: Span,
+    /// True unless the properties set `linger.ms`, whose default depends on the version of Kafka.
+    pub has_default_linger: bool,
     /// `partitioner.class`.
     pub partitioner: Partitioner,
     /// `partitioner.adaptive.partitioning.enable`: partitions with long queues get fewer unkeyed records.
@@ -52,6 +54,7 @@ impl Default for ProducerConfig {
             retries: i32::MAX as u32,
             batch_size: 16_384,
             linger: Span::from_millis(5),
+            has_default_linger: true,
             partitioner: Partitioner::BuiltIn,
             adaptive_partitioning: true,
             buffer_memory: 32 << 20,
@@ -94,6 +97,15 @@ fn partitioner(class: &str) -> Result<Partitioner, OpenError> {
 }
 
 impl ProducerConfig {
+    /// The effective `linger.ms`. Its default was 0 before Kafka 4.0 (KIP-1030).
+    pub fn linger_in(&self, kafka: trial_node::KafkaVersion) -> Span {
+        if self.has_default_linger && kafka < trial_node::KafkaVersion::V4_0 {
+            Span::ZERO
+        } else {
+            self.linger
+        }
+    }
+
     /// Parses Kafka producer properties.
     ///
     /// # Errors
@@ -111,6 +123,7 @@ impl ProducerConfig {
         properties.number("retries", 0, i32::MAX as u32, &mut config.retries)?;
         properties.number("batch.size", 0, i32::MAX as usize, &mut config.batch_size)?;
         properties.fractional_millis("linger.ms", &mut config.linger)?;
+        config.has_default_linger = !given.contains_key("linger.ms");
         if let Some(class) = properties.text("partitioner.class") {
             config.partitioner = partitioner(class)?;
         }

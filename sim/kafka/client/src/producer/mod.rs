@@ -117,6 +117,7 @@ impl Producer {
             ));
         }
 
+        let config = ProducerConfig { linger: config.linger_in(config.network.behavior.kafka()), ..config };
         Ok(Producer {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             accumulator: Accumulator::new(config.clone()),

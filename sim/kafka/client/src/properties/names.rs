@@ -19,6 +19,12 @@ const CONSUMER: &str = "auto.commit.interval.ms auto.offset.reset check.crcs cli
     group.remote.assignor heartbeat.interval.ms isolation.level max.partition.fetch.bytes max.poll.interval.ms \
     max.poll.records partition.assignment.strategy session.timeout.ms";
 
+/// It includes the configs that a share consumer refuses, because its parser knows what to set instead.
+const SHARE_CONSUMER: &str = "auto.offset.reset check.crcs client.rack enable.auto.commit fetch.max.bytes \
+    fetch.max.wait.ms fetch.min.bytes group.id group.instance.id group.protocol group.remote.assignor \
+    heartbeat.interval.ms isolation.level max.poll.interval.ms max.poll.records partition.assignment.strategy \
+    session.timeout.ms share.acknowledgement.mode share.acquire.mode";
+
 /// The names that librdkafka, kafka-python and Spring have for properties above.
 const ALIASES: &[(&str, &str)] = &[
     ("auto.commit.enable", "enable.auto.commit"),
@@ -99,7 +105,11 @@ pub(super) enum Meaning {
 }
 
 fn implemented(kind: ClientKind) -> impl Iterator<Item = &'static str> {
-    let own = if kind == ClientKind::Producer { PRODUCER } else { CONSUMER };
+    let own = match kind {
+        ClientKind::Producer => PRODUCER,
+        ClientKind::Consumer => CONSUMER,
+        ClientKind::ShareConsumer => SHARE_CONSUMER,
+    };
     own.split(' ').chain(SHARED.split(' '))
 }
 
@@ -108,6 +118,7 @@ pub(super) fn meaning(kind: ClientKind, written: &str) -> Option<Meaning> {
     let (own, other, other_kind) = match kind {
         ClientKind::Producer => ("producer", "consumer", ClientKind::Consumer),
         ClientKind::Consumer => ("consumer", "producer", ClientKind::Producer),
+        ClientKind::ShareConsumer => ("consumer", "producer", ClientKind::Consumer),
     };
     let written = folded(written);
     let prefixes = ["springkafka", "kafka", own, "override", "properties"];

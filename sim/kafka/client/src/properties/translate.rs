@@ -9,6 +9,7 @@ use trial_text::{dashed, folded};
 use super::names::{Meaning, meaning, suggestion};
 use crate::consumer::ConsumerConfig;
 use crate::producer::ProducerConfig;
+use crate::share::ShareConsumerConfig;
 
 /// The longest time that a client accepts, about 25 days. It stands in for "forever".
 const FOREVER_MS: i64 = i32::MAX as i64;
@@ -20,6 +21,8 @@ pub enum ClientKind {
     Producer,
     /// A consumer.
     Consumer,
+    /// A share consumer.
+    ShareConsumer,
 }
 
 /// Translated properties. Each index refers to the list that was given.
@@ -123,6 +126,7 @@ impl Translation {
             let error = match kind {
                 ClientKind::Producer => ProducerConfig::from_properties(&given).err(),
                 ClientKind::Consumer => ConsumerConfig::from_properties(&given).err(),
+                ClientKind::ShareConsumer => ShareConsumerConfig::from_properties(&given).err(),
             };
             let Some(OpenError::Config { key, what } | OpenError::UnknownConfig { key, what }) = error else {
                 return;
@@ -184,6 +188,7 @@ fn java_value(name: &str, written: &str, value: &str) -> String {
         ("security.protocol", _) => plain.to_uppercase().replace('-', "_").replace("SSL", "PLAINTEXT"),
         ("sasl.mechanism", _) => dashed(value).to_uppercase(),
         ("isolation.level", _) => folded(value).replacen("read", "read_", 1),
+        ("share.acquire.mode", _) => plain.replace(['-', ' '], "_"),
         ("acks", "leader") => "1".to_owned(),
         ("acks", "none") => "0".to_owned(),
         ("auto.offset.reset", "smallest" | "beginning") => "earliest".to_owned(),

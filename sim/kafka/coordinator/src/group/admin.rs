@@ -70,25 +70,31 @@ pub(super) fn list(groups: &Groups, body: ListGroupsRequest) -> ListGroupsRespon
     let listed = groups.iter().filter_map(|(id, group)| {
         let (state, group_type, protocol_type) = match group {
             Group::Classic(group) => (group.state_name(), "classic", group.protocol_type()),
+            Group::Streams(group) => (group.state_name(), "streams", StrBytes::from_static_str("streams")),
             Group::Consumer(group) => (group.state_name(), "consumer", StrBytes::from_static_str("consumer")),
+            Group::Share(group) => (group.state_name(), "share", StrBytes::from_static_str("share")),
         };
         let listed = ListedGroup::default()
             .with_group_id(GroupId(id.clone()))
             .with_protocol_type(protocol_type)
             .with_group_state(StrBytes::from_static_str(state))
             .with_group_type(StrBytes::from_static_str(group_type));
+        // Kafka's filter has another spelling of this one state.
+        let state = if state == "NotReady" { "not_ready" } else { state };
         (passes(&body.states_filter, state) && passes(&body.types_filter, group_type)).then_some(listed)
     });
     ListGroupsResponse::default().with_groups(listed.collect())
 }
 
 /// Deletes empty groups and their offsets. The empty group id is accepted because old consumers commit to it.
+/// The response starts with `failed`, the share groups whose state could not be deleted.
 pub(super) fn delete(
     groups: &Groups,
     offsets: &Offsets,
     ctx: &mut GroupContext<'_, '_>,
     call: CoordinatorCallId,
     body: DeleteGroupsRequest,
+    mut failed: Vec<DeletableGroupResult>,
 ) {
     let mut records = Vec::new();
     let results = body.groups_names.into_iter().map(|id| {
@@ -104,7 +110,8 @@ pub(super) fn delete(
         let code = error.map_or(0, |error| error.code());
         DeletableGroupResult::default().with_group_id(id).with_error_code(code)
     });
-    let response = DeleteGroupsResponse::default().with_results(results.collect());
+    failed.extend(results);
+    let response = DeleteGroupsResponse::default().with_results(failed);
     if records.is_empty() {
         ctx.out.respond_once_committed(call, response);
     } else {

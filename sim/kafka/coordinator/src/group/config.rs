@@ -2,6 +2,10 @@
 
 use trial_node::{Behavior, Span};
 
+use super::ShareConfig;
+
+use super::StreamsConfig;
+
 /// Group coordinator settings. Names and defaults follow Kafka 4.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupConfig {
@@ -30,6 +34,10 @@ pub struct GroupConfig {
     pub consumer_assignors: Vec<ServerAssignor>,
     /// `group.consumer.migration.policy` (KIP-848).
     pub consumer_migration_policy: MigrationPolicy,
+    /// The settings of share groups (KIP-932).
+    pub share: ShareConfig,
+    /// `group.streams.*` (KIP-1071).
+    pub streams: StreamsConfig,
     /// The faults of Kafka that the coordinator has.
     pub behavior: Behavior,
 }
@@ -91,6 +99,8 @@ impl Default for GroupConfig {
             consumer_max_size: i32::MAX as usize,
             consumer_assignors: vec![ServerAssignor::Uniform, ServerAssignor::Range],
             consumer_migration_policy: MigrationPolicy::Bidirectional,
+            share: ShareConfig::default(),
+            streams: StreamsConfig::default(),
             behavior: Behavior::default(),
         }
     }

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, VecDeque};
 
 use bytes::Bytes;
 use trial_node::{Decision, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::refusal::{append_error, refuse};
 use super::timers::{Timer, Timers};
-use super::{GroupConfig, classic};
+use super::{GroupConfig, classic, share};
 use crate::{CoordinatorCallId, CoordinatorContext, CoordinatorOutput, CoordinatorRecord, Ticket};
 
 /// The inputs and outbox available to a group during one call.
@@ -23,6 +24,7 @@ pub(super) struct GroupContext<'c, 'e> {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outbox {
     pub(super) timers: Timers,
+    pub(super) share: share::Operations,
     outputs: VecDeque<CoordinatorOutput>,
     waiting: BTreeMap<Ticket, AfterAppend>,
     tickets: u64,
@@ -37,6 +39,8 @@ pub(super) enum AfterAppend {
     Respond { call: CoordinatorCallId, body: ResponseKind },
     /// Continue in the classic group with this id, if it still exists.
     Classic(StrBytes, classic::AfterAppend),
+    /// Call share coordinators.
+    Share(share::Operation),
 }
 
 impl GroupContext<'_, '_> {
@@ -108,6 +112,21 @@ impl Outbox {
         self.outputs.push_back(CoordinatorOutput::Append { ticket, records, transaction });
     }
 
+    /// Queues any other output.
+    pub(super) fn push(&mut self, output: CoordinatorOutput) {
+        self.outputs.push_back(output);
+    }
+
+    /// Has the broker create topics on behalf of a request that is not answered yet.
+    pub(super) fn create_topics(
+        &mut self,
+        call: CoordinatorCallId,
+        topics: Vec<CreatableTopic>,
+        backoff: Span,
+    ) {
+        self.outputs.push_back(CoordinatorOutput::CreateTopics { call, topics, backoff });
+    }
+
     /// Emits a trace event.
     pub(super) fn trace(&mut self, event: TraceEvent) {
         self.outputs.push_back(CoordinatorOutput::Trace(event));
@@ -136,7 +155,11 @@ impl Outbox {
                     self.respond(call, refuse(&body, ErrorCode::NotCoordinator))
                 }
                 AfterAppend::Classic(_, then) => classic::refuse_waiting(self, then),
+                AfterAppend::Share(operation) => operation.fail(self, ErrorCode::NotCoordinator),
             }
+        }
+        for operation in self.share.take_all() {
+            operation.fail(self, ErrorCode::NotCoordinator);
         }
     }
 }

@@ -14,6 +14,8 @@ use super::context::{AfterAppend, GroupContext, Outbox, owned};
 use super::offsets::Offsets;
 use super::record::{ClassicGroupMetadata, ConsumerGroupRecord, GroupRecord};
 use super::refusal::{append_error, refuse};
+use super::share::{self, ShareGroup};
+use super::streams::{self, StreamsGroup};
 use super::timers::Timer;
 use super::{GroupConfig, admin, classic, offsets};
 use crate::{
@@ -39,6 +41,10 @@ pub(super) enum Group {
     Classic(ClassicGroup),
     /// A KIP-848 group.
     Consumer(ConsumerGroup),
+    /// A streams group (KIP-1071).
+    Streams(StreamsGroup),
+    /// A share group (KIP-932).
+    Share(ShareGroup),
 }
 
 impl Group {
@@ -46,6 +52,8 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_empty(),
             Group::Consumer(group) => group.is_empty(),
+            Group::Streams(group) => group.is_empty(),
+            Group::Share(group) => group.is_empty(),
         }
     }
 
@@ -55,6 +63,8 @@ impl Group {
         match self {
             Group::Classic(group) => group.is_subscribed_to(topic),
             Group::Consumer(group) => group.is_subscribed_to(topic),
+            Group::Streams(group) => group.is_subscribed_to(topic),
+            Group::Share(_) => false,
         }
     }
 
@@ -63,6 +73,8 @@ impl Group {
         match self {
             Group::Classic(group) => group.tombstones(records),
             Group::Consumer(group) => group.tombstones(records),
+            Group::Streams(group) => group.tombstones(records),
+            Group::Share(group) => group.tombstones(records),
         }
     }
 }
@@ -95,6 +107,8 @@ impl Coordinator for GroupCoordinator {
             }
             Some(GroupRecord::Group { group, value }) => self.replay_classic(group, value),
             Some(GroupRecord::Consumer(part)) => self.replay_consumer(part),
+            Some(GroupRecord::Streams(part)) => streams::replay(&mut self.groups, &mut self.out, part),
+            Some(GroupRecord::Share(part)) => share::replay(&mut self.groups, &mut self.out, part),
             None => {}
         }
         Ok(())
@@ -112,6 +126,8 @@ impl Coordinator for GroupCoordinator {
             match group {
                 Group::Classic(group) => group.activate(&mut ctx),
                 Group::Consumer(group) => group.activate(&mut ctx),
+                Group::Streams(group) => group.activate(&mut ctx),
+                Group::Share(group) => group.activate(&mut ctx),
             }
         }
         ctx.schedule(Timer::OffsetExpiry, ctx.config.offsets_retention_check_interval);
@@ -150,7 +166,7 @@ impl Coordinator for GroupCoordinator {
                 ctx.out.respond_once_committed(call, response);
             }
             RequestKind::DeleteGroups(body) => {
-                admin::delete(&self.groups, &self.offsets, &mut ctx, call, body)
+                share::delete_groups(&self.groups, &self.offsets, &mut ctx, call, body)
             }
             RequestKind::ConsumerGroupHeartbeat(body) => {
                 heartbeat(&mut self.groups, &mut ctx, caller, body);
@@ -163,6 +179,23 @@ impl Coordinator for GroupCoordinator {
                     body,
                 );
                 ctx.out.respond_once_committed(call, response);
+            }
+            RequestKind::ShareGroupHeartbeat(body) => share::heartbeat(&self.groups, &mut ctx, caller, body),
+            RequestKind::ShareGroupDescribe(body) => share::describe(&self.groups, &mut ctx, call, body),
+            RequestKind::DescribeShareGroupOffsets(body) => {
+                share::describe_offsets(&self.groups, &mut ctx, call, body)
+            }
+            RequestKind::AlterShareGroupOffsets(body) => {
+                share::alter_offsets(&self.groups, &mut ctx, call, body)
+            }
+            RequestKind::DeleteShareGroupOffsets(body) => {
+                share::delete_offsets(&self.groups, &mut ctx, call, body)
+            }
+            RequestKind::StreamsGroupHeartbeat(body) => {
+                streams::heartbeat(&mut self.groups, &mut ctx, caller, *body)
+            }
+            RequestKind::StreamsGroupDescribe(body) => {
+                ctx.out.respond_once_committed(call, streams::describe(&self.groups, body))
             }
             other => unreachable!("unexpected request for a group coordinator: {:?}", request_api(&other)),
         }
@@ -189,24 +222,41 @@ impl Coordinator for GroupCoordinator {
             AfterAppend::Classic(id, then) => {
                 classic::appended(&mut self.groups, &mut ctx, &id, then, result.err())
             }
+            AfterAppend::Share(operation) => operation.appended(&mut ctx, result.err()),
         }
     }
 
     fn handle_response(
         &mut self,
-        _env: &mut CoordinatorContext<'_>,
-        _id: SendId,
-        _response: Option<ResponseKind>,
+        env: &mut CoordinatorContext<'_>,
+        id: SendId,
+        response: Option<ResponseKind>,
     ) {
-        unreachable!("a group coordinator sends nothing");
+        self.share_state(env, id, response.ok_or(ErrorCode::NetworkException));
+    }
+
+    fn share_state(
+        &mut self,
+        env: &mut CoordinatorContext<'_>,
+        id: SendId,
+        result: Result<ResponseKind, ErrorCode>,
+    ) {
+        let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
+        share::answered(&self.groups, &self.offsets, &mut ctx, id, result);
     }
 
     fn metadata_changed(&mut self, env: &mut CoordinatorContext<'_>) {
         let mut ctx = GroupContext { env, config: &self.config, out: &mut self.out };
         self.offsets.metadata_changed(&mut ctx);
         for group in self.groups.values_mut() {
+            if let Group::Streams(group) = group {
+                group.metadata_changed();
+            }
             if let Group::Consumer(group) = group {
                 group.metadata_changed(ctx.env.metadata.version());
+            }
+            if let Group::Share(group) = group {
+                group.metadata_changed(&mut ctx);
             }
         }
     }
@@ -224,6 +274,16 @@ impl Coordinator for GroupCoordinator {
                 }
                 Timer::Consumer(id, timer) => {
                     if let Some(Group::Consumer(group)) = self.groups.get_mut(&id) {
+                        group.handle_timeout(&mut ctx, timer);
+                    }
+                }
+                Timer::Share(id, timer) => {
+                    if let Some(Group::Share(group)) = self.groups.get(&id) {
+                        group.handle_timeout(&mut ctx, timer);
+                    }
+                }
+                Timer::Streams(id, timer) => {
+                    if let Some(Group::Streams(group)) = self.groups.get(&id) {
                         group.handle_timeout(&mut ctx, timer);
                     }
                 }
@@ -257,6 +317,8 @@ impl Coordinator for GroupCoordinator {
             match group {
                 Group::Classic(group) => group.entries(each),
                 Group::Consumer(group) => group.entries(each),
+                Group::Streams(group) => group.entries(each),
+                Group::Share(group) => group.entries(each),
             }
         }
         self.offsets.entries(each);
@@ -322,6 +384,13 @@ fn heartbeat(
         }
         Some(Group::Consumer(group)) => {
             consumer::heartbeat(Some(group), ctx, consumer::Heartbeat { caller, body, before });
+        }
+        Some(Group::Share(_) | Group::Streams(_)) => {
+            let message = format!("Group {} is not a consumer group.", body.group_id.as_str());
+            let response = ConsumerGroupHeartbeatResponse::default()
+                .with_error_code(ErrorCode::GroupIdNotFound.code())
+                .with_error_message(Some(message.into()));
+            ctx.out.respond(caller.call, response);
         }
         Some(Group::Classic(group)) if group.is_empty() => {
             group.tombstones(&mut before);

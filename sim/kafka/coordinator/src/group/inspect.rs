@@ -74,25 +74,31 @@ pub enum MemberTimer {
 }
 
 impl GroupCoordinator {
-    /// Copies the coordinator's state.
+    /// Copies the coordinator's state, except for share and streams groups.
     pub fn facts(&self) -> CoordinatorFacts {
         let mut facts = CoordinatorFacts::default();
         for (id, group) in &self.groups {
             let group = match group {
                 Group::Classic(group) => GroupFacts::Classic(group.facts()),
                 Group::Consumer(group) => GroupFacts::Consumer(group.facts()),
+                Group::Share(_) | Group::Streams(_) => continue,
             };
             facts.groups.insert(id.clone(), group);
         }
 
         self.offsets.add_facts(&mut facts);
-        facts.timers = self.out.timers.iter().map(|(at, timer)| (at, timer_facts(timer.clone()))).collect();
+        facts.timers = self
+            .out
+            .timers
+            .iter()
+            .filter_map(|(at, timer)| Some((at, timer_facts(timer.clone())?)))
+            .collect();
         facts
     }
 }
 
-fn timer_facts(timer: Timer) -> TimerFacts {
-    match timer {
+fn timer_facts(timer: Timer) -> Option<TimerFacts> {
+    Some(match timer {
         Timer::Classic(group, timer) => {
             let timer = match timer {
                 classic::Timer::Join => ClassicTimer::Join,
@@ -110,6 +116,7 @@ fn timer_facts(timer: Timer) -> TimerFacts {
             consumer::Timer::Join(member) => TimerFacts::Consumer(group, member, MemberTimer::Join),
             consumer::Timer::Sync(member) => TimerFacts::Consumer(group, member, MemberTimer::Sync),
         },
+        Timer::Share(..) | Timer::Streams(..) => return None,
         Timer::OffsetExpiry => TimerFacts::OffsetExpiry,
-    }
+    })
 }

@@ -15,9 +15,15 @@ mod migrant;
 mod offsets;
 pub mod record;
 mod refusal;
+mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod timers;
+mod topic_hash;
 
 pub use config::{GroupConfig, MigrationPolicy, ServerAssignor};
 pub use coordinator::GroupCoordinator;
+pub(crate) use refusal::append_error;
+pub use share::ShareConfig;
+pub use streams::StreamsConfig;

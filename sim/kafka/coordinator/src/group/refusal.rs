@@ -2,15 +2,17 @@
 
 use trial_wire::message::response_api;
 use trial_wire::messages::{
-    ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse, DeleteGroupsResponse,
-    DescribeGroupsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse, ListGroupsResponse,
-    OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse, SyncGroupResponse,
-    TxnOffsetCommitResponse,
+    AlterShareGroupOffsetsResponse, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse,
+    DeleteGroupsResponse, DeleteShareGroupOffsetsResponse, DescribeGroupsResponse,
+    DescribeShareGroupOffsetsResponse, HeartbeatResponse, JoinGroupResponse, LeaveGroupResponse,
+    ListGroupsResponse, OffsetCommitResponse, OffsetDeleteResponse, OffsetFetchResponse,
+    ShareGroupDescribeResponse, ShareGroupHeartbeatResponse, StreamsGroupDescribeResponse,
+    StreamsGroupHeartbeatResponse, SyncGroupResponse, TxnOffsetCommitResponse,
 };
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 /// Maps an append failure to the error returned to the client.
-pub(super) fn append_error(body: &ResponseKind, error: ErrorCode) -> ErrorCode {
+pub(crate) fn append_error(body: &ResponseKind, error: ErrorCode) -> ErrorCode {
     use ErrorCode::*;
     match error {
         // Consumers before 3.9 cannot handle the other errors on OffsetFetch, so it gets NOT_COORDINATOR.
@@ -88,6 +90,39 @@ pub(super) fn refuse(body: &ResponseKind, error: ErrorCode) -> ResponseKind {
                     .with_error_code(code)
             });
             ConsumerGroupDescribeResponse::default().with_groups(groups.collect()).into()
+        }
+        ResponseKind::ShareGroupHeartbeat(_) => {
+            ShareGroupHeartbeatResponse::default().with_error_code(code).into()
+        }
+        ResponseKind::ShareGroupDescribe(body) => {
+            let groups = body.groups.iter().map(|group| {
+                trial_wire::messages::share_group_describe_response::DescribedGroup::default()
+                    .with_group_id(group.group_id.clone())
+                    .with_error_code(code)
+            });
+            ShareGroupDescribeResponse::default().with_groups(groups.collect()).into()
+        }
+        ResponseKind::DescribeShareGroupOffsets(body) => {
+            let groups =
+                body.groups.iter().map(|group| group.clone().with_topics(Vec::new()).with_error_code(code));
+            DescribeShareGroupOffsetsResponse::default().with_groups(groups.collect()).into()
+        }
+        ResponseKind::AlterShareGroupOffsets(_) => {
+            AlterShareGroupOffsetsResponse::default().with_error_code(code).into()
+        }
+        ResponseKind::DeleteShareGroupOffsets(_) => {
+            DeleteShareGroupOffsetsResponse::default().with_error_code(code).into()
+        }
+        ResponseKind::StreamsGroupHeartbeat(_) => {
+            StreamsGroupHeartbeatResponse::default().with_error_code(code).into()
+        }
+        ResponseKind::StreamsGroupDescribe(body) => {
+            let groups = body.groups.iter().map(|group| {
+                trial_wire::messages::streams_group_describe_response::DescribedGroup::default()
+                    .with_group_id(group.group_id.clone())
+                    .with_error_code(code)
+            });
+            StreamsGroupDescribeResponse::default().with_groups(groups.collect()).into()
         }
         other => unreachable!("unexpected group coordinator response: {:?}", response_api(other)),
     }

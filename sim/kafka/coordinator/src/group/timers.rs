@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use trial_node::Time;
 use trial_wire::StrBytes;
 
-use super::{classic, consumer};
+use super::{classic, consumer, share, streams};
 
 /// Identifies a timer.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -14,6 +14,10 @@ pub(super) enum Timer {
     Classic(StrBytes, classic::Timer),
     /// A timer of the KIP-848 group with this id. Ignored if the group no longer exists.
     Consumer(StrBytes, consumer::Timer),
+    /// A timer of the share group with this id. Ignored if the group no longer exists.
+    Share(StrBytes, share::Timer),
+    /// A timer of the streams group with this id. Ignored if the group no longer exists.
+    Streams(StrBytes, streams::Timer),
     /// The periodic scan for expired offsets (KIP-211).
     OffsetExpiry,
 }

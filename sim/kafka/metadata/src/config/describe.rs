@@ -91,7 +91,7 @@ pub fn describe(
     let mut names: BTreeSet<&str> =
         overridden.into_iter().flatten().flat_map(|set| set.keys()).map(|name| name.as_str()).collect();
     if !only_defaults {
-        names.extend(scope.keys().values().filter(|key| !key.internal).map(|key| key.name));
+        names.extend(scope.keys(layers.kafka()).values().filter(|key| !key.internal).map(|key| key.name));
         names.extend(static_config.values.keys().copied());
     }
 
@@ -129,15 +129,18 @@ fn own_entries(scope: ConfigScope, layers: &Layers<'_>) -> Vec<ConfigEntry> {
             synonyms: own.into_iter().chain(inherited).collect(),
             read_only: false,
             config_type: key.config_type,
-            doc: Some(doc(scope, key)),
+            doc: Some(doc(layers, scope, key)),
         }
     };
-    let shown = scope.keys().values().filter(|key| !key.internal || layers.own_value(key.name).is_some());
+    let shown = scope
+        .keys(layers.kafka())
+        .values()
+        .filter(|key| !key.internal || layers.own_value(key.name).is_some());
     shown.map(entry).collect()
 }
 
 fn broker_entry(layers: &Layers<'_>, name: &str, wanted: impl Fn(ConfigSource) -> bool) -> ConfigEntry {
-    let keys = ConfigScope::Broker.keys();
+    let keys = ConfigScope::Broker.keys(layers.kafka());
     let key = keys.get(name);
     let typed = key.or_else(|| keys.get(listener_config(name)?));
     let config_type = typed.map_or(ConfigType::Unknown, |key| key.config_type);
@@ -155,7 +158,7 @@ fn broker_entry(layers: &Layers<'_>, name: &str, wanted: impl Fn(ConfigSource) -
         synonyms,
         read_only: !matches!(mode, Some(UpdateMode::PerBroker | UpdateMode::ClusterWide)),
         config_type,
-        doc: key.map(|key| doc(ConfigScope::Broker, key)),
+        doc: key.map(|key| doc(layers, ConfigScope::Broker, key)),
     }
 }
 
@@ -174,6 +177,6 @@ fn broker_synonyms(layers: &Layers<'_>, name: &str) -> Vec<ConfigSynonym> {
     synonyms.into_iter().skip_while(|synonym| synonym.name != name).collect()
 }
 
-fn doc(scope: ConfigScope, key: &ConfigKey) -> &'static str {
-    scope.def(key.name).map_or("changing it has no effect in Trial.", |def| def.doc)
+fn doc(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey) -> &'static str {
+    scope.def_in(key.name, layers.kafka()).map_or("changing it has no effect in Trial.", |def| def.doc)
 }

@@ -1,6 +1,6 @@
 //! Decides which configs a scenario may set: those that Trial implements, and those that cannot matter.
 
-use trial_node::Behavior;
+use trial_node::{Behavior, KafkaVersion};
 use trial_text::nearest;
 
 use super::{ConfigError, ConfigScope};
@@ -25,8 +25,6 @@ const HARMLESS: &[&str] = &[
     // The tuning of features that cannot be switched on.
     "alter.log.dirs.",
     "delegation.token.",
-    "share.",
-    "group.streams.",
     "sasl.kerberos.",
     "sasl.login.",
     "sasl.oauthbearer.",
@@ -36,8 +34,22 @@ const HARMLESS: &[&str] = &[
     "sasl.mechanism.",
 ];
 
+/// Parts of the names of configs that matter only from Kafka 4.2, where Trial has share and streams groups.
+const OF_NEW_GROUPS: &[&str] = &["share.", "group.streams."];
+
 /// The exceptions to [`HARMLESS`]: they switch a feature on, or decide who a client is.
-const SWITCHES: &[&str] = &["group.share.enable", "ssl.client.auth", "ssl.principal.mapping.rules"];
+const SWITCHES: &[&str] = &[
+    "group.share.enable",
+    "log.remote.copy.lag.bytes",
+    "log.remote.copy.lag.ms",
+    "remote.copy.lag.bytes",
+    "remote.copy.lag.ms",
+    "ssl.client.auth",
+    "ssl.principal.mapping.rules",
+];
+
+/// Topic configs that have an effect without an entry in the table, because not every version has them.
+const READ_AS_TEXT: &[&str] = &["errors.deadletterqueue.group.enable"];
 
 impl ConfigScope {
     /// Checks a config from a scenario or a broker's properties, and returns its name. One of Kafka's that
@@ -46,10 +58,13 @@ impl ConfigScope {
     /// # Errors
     /// [`ConfigError`].
     pub fn check(self, name: &str, value: &str, behavior: Behavior) -> Result<&'static str, ConfigError> {
-        let def = self.def(name);
+        let kafka = behavior.kafka();
+        let keys = self.keys(kafka);
+        let def = self.def_in(name, kafka).filter(|_| self.absence(name, kafka).is_none());
         def.map_or(Ok(()), |def| def.validate(value))?;
-        let Some(key) = self.keys().get(name) else {
-            let names = self.implemented().iter().map(|def| def.name).chain(self.keys().keys().copied());
+        let Some(key) = keys.get(name) else {
+            let names = self.implemented().iter().map(|def| def.name).filter(|other| *other != name);
+            let names = names.chain(keys.keys().copied());
             let unknown = || ConfigError::Unknown { name: name.to_owned(), nearest: nearest(name, names) };
             return def.map(|def| def.name).ok_or_else(unknown);
         };
@@ -58,8 +73,11 @@ impl ConfigScope {
         if !own_range {
             key.check(value).map_err(|why| ConfigError::Refused { name: key.name, why })?;
         }
-        let harmless = HARMLESS.iter().any(|part| name.contains(part)) && !SWITCHES.contains(&name);
-        if def.is_some() || harmless || key.config_type.normalize(value).as_deref() == key.default {
+        let has_any = |parts: &[&str]| parts.iter().any(|part| name.contains(part));
+        let harmless = (has_any(HARMLESS) || (kafka < KafkaVersion::V4_2 && has_any(OF_NEW_GROUPS)))
+            && !SWITCHES.contains(&name);
+        let is_implemented = def.is_some() || READ_AS_TEXT.contains(&name);
+        if is_implemented || harmless || key.config_type.normalize(value).as_deref() == key.default {
             Ok(key.name)
         } else {
             Err(ConfigError::Unsupported { name: key.name })

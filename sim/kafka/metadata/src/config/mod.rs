@@ -22,7 +22,7 @@ pub use broker::{BrokerConfig, MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG, brok
 pub use client_metrics::CLIENT_METRICS_CONFIGS;
 pub(crate) use describe::describe_new_topic;
 pub use describe::{ConfigEntry, ConfigSynonym, describe};
-pub use group::GROUP_CONFIGS;
+pub use group::{GROUP_CONFIGS, ShareGroupConfig, ShareOffsetReset};
 pub(crate) use parse::suggestion;
 pub use parse::{ConfigDef, ConfigError, ConfigKind, ConfigLink, Millionths};
 pub use resolve::{ConfigSource, StaticConfig, broker_value, topic_value};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use trial_node::Span;
+use trial_node::{KafkaVersion, Span};
 use trial_text::nearest;
 
 /// The definition of one config.
@@ -12,7 +12,7 @@ pub struct ConfigDef {
     pub name: &'static str,
     /// The type and valid range.
     pub kind: ConfigKind,
-    /// The default, as text.
+    /// The default, as text. A few versions of Kafka differ: see [`ConfigDef::default_in`].
     pub default: &'static str,
     /// The broker synonym or update mode.
     pub link: ConfigLink,
@@ -138,6 +138,24 @@ pub enum ConfigError {
 }
 
 impl ConfigDef {
+    /// The default in a version of Kafka.
+    pub fn default_in(&self, kafka: KafkaVersion) -> &'static str {
+        use KafkaVersion::*;
+
+        match (kafka, self.name) {
+            (V3_9, "message.timestamp.after.max.ms" | "log.message.timestamp.after.max.ms") => {
+                "9223372036854775807"
+            }
+            // The old group coordinator appends at once, whatever the config says.
+            (V3_9, "group.coordinator.append.linger.ms") => "0",
+            (
+                V4_2 | V4_3 | V4_4,
+                "group.coordinator.append.linger.ms" | "share.coordinator.append.linger.ms",
+            ) => "-1",
+            _ => self.default,
+        }
+    }
+
     /// Checks that `value` is of the config's type and in its range.
     ///
     /// # Errors
@@ -307,7 +325,9 @@ impl FromConfig for String {
 /// Parses a non-negative number of milliseconds.
 impl FromConfig for Span {
     fn from_config(text: &str) -> Span {
-        Span::from_millis(1).times(text.trim().parse().expect(VALIDATED))
+        // A linger of -1 ends when the coordinator has no more work, which in a node is at once.
+        let millis = i64::from_config(text).max(0);
+        Span::from_millis(1).times(millis.unsigned_abs())
     }
 }
 

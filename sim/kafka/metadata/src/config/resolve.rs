@@ -2,12 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Behavior, NodeId};
+use trial_node::{Behavior, KafkaVersion, NodeId};
 use trial_wire::TopicName;
 
 use super::schema::ConfigKey;
+use super::validate::number;
 use super::{
-    BrokerConfig, ConfigDef, ConfigError, ConfigLink, ConfigScope, TOPIC_CONFIGS, TopicConfig, broker_configs,
+    BrokerConfig, ConfigDef, ConfigError, ConfigLink, ConfigScope, GROUP_CONFIGS, TOPIC_CONFIGS, TopicConfig,
+    broker_configs, group,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
@@ -135,6 +137,26 @@ impl StaticConfig {
                 });
             }
         }
+        StaticConfig::check_group_defaults(&Layers::new(self, &image, NodeId::NONE, None))
+    }
+
+    /// Checks that the defaults for share and streams groups are within the limits for such groups.
+    fn check_group_defaults(layers: &Layers<'_>) -> Result<(), ConfigError> {
+        let entry = |name: &str| {
+            let def = ConfigScope::Broker.def_in(name, layers.kafka())?;
+            Some((def.name, number(layers, ConfigScope::Broker, name)?.unsigned_abs()))
+        };
+        for def in GROUP_CONFIGS.iter().filter(|def| !def.name.starts_with("consumer.")) {
+            let ConfigLink::Broker(default) = def.link else { continue };
+            let [min, max] = group::limits(def.name);
+            for (low, high) in [(min.as_str(), default), (default, max.as_str())] {
+                if let (Some((name, value)), Some((limit, at_most))) = (entry(low), entry(high))
+                    && value > at_most
+                {
+                    return Err(ConfigError::TooLarge { name, value, limit, at_most });
+                }
+            }
+        }
         Ok(())
     }
 }
@@ -217,6 +239,10 @@ impl<'a> Layers<'a> {
         }
     }
 
+    pub fn kafka(&self) -> KafkaVersion {
+        self.static_config.behavior.kafka()
+    }
+
     /// Yields the values set for `def` in order of precedence, ending with the default.
     ///
     /// Skips invalid dynamic values, which only a controller with different config definitions could have
@@ -249,7 +275,7 @@ impl<'a> Layers<'a> {
                 .get(broker_key)
                 .or_else(|| self.static_config.converted.get(broker_key))
                 .map(|value| (broker_key, value.as_str(), ConfigSource::Static)),
-            Some((broker_key, def.default, ConfigSource::Default)),
+            Some((broker_key, def.default_in(self.kafka()), ConfigSource::Default)),
         ]
         .into_iter()
         .flatten()
@@ -270,7 +296,10 @@ impl<'a> Layers<'a> {
             (of(self.broker), ConfigSource::Broker),
             (of(self.broker_default), ConfigSource::BrokerDefault),
             (self.static_config.values.get(name).map(String::as_str), ConfigSource::Static),
-            (ConfigScope::Broker.keys().get(name).and_then(|key| key.default), ConfigSource::Default),
+            (
+                ConfigScope::Broker.keys(self.kafka()).get(name).and_then(|key| key.default),
+                ConfigSource::Default,
+            ),
         ];
         levels.into_iter().filter_map(|(value, source)| Some((value?, source)))
     }
@@ -278,7 +307,7 @@ impl<'a> Layers<'a> {
     /// The effective value of any of Kafka's configs.
     pub fn value(&self, scope: ConfigScope, key: &ConfigKey) -> Option<&'a str> {
         let of_broker = |name: &str| self.broker_values(name).next().map(|(value, _)| value);
-        let inherited = match (scope.def(key.name), scope) {
+        let inherited = match (scope.def_in(key.name, self.kafka()), scope) {
             (Some(def), _) => return Some(self.effective(def)),
             (None, ConfigScope::Broker) => return of_broker(key.name),
             (None, ConfigScope::Group) => of_broker(&format!("group.{}", key.name)),

@@ -1,9 +1,9 @@
-//! Every config of Apache Kafka, whether or not it has an effect in Trial. The admin APIs go by this list.
+//! Every config of each version of Kafka, whether or not it has an effect in Trial. The admin APIs go by this list.
 
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::sync::OnceLock;
 
-use trial_wire::java_double;
+use trial_wire::{KafkaVersion, PerVersion, java_double};
 
 use super::{CLIENT_METRICS_CONFIGS, ConfigDef, GROUP_CONFIGS, TOPIC_CONFIGS, broker_configs};
 use crate::record::ConfigResource;
@@ -85,19 +85,51 @@ impl ConfigScope {
         }
     }
 
-    /// The definition of a config that has an effect in Trial.
+    /// The definition of a config that has an effect in Trial, with the default version of Kafka.
     pub fn def(self, name: &str) -> Option<&'static ConfigDef> {
-        self.implemented().iter().find(|def| def.name == name)
+        self.def_in(name, KafkaVersion::default())
     }
 
-    pub(crate) fn keys(self) -> &'static Keys {
-        static KEYS: LazyLock<[Keys; 4]> = LazyLock::new(|| {
-            ["broker\t", "topic\t", "group\t", "client-metrics\t"].map(|scope| {
-                let rows = include_str!("schema.tsv").lines().filter_map(|line| line.strip_prefix(scope));
-                rows.map(ConfigKey::from_row).map(|key| (key.name, key)).collect()
-            })
-        });
-        &KEYS[self as usize]
+    /// Like [`ConfigScope::def`], for any version. Share and streams groups begin with 4.2.
+    pub fn def_in(self, name: &str, kafka: KafkaVersion) -> Option<&'static ConfigDef> {
+        let is_of_new_groups = || ["share.", "streams.", "errors."].iter().any(|part| name.contains(part));
+        let def = self.implemented().iter().find(|def| def.name == name);
+        def.filter(|_| kafka >= KafkaVersion::V4_2 || !is_of_new_groups())
+    }
+
+    /// The configs that a version of Kafka has.
+    pub(crate) fn keys(self, kafka: KafkaVersion) -> &'static Keys {
+        static KEYS: PerVersion<OnceLock<[Keys; 4]>> = [const { OnceLock::new() }; KafkaVersion::ALL.len()];
+        let of_scope = |scope: &str| {
+            let rows = include_str!("schema.tsv").lines().filter_map(|line| line.strip_prefix(scope));
+            let rows = rows.filter_map(|row| row.rsplit_once('\t'));
+            let rows = rows.filter(|(_, versions)| versions.split(' ').any(|name| name == kafka.name()));
+            rows.map(|(row, _)| ConfigKey::from_row(row)).map(|key| (key.name, key)).collect::<Keys>()
+        };
+        let scopes = ["broker\t", "topic\t", "group\t", "client-metrics\t"];
+        &KEYS[kafka as usize].get_or_init(|| scopes.map(of_scope))[self as usize]
+    }
+
+    /// Returns true if a version of Kafka has the config.
+    pub fn exists_in(self, name: &str, kafka: KafkaVersion) -> bool {
+        self.keys(kafka).contains_key(name)
+    }
+
+    /// Returns a sentence if `kafka` lacks a config that another version has.
+    pub fn absence(self, name: &str, kafka: KafkaVersion) -> Option<String> {
+        if self.exists_in(name, kafka) {
+            return None;
+        }
+        let mut others = KafkaVersion::ALL.into_iter().filter(|other| self.exists_in(name, *other));
+        let first = others.next()?;
+        Some(if first > kafka {
+            format!("Kafka {kafka} has no config {name}; it came in {first}")
+        } else {
+            format!(
+                "Kafka {kafka} has no config {name}; {} was the last with it",
+                others.next_back().unwrap_or(first)
+            )
+        })
     }
 }
 
@@ -217,20 +249,40 @@ mod tests {
     use super::*;
     use crate::config::ConfigLink;
 
+    /// Returns true for a config that has another meaning in Trial, or no effect in that version.
+    fn differs_on_purpose(name: &str, kafka: KafkaVersion) -> bool {
+        // Kafka 3.9 runs the old group coordinator, and sizes all pools of tiered storage with one config.
+        let unused_in_3_9 = ["group.consumer.", "group.coordinator.", ".thread.pool.size", ".reader.threads"];
+        // In Trial this config also switches SASL on.
+        name == "sasl.enabled.mechanisms"
+            || (kafka == KafkaVersion::V3_9 && unused_in_3_9.iter().any(|part| name.contains(part)))
+    }
+
     #[test]
     fn implemented_configs_have_kafkas_defaults_and_update_modes() {
-        for scope in [ConfigScope::Broker, ConfigScope::Topic, ConfigScope::Group, ConfigScope::ClientMetrics]
-        {
-            for key in scope.keys().values() {
+        let scopes =
+            [ConfigScope::Broker, ConfigScope::Topic, ConfigScope::Group, ConfigScope::ClientMetrics];
+        for (kafka, scope) in KafkaVersion::ALL.into_iter().flat_map(|it| scopes.map(|scope| (it, scope))) {
+            for key in scope.keys(kafka).values() {
                 let Some(default) = key.default else { continue };
                 assert_eq!(key.check(default), Ok(()));
-                // In Trial this config also switches SASL on.
-                let def = scope.def(key.name).filter(|def| def.name != "sasl.enabled.mechanisms");
+                let def = scope.def_in(key.name, kafka).filter(|def| !differs_on_purpose(def.name, kafka));
                 let Some(def) = def else { continue };
-                assert_eq!(def.default, default, "{}", key.name);
+                assert_eq!(def.default_in(kafka), default, "{} in {kafka}", key.name);
                 let read_only = key.update_mode == UpdateMode::ReadOnly;
-                assert_eq!(def.link == ConfigLink::ReadOnly, read_only, "{}", key.name);
+                assert_eq!(def.link == ConfigLink::ReadOnly, read_only, "{} in {kafka}", key.name);
             }
         }
+    }
+
+    #[test]
+    fn a_missing_config_names_the_versions_that_have_it() {
+        let absence = |name| ConfigScope::Broker.absence(name, KafkaVersion::V4_1);
+        assert_eq!(
+            absence("cordoned.log.dirs").unwrap(),
+            "Kafka 4.1 has no config cordoned.log.dirs; it came in 4.3"
+        );
+        assert!(absence("zookeeper.connect").unwrap().ends_with("; 3.9 was the last with it"));
+        assert_eq!([absence("num.partitions"), absence("colour")], [None, None]);
     }
 }

@@ -1,13 +1,13 @@
 //! Validates config changes that arrive through the admin APIs, with Kafka's rules and sentences.
 
-use trial_node::NodeId;
+use trial_node::{KafkaVersion, NodeId};
 use trial_wire::ErrorCode;
 
 use super::parse::FromConfig;
 use super::resolve::Layers;
 use super::schema::{ConfigKey, UpdateMode, listener_config};
 use super::{
-    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, legacy,
+    ConfigKind, ConfigLink, ConfigScope, MIN_SEGMENT_BYTES_CONFIG, StaticConfig, TopicConfig, group, legacy,
 };
 use crate::image::{MetadataImage, Overrides};
 use crate::record::ConfigResource;
@@ -67,21 +67,23 @@ pub(crate) fn validate(
     let after = Layers { own: Some(new), ..before };
     match resource {
         ConfigResource::Topic(_) => check_topic(&before, &after, &changes).map_err(invalid_config),
-        ConfigResource::Group(_) => check_group(&after, &changes).map_err(invalid_config),
-        ConfigResource::ClientMetrics(_) => changes.iter().try_for_each(check_subscription),
+        ConfigResource::Group(_) => group::check(&after, &changes).map_err(invalid_config),
+        ConfigResource::ClientMetrics(_) => {
+            changes.iter().try_for_each(|change| check_subscription(after.kafka(), change))
+        }
         ConfigResource::Broker(_) => {
             check_broker(&before, &Layers { broker: Some(new), ..before }, &changes).map_err(invalid_request)
         }
         ConfigResource::BrokerDefault => {
             check_broker(&before, &Layers { broker_default: Some(new), ..before }, &changes)
-                .and_then(|()| check_cluster_wide(&changes))
+                .and_then(|()| check_cluster_wide(before.kafka(), &changes))
                 .map_err(invalid_request)
         }
     }
 }
 
 fn check_topic(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let keys = ConfigScope::Topic.keys();
+    let keys = ConfigScope::Topic.keys(after.kafka());
     for (name, value) in changes {
         let key = keys.get(name).ok_or_else(|| format!("Unknown topic config name: {name}"))?;
         check_value(after, ConfigScope::Topic, key, value)?;
@@ -101,35 +103,10 @@ fn check_topic(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -
     TopicConfig::from_values(|def| after.effective(def)).check_tiering(is_allowed, was_tiered)
 }
 
-fn check_group(after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let of_group = |name: &str| number(after, ConfigScope::Group, name);
-    for (name, value) in changes {
-        let key = ConfigScope::Group.keys().get(name);
-        key.ok_or_else(|| format!("Unknown group config name: {name}"))?.check(value)?;
-    }
-    for (name, _) in changes {
-        let (Some(value), Some((protocol, rest))) = (of_group(name), name.split_once('.')) else { continue };
-        let [min, max] =
-            ["min", "max"].map(|end| format!("group.{protocol}.{end}.{}", rest.trim_start_matches("num.")));
-        if number(after, ConfigScope::Broker, &min).is_some_and(|min| value < min) {
-            return Err(format!("{name} must be greater than or equal to {min}"));
-        }
-        if number(after, ConfigScope::Broker, &max).is_some_and(|max| value > max) {
-            return Err(format!("{name} must be less than or equal to {max}"));
-        }
-        let session = format!("{protocol}.session.timeout.ms");
-        let heartbeat = format!("{protocol}.heartbeat.interval.ms");
-        if of_group(&session) <= of_group(&heartbeat) {
-            return Err(format!("{session} must be greater than {heartbeat}"));
-        }
-    }
-    Ok(())
-}
-
-fn check_subscription(&(name, value): &(&str, &str)) -> Result<(), Refusal> {
+fn check_subscription(kafka: KafkaVersion, &(name, value): &(&str, &str)) -> Result<(), Refusal> {
     let scope = ConfigScope::ClientMetrics;
     let refuse = |code, message| Err(Refusal { code, message });
-    let (Some(key), Some(def)) = (scope.keys().get(name), scope.def(name)) else {
+    let (Some(key), Some(def)) = (scope.keys(kafka).get(name), scope.def(name)) else {
         return refuse(ErrorCode::InvalidRequest, format!("Unknown client metrics configuration: {name}"));
     };
     key.check(value).or_else(|message| refuse(ErrorCode::InvalidConfig, message))?;
@@ -147,8 +124,11 @@ fn check_subscription(&(name, value): &(&str, &str)) -> Result<(), Refusal> {
 
 /// Unknown names pass, because in Kafka a plugin might read them.
 fn check_broker(before: &Layers<'_>, after: &Layers<'_>, changes: &Changes<'_>) -> Result<(), String> {
-    let keys = ConfigScope::Broker.keys();
-    forbid(changes, "Cannot update these configs dynamically", |name| has_mode(name, UpdateMode::ReadOnly))?;
+    let kafka = after.kafka();
+    let keys = ConfigScope::Broker.keys(kafka);
+    forbid(changes, "Cannot update these configs dynamically", |name| {
+        has_mode(kafka, name, UpdateMode::ReadOnly)
+    })?;
     let what =
         "These security configs can be dynamically updated only per-listener using the listener prefix";
     let stores = ["ssl.keystore.", "ssl.truststore.", "ssl.key.password"];
@@ -204,16 +184,16 @@ fn check_thread_counts(before: &Layers<'_>, after: &Layers<'_>) -> Result<(), St
     Err(format!("Log cleaner threads {rule}"))
 }
 
-fn check_cluster_wide(changes: &Changes<'_>) -> Result<(), String> {
+fn check_cluster_wide(kafka: KafkaVersion, changes: &Changes<'_>) -> Result<(), String> {
     let what = "Cannot update these configs at default cluster level, broker id must be specified";
     forbid(changes, what, |name| match listener_config(name) {
         Some(config) => !CLUSTER_LISTENER_CONFIGS.contains(&config),
-        None => has_mode(name, UpdateMode::PerBroker),
+        None => has_mode(kafka, name, UpdateMode::PerBroker),
     })
 }
 
-fn has_mode(name: &str, mode: UpdateMode) -> bool {
-    ConfigScope::Broker.keys().get(name).is_some_and(|key| key.update_mode == mode)
+fn has_mode(kafka: KafkaVersion, name: &str, mode: UpdateMode) -> bool {
+    ConfigScope::Broker.keys(kafka).get(name).is_some_and(|key| key.update_mode == mode)
 }
 
 fn forbid(changes: &Changes<'_>, what: &str, forbidden: impl Fn(&str) -> bool) -> Result<(), String> {
@@ -228,7 +208,10 @@ fn check_value(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey, value: 
     if !(key.is_segment_size() && lowered.is_some_and(|min| bytes(value) >= bytes(min))) {
         key.check(value)?;
     }
-    match scope.def(key.name).filter(|def| def.link != ConfigLink::ReadOnly && def.validate(value).is_err()) {
+    match scope
+        .def_in(key.name, layers.kafka())
+        .filter(|def| def.link != ConfigLink::ReadOnly && def.validate(value).is_err())
+    {
         None => Ok(()),
         Some(def) if def.kind == ConfigKind::Replicas => {
             let why = "must be the literal '*' or a list of replicas in the following format: \
@@ -239,6 +222,6 @@ fn check_value(layers: &Layers<'_>, scope: ConfigScope, key: &ConfigKey, value: 
     }
 }
 
-fn number(layers: &Layers<'_>, scope: ConfigScope, name: &str) -> Option<i64> {
-    layers.value(scope, scope.keys().get(name)?)?.trim().parse().ok()
+pub(super) fn number(layers: &Layers<'_>, scope: ConfigScope, name: &str) -> Option<i64> {
+    layers.value(scope, scope.keys(layers.kafka()).get(name)?)?.trim().parse().ok()
 }

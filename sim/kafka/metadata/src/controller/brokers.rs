@@ -33,7 +33,7 @@ impl QuorumController {
     /// epoch.
     ///
     /// As in Kafka, the request must list the broker's log directories and a `metadata.version` range that
-    /// includes [`METADATA_VERSION`](crate::feature::METADATA_VERSION).
+    /// includes the cluster's level.
     pub fn register_broker(
         &self,
         now: Time,

@@ -142,7 +142,7 @@ impl QuorumController {
         let mut values = self.image.config(&resource).cloned().unwrap_or_default();
         for config in &change.configs {
             let current = self.image.config(&resource).and_then(|overrides| overrides.get(&config.name));
-            let value = new_value(&resource, config, current)?;
+            let value = new_value(self.config.static_config.behavior.kafka(), &resource, config, current)?;
             self.check_min_isr(&resource, &config.name, value.as_ref())?;
             match &value {
                 Some(value) => values.insert(config.name.clone(), value.clone()),
@@ -193,6 +193,7 @@ impl QuorumController {
 
 /// Returns the config's value after the operation, or `None` if it is deleted.
 fn new_value(
+    kafka: trial_node::KafkaVersion,
     resource: &ConfigResource,
     config: &AlterableConfig,
     current: Option<&StrBytes>,
@@ -208,7 +209,8 @@ fn new_value(
             return Err(ApiError::new(ErrorCode::InvalidRequest, format!("Unknown operations type {other}")));
         }
     };
-    let Some(key) = scope.keys().get(name.as_str()).filter(|key| key.config_type == ConfigType::List) else {
+    let Some(key) = scope.keys(kafka).get(name.as_str()).filter(|key| key.config_type == ConfigType::List)
+    else {
         let what = match scope {
             ConfigScope::Broker => {
                 format!("Config value {} is not allowed for config key: {name}", operation.to_lowercase())

@@ -52,6 +52,7 @@ impl QuorumController {
                     let setting = match topic.name.as_str() {
                         "__consumer_offsets" => "offsets.topic.replication.factor",
                         "__transaction_state" => "transaction.state.log.replication.factor",
+                        "__share_group_state" => "share.coordinator.state.topic.replication.factor",
                         _ => "replication.factor",
                     };
                     let few = Decision::refused(setting, partition.replicas.len(), now);

@@ -9,7 +9,7 @@ use super::eligible::activation_records;
 use super::{ApiError, ControllerResult, QuorumController};
 use crate::feature::{
     ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE, KRAFT_VERSION_FEATURE, METADATA_VERSION_FEATURE,
-    OLDEST_METADATA_VERSION, features,
+    RECORD_CHANGES, features,
 };
 use crate::record::MetadataRecord;
 
@@ -133,7 +133,8 @@ impl QuorumController {
         if level < current && known.name == KRAFT_VERSION_FEATURE {
             return refuse("Can't downgrade the version of this feature.".to_owned());
         }
-        if level < OLDEST_METADATA_VERSION && known.name == METADATA_VERSION_FEATURE {
+        let undoes_change = RECORD_CHANGES.iter().any(|change| level < *change && *change <= current);
+        if undoes_change && known.name == METADATA_VERSION_FEATURE {
             let why = match upgrade_type {
                 UNSAFE_DOWNGRADE => "Unsafe metadata downgrade is not supported in this version.",
                 _ => {

@@ -7,7 +7,7 @@ pub(super) static METADATA: &[Schema] = &[
     schema(
         0,
         "REGISTER_BROKER_RECORD",
-        3,
+        4,
         0,
         &[
             field("brokerId", Int32),
@@ -35,6 +35,7 @@ pub(super) static METADATA: &[Schema] = &[
             field("fenced", Bool),
             field("inControlledShutdown", Bool).since(1),
             field("logDirs", Array(&Uuid)).since(3).tagged(0, "[]"),
+            field("cordonedLogDirs", Array(&Uuid)).since(4).tagged(1, "null"),
         ],
     ),
     schema(1, "UNREGISTER_BROKER_RECORD", 0, 0, &[field("brokerId", Int32), field("brokerEpoch", Int64)]),
@@ -146,7 +147,7 @@ pub(super) static METADATA: &[Schema] = &[
     schema(
         17,
         "BROKER_REGISTRATION_CHANGE_RECORD",
-        2,
+        3,
         0,
         &[
             field("brokerId", Int32),
@@ -154,6 +155,7 @@ pub(super) static METADATA: &[Schema] = &[
             field("fenced", Int8).tagged(0, "0"),
             field("inControlledShutdown", Int8).since(1).tagged(1, "0"),
             field("logDirs", Array(&Uuid)).since(2).tagged(2, "[]"),
+            field("cordonedLogDirs", Array(&Uuid)).since(3).tagged(3, "null"),
         ],
     ),
     schema(
@@ -215,6 +217,7 @@ pub(super) static METADATA: &[Schema] = &[
         ],
     ),
     schema(28, "CLEAR_ELR_RECORD", 0, 0, &[field("topicName", String)]),
+    schema(29, "UNREGISTER_CONTROLLER_RECORD", 0, 0, &[field("controllerId", Int32)]),
 ];
 
 pub(super) static GROUP_KEYS: &[Schema] = &[
@@ -444,7 +447,13 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
             .tagged(0, ""),
         ],
     ),
-    schema(6, "CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE", 0, 0, &[field("assignmentEpoch", Int32)]),
+    schema(
+        6,
+        "CONSUMER_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE",
+        0,
+        0,
+        &[field("assignmentEpoch", Int32), field("assignmentTimestamp", Int64).tagged(0, "0")],
+    ),
     schema(
         7,
         "CONSUMER_GROUP_TARGET_ASSIGNMENT_MEMBER_VALUE",
@@ -466,11 +475,19 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
             field("state", Int8),
             field(
                 "assignedPartitions",
-                Array(&Struct(&[field("topicId", Uuid), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("topicId", Uuid),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "partitionsPendingRevocation",
-                Array(&Struct(&[field("topicId", Uuid), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("topicId", Uuid),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
         ],
     ),
@@ -487,7 +504,13 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
         ],
     ),
     schema(11, "SHARE_GROUP_METADATA_VALUE", 0, 0, &[field("epoch", Int32), field("metadataHash", Int64)]),
-    schema(12, "SHARE_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE", 0, 0, &[field("assignmentEpoch", Int32)]),
+    schema(
+        12,
+        "SHARE_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE",
+        0,
+        0,
+        &[field("assignmentEpoch", Int32), field("assignmentTimestamp", Int64).tagged(0, "0")],
+    ),
     schema(
         13,
         "SHARE_GROUP_TARGET_ASSIGNMENT_MEMBER_VALUE",
@@ -545,7 +568,21 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
         0,
         &[field("topics", Array(&String)), field("version", Int64), field("timestamp", Int64)],
     ),
-    schema(17, "STREAMS_GROUP_METADATA_VALUE", 0, 0, &[field("epoch", Int32), field("metadataHash", Int64)]),
+    schema(
+        17,
+        "STREAMS_GROUP_METADATA_VALUE",
+        0,
+        0,
+        &[
+            field("epoch", Int32),
+            field("metadataHash", Int64),
+            field("validatedTopologyEpoch", Int32).tagged(0, "-1"),
+            field("lastAssignmentConfigs", Array(&Struct(&[field("key", String), field("value", String)])))
+                .tagged(1, "null"),
+            field("storedDescriptionTopologyEpoch", Int32).tagged(2, "-1"),
+            field("failedDescriptionTopologyEpoch", Int32).tagged(3, "-1"),
+        ],
+    ),
     schema(
         19,
         "STREAMS_GROUP_MEMBER_METADATA_VALUE",
@@ -563,7 +600,13 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
             field("clientTags", Array(&Struct(&[field("key", String), field("value", String)]))),
         ],
     ),
-    schema(20, "STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE", 0, 0, &[field("assignmentEpoch", Int32)]),
+    schema(
+        20,
+        "STREAMS_GROUP_TARGET_ASSIGNMENT_METADATA_VALUE",
+        0,
+        0,
+        &[field("assignmentEpoch", Int32), field("assignmentTimestamp", Int64).tagged(0, "0")],
+    ),
     schema(
         21,
         "STREAMS_GROUP_TARGET_ASSIGNMENT_MEMBER_VALUE",
@@ -595,27 +638,51 @@ pub(super) static GROUP_VALUES: &[Schema] = &[
             field("state", Int8),
             field(
                 "activeTasks",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "standbyTasks",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "warmupTasks",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "activeTasksPendingRevocation",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "standbyTasksPendingRevocation",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
             field(
                 "warmupTasksPendingRevocation",
-                Array(&Struct(&[field("subtopologyId", String), field("partitions", Array(&Int32))])),
+                Array(&Struct(&[
+                    field("subtopologyId", String),
+                    field("partitions", Array(&Int32)),
+                    field("assignmentEpochs", Array(&Int32)).tagged(0, "null"),
+                ])),
             ),
         ],
     ),
@@ -733,6 +800,7 @@ pub(super) static SHARE_VALUES: &[Schema] = &[
             field("stateEpoch", Int32),
             field("leaderEpoch", Int32),
             field("startOffset", Int64),
+            field("deliveryCompleteCount", Int32).tagged(0, "-1"),
             field("createTimestamp", Int64),
             field("writeTimestamp", Int64),
             field(
@@ -755,6 +823,7 @@ pub(super) static SHARE_VALUES: &[Schema] = &[
             field("snapshotEpoch", Int32),
             field("leaderEpoch", Int32),
             field("startOffset", Int64),
+            field("deliveryCompleteCount", Int32).tagged(0, "-1"),
             field(
                 "stateBatches",
                 Array(&Struct(&[

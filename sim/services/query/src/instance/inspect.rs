@@ -20,7 +20,11 @@ impl Instance {
         InstanceView {
             application: self.config.plan.application_id().to_owned(),
             name: self.config.name.clone(),
-            state: self.failure.clone().map_or_else(|| self.state(), InstanceState::Failed),
+            state: self
+                .failure
+                .clone()
+                .or_else(|| self.creation_problem())
+                .map_or_else(|| self.state(), InstanceState::Failed),
             uncommitted: self.is_uncommitted(),
             tasks: self.tasks.values().map(|local| self.task_view(local)).collect(),
             first_error: self.first_error.clone(),

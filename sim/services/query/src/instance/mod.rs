@@ -7,6 +7,7 @@ mod interruption;
 mod process;
 mod rebalance;
 mod restore;
+mod streams_group;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -181,6 +182,10 @@ impl Instance {
         if std::mem::replace(&mut self.counts, counts).tasks.is_empty() {
             let tasks = Vec::from_iter(self.all_tasks());
             self.directory.scan(now.mono, io.disk, &tasks);
+        }
+        if self.config.settings.streams_group {
+            self.consumer.set_streams_application(self.streams_application());
+            self.report_offsets(now, io);
         }
         self.session.commit_at = now.mono + self.config.settings.commit_interval;
         self.session.purge_at = now.mono + self.config.settings.purge_interval;

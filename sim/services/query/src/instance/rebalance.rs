@@ -20,7 +20,7 @@ pub(super) fn list<'a>(tasks: impl IntoIterator<Item = &'a TaskId>) -> String {
     Vec::from_iter(tasks.into_iter().map(TaskId::to_string)).join(",")
 }
 
-fn partitions_changed() -> Interruption {
+pub(super) fn partitions_changed() -> Interruption {
     Interruption::Migrated("the number of partitions changed".to_owned())
 }
 
@@ -50,7 +50,7 @@ impl Instance {
                 ConsumerEvent::Lost { .. } => {
                     return Err(Interruption::Migrated("removed from the group".to_owned()));
                 }
-                ConsumerEvent::GroupFailed { error } => return Err(Interruption::Refused(None, error)),
+                ConsumerEvent::GroupFailed { error } => return Err(self.group_failed(error)),
                 ConsumerEvent::Refused { index, error } => {
                     return Err(Interruption::Refused(Some(topic(index)), error));
                 }
@@ -95,6 +95,9 @@ impl Instance {
         if self.counts.topics.iter().enumerate().any(|(slot, count)| known(slot) > Some(*count as usize)) {
             return Err(partitions_changed());
         }
+        if self.config.settings.streams_group {
+            return self.follow_streams_group();
+        }
         if self.consumer.needs_subscription_data() {
             self.session.stable = false;
             self.directory.clean(now.mono, io, self.config.settings.cleanup_delay, &self.tasks);
@@ -134,6 +137,9 @@ impl Instance {
 
     /// Returns this member's part of the last assignment.
     fn read_assignment(&mut self) -> Result<Placement, Interruption> {
+        if let Some(own) = self.assigned_tasks() {
+            return own;
+        }
         let assignment = decode::<Assignment>(&self.consumer.assignment_data());
         let (index, placements, counts) = assignment.unwrap_or_default();
         let Some(own) = placements.get(index).cloned() else {
@@ -171,6 +177,7 @@ impl Instance {
                 local
             });
         }
+        self.report_offsets(now, io);
         active.into_iter().try_for_each(|task| self.activate(now, io, task))
     }
 

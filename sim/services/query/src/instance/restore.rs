@@ -147,7 +147,7 @@ impl Instance {
         let restored = tenure.restored;
         let took = now.mono.since(tenure.since);
         let settings = &self.config.settings;
-        if restored > 0 {
+        if restored > 0 && !settings.streams_group {
             let standbys = settings.standby_replicas;
             let cold =
                 Decision::new(DecisionEffect::Waited, "num.standby.replicas", standbys.into(), now.mono);

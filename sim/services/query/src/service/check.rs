@@ -1,7 +1,7 @@
 //! Checks `[[query]]` and its expectations. The SQL has been compiled by now.
 
-use trial_node::Span;
 use trial_node::config::Value;
+use trial_node::{KafkaVersion, Span};
 use trial_service::{Problem, ScenarioView};
 use trial_text::nearest;
 
@@ -93,7 +93,28 @@ fn check_fields(query: &QueryEntry, scenario: &dyn ScenarioView, add: &mut dyn F
     }
 }
 
+fn check_streams_group(settings: &Settings, kafka: KafkaVersion, add: &mut dyn FnMut(&str, String)) {
+    let is_static = settings.consumer.group.as_ref().is_some_and(|group| group.instance_id.is_some());
+    let (key, feature, since) = match is_static && kafka >= KafkaVersion::V4_2 {
+        true => ("group.instance.id", "static members of streams groups", KafkaVersion::V4_4),
+        false => ("group.protocol", "streams groups", KafkaVersion::V4_2),
+    };
+    if kafka < since {
+        let fix = format!("set kafka = \"{since}\" under [cluster], or remove it");
+        add(
+            key,
+            format!(
+                "config {key}: {feature} need Kafka {since} or later, and this cluster has {kafka}; {fix}"
+            ),
+        );
+    }
+}
+
 fn check_settings(settings: &Settings, scenario: &dyn ScenarioView, add: &mut dyn FnMut(&str, String)) {
+    if settings.streams_group {
+        check_streams_group(settings, scenario.behavior().kafka(), add);
+    }
+
     let mut within = |key: &str, value: Option<u64>, least: u64, most: u64| {
         if let Some(value) = value.filter(|value| !(least..=most).contains(value)) {
             add(key, format!("config {key}: this cluster allows {least} to {most}, not {value}"));
@@ -103,7 +124,12 @@ fn check_settings(settings: &Settings, scenario: &dyn ScenarioView, add: &mut dy
 
     let replicas = settings.replication_factor.try_into().ok();
     within("replication.factor", replicas, 1, scenario.broker_count().max(1).into());
-    let session = settings.consumer.group.as_ref().map(|group| group.session_timeout.as_millis());
+    let session = settings
+        .consumer
+        .group
+        .as_ref()
+        .filter(|_| !settings.streams_group)
+        .map(|group| group.session_timeout.as_millis());
     within(
         "session.timeout.ms",
         session,

@@ -135,6 +135,12 @@ impl Deployment for QueryDeployment {
             servers.chain(query.pull_clients().map(|(name, _)| ServiceHost { name, has_disk: false }))
         });
 
+        let ignores_standbys =
+            |settings: &Settings| settings.ignored.iter().any(|name| name == "num.standby.replicas");
+        let standby_note = self.applications().any(|it| ignores_standbys(&it.settings)).then(|| {
+            "a streams group ignores the client's num.standby.replicas; set group.streams.num.standby.replicas under [cluster.config]".to_owned()
+        });
+
         Inventory {
             hosts: hosts.collect(),
             topics: self.created.clone(),
@@ -143,7 +149,7 @@ impl Deployment for QueryDeployment {
             transactional_ids: self.entries().flat_map(QueryEntry::transactional_ids).collect(),
             client_configs: self.entries().map(|query| query.config.clone()).collect(),
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
-            notes: self.entries().flat_map(|query| query.program.notes.clone()).collect(),
+            notes: self.entries().flat_map(|query| query.program.notes.clone()).chain(standby_note).collect(),
             ..Inventory::default()
         }
     }

@@ -42,6 +42,15 @@ const OVERRIDDEN: [&str; 5] = [
     "partition.assignment.strategy",
     "transactional.id",
 ];
+/// The settings that the coordinator of a streams group decides, or does without.
+const OF_CLASSIC_GROUPS: [&str; 6] = [
+    "acceptable.recovery.lag",
+    "heartbeat.interval.ms",
+    "max.warmup.replicas",
+    "num.standby.replicas",
+    "probing.rebalance.interval.ms",
+    "session.timeout.ms",
+];
 const CLIENT_PREFIXES: [&str; 5] =
     ["producer.", "consumer.", "main.consumer.", "restore.consumer.", "admin."];
 
@@ -52,6 +61,8 @@ type Given = BTreeMap<String, String>;
 pub struct Settings {
     /// `processing.guarantee` is `exactly_once_v2`.
     pub exactly_once: bool,
+    /// `group.protocol` is `streams` (KIP-1071).
+    pub streams_group: bool,
     /// `replication.factor` of internal topics; −1 uses the brokers' default.
     pub replication_factor: i16,
     /// The configs of internal topics, from the prefix `topic.`.
@@ -92,7 +103,12 @@ impl Settings {
     /// # Errors
     /// [`OpenError::Config`] for an invalid value, or for unknown names, all of which it lists.
     pub fn from_properties(given: &BTreeMap<String, String>) -> Result<Settings, OpenError> {
-        let mut settings = Settings::default();
+        let chooses_streams_group =
+            |name: &str, value: &str| name == "group.protocol" && folded(value) == "streams";
+        let streams_group =
+            given.iter().any(|(name, value)| chooses_streams_group(&Settings::standard_name(name), value));
+        let mut settings =
+            Settings { streams_group, leave_group_on_close: streams_group, ..Settings::default() };
         let mut own = Given::new();
         let mut clients = Given::new();
         let mut unknown = Vec::new();
@@ -100,7 +116,11 @@ impl Settings {
             let name = Settings::standard_name(name);
             if let Some(name) = name.strip_prefix("topic.") {
                 settings.topic.insert(name.to_owned(), plain_value(name, value));
-            } else if without_effect::contains(&name) {
+            } else if chooses_streams_group(&name, value) {
+                continue;
+            } else if without_effect::contains(&name)
+                || (streams_group && OF_CLASSIC_GROUPS.contains(&addressed(&name).1))
+            {
                 settings.ignored.push(name);
             } else if NAMES.contains(&name.as_str()) {
                 let value = plain_value(&name, value).to_lowercase();
@@ -219,7 +239,10 @@ impl Settings {
         let group = self.consumer.group.as_mut().expect("group.id is set");
         group.assignors = vec![Assignor::Stream];
         if group.protocol != GroupProtocol::Classic {
-            return Err(invalid("group.protocol", "queries use the classic protocol; remove it".to_owned()));
+            return Err(invalid("group.protocol", "queries use classic or streams".to_owned()));
+        }
+        if self.streams_group {
+            group.protocol = GroupProtocol::Streams;
         }
         Ok(())
     }

@@ -56,7 +56,7 @@ impl Suspects<'_> {
             FewRows | OtherRows if any(|it| it.cache_bytes > 0) => {
                 "the cache merges updates; see statestore.cache.max.bytes"
             }
-            Unanswered if any(|it| it.standby_replicas == 0) => {
+            Unanswered if any(|it| it.standby_replicas == 0 && !it.streams_group) => {
                 "with num.standby.replicas=0, nobody answers for a lost instance"
             }
             Unanswered if any(|it| !it.standby_reads) => "ksql.query.pull.enable.standby.reads=false",

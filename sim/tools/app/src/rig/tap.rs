@@ -14,8 +14,15 @@ use trial_workloads::conn_of;
 use crate::conduct::Conduct;
 
 /// The requests that an idle client sends.
-const IDLE_APIS: [ApiKey; 4] =
-    [ApiKey::Fetch, ApiKey::Heartbeat, ApiKey::ConsumerGroupHeartbeat, ApiKey::Metadata];
+const IDLE_APIS: [ApiKey; 7] = [
+    ApiKey::Fetch,
+    ApiKey::Heartbeat,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::StreamsGroupHeartbeat,
+    ApiKey::Metadata,
+    ApiKey::ShareFetch,
+    ApiKey::ShareGroupHeartbeat,
+];
 
 /// A recorded cluster whose traffic is watched.
 pub(super) struct Tap {

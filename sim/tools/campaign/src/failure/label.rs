@@ -47,6 +47,7 @@ symptom_labels! {
     ConsumerRejoining = "consumer is still rejoining its group;",
     ConsumerRevoking = "consumer is still revoking partitions in",
     OffsetsUncommitted = "consumer has uncommitted offsets in group",
+    ShareGroupBehind = "a share group is behind",
     AuditDown = "the audit client is not running",
     AuditWithoutPartitions = "the audit found no partitions for",
     AuditBehind = "the audit cannot read to its",

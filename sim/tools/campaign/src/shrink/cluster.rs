@@ -67,7 +67,9 @@ pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
     let services =
         Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
-    for list in [&["workload"], &services[..], &["admin", "acl", "topic", "link", "region"]].concat() {
+    for list in
+        [&["workload"], &services[..], &["admin", "acl", "share_group", "topic", "link", "region"]].concat()
+    {
         edits.extend(chunks(tables(&case.file, list).count()).map(|range| {
             edit(move |case| {
                 if let Some(Value::Array(entries)) = case.file.get_mut(list) {

@@ -71,10 +71,13 @@ pub(super) fn read(
             cluster.warn_of_ephemeral_storage("ZooKeeper");
         }
     }
-    if let Some(release) =
-        ["metadataVersion", "version"].iter().find_map(|key| release(&spec.at(&[key]).text()?))
-    {
+    let [of_software, of_metadata] =
+        ["version", "metadataVersion"].map(|key| release(&spec.at(&[key]).text()?));
+    if let Some(release) = of_software.or(of_metadata) {
         cluster.set_release(release);
+    }
+    if let Some(release) = of_metadata {
+        cluster.keep_features_of(release);
     }
 
     let used = ["config", "metadataVersion", "rack", "replicas", "storage", "template", "version"];

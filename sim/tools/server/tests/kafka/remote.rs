@@ -150,7 +150,12 @@ fn load(
         config: config.clone(),
     };
     let workloads: Vec<Arc<dyn WorkloadConfig>> = vec![
-        Arc::new(SetupWorkload { brokers: 3, topics: vec![new], config: config.clone() }),
+        Arc::new(SetupWorkload {
+            brokers: 3,
+            topics: vec![new],
+            group_configs: BTreeMap::new(),
+            config: config.clone(),
+        }),
         Arc::new(produce),
         Arc::new(ConsumeWorkload {
             more_topics: Vec::new(),
@@ -190,7 +195,8 @@ fn write_and_read(server: &TestServer, security: &Security) {
 fn connection_errors_are_recorded() {
     let closed =
         TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one").port();
-    let setup = SetupWorkload { brokers: 1, topics: vec![], config: BTreeMap::new() };
+    let setup =
+        SetupWorkload { brokers: 1, topics: vec![], group_configs: BTreeMap::new(), config: BTreeMap::new() };
     let to = Endpoint::new("127.0.0.1", closed);
     let mut driver = driver(client(vec![to.clone()], vec![Arc::new(setup)]), &Security::default());
     while driver.fabric().errors().is_empty() {

@@ -20,6 +20,7 @@ public final class StreamsSum {
 
         Properties config = new Properties();
         config.putAll(Map.of("bootstrap.servers", System.getenv("KAFKA_BOOTSTRAP_SERVERS"), "application.id", "streams-sum"));
+        config.put("group.protocol", System.getenv().getOrDefault("GROUP_PROTOCOL", "classic"));
         if (!mistake.equals("default-guarantee")) {
             config.put("processing.guarantee", "exactly_once_v2");
         }

@@ -114,6 +114,7 @@ fn bean(metric: Metric) -> Option<(&'static str, &'static str, &'static str, Rol
     let server = |kind, name, role| ("kafka.server", kind, name, role);
     let replicas = |name, role| server("ReplicaManager", name, role);
     let topics = |name| server("BrokerTopicMetrics", name, Events);
+    let shares = |name| server("ShareGroupMetrics", name, Events);
     let handlers = |role| server("KafkaRequestHandlerPool", "RequestHandlerAvgIdlePercent", role);
     let raft = |name, role| server("raft-metrics", name, role);
     let coordinator = |name| server("group-coordinator-metrics", name, Number);
@@ -172,6 +173,17 @@ fn bean(metric: Metric) -> Option<(&'static str, &'static str, &'static str, Rol
             "RemoteLogReaderTaskQueueSize",
             Gauge,
         ),
+        M::ShareGroups => coordinator("share-group-count"),
+        M::ShareSessions => server("ShareSessionCache", "ShareSessionsCount", Gauge),
+        M::ShareSessionPartitions => server("ShareSessionCache", "SharePartitionsCount", Gauge),
+        M::ShareSessionEvictions => server("ShareSessionCache", "ShareSessionEvictionsPerSec", Events),
+        M::ShareAcknowledgements => shares("RecordAcknowledgementsPerSec"),
+        M::ShareInFlightRecords => server("SharePartitionMetrics", "InFlightMessageCount", Gauge),
+        M::ShareInFlightBatches => server("SharePartitionMetrics", "InFlightBatchCount", Gauge),
+        M::ShareLockTimeouts => server("SharePartitionMetrics", "AcquisitionLockTimeoutPerSec", Events),
+        M::ShareDeadLetters => shares("DeadLetterQueueRecordCount"),
+        M::ShareDeadLetterProduces => shares("DeadLetterQueueTotalProduceRequestsPerSec"),
+        M::ShareDeadLetterFailures => shares("DeadLetterQueueFailedProduceRequestsPerSec"),
         M::ReplicationIn => topics("ReplicationBytesInPerSec"),
         M::ReplicationOut => topics("ReplicationBytesOutPerSec"),
         M::Requests => requests("RequestsPerSec", Events),
@@ -231,6 +243,10 @@ fn example_labels(metric: Metric) -> Vec<Vec<(&'static str, &'static str)>> {
             return QUANTILES.iter().map(|(quantile, _)| vec![request, ("quantile", *quantile)]).collect();
         }
         (_, Some((_, "Log" | "Partition", ..))) => vec![topic, ("partition", "0")],
+        (Metric::ShareGroups, _) => vec![("state", "Stable")],
+        (Metric::ShareAcknowledgements, _) => vec![("ackType", "Accept")],
+        (_, Some((_, "ShareGroupMetrics", ..))) => vec![("group", "workers")],
+        (_, Some((_, "SharePartitionMetrics", ..))) => vec![("group", "workers"), topic, ("partition", "0")],
         (Metric::FollowerLag, _) => vec![("clientId", "Replica")],
         (Metric::Purgatory, _) => vec![("delayedOperation", "Produce")],
         (Metric::Connections, _) => vec![("listener", "PLAINTEXT"), ("networkProcessor", "0")],

@@ -1,6 +1,6 @@
 //! Authorization of group requests.
 
-use trial_security::acl::AclOperation::{Delete, Describe, Read};
+use trial_security::acl::AclOperation::{ClusterAction, Delete, Describe, Read};
 use trial_wire::messages::find_coordinator_response::Coordinator;
 use trial_wire::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
@@ -18,7 +18,8 @@ use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use super::{CoordinatorRequest, Gate, Refusal, take};
 use crate::apis::{
-    consumer_group_describe, delete_groups, describe_groups, offset_commit, offset_delete, offset_fetch,
+    consumer_group_describe, delete_groups, describe_groups, find_coordinator, offset_commit, offset_delete,
+    offset_fetch,
 };
 
 const GROUP_REFUSED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
@@ -37,6 +38,9 @@ impl Gate<'_> {
             GROUP_KEY => (&|id| access.group(Describe, id), GROUP_REFUSED),
             TRANSACTION_KEY => {
                 (&|id| access.transactional_id(Describe, id), ErrorCode::TransactionalIdAuthorizationFailed)
+            }
+            key_type if find_coordinator::names_share_partitions(self.behavior, self.version, key_type) => {
+                (&|_| access.cluster(ClusterAction), ErrorCode::ClusterAuthorizationFailed)
             }
             _ => return None,
         };

@@ -8,18 +8,21 @@
 
 mod cluster;
 mod groups;
+mod share_groups;
+mod streams_groups;
 mod topics;
 mod transactions;
 
 use trial_metadata::MetadataImage;
 use trial_node::Behavior;
 use trial_security::acl::AclOperation;
-use trial_wire::{ErrorCode, RequestKind, ResponseKind};
+use trial_wire::messages::GroupId;
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
 
 use super::coordinated::CoordinatorRequest;
 use super::{add_partitions_to_txn, controller_request::ControllerRequest};
 use crate::security::{Access, Amendment};
-use crate::{Broker, Token};
+use crate::{Broker, Token, share};
 
 /// The outcome of authorizing a request.
 pub(super) enum Authorization {
@@ -83,6 +86,8 @@ fn wanted_operations(request: &RequestKind) -> (bool, bool) {
         RequestKind::DescribeCluster(request) => (false, request.include_cluster_authorized_operations),
         RequestKind::DescribeGroups(request) => (request.include_authorized_operations, false),
         RequestKind::ConsumerGroupDescribe(request) => (request.include_authorized_operations, false),
+        RequestKind::ShareGroupDescribe(request) => (request.include_authorized_operations, false),
+        RequestKind::StreamsGroupDescribe(request) => (request.include_authorized_operations, false),
         RequestKind::DescribeTopicPartitions(_) => (true, false),
         _ => (false, false),
     }
@@ -100,6 +105,10 @@ impl Gate<'_> {
 
             Kind::Produce(request) => self.produce(request),
             Kind::Fetch(request) => self.fetch(request),
+            Kind::ShareFetch(request) => self.share_request(ApiKey::ShareFetch, &request.group_id),
+            Kind::ShareAcknowledge(request) => {
+                self.share_request(ApiKey::ShareAcknowledge, &request.group_id)
+            }
             Kind::ListOffsets(request) => self.list_offsets(request),
             Kind::OffsetForLeaderEpoch(request) => self.offset_for_leader_epoch(request),
             Kind::DescribeProducers(request) => self.describe_producers(request),
@@ -121,8 +130,22 @@ impl Gate<'_> {
             Kind::OffsetDelete(request) => self.offset_delete(request),
             Kind::DescribeGroups(request) => self.describe_groups(request),
             Kind::ConsumerGroupDescribe(request) => self.consumer_group_describe(request),
+            Kind::StreamsGroupHeartbeat(request) => self.streams_group_heartbeat(request),
+            Kind::StreamsGroupDescribe(request) => self.streams_group_describe(request),
+            Kind::StreamsGroupTopologyDescriptionUpdate(request) => self.topology_description(request),
             Kind::ListGroups(_) => self.list_groups(),
             Kind::DeleteGroups(request) => self.delete_groups(request),
+
+            Kind::ShareGroupHeartbeat(request) => self.share_group_heartbeat(request),
+            Kind::ShareGroupDescribe(request) => self.share_group_describe(request),
+            Kind::DescribeShareGroupOffsets(request) => self.describe_share_group_offsets(request),
+            Kind::AlterShareGroupOffsets(request) => self.alter_share_group_offsets(request),
+            Kind::DeleteShareGroupOffsets(request) => self.delete_share_group_offsets(request),
+            Kind::InitializeShareGroupState(_)
+            | Kind::ReadShareGroupState(_)
+            | Kind::WriteShareGroupState(_)
+            | Kind::DeleteShareGroupState(_)
+            | Kind::ReadShareGroupStateSummary(_) => self.share_group_state(request),
 
             Kind::InitProducerId(request) => self.init_producer_id(request),
             Kind::AddPartitionsToTxn(request) => self.add_partitions_to_txn(request),
@@ -166,6 +189,12 @@ impl Gate<'_> {
     fn keyed_group<R: CoordinatorRequest>(&self, request: &R) -> Refusal {
         let allowed = self.access.group(AclOperation::Read, request.key());
         (!allowed).then(|| request.refuse(self.version, ErrorCode::GroupAuthorizationFailed).into())
+    }
+
+    /// Requires Read on the share group. The handler checks the topics, because a session implies most of them.
+    fn share_request(&self, api: ApiKey, group: &Option<GroupId>) -> Refusal {
+        let allowed = group.as_ref().is_none_or(|group| self.access.group(AclOperation::Read, group));
+        (!allowed).then(|| share::refusal(api, ErrorCode::GroupAuthorizationFailed))
     }
 
     /// Requires Write on the request's transactional id.

@@ -46,8 +46,11 @@ impl ReplicaManager {
         }
 
         let at = (read.tp, read.offset);
-        let purpose =
-            Purpose::Fetch { key, max_bytes: limit.max_bytes, read_committed: params.read_committed };
+        let purpose = Purpose::Fetch {
+            key: Some(key),
+            max_bytes: limit.max_bytes,
+            read_committed: params.read_committed,
+        };
         match self.read_remote(now, at, purpose) {
             Ok(id) => drop(self.remote_fetches.insert(key, RemoteFetch { id, at, limit, result: None })),
             Err(code) => read.fail(code),
@@ -59,10 +62,11 @@ impl ReplicaManager {
     pub(in crate::replica) fn remote_fetched(
         &mut self,
         ctx: &mut ReplicaContext<'_>,
-        key: FetchKey,
+        key: Option<FetchKey>,
         id: u64,
         result: Result<RemoteData, ErrorCode>,
     ) {
+        let Some(key) = key else { return self.shared_read_done(id, result) };
         if let Some(fetch) = self.remote_fetches.get_mut(&key).filter(|fetch| fetch.id == id) {
             fetch.result = Some(result);
             self.complete_fetch(ctx, key, true);

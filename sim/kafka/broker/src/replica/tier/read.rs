@@ -17,8 +17,8 @@ use crate::replica::{ReplicaContext, ReplicaManager};
 /// The reason for a remote read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::replica) enum Purpose {
-    /// A consumer's fetch.
-    Fetch { key: FetchKey, max_bytes: usize, read_committed: bool },
+    /// A consumer's fetch. Without a `key`, a share partition reads.
+    Fetch { key: Option<FetchKey>, max_bytes: usize, read_committed: bool },
     /// One partition of a ListOffsets request.
     Lookup { request: u64, timestamp: i64 },
     /// A follower's start from the store, after the segment that has a record of `epoch` at the read's offset. It

@@ -46,6 +46,7 @@ impl Test {
         let mut ctx = AuthContext {
             now: self.now,
             version: self.version,
+            kafka: Default::default(),
             credentials: &self.users,
             session_lifetime: self.session_lifetime,
             nonce: &mut || "nonce".to_owned(),

@@ -14,6 +14,8 @@ pub enum GroupProtocol {
     Classic,
     /// The coordinator assigns partitions (KIP-848).
     Consumer,
+    /// The coordinator assigns the tasks of a stream program (KIP-1071). A plain consumer cannot choose it.
+    Streams,
 }
 
 /// Consumer group settings, with Kafka 4 defaults.

@@ -4,6 +4,7 @@
 //! - [`classic`] and [`assignor`] implement the classic protocol, where the group leader assigns partitions.
 //! - [`application`] leaves that assignment to the application.
 //! - [`reconcile`] implements KIP-848, where the coordinator assigns them.
+//! - [`streams`] adapts that to streams groups (KIP-1071), where the coordinator assigns tasks.
 //! - [`background`] rebalances between polls if the application has no listener.
 //! - [`revocation`] releases partitions once the application is done with them.
 //! - [`offsets`] fetches committed offsets and [`commit`] commits new ones.
@@ -19,6 +20,7 @@ mod embedded;
 mod offsets;
 mod reconcile;
 mod revocation;
+mod streams;
 
 use std::collections::BTreeSet;
 
@@ -42,6 +44,7 @@ pub use assignor::Assignor;
 pub use commit::CommitId;
 pub use config::{GroupProtocol, MembershipConfig};
 pub use embedded::decode_assignment;
+pub use streams::{StreamsApplication, StreamsMember, StreamsTask, StreamsTasks};
 
 /// The time limit for [`Consumer::close`], matching the default of `KafkaConsumer.close`.
 const CLOSE_TIMEOUT: Span = Span::from_secs(30);
@@ -69,6 +72,8 @@ pub(super) struct Group {
     topics: Vec<TopicName>,
     coordinator: Coordinator,
     membership: Membership,
+    /// Set in a streams group, whose membership is that of KIP-848.
+    streams: Option<Box<StreamsMember>>,
     /// The member's identity at its last assignment.
     last_joined: Option<MemberIdAndEpoch>,
     since_poll: SincePoll,
@@ -115,7 +120,7 @@ pub(super) enum GroupRequest {
     Sync(MemberIdAndEpoch),
     Heartbeat(MemberIdAndEpoch),
     Leave,
-    /// ConsumerGroupHeartbeat, tagged with the membership counter.
+    /// ConsumerGroupHeartbeat or StreamsGroupHeartbeat, tagged with the membership counter.
     Reconcile(u64),
     Committed(Vec<Ownership>),
     Commit(CommitId, MemberIdAndEpoch),
@@ -141,9 +146,10 @@ impl Group {
     pub fn new(config: MembershipConfig) -> Group {
         let membership = match config.protocol {
             GroupProtocol::Classic => Membership::Classic(Classic::new()),
-            GroupProtocol::Consumer => Membership::Consumer(Reconciler::new()),
+            GroupProtocol::Consumer | GroupProtocol::Streams => Membership::Consumer(Reconciler::new()),
         };
         Group {
+            streams: (config.protocol == GroupProtocol::Streams).then(Box::default),
             config,
             topics: Vec::new(),
             coordinator: Coordinator::default(),
@@ -491,6 +497,9 @@ impl Consumer {
             (GroupRequest::Reconcile(number), Ok(ResponseKind::ConsumerGroupHeartbeat(response))) => {
                 self.handle_consumer_heartbeat(now, io, number, Some(response));
             }
+            (GroupRequest::Reconcile(number), Ok(ResponseKind::StreamsGroupHeartbeat(response))) => {
+                self.handle_streams_heartbeat(now, io, number, response);
+            }
             (GroupRequest::Reconcile(number), _) => self.handle_consumer_heartbeat(now, io, number, None),
             (GroupRequest::Committed(asked), Ok(ResponseKind::OffsetFetch(response))) => {
                 self.handle_offset_fetch(now, io, asked, Some(response));
@@ -625,6 +634,7 @@ fn first_error(response: &ResponseKind) -> Option<ErrorCode> {
         ResponseKind::SyncGroup(r) => r.error_code,
         ResponseKind::Heartbeat(r) => r.error_code,
         ResponseKind::ConsumerGroupHeartbeat(r) => r.error_code,
+        ResponseKind::StreamsGroupHeartbeat(r) => r.error_code,
         ResponseKind::OffsetCommit(r) => {
             let partitions = r.topics.iter().flat_map(|topic| &topic.partitions);
             partitions.map(|partition| partition.error_code).find(|code| *code != 0)?

@@ -76,7 +76,9 @@ impl Consumer {
             .with_group_id(GroupId(group.config.group_id.clone()))
             .with_topics(Some(topics.collect()))
             .with_member_epoch(-1);
-        if let (GroupProtocol::Consumer, Some(joined)) = (group.config.protocol, group.joined()) {
+        if let (GroupProtocol::Consumer | GroupProtocol::Streams, Some(joined)) =
+            (group.config.protocol, group.joined())
+        {
             body = body.with_member_id(Some(joined.member_id)).with_member_epoch(joined.epoch);
         }
 

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use trial_node::{Io, Now, Span, Time};
+use trial_node::{Io, NodeId, Now, Span, Time};
 use trial_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, GroupId};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, StrBytes, Uuid};
@@ -82,6 +82,11 @@ impl Reconciler {
             .then(|| MemberIdAndEpoch { epoch: self.epoch, member_id: self.member_id.clone() })
     }
 
+    /// Returns true if a heartbeat with this tag belongs to the current membership.
+    pub fn awaits(&self, number: u64) -> bool {
+        self.number == number
+    }
+
     /// Returns true if the member was fenced and has not begun to rejoin.
     pub fn is_fenced(&self) -> bool {
         self.fenced && self.state == State::Out
@@ -140,13 +145,16 @@ impl Consumer {
     pub(super) fn reconcile(&mut self, now: Now) -> bool {
         if self.reconciler().state == State::Out {
             self.lose_all();
+            if let Some(member) = self.streams_mut() {
+                member.reset();
+            }
             let reconciler = self.reconciler();
             reconciler.state = State::Joining;
             reconciler.next_at = now.mono;
             return true;
         }
 
-        let Some(target) = self.reconciler().target.clone() else { return false };
+        let Some(target) = self.reconciler().target.clone() else { return self.reconcile_tasks(now) };
         let metadata = self.network.metadata();
         let known: BTreeSet<(TopicSlot, i32)> = target
             .iter()
@@ -180,6 +188,9 @@ impl Consumer {
         reconciler.acknowledge = true;
         reconciler.next_at = now.mono;
         let epoch = reconciler.epoch;
+        if let Some(member) = self.streams_mut() {
+            member.adopt();
+        }
         self.adopt(now, epoch, added);
     }
 
@@ -193,7 +204,7 @@ impl Consumer {
         if self.reconciler().deadline().is_none_or(|at| at > now.mono) {
             return;
         }
-        let Some(coordinator) = self.coordinator(now, io, ApiKey::ConsumerGroupHeartbeat) else { return };
+        let Some(coordinator) = self.coordinator(now, io, self.heartbeat_api()) else { return };
 
         // In this protocol the consumer makes up its own member id (KIP-1082).
         if self.reconciler().member_id.is_empty() {
@@ -227,8 +238,24 @@ impl Consumer {
         reconciler.acknowledge = false;
         reconciler.next_at = now.mono + reconciler.interval;
 
-        let message = (ApiKey::ConsumerGroupHeartbeat, RequestKind::ConsumerGroupHeartbeat(body));
+        let message = self.heartbeat_message(body, coordinator);
         self.ask_coordinator(now, io, coordinator, message, GroupRequest::Reconcile(number));
+    }
+
+    fn heartbeat_api(&self) -> ApiKey {
+        if self.streams().is_some() { ApiKey::StreamsGroupHeartbeat } else { ApiKey::ConsumerGroupHeartbeat }
+    }
+
+    fn heartbeat_message(
+        &self,
+        body: ConsumerGroupHeartbeatRequest,
+        (_, version): (NodeId, i16),
+    ) -> (ApiKey, RequestKind) {
+        let body = match self.streams() {
+            Some(member) => member.heartbeat(body, version).into(),
+            None => body.into(),
+        };
+        (self.heartbeat_api(), body)
     }
 
     fn owned_by_topic(&self) -> Vec<TopicPartitions> {
@@ -254,7 +281,7 @@ impl Consumer {
     ) {
         let retry = self.config.network.retry;
         let reconciler = self.reconciler();
-        if reconciler.number != number {
+        if !reconciler.awaits(number) {
             return;
         }
 
@@ -317,7 +344,7 @@ impl Consumer {
     }
 
     fn send_reconciler_leave(&mut self, now: Now, io: &mut Io<'_>) -> bool {
-        let Some(coordinator) = self.coordinator(now, io, ApiKey::ConsumerGroupHeartbeat) else {
+        let Some(coordinator) = self.coordinator(now, io, self.heartbeat_api()) else {
             return false;
         };
         let (group, reconciler) = self.reconciler_and_group();
@@ -328,7 +355,7 @@ impl Consumer {
             .with_member_epoch(if instance_id.is_some() { LEAVE_STATIC } else { LEAVE })
             .with_instance_id(instance_id)
             .with_rebalance_timeout_ms(-1);
-        let message = (ApiKey::ConsumerGroupHeartbeat, RequestKind::ConsumerGroupHeartbeat(body));
+        let message = self.heartbeat_message(body, coordinator);
         self.ask_coordinator(now, io, coordinator, message, GroupRequest::Leave);
         true
     }

@@ -138,7 +138,7 @@ impl Consumer {
             }
             AfterRevocation::Adopt(partitions) => match self.group_mut().config.protocol {
                 GroupProtocol::Classic => self.adopt_classic(now, given_up, &partitions),
-                GroupProtocol::Consumer => self.adopt_reconciled(now, &partitions),
+                GroupProtocol::Consumer | GroupProtocol::Streams => self.adopt_reconciled(now, &partitions),
             },
             AfterRevocation::Leave => {}
         }

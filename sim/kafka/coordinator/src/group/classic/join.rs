@@ -110,7 +110,12 @@ fn join_or_create(
             return Ok(());
         }
         Some(Group::Consumer(group)) if !group.is_empty() => return group.join(ctx, caller, body),
+        Some(Group::Share(_)) => return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol)),
+        Some(Group::Streams(group)) if !group.is_empty() => {
+            return Err((StrBytes::new(), ErrorCode::InconsistentGroupProtocol));
+        }
         _ if !body.member_id.is_empty() => return fail(ErrorCode::UnknownMemberId),
+        Some(Group::Streams(group)) => group.tombstones(&mut records),
         Some(Group::Consumer(group)) => group.tombstones(&mut records),
         None => {}
     }

@@ -27,7 +27,7 @@ pub(in crate::group) fn heartbeat(
         _ if body.group_id.is_empty() => Err(ErrorCode::InvalidGroupId),
         Some(Group::Classic(group)) => group.heartbeat(ctx, &body),
         Some(Group::Consumer(group)) => group.classic_heartbeat(ctx, &body),
-        None => Err(ErrorCode::UnknownMemberId),
+        _ => Err(ErrorCode::UnknownMemberId),
     };
     let code = result.err().map_or(0, |error| error.code());
     ctx.out.respond(caller.call, HeartbeatResponse::default().with_error_code(code));
@@ -56,7 +56,7 @@ pub(in crate::group) fn leave(
             (left, Vec::from_iter(record))
         }
         Some(Group::Consumer(group)) => group.evict(ctx, members),
-        None => {
+        _ => {
             let unknown = |member| (member, Some(ErrorCode::UnknownMemberId));
             (members.into_iter().map(unknown).collect(), Vec::new())
         }

@@ -30,7 +30,7 @@ pub(in crate::group) fn sync(
         match groups.get_mut(&body.group_id.0) {
             Some(Group::Classic(group)) => group.sync(ctx, caller, body),
             Some(Group::Consumer(group)) => group.sync(ctx, caller, body),
-            None => Err(ErrorCode::UnknownMemberId),
+            _ => Err(ErrorCode::UnknownMemberId),
         }
     };
     if let Err(error) = result {

@@ -282,7 +282,7 @@ impl MemberAssignment {
 }
 
 /// Groups partitions by topic, as records store them.
-pub(super) fn by_topic(partitions: &Partitions) -> Vec<TopicPartitions> {
+pub(in crate::group) fn by_topic(partitions: &Partitions) -> Vec<TopicPartitions> {
     let mut topics: Vec<TopicPartitions> = Vec::new();
     for &TopicIdPartition { topic_id, partition } in partitions {
         match topics.last_mut() {
@@ -294,11 +294,14 @@ pub(super) fn by_topic(partitions: &Partitions) -> Vec<TopicPartitions> {
 }
 
 /// The inverse of [`by_topic`].
-pub(super) fn partitions(topics: &[TopicPartitions]) -> Partitions {
+pub(in crate::group) fn partitions(topics: &[TopicPartitions]) -> Partitions {
     topics.iter().flat_map(|topic| each_of(topic.topic_id, &topic.partitions)).collect()
 }
 
 /// The partitions of one topic.
-pub(super) fn each_of(topic_id: Uuid, partitions: &[i32]) -> impl Iterator<Item = TopicIdPartition> {
+pub(in crate::group) fn each_of(
+    topic_id: Uuid,
+    partitions: &[i32],
+) -> impl Iterator<Item = TopicIdPartition> {
     partitions.iter().map(move |&partition| TopicIdPartition { topic_id, partition })
 }

@@ -29,7 +29,7 @@ mod records;
 mod regex;
 mod target;
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 mod timeout;
 
 use std::collections::BTreeMap;
@@ -38,14 +38,14 @@ use trial_node::view::CoordinatorEntry;
 use trial_node::{Offset, TopicIdPartition};
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
-use self::assignor::Partitions;
 use self::member::{ConsumerGroupMember, LEAVE_EPOCH, MemberAssignment, MemberMetadata};
 use self::regex::{Regexes, ResolvedRegex};
 use super::context::owned;
 use super::record::ConsumerGroupRecord;
 
+pub(super) use assignor::Partitions;
 pub(super) use heartbeat::{Heartbeat, heartbeat};
-pub(super) use member::JOIN_EPOCH;
+pub(super) use member::{JOIN_EPOCH, by_topic, each_of, partitions};
 pub(super) use timeout::Timer;
 
 /// A group that uses the KIP-848 protocol.

@@ -112,10 +112,24 @@ fn validate(
         None if epoch < 0 => Ok(()),
         None if version >= MEMBER_EPOCH => Err(ErrorCode::GroupIdNotFound),
         None => Err(ErrorCode::IllegalGeneration),
+        Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, epoch, false)?;
             group.member_committed(ctx, &body.member_id);
             Ok(())
+        }
+        Some(Group::Streams(group)) => {
+            let partitions = body
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let partitions = partitions.filter(|partition| exists(ctx, *partition));
+            group.validate_offset_commit(
+                ctx.config.behavior,
+                (&body.member_id, epoch),
+                version >= MEMBER_EPOCH,
+                partitions,
+            )
         }
         Some(Group::Consumer(group)) => {
             group.validate_offset_commit(&body.member_id, epoch, version >= MEMBER_EPOCH)
@@ -138,8 +152,25 @@ fn validate_in_transaction(
         _ if behavior.has_bug(KnownBug::ZombieCommit) => Ok(()),
         None if body.generation_id < 0 => Ok(()),
         None => Err(ErrorCode::IllegalGeneration),
+        Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
+        }
+        Some(Group::Streams(_)) if anonymous => Ok(()),
+        Some(Group::Streams(group)) => {
+            let partitions = body
+                .topics
+                .iter()
+                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+            let valid = group.validate_offset_commit(
+                behavior,
+                (&body.member_id, body.generation_id),
+                true,
+                partitions,
+            );
+            valid.map_err(|error| {
+                if error == ErrorCode::StaleMemberEpoch { ErrorCode::IllegalGeneration } else { error }
+            })
         }
         // A producer may know only the group's id, as all did before KIP-447.
         Some(Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
@@ -152,6 +183,10 @@ fn validate_in_transaction(
             })
         }
     }
+}
+
+fn exists(ctx: &GroupContext<'_, '_>, (topic, partition): (&TopicName, i32)) -> bool {
+    ctx.env.metadata.partition_count(topic).is_some_and(|count| (0..count).contains(&partition))
 }
 
 /// The records of one request.

@@ -76,7 +76,8 @@ fn validate<'a>(groups: &'a Groups, body: &OffsetDeleteRequest) -> Result<&'a Gr
         Group::Classic(group) if !group.is_empty() && !group.uses_consumer_protocol() => {
             Err(ErrorCode::NonEmptyGroup)
         }
-        Group::Classic(_) | Group::Consumer(_) => Ok(group),
+        Group::Share(_) => Err(ErrorCode::GroupIdNotFound),
+        Group::Classic(_) | Group::Consumer(_) | Group::Streams(_) => Ok(group),
     }
 }
 
@@ -88,7 +89,8 @@ pub(in crate::group) fn expire(groups: &Groups, offsets: &Offsets, ctx: &mut Gro
             Some(offsets) => expire_group(id, group, offsets, ctx, &mut records),
             None => true,
         };
-        if nothing_left && group.is_empty() {
+        // A share group never expires: its offsets are with the share coordinators.
+        if nothing_left && group.is_empty() && !matches!(group, Group::Share(_)) {
             group.tombstones(&mut records);
         }
     }
@@ -107,7 +109,8 @@ fn expire_group(
 ) -> bool {
     let expiry = match group {
         Group::Classic(group) => group.offsets_expire(),
-        Group::Consumer(_) => Expiry::FromCommit,
+        Group::Consumer(_) | Group::Streams(_) => Expiry::FromCommit,
+        Group::Share(_) => Expiry::Never,
     };
     let earliest_ms = ctx.env.now.wall_ms.saturating_sub(ctx.env.clock_ahead_ms);
     let now_ms =

@@ -64,7 +64,10 @@ fn fetch_group(
         Some(Group::Consumer(group)) => {
             group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch)
         }
-        Some(Group::Classic(_)) | None => Ok(()),
+        Some(Group::Streams(group)) => {
+            group.validate_offset_fetch(request.member_id.as_deref(), request.member_epoch)
+        }
+        Some(Group::Classic(_) | Group::Share(_)) | None => Ok(()),
     };
     if let Err(error) = valid {
         return response.with_error_code(error.code());

@@ -278,7 +278,7 @@ impl<'a> ConsumerGroupRecord<'a> {
 }
 
 /// Encodes a record with no tagged fields, except for member metadata (key 5), where `put` writes them.
-fn encode<T: ?Sized>(
+pub(super) fn encode<T: ?Sized>(
     kind: i16,
     key: &[&str],
     value: Option<&T>,
@@ -302,7 +302,7 @@ fn encode<T: ?Sized>(
 }
 
 /// Decodes a value and skips its tagged fields.
-fn decode<'a, T>(
+pub(super) fn decode<'a, T>(
     kind: i16,
     value: Option<&'a [u8]>,
     read: impl FnOnce(&mut Reader<'a>) -> Result<T, ReadError>,
@@ -314,7 +314,7 @@ fn decode<'a, T>(
     })
 }
 
-fn array<'a, T>(
+pub(super) fn array<'a, T>(
     reader: &mut Reader<'a>,
     read: impl Fn(&mut Reader<'a>) -> Result<T, ReadError>,
 ) -> Result<Vec<T>, ReadError> {
@@ -322,18 +322,18 @@ fn array<'a, T>(
     (0..count).map(|_| read(reader)).collect()
 }
 
-fn put_array<T>(out: &mut Vec<u8>, elements: &[T], put: impl Fn(&mut Vec<u8>, &T)) {
+pub(super) fn put_array<T>(out: &mut Vec<u8>, elements: &[T], put: impl Fn(&mut Vec<u8>, &T)) {
     put_compact_array_len(out, elements.len());
     for element in elements {
         put(out, element);
     }
 }
 
-fn put_i32(out: &mut Vec<u8>, value: &i32) {
+pub(super) fn put_i32(out: &mut Vec<u8>, value: &i32) {
     out.extend_from_slice(&value.to_be_bytes());
 }
 
-fn put_str(out: &mut Vec<u8>, value: &&str) {
+pub(super) fn put_str(out: &mut Vec<u8>, value: &&str) {
     put_compact_string(out, Some(value));
 }
 
@@ -358,13 +358,13 @@ fn put_topic_metadata(out: &mut Vec<u8>, topic: &TopicMetadata<'_>) {
     put_uvarint(out, 0);
 }
 
-fn partitions(reader: &mut Reader<'_>) -> Result<TopicPartitions, ReadError> {
+pub(super) fn partitions(reader: &mut Reader<'_>) -> Result<TopicPartitions, ReadError> {
     let partitions = TopicPartitions { topic_id: reader.uuid()?, partitions: array(reader, Reader::i32)? };
     reader.skip_tagged_fields()?;
     Ok(partitions)
 }
 
-fn put_partitions(out: &mut Vec<u8>, topic: &TopicPartitions) {
+pub(super) fn put_partitions(out: &mut Vec<u8>, topic: &TopicPartitions) {
     put_uuid(out, topic.topic_id);
     put_array(out, &topic.partitions, put_i32);
     put_uvarint(out, 0);

@@ -6,6 +6,8 @@
 mod classic;
 mod consumer;
 mod offset;
+mod share;
+mod streams;
 #[cfg(test)]
 mod tests;
 pub(super) mod text;
@@ -19,6 +21,16 @@ pub use consumer::{
     RegularExpression, TopicMetadata, TopicPartitions,
 };
 pub use offset::{OffsetCommit, OffsetCommitKey};
+pub use share::{
+    NamedPartitions, ShareGroupEpoch, ShareGroupRecord, ShareMemberAssignment, ShareMemberMetadata,
+    SharePart, ShareStatePartitions, ShareTargetEpoch,
+};
+pub(super) use streams::by_subtopology;
+pub use streams::{
+    CopartitionGroup, HeldTasks, InternalTopic, StreamsAssignment, StreamsGroupEpoch, StreamsGroupRecord,
+    StreamsMemberMetadata, StreamsMemberState, StreamsPart, Subtopology, TargetEpoch, TaskId, Tasks,
+    Topology,
+};
 
 use crate::CoordinatorRecord;
 
@@ -41,6 +53,10 @@ pub enum GroupRecord<'a> {
     },
     /// A record of a KIP-848 group (keys 3 to 8 and 16).
     Consumer(ConsumerGroupRecord<'a>),
+    /// A record of a share group (keys 10 to 15).
+    Share(ShareGroupRecord<'a>),
+    /// A record of a streams group (keys 17 and 19 to 23).
+    Streams(StreamsGroupRecord<'a>),
 }
 
 /// An error decoding a `__consumer_offsets` record.
@@ -60,7 +76,7 @@ pub enum GroupRecordError {
 }
 
 impl<'a> GroupRecord<'a> {
-    /// Decodes a record. Returns `None` for unknown types, such as share group records.
+    /// Decodes a record. Returns `None` for unknown types.
     ///
     /// # Errors
     /// [`GroupRecordError`].
@@ -82,6 +98,8 @@ impl<'a> GroupRecord<'a> {
                 GroupRecord::Group { group, value }
             }
             3..=8 | 16 => GroupRecord::Consumer(ConsumerGroupRecord::read(kind, &mut key, value)?),
+            10..=15 => GroupRecord::Share(ShareGroupRecord::read(kind, &mut key, value)?),
+            17 | 19..=23 => GroupRecord::Streams(StreamsGroupRecord::read(kind, &mut key, value)?),
             _ => return Ok(None),
         };
         key.finish()?;
@@ -100,6 +118,8 @@ impl<'a> GroupRecord<'a> {
                 value.as_ref().map(|value| |out: &mut _| value.put(out)),
             ),
             GroupRecord::Consumer(part) => part.encode(),
+            GroupRecord::Streams(record) => record.part.encode(record.group),
+            GroupRecord::Share(part) => part.encode(),
         }
     }
 }

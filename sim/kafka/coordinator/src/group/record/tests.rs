@@ -166,7 +166,7 @@ fn encoding_matches_kafka_schemas() {
     let epoch = GroupRecord::Consumer(ConsumerGroupRecord::Metadata { group: "g", epoch: Some(9) }).encode();
     assert_eq!(&epoch.key[..], b"\0\x03\0\x01g");
     assert_eq!(epoch.value.as_deref(), Some(&b"\0\0\0\0\0\x09\0"[..]));
-    assert_eq!(GroupRecord::decode(b"\0\x0b\0\x01g", None), Ok(None));
+    assert_eq!(GroupRecord::decode(b"\0\x63\0\x01g", None), Ok(None));
     let version = Err(GroupRecordError::Version { key: 3, version: 1 });
     assert_eq!(GroupRecord::decode(&epoch.key, Some(b"\0\x01\0\0\0\x09\0")), version);
 }

@@ -16,7 +16,8 @@ fn tables_of(scope: ConfigScope) -> [&'static [ConfigDef]; 2] {
     match scope {
         ConfigScope::Topic => [tables::TOPIC, tables::FIXED_TOPIC],
         ConfigScope::Broker => [tables::BROKER, tables::IGNORED_BROKER],
-        ConfigScope::Group | ConfigScope::ClientMetrics => [scope.implemented(), &[]],
+        ConfigScope::Group => [tables::GROUP, &[]],
+        ConfigScope::ClientMetrics => [scope.implemented(), &[]],
     }
 }
 

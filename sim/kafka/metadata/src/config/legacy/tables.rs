@@ -355,3 +355,13 @@ configs! {
     #[doc = "whether logs may be tiered (KIP-405)."]
     "remote.log.storage.system.enable" = "false", Bool, ReadOnly;
 }
+
+configs! {
+    /// The group configs.
+    table GROUP;
+
+    #[doc = "how often members send heartbeats, in milliseconds."]
+    "consumer.heartbeat.interval.ms" = "5000", Int(1, i32::MAX), Broker("group.consumer.heartbeat.interval.ms");
+    #[doc = "how long a member may be silent before it is thrown out, in milliseconds."]
+    "consumer.session.timeout.ms" = "45000", Int(1, i32::MAX), Broker("group.consumer.session.timeout.ms");
+}

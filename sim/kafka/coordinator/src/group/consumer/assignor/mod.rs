@@ -13,7 +13,7 @@ use crate::group::ServerAssignor;
 mod range;
 mod uniform;
 
-pub(super) type Partitions = BTreeSet<TopicIdPartition>;
+pub(in crate::group) type Partitions = BTreeSet<TopicIdPartition>;
 
 /// An assignor's view of a member.
 #[derive(Clone, Debug)]

@@ -18,17 +18,17 @@ use crate::{
     CoordinatorRecord, LogRecord,
 };
 
-pub(super) const GROUP: &str = "billing";
+pub(in crate::group) const GROUP: &str = "billing";
 
-pub(super) fn text(text: &str) -> StrBytes {
+pub(in crate::group) fn text(text: &str) -> StrBytes {
     StrBytes::from_string(text.to_owned())
 }
 
 /// Topics with their partition counts, and a change counter. Topic ids are derived from names.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Topics(BTreeMap<TopicName, (Uuid, i32)>, i64);
+pub(in crate::group) struct Topics(BTreeMap<TopicName, (Uuid, i32)>, i64);
 
-pub(super) fn topic_id(name: &str) -> Uuid {
+pub(in crate::group) fn topic_id(name: &str) -> Uuid {
     Uuid::from_u128(name.bytes().fold(1, |id, byte| id << 8 | u128::from(byte)))
 }
 
@@ -63,8 +63,8 @@ impl ClusterMetadata for Topics {
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Driver {
-    pub(super) coordinator: GroupCoordinator,
+pub(in crate::group) struct Driver {
+    pub(in crate::group) coordinator: GroupCoordinator,
     config: GroupConfig,
     topics: Topics,
     rng: Rng,
@@ -72,15 +72,15 @@ pub(super) struct Driver {
     calls: u64,
     log: Vec<CoordinatorRecord>,
     /// Fails appends as if too few replicas were in sync.
-    pub(super) refuses_appends: bool,
+    pub(in crate::group) refuses_appends: bool,
     /// A topic the caller may not describe.
-    pub(super) hidden: Option<&'static str>,
+    pub(in crate::group) hidden: Option<&'static str>,
     members: BTreeSet<String>,
     answers: BTreeMap<CoordinatorCallId, ResponseKind>,
 }
 
 impl Driver {
-    pub(super) fn new(config: GroupConfig, topics: &[(&str, i32)]) -> Driver {
+    pub(in crate::group) fn new(config: GroupConfig, topics: &[(&str, i32)]) -> Driver {
         let mut driver = Driver {
             coordinator: GroupCoordinator::new(config.clone()),
             config,
@@ -132,10 +132,10 @@ impl Driver {
                 | CoordinatorOutput::RespondOnceCommitted { call, body, .. } => {
                     assert!(self.answers.insert(call, body).is_none(), "{call:?} is answered twice");
                 }
-                CoordinatorOutput::Trace(_) | CoordinatorOutput::Decided(_) => {}
-                other @ (CoordinatorOutput::Send { .. } | CoordinatorOutput::ProducerId { .. }) => {
-                    panic!("{other:?}")
-                }
+                CoordinatorOutput::CreateTopics { .. }
+                | CoordinatorOutput::Trace(_)
+                | CoordinatorOutput::Decided(_) => {}
+                other => panic!("{other:?}"),
             }
         }
     }
@@ -166,12 +166,12 @@ impl Driver {
     }
 
     /// The members according to the log.
-    pub(super) fn members(&self) -> &BTreeSet<String> {
+    pub(in crate::group) fn members(&self) -> &BTreeSet<String> {
         &self.members
     }
 
     /// Creates, enlarges or deletes a topic.
-    pub(super) fn set_topic(&mut self, name: &str, partitions: Option<i32>) {
+    pub(in crate::group) fn set_topic(&mut self, name: &str, partitions: Option<i32>) {
         let key = TopicName(text(name));
         match partitions {
             Some(partitions) => self.topics.0.insert(key, (topic_id(name), partitions)),
@@ -181,13 +181,13 @@ impl Driver {
     }
 
     /// Notifies the coordinator of a metadata change.
-    pub(super) fn touch_topics(&mut self) {
+    pub(in crate::group) fn touch_topics(&mut self) {
         self.topics.1 += 1;
         self.with_env(|coordinator, env| coordinator.metadata_changed(env));
     }
 
     /// Advances the clock and fires due timers.
-    pub(super) fn pass(&mut self, span: Span) {
+    pub(in crate::group) fn pass(&mut self, span: Span) {
         let end = self.now + span;
         while let Some(due) = self.coordinator.poll_timeout().filter(|due| *due <= end) {
             self.now = self.now.max(due);
@@ -196,7 +196,7 @@ impl Driver {
         self.now = end;
     }
 
-    pub(super) fn ask(&mut self, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
+    pub(in crate::group) fn ask(&mut self, version: i16, body: impl Into<RequestKind>) -> ResponseKind {
         self.calls += 1;
         let call = CoordinatorCallId(self.calls);
         let body = body.into();
@@ -211,14 +211,17 @@ impl Driver {
         self.answers.remove(&call).expect("a committed log leaves no request waiting")
     }
 
-    pub(super) fn beat(&mut self, request: ConsumerGroupHeartbeatRequest) -> ConsumerGroupHeartbeatResponse {
+    pub(in crate::group) fn beat(
+        &mut self,
+        request: ConsumerGroupHeartbeatRequest,
+    ) -> ConsumerGroupHeartbeatResponse {
         match self.ask(1, request) {
             ResponseKind::ConsumerGroupHeartbeat(response) => response,
             other => panic!("{other:?}"),
         }
     }
 
-    pub(super) fn describe(&mut self) -> ConsumerGroupDescribeResponse {
+    pub(in crate::group) fn describe(&mut self) -> ConsumerGroupDescribeResponse {
         let request = ConsumerGroupDescribeRequest::default().with_group_ids(vec![text(GROUP).into()]);
         match self.ask(1, request) {
             ResponseKind::ConsumerGroupDescribe(response) => response,
@@ -227,16 +230,16 @@ impl Driver {
     }
 
     /// Summarizes each record from offset `from` onwards.
-    pub(super) fn written(&self, from: usize) -> Vec<String> {
+    pub(in crate::group) fn written(&self, from: usize) -> Vec<String> {
         self.log[from..].iter().map(show).collect()
     }
 
-    pub(super) fn log_end(&self) -> usize {
+    pub(in crate::group) fn log_end(&self) -> usize {
         self.log.len()
     }
 
     /// Switches to a coordinator loaded from the log. Also checks loading a compacted log.
-    pub(super) fn fail_over(&mut self) {
+    pub(in crate::group) fn fail_over(&mut self) {
         let all = self.log.iter().collect::<Vec<_>>();
         let last: BTreeMap<_, _> =
             all.iter().enumerate().map(|(offset, record)| (&record.key, offset)).collect();
@@ -256,7 +259,7 @@ impl Driver {
     }
 
     /// Returns `(member, epoch, partition)` for each owned partition.
-    pub(super) fn owners(&self) -> Vec<(String, i32, i32)> {
+    pub(in crate::group) fn owners(&self) -> Vec<(String, i32, i32)> {
         let mut owners = Vec::new();
         self.coordinator.entries(&mut |entry| {
             if let CoordinatorEntry::Owned { member, member_epoch, partition, .. } = entry {
@@ -267,7 +270,7 @@ impl Driver {
     }
 
     /// Returns the group epoch and whether the group is rebalancing.
-    pub(super) fn group(&self) -> Option<(i32, bool)> {
+    pub(in crate::group) fn group(&self) -> Option<(i32, bool)> {
         let mut found = None;
         self.coordinator.entries(&mut |entry| {
             if let CoordinatorEntry::Group { epoch, rebalancing, .. } = entry {
@@ -344,7 +347,7 @@ fn show(record: &CoordinatorRecord) -> String {
 }
 
 /// A first heartbeat, subscribed to `orders`.
-pub(super) fn join(member: &str) -> ConsumerGroupHeartbeatRequest {
+pub(in crate::group) fn join(member: &str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(text(GROUP).into())
         .with_member_id(text(member))
@@ -355,7 +358,7 @@ pub(super) fn join(member: &str) -> ConsumerGroupHeartbeatRequest {
 }
 
 /// A keep-alive heartbeat with no optional fields.
-pub(super) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
+pub(in crate::group) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest::default()
         .with_group_id(text(GROUP).into())
         .with_member_id(text(member))
@@ -366,7 +369,11 @@ pub(super) fn alive(member: &str, epoch: i32) -> ConsumerGroupHeartbeatRequest {
 }
 
 /// A heartbeat that reports the member's partitions of `orders`.
-pub(super) fn owning(member: &str, epoch: i32, partitions: &[i32]) -> ConsumerGroupHeartbeatRequest {
+pub(in crate::group) fn owning(
+    member: &str,
+    epoch: i32,
+    partitions: &[i32],
+) -> ConsumerGroupHeartbeatRequest {
     let topic =
         TopicPartitions::default().with_topic_id(topic_id("orders")).with_partitions(partitions.to_vec());
     let topics = if partitions.is_empty() { Vec::new() } else { vec![topic] };
@@ -374,7 +381,7 @@ pub(super) fn owning(member: &str, epoch: i32, partitions: &[i32]) -> ConsumerGr
 }
 
 /// Extracts the epoch and optional assignment from a response.
-pub(super) fn told(response: &ConsumerGroupHeartbeatResponse) -> (i32, Option<Vec<i32>>) {
+pub(in crate::group) fn told(response: &ConsumerGroupHeartbeatResponse) -> (i32, Option<Vec<i32>>) {
     assert_eq!(response.error_code, 0, "{:?}", response.error_message);
     let assignment = response.assignment.as_ref();
     let partitions =

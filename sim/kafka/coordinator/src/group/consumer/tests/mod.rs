@@ -1,4 +1,4 @@
-mod driver;
+pub(in crate::group) mod driver;
 mod random;
 mod regex;
 

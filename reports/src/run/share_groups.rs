@@ -1,0 +1,106 @@
+//! The results of share groups.
+
+use serde::{Deserialize, Serialize};
+use trial_text::format::{count, counted};
+
+use crate::layout::{Block, Column, Section, Table};
+
+/// What became of a share group's records, and how busy its workers were.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShareGroupRecord {
+    /// The group.
+    pub group: String,
+    /// The records that a worker accepted.
+    pub accepted: u64,
+    /// The records that a worker rejected.
+    pub rejected: u64,
+    /// The records that reached the delivery limit.
+    pub exhausted: u64,
+    /// The records that were still available or locked at the end.
+    pub unfinished: u64,
+    /// The deliveries that were not a record's first.
+    pub redelivered: u64,
+    /// Those of them that a replaced leader made after the record was finished.
+    pub by_deposed_leaders: u64,
+    /// The acknowledgements that were refused because the worker no longer held the record.
+    pub refused: u64,
+    /// The records in the dead letter queue.
+    pub dead_letters: u64,
+    /// The records that were archived after the write to that queue had failed.
+    pub dead_letters_lost: u64,
+    /// The most workers that fetched at one time.
+    pub workers: u64,
+    /// The average number of workers that held records, in hundredths.
+    pub busy_hundredths: u64,
+    /// The average number of workers that held none, in hundredths.
+    pub idle_hundredths: u64,
+}
+
+impl ShareGroupRecord {
+    /// Returns the name under which a share group's outages are listed.
+    pub fn name_of(group: &str) -> String {
+        format!("share group {group}")
+    }
+
+    /// Formats the average number of idle workers.
+    pub fn idle_in_words(&self) -> String {
+        tenths(self.idle_hundredths)
+    }
+
+    /// Describes the results in one line, and then in as many more as they need.
+    pub(super) fn lines(&self) -> Vec<String> {
+        let unless_zero = |number: u64, what: &str| (number > 0).then(|| format!("{} {what}", count(number)));
+        let outcomes = format!(
+            "{}: {} accepted, {} rejected, {} exhausted{}; {} redelivered",
+            self.group,
+            count(self.accepted),
+            count(self.rejected),
+            count(self.exhausted),
+            unless_zero(self.unfinished, "unfinished").map_or(String::new(), |it| format!(", {it}")),
+            count(self.redelivered)
+        );
+        let workers =
+            format!("{} of {} idle on average", self.idle_in_words(), counted(self.workers, "worker"));
+
+        let more = [
+            unless_zero(self.dead_letters, "in the dead letter queue"),
+            unless_zero(self.dead_letters_lost, "archived without a dead letter, because its write failed"),
+            unless_zero(self.refused, "acknowledged too late: the worker had lost its lock"),
+            unless_zero(self.by_deposed_leaders, "delivered by a replaced leader after they were finished"),
+        ];
+        [outcomes, workers].into_iter().chain(more.into_iter().flatten()).collect()
+    }
+}
+
+pub(super) fn section(groups: &[ShareGroupRecord]) -> Section {
+    let section = |blocks| Section::new("share-groups", "Share groups", blocks);
+    if groups.is_empty() {
+        return section(Vec::new());
+    }
+
+    let names =
+        ["accepted", "rejected", "exhausted", "unfinished", "redelivered", "dead letters", "workers", "idle"];
+    let group = Column { names_rows: true, ..Column::words("group") };
+    let mut table = Table::numbers([group].into_iter().chain(names.map(Column::figures)));
+    for it in groups {
+        let counts = [
+            it.accepted,
+            it.rejected,
+            it.exhausted,
+            it.unfinished,
+            it.redelivered,
+            it.dead_letters,
+            it.workers,
+        ];
+        table.push([it.group.clone()].into_iter().chain(counts.map(count)).chain([it.idle_in_words()]));
+    }
+
+    let explanation = "A record is exhausted once it has reached the delivery limit. A worker is idle while it holds \
+                       no record; the figure is the average from the first delivery to the last acknowledgement.";
+    section(vec![Block::paragraph(explanation), Block::Table(table)])
+}
+
+fn tenths(hundredths: u64) -> String {
+    let tenths = (hundredths + 5) / 10;
+    format!("{}.{}", tenths / 10, tenths % 10)
+}

@@ -1,0 +1,41 @@
+//! The differences between versions of Kafka that Trial does not model. `docs/kafka-versions.md` has the details.
+
+use trial_node::KafkaVersion::{self, *};
+
+/// Holds for every upgrade.
+const ALWAYS: [&str; 2] = [
+    "The upgrade itself: each run starts a new cluster, and its clients have the brokers' version.",
+    "Changes in speed, and bugs and fixes other than those of `trial list --kafka-faults`.",
+];
+
+/// Changes, each with the version that brought it.
+const CHANGES: [(KafkaVersion, &str); 10] = [
+    (
+        V4_0,
+        "3.9: ZooKeeper, and the old group coordinator. Trial runs the new one, with the classic protocol only.",
+    ),
+    (
+        V4_0,
+        "3.9: old clients and message formats, which 4.0 refuses (KIP-896). Trial refuses them in 3.9 too.",
+    ),
+    (V4_0, "3.9: elections without a pre-vote (KIP-996), and clients that never bootstrap again (KIP-899)."),
+    (V4_1, "4.1: the fault min-isr-ignored, which came with eligible leader replicas."),
+    (
+        V4_1,
+        "4.1: the previews of share groups and streams groups, and the fault wrong-topic of its 4.1.1 client.",
+    ),
+    (V4_2, "4.2: controllers that join the quorum by themselves. Trial's voters are fixed."),
+    (V4_3, "4.3: cordoned log directories (KIP-1066), and followers that start at the last tiered offset."),
+    (V4_3, "4.3: at most one assignment per second in a consumer group (KIP-1263)."),
+    (
+        V4_3,
+        "4.3: commits with an old member epoch, which pass if the member still owns the partition (KIP-1251).",
+    ),
+    (V4_4, "4.4: delayed copies to tiered storage, and the clients' check of a broker's identity."),
+];
+
+/// Lists what a comparison of two versions cannot show.
+pub(super) fn between(from: KafkaVersion, to: KafkaVersion) -> Vec<&'static str> {
+    let crossed = CHANGES.iter().filter(|(since, _)| from.min(to) < *since && *since <= from.max(to));
+    ALWAYS.into_iter().chain(crossed.map(|(_, change)| *change)).collect()
+}

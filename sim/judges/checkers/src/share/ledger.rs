@@ -1,0 +1,156 @@
+//! Everything that was said about each record of one partition in one share group.
+
+use std::collections::VecDeque;
+
+use trial_node::{LeaderEpoch, Offset, Span, Time};
+
+use super::group::SessionId;
+
+/// A shorter wait for a delivery is no stall.
+const STALL_MIN: Span = Span::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Ledger {
+    /// The offset of the first of `records`.
+    base: Offset,
+    records: VecDeque<Record>,
+    /// The start offset from an operator, from before the run, or from the first leader.
+    pub given_start: Option<Offset>,
+    pub first_delivered: Option<Offset>,
+    /// The highest start offset that the share coordinator has stored.
+    pub stored_start: Offset,
+    pub is_loaded: bool,
+    /// A client's reset has reached the share coordinator. It takes effect when a leader next loads the state.
+    pub is_resetting: bool,
+    pub waits: Waits,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Record {
+    /// The deliveries that left a broker.
+    pub deliveries: u16,
+    /// Those, and the ones that a broker has counted and that a lost fetch can account for.
+    pub attempts: i16,
+    /// The delivery count of the last delivery.
+    pub last_count: i16,
+    /// The group's lost fetches at that time.
+    pub lost_fetches: u32,
+    pub lock: Option<Lock>,
+    pub delivered_at: Time,
+
+    /// The acknowledgements of each [`Ending`] that were sent and not refused.
+    pub asked: [u8; 3],
+    pub confirmed: Option<Confirmation>,
+    /// The finished state that the share coordinator has stored, with its delivery count.
+    pub stored: Option<(Stored, i16)>,
+    /// It was finished before this ledger began.
+    pub is_inherited: bool,
+    pub has_letter: bool,
+    pub is_letter_lost: bool,
+}
+
+/// A lock for as long as it surely lasts.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Lock {
+    pub session: SessionId,
+    pub leader_epoch: LeaderEpoch,
+    pub until: Time,
+}
+
+/// An acknowledgement after which a record is not to be delivered again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Ending {
+    Gap,
+    Accept,
+    Reject,
+}
+
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Confirmation {
+    pub ending: Ending,
+    pub session: SessionId,
+    pub leader_epoch: LeaderEpoch,
+    pub at: Time,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Stored {
+    Acknowledged,
+    /// Archived, but for the dead letter.
+    Archiving,
+    Archived,
+}
+
+impl Ledger {
+    pub fn get(&self, offset: Offset) -> Record {
+        let index = usize::try_from(offset - self.base).ok();
+        index.and_then(|index| self.records.get(index)).copied().unwrap_or_default()
+    }
+
+    /// Lists the records from `first` to `last` that a broker has named before.
+    pub fn known(
+        &mut self,
+        first: Offset,
+        last: Offset,
+    ) -> impl Iterator<Item = (Offset, &mut Record)> + use<'_> {
+        let index =
+            |offset: i64| offset.saturating_sub(self.base.0).clamp(0, self.records.len() as i64) as usize;
+        let from = index(first.0);
+        let to = index(last.0.saturating_add(1)).max(from);
+        (self.base.0 + from as i64..).map(Offset).zip(self.records.range_mut(from..to))
+    }
+
+    /// Like [`Ledger::known`], but adds the missing records below `end`.
+    pub fn cover(
+        &mut self,
+        first: Offset,
+        last: Offset,
+        end: Offset,
+    ) -> impl Iterator<Item = (Offset, &mut Record)> + use<'_> {
+        let (first, last) = (first.max(Offset::ZERO), last.min(end + -1));
+        if first <= last {
+            if self.records.is_empty() {
+                self.base = first;
+            }
+            while first < self.base {
+                self.records.push_front(Record::default());
+                self.base += -1;
+            }
+            let len = self.records.len().max((last - self.base) as usize + 1);
+            self.records.resize(len, Record::default());
+        }
+        self.known(first, last)
+    }
+}
+
+/// Finds the periods in which new records waited and none was delivered.
+#[derive(Debug, Default)]
+pub(super) struct Waits {
+    committed_end: Offset,
+    delivered_end: Offset,
+    since: Option<Time>,
+    /// The start and end of each, and the records that were in flight at most when it began.
+    pub stalls: Vec<(Time, Time, i64)>,
+    /// The records that were in flight at most at the last delivery.
+    in_flight: i64,
+}
+
+impl Waits {
+    pub fn committed(&mut self, at: Time, end: Offset) {
+        self.committed_end = end;
+        self.since.get_or_insert(at);
+    }
+
+    /// Notes a delivery up to `end`, while the stored start offset is `start`.
+    pub fn delivered(&mut self, at: Time, start: Offset, end: Offset) {
+        if end <= self.delivered_end {
+            return;
+        }
+        if let Some(since) = self.since.filter(|since| at.since(*since) > STALL_MIN) {
+            self.stalls.push((since, at, self.in_flight));
+        }
+        self.delivered_end = end;
+        self.in_flight = end - start;
+        self.since = (end < self.committed_end).then_some(at);
+    }
+}

@@ -1,0 +1,99 @@
+//! Explains the periods in which a share group got none of the records that were waiting for it.
+
+use std::collections::BTreeSet;
+
+use trial_checkers::ShareStall;
+use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, share_key};
+use trial_reports::{Outage, OutageKind, ReasonKind, ShareGroupRecord};
+use trial_world::HostId;
+
+use super::analysis::Analysis;
+use super::explanation::Explanation;
+use super::period::Period;
+
+impl Analysis<'_> {
+    /// Lists the stalls that have a reason. In the others, the workers were merely busy.
+    pub(super) fn share_outages(&self, stalls: &[ShareStall]) -> Vec<Outage> {
+        let explained = stalls.iter().filter_map(|stall| {
+            let outage = self.explain_stall(stall);
+            Some((&stall.group, outage.within(outage.explained()?)?, BTreeSet::from([stall.tp.to_string()])))
+        });
+        let mut parts = Vec::from_iter(explained);
+        parts.sort_by_key(|(group, part, _)| (*group, part.period));
+        parts.dedup_by(|(group, next, more), (same, kept, partitions)| {
+            let joins = group == same && next.period.from <= kept.period.to;
+            if joins {
+                kept.absorb(next);
+                partitions.append(more);
+            }
+            joins
+        });
+
+        let entries = parts.into_iter().map(|(group, mut outage, partitions)| {
+            outage.order_causes(&self.faults);
+            outage.to_outage(
+                OutageKind::Group,
+                &ShareGroupRecord::name_of(group),
+                Vec::from_iter(partitions),
+                self.run.to,
+            )
+        });
+        entries.collect()
+    }
+
+    fn explain_stall(&self, stall: &ShareStall) -> Explanation {
+        let ShareStall { group, id, tp, .. } = stall;
+        let mut outage = Explanation::new(Period::new(stall.from, stall.to));
+        for behind in self.outages_of(tp, outage.period) {
+            outage.findings.extend(behind.findings);
+        }
+
+        let key = share_key(group, id.topic_id, id.partition);
+        if let Some(state) = self.notes.partitions.coordinating(SHARE_GROUP_STATE, &key) {
+            self.explain_coordinator(&mut outage, &state);
+        }
+        self.explain_absent_workers(&mut outage, group);
+        if let Some(offsets) = self.notes.partitions.coordinating(CONSUMER_OFFSETS, group) {
+            self.explain_coordinator(&mut outage, &offsets);
+        }
+
+        // Busy workers fill the window too. It is a reason only if a lock had to expire for the group to go on.
+        let mut expiries = self.notes.lock_expiries.get(&(group.clone(), tp.clone())).into_iter().flatten();
+        if let Some(limit) = stall.full_at.filter(|_| expiries.any(|at| (stall.from..=stall.to).contains(at)))
+        {
+            for part in outage.unexplained() {
+                let what =
+                    format!("{tp} was at share.partition.max.record.locks ({limit}) until locks expired");
+                outage.add(ReasonKind::BusyMember, part, what, Vec::new());
+            }
+        }
+        outage
+    }
+
+    /// A worker that is gone keeps its partitions until its session times out.
+    fn explain_absent_workers(&self, outage: &mut Explanation, group: &str) {
+        let hosts = (0..).map(HostId).zip(&self.notes.hosts);
+        for (id, host) in hosts.filter(|(_, host)| host.share_group.as_deref() == Some(group)) {
+            for period in outage.unexplained().into_iter().flat_map(|part| host.stopped.within(part)) {
+                let faults = self.faults.that_stopped(id, period);
+                outage.add(
+                    ReasonKind::ConsumerGone,
+                    period,
+                    format!("{} was not running", host.name),
+                    faults,
+                );
+            }
+            for part in outage.unexplained() {
+                for fault in self.faults.during(part).filter(|fault| fault.cuts_off(id)) {
+                    let what = format!("{} was cut off", host.name);
+                    outage.add(
+                        ReasonKind::ConsumerGone,
+                        fault.period.overlap(part).unwrap_or(part),
+                        what,
+                        vec![fault.index],
+                    );
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,192 @@
+//! The partition leader's part of share groups (KIP-932): it hands out records, and remembers who holds them.
+//!
+//! - [`requests`] serves ShareFetch and ShareAcknowledge, within the [`sessions`] of members.
+//! - [`fetch`] lets a ShareFetch wait, and reads its records.
+//! - [`partition`] is the state machine of one group on one partition; [`hosted`] loads and drives these.
+//! - [`persister`] talks to share coordinators, and [`dead_letters`] to dead letter queues (KIP-1191).
+
+mod dead_letters;
+mod fetch;
+mod gauges;
+mod hosted;
+mod partition;
+mod persister;
+mod requests;
+mod responses;
+mod retries;
+mod sessions;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use trial_metadata::MetadataDelta;
+use trial_metadata::config::ShareGroupConfig;
+use trial_metadata::feature::SHARE_VERSION_FEATURE;
+use trial_node::{ConnId, Deadlines, Io, Now, Time, TopicIdPartition};
+use trial_wire::StrBytes;
+
+use crate::Broker;
+use crate::replica::ShareOutput;
+use dead_letters::DeadLetterQueues;
+pub use gauges::{DeadLetterCounts, ShareGauges, SharePartitionGauges};
+use hosted::{Hosted, HostedId, StateCall};
+use partition::Rules;
+use persister::Persister;
+pub(crate) use persister::StateCaller;
+use requests::ShareRequest;
+pub(crate) use responses::refusal;
+use sessions::Sessions;
+
+/// The level of `share.version` that brings dead letter queues.
+const DEAD_LETTER_LEVEL: i16 = 2;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Timer {
+    /// The fetch on this connection has waited long enough.
+    Fetch(ConnId),
+    /// A lock may have expired.
+    Locks(HostedId),
+    /// A job for a dead letter queue has backed off, or waited long enough for the object store.
+    DeadLetters(u64),
+}
+
+/// The receiver of records from the object store.
+#[derive(Clone, Copy, Debug)]
+enum RemoteReader {
+    Fetch(ConnId),
+    DeadLetters(u64),
+}
+
+/// All that a broker keeps for the share groups that read from it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Shares {
+    sessions: Sessions,
+    /// The requests in progress. A connection has at most one.
+    requests: BTreeMap<ConnId, ShareRequest>,
+    /// The share partitions, including fenced ones that still have work under way.
+    hosted: BTreeMap<HostedId, Hosted>,
+    /// The share partitions that are not fenced, by partition and group.
+    current: BTreeMap<(TopicIdPartition, StrBytes), HostedId>,
+    /// The share partitions whose waiting fetches are to be retried.
+    woken: VecDeque<HostedId>,
+    /// The start offsets that this broker has chosen and not stored. They serve only to report a fault of Kafka.
+    unstored_starts: BTreeMap<(TopicIdPartition, StrBytes), i64>,
+    state_calls: BTreeMap<u64, StateCall>,
+    remote_reads: BTreeMap<u64, RemoteReader>,
+    /// The configs of the groups that have sessions, parsed.
+    configs: BTreeMap<StrBytes, ShareGroupConfig>,
+    /// The level of `share.version` at the last change of the metadata.
+    level: i16,
+    timers: Deadlines<Timer>,
+    persister: Persister,
+    dead_letters: DeadLetterQueues,
+    evictions: u64,
+    acknowledged: [u64; 5],
+}
+
+impl Shares {
+    /// The next timer deadline, or [`Time::MAX`] if there is none.
+    pub fn deadline(&self) -> Time {
+        self.timers.next().unwrap_or(Time::MAX).min(self.persister.deadline())
+    }
+
+    /// Returns true if [`Broker::drive_shares`] has nothing to do.
+    pub fn is_idle(&self) -> bool {
+        self.woken.is_empty() && self.persister.is_idle() && self.dead_letters.is_idle()
+    }
+
+    /// The current share partitions of all groups on `tp`.
+    fn on_partition(&self, tp: TopicIdPartition) -> Vec<HostedId> {
+        let of_partition =
+            self.current.range((tp, StrBytes::new())..).take_while(|((other, _), _)| *other == tp);
+        of_partition.map(|(_, id)| *id).collect()
+    }
+}
+
+impl Broker {
+    /// Does the work that earlier calls have queued.
+    pub(crate) fn drive_shares(&mut self, now: Now, io: &mut Io<'_>) {
+        while let Some(conn) = self.connections.next_ended() {
+            self.share_connection_ended(now, io, conn);
+        }
+        while let Some(id) = self.shares.woken.pop_front() {
+            self.retry_share_fetches(now, io, id);
+        }
+        self.drive_dead_letters(now, io);
+        self.drive_persister(now, io);
+    }
+
+    pub(crate) fn share_timeout(&mut self, now: Now, io: &mut Io<'_>) {
+        self.shares.persister.timeout(now.mono);
+        while let Some(timer) = self.shares.timers.pop(now.mono) {
+            match timer {
+                Timer::Fetch(conn) => self.end_share_fetch(now, io, conn),
+                Timer::Locks(id) => self.expire_share_locks(now, io, id),
+                Timer::DeadLetters(job) => self.dead_letter_timeout(job),
+            }
+        }
+    }
+
+    /// Handles news from the replica manager.
+    pub(crate) fn share_output(&mut self, now: Now, io: &mut Io<'_>, output: ShareOutput) {
+        match output {
+            ShareOutput::Readable(tp) => self.shares.woken.extend(self.shares.on_partition(tp)),
+            ShareOutput::Read { id, result } => match self.shares.remote_reads.remove(&id) {
+                Some(RemoteReader::Fetch(conn)) => self.share_fetch_read_remotely(now, io, conn, id, result),
+                Some(RemoteReader::DeadLetters(job)) => self.originals_read(job, result.ok()),
+                None => {}
+            },
+        }
+    }
+
+    /// Fences the share partitions of a partition that this broker no longer leads.
+    pub(crate) fn share_leadership_lost(&mut self, tp: TopicIdPartition) {
+        for id in self.shares.on_partition(tp) {
+            self.shares.fence(id);
+        }
+    }
+
+    /// Follows changes of configs and of `share.version`.
+    pub(crate) fn share_metadata_changed(&mut self, delta: &MetadataDelta) {
+        let level = self.share_version();
+        if std::mem::replace(&mut self.shares.level, level) == level && delta.configs.is_empty() {
+            return;
+        }
+        self.shares.configs.clear();
+        let is_enabled = level > 0;
+        if !is_enabled {
+            self.shares.sessions = Sessions::default();
+        }
+
+        for id in Vec::from_iter(self.shares.current.values().copied()) {
+            let rules = self.share_rules(&self.shares.hosted[&id].group.clone());
+            if let Some(partition) = self.shares.active(id) {
+                partition.rules = rules;
+            }
+            if !is_enabled {
+                self.shares.fence(id);
+            }
+        }
+    }
+
+    fn share_version(&self) -> i16 {
+        self.published.image.features().get(SHARE_VERSION_FEATURE.as_bytes()).copied().unwrap_or(0)
+    }
+
+    fn share_config(&mut self, group: &StrBytes) -> &ShareGroupConfig {
+        self.shares.configs.entry(group.clone()).or_insert_with(|| self.published.share_config(group))
+    }
+
+    fn share_rules(&mut self, group: &StrBytes) -> Rules {
+        let behavior = self.config.behavior;
+        let supports_dead_letters = self.share_version() >= DEAD_LETTER_LEVEL;
+        let config = self.share_config(group);
+        Rules {
+            behavior,
+            lock_duration: config.record_lock_duration,
+            delivery_limit: i16::try_from(config.delivery_count_limit).expect("validated to fit"),
+            locks_max: config.partition_max_record_locks.into(),
+            may_renew: config.renew_acknowledge_enable,
+            has_dead_letters: supports_dead_letters && config.dlq_topic.is_some(),
+        }
+    }
+}
