@@ -301,6 +301,10 @@ metrics! {
         "A group's highest lag in records.";
     GroupLagSecondsMax: Gauge "kafka_consumergroup_group_max_lag_seconds"
         "A group's highest lag in seconds.";
+    ShareLag: Gauge "kafka_sharegroup_lag"
+        "Records below the high watermark that a share group has not finished.";
+    ShareLagSum: Gauge "kafka_sharegroup_lag_sum"
+        "The sum of a share group's lag in a topic.";
     ContainerSeen: Timestamp "container_last_seen"
         "The current time, while the container runs.";
     ContainerCpu: Counter "container_cpu_usage_seconds_total"

@@ -1,4 +1,4 @@
-//! The metrics of kafka_exporter, and kafka-lag-exporter's lag in seconds.
+//! The metrics of kafka_exporter, kafka-lag-exporter's lag in seconds, and the lag of share groups.
 
 use trial_metadata::TopicImage;
 use trial_node::{NodeId, Time};
@@ -22,6 +22,17 @@ pub(super) fn scrape(now: Time, survey: &Survey<'_>, history: &OffsetHistory, ou
     }
     for (name, state) in survey.groups().iter() {
         group(now, survey, history, name, state, out);
+    }
+    share_groups(survey, out);
+}
+
+fn share_groups(survey: &Survey<'_>, out: &mut Samples) {
+    for ((group, topic), lags) in &survey.share_lags() {
+        let [group, topic] = [("sharegroup", Text(group)), ("topic", Text(topic))];
+        for (&partition, &lag) in lags {
+            out.put(&[group, topic, ("partition", Number(partition))], &[(Metric::ShareLag, lag as f64)]);
+        }
+        out.put(&[group, topic], &[(Metric::ShareLagSum, lags.values().map(|lag| *lag as f64).sum())]);
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_broker::Broker;
-use trial_coordinator::CONSUMER_OFFSETS;
+use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
 use trial_metadata::{MetadataImage, TopicImage};
 use trial_node::view::{BrokerView, CoordinatorEntry, ReplicaView};
 use trial_node::{NodeId, Offset, Span, Time, TopicIdPartition};
@@ -68,6 +68,33 @@ impl<'a> Survey<'a> {
             });
         }
         groups
+    }
+
+    /// Returns the lag of each share group in each topic, by partition, as DescribeShareGroupOffsets gives it
+    /// (KIP-1226). A partition has one if its start offset is stored, and its leader and share coordinator answer.
+    pub fn share_lags(&self) -> BTreeMap<(String, &'a str), BTreeMap<i32, i64>> {
+        let mut lags: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        let Some(states) = self.topic(SHARE_GROUP_STATE) else { return lags };
+        for (&partition, state) in &states.partitions {
+            let Some(broker) = self.brokers.get(&state.leader) else { continue };
+            broker.coordinator_entries(TopicIdPartition { topic_id: states.id, partition }, &mut |entry| {
+                if let CoordinatorEntry::ShareState {
+                    group,
+                    topic_id,
+                    partition,
+                    start_offset: Offset(start @ 0..),
+                    delivery_complete_count: finished @ 0..,
+                    ..
+                } = entry
+                    && let Some(topic) = self.image.topic(topic_id)
+                    && let Some(leader) = self.leader(topic, partition)
+                {
+                    let lag = (leader.high_watermark.0 - start).saturating_sub(finished.into());
+                    lags.entry((group.to_owned(), topic.name.as_str())).or_default().insert(partition, lag);
+                }
+            });
+        }
+        lags
     }
 }
 
