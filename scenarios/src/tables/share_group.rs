@@ -15,6 +15,7 @@ use crate::tables::cluster::wrong_configs;
 use crate::text::meant;
 
 const OFFSET_RESET: &str = "share.auto.offset.reset";
+const STATE_REPLICAS: &str = "share.coordinator.state.topic.replication.factor";
 const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 const TAKES_DEAD_LETTERS: &str = "errors.deadletterqueue.group.enable";
 const AUTO_CREATE: &str = "errors.deadletterqueue.auto.create.topics.enable";
@@ -85,6 +86,20 @@ impl Scenario {
         }
         all.retain(|_, config| !config.is_empty());
         all
+    }
+
+    /// Returns the setting that lets `__share_group_state` be created, if the cluster has too few brokers for the
+    /// default and has lowered only the replication factor of `__consumer_offsets`.
+    pub fn fitting_share_state(&self) -> Option<String> {
+        let brokers = u64::from(self.cluster.nodes);
+        let has_share_groups = self.lacks_share_groups().is_none() && !self.has_several_clusters();
+        if !has_share_groups || self.cluster.config.contains_key(STATE_REPLICAS) {
+            return None;
+        }
+
+        let replicas = self.limit("offsets.topic.replication.factor");
+        (replicas <= brokers && brokers < self.limit(STATE_REPLICAS))
+            .then(|| format!("{STATE_REPLICAS}={replicas}"))
     }
 
     /// Finds what keeps a share workload from running in this cluster.
@@ -252,6 +267,21 @@ mod tests {
             assert!(error.contains(fix), "{error}");
         }
         assert!(read("", "").unwrap_err().contains("set kafka = \"4.2\" or later"));
+    }
+
+    #[test]
+    fn the_state_topic_follows_the_offsets_only_where_its_default_cannot_be_met() {
+        let fitting = |kafka: &str, nodes: u32, more: &str| {
+            let config = format!("'offsets.topic.replication.factor' = 1{more}");
+            let text = format!(
+                "duration = '9s'\ncluster = {{ nodes = {nodes}, kafka = '{kafka}', config = {{ {config} }} }}"
+            );
+            Scenario::to_serve("small.toml", &text).unwrap().fitting_share_state()
+        };
+        assert_eq!(fitting("4.4", 2, ""), Some(format!("{}=1", super::STATE_REPLICAS)));
+        assert_eq!(fitting("4.4", 3, ""), None);
+        assert_eq!(fitting("4.1", 1, ""), None);
+        assert_eq!(fitting("4.4", 1, &format!(", '{}' = 3", super::STATE_REPLICAS)), None);
     }
 
     #[test]

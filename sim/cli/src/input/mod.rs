@@ -79,6 +79,15 @@ pub fn print_notes(file: &str, scenario: &Scenario) {
     }
 }
 
+/// Returns a copy of a small cluster in which real share consumers can work, if they cannot in `scenario`.
+pub fn fit_share_state(file: &str, scenario: &Scenario) -> Result<Option<Scenario>> {
+    let Some(setting) = scenario.fitting_share_state() else { return Ok(None) };
+    complain!(
+        "note: {file}: using {setting}; a real cluster of this size needs that too, or its share groups get no records"
+    );
+    Ok(Some(scenario.with_settings(&[setting.parse()?])?))
+}
+
 /// Like [`text`], for `trial serve`: a file that is imported gets no load.
 pub fn served_text(named: &str) -> Result<(String, String)> {
     match import::in_place_of_scenario(named, true)? {

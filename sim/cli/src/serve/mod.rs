@@ -120,7 +120,7 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     );
 
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
-    let mut text = written.masked_text(&mask);
+    let mut text = input::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
     for service in HttpService::ALL {
         if args.asks_for(service) && written.ports_of(service).is_empty() {
             let name = service.name();

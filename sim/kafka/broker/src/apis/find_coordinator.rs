@@ -66,7 +66,7 @@ pub(super) fn serve(
         }
     };
 
-    io.decided(too_few_brokers(broker, now, request.key_type));
+    io.decided(kind.ok().and_then(|kind| broker.too_few_brokers(now, kind)));
     broker.connections.respond(io, caller.token, ResponseKind::FindCoordinator(response));
 }
 
@@ -82,6 +82,25 @@ impl Broker {
     /// COORDINATOR_NOT_AVAILABLE, or INVALID_REQUEST for a malformed key.
     pub(crate) fn find_share_coordinator(&mut self, now: Now, key: &str) -> Result<NodeId, ErrorCode> {
         find(self, now, CoordinatorKind::Share, key).map(|(node, _)| node)
+    }
+
+    /// Returns a note if the coordinators' topic cannot be created for lack of brokers.
+    pub(crate) fn too_few_brokers(&self, now: Now, kind: CoordinatorKind) -> Option<Decision> {
+        let config = &self.effective;
+        let (setting, replicas) = match kind {
+            CoordinatorKind::Group => {
+                ("offsets.topic.replication.factor", config.offsets_topic_replication_factor)
+            }
+            CoordinatorKind::Transaction => {
+                ("transaction.state.log.replication.factor", config.transaction_state_log_replication_factor)
+            }
+            CoordinatorKind::Share => (
+                "share.coordinator.state.topic.replication.factor",
+                config.share_coordinator_state_topic_replication_factor,
+            ),
+        };
+        let brokers = self.published.image.brokers().len();
+        (brokers < replicas as usize).then(|| Decision::refused(setting, replicas, now.mono).instead(brokers))
     }
 }
 
@@ -108,16 +127,4 @@ fn find(
     let node = broker.coordinator_node(kind, key).ok_or(ErrorCode::CoordinatorNotAvailable)?;
     let endpoint = broker.published.endpoint(node).ok_or(ErrorCode::CoordinatorNotAvailable)?;
     Ok((node, endpoint.clone()))
-}
-
-/// Returns a note if the coordinators' topic cannot be created for lack of brokers.
-fn too_few_brokers(broker: &Broker, now: Now, key_type: i8) -> Option<Decision> {
-    let config = &broker.effective;
-    let (setting, replicas) = match key_type {
-        0 => ("offsets.topic.replication.factor", config.offsets_topic_replication_factor),
-        1 => ("transaction.state.log.replication.factor", config.transaction_state_log_replication_factor),
-        _ => return None,
-    };
-    let brokers = broker.published.image.brokers().len();
-    (brokers < replicas as usize).then(|| Decision::refused(setting, replicas, now.mono).instead(brokers))
 }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use trial_coordinator::share_key;
+use trial_node::view::CoordinatorKind;
 use trial_node::{Deadlines, Io, NodeId, Now, Time, TopicIdPartition};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
@@ -89,6 +90,9 @@ impl Broker {
             let key = share_key(group, tp.topic_id, tp.partition);
 
             let found = self.find_share_coordinator(now, &key);
+            if found.is_err() {
+                io.decided(self.too_few_brokers(now, CoordinatorKind::Share));
+            }
             let persister = &mut self.shares.persister;
             let call = persister.calls.get_mut(&id).expect("a ready call is known");
             match found {
