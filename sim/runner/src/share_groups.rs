@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use trial_checkers::{Checkers, ShareCounts};
+use trial_node::view::BrokerView;
 use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
 use trial_reports::{Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject};
 use trial_scenarios::{Expect, Scenario};
@@ -120,6 +121,11 @@ pub(crate) fn has_dead_letter_queues(scenario: &Scenario) -> bool {
 }
 
 impl<E: Engine<Member>> Run<E> {
+    /// Returns the value that a group of the first cluster has for a config, unless it has the default.
+    pub fn group_config(&self, group: &str, name: &str) -> Option<String> {
+        self.first_cluster().newest()?.group_config(group, name)
+    }
+
     /// Returns the offset below which a share group of the first cluster has finished every record of a partition.
     pub fn share_group_position(&self, group: &str, tp: &TopicPartition) -> Option<Offset> {
         self.watch.first().checkers.share_group_position(self.world.now(), group, tp)

@@ -115,7 +115,7 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
     let read = input::served_text(named).and_then(|(file, text)| {
         let scenario = Scenario::to_test(args.variant.kafka, &file, &text, &amend)?;
         input::print_notes(&file, &scenario);
-        Ok(scenario)
+        Ok(input::fit_share_state(&file, &scenario)?.unwrap_or(scenario))
     });
 
     let may_be_program = args.command.is_empty() && args.caller == Caller::Test && !named.ends_with(".toml");
@@ -158,12 +158,13 @@ fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
         args.variant.group_protocol.is_none(),
         "--group-protocol picks a variant of a scenario; an application chooses its own with group.protocol"
     );
-    let mut text = trial_scenarios::BARE.to_owned();
-    match args.variant.transaction_version {
-        Some(version) => text += &format!("\n[variants]\ntransaction_version = [{version}]\n"),
-        None if args.variant.kafka.is_none() => return Ok(None),
-        None => {}
-    }
+    let text = match args.variant.transaction_version {
+        Some(version) => {
+            format!("{}\n[variants]\ntransaction_version = [{version}]\n", trial_scenarios::BARE)
+        }
+        None if args.variant.kafka.is_some() => trial_app::DEFAULT_CLUSTER.to_owned(),
+        None => return Ok(None),
+    };
     Ok(Some(Scenario::to_serve_as(args.variant.kafka, "serve.toml", &text)?.choose(args.variant.variant())?))
 }
 

@@ -18,6 +18,7 @@ use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
 use crate::rig::{ClusterSetup, Oversight, Rig, Seen, shares_state};
 use crate::script::{Player, Strike};
+use crate::share_group::ShareGroup;
 use crate::tries::{Script, Try};
 use crate::words;
 
@@ -45,6 +46,7 @@ pub(crate) struct Attempt {
 pub(crate) struct Findings {
     pub delivered: Delivered,
     pub conduct: Conduct,
+    pub share_group: Option<ShareGroup>,
     pub strike: Option<Strike>,
     /// The faults that found nothing to strike, in words.
     pub idle_faults: Vec<String>,
@@ -72,6 +74,7 @@ pub(crate) fn attempt(
         seed: it.seed,
         is_as_written: it.script == Script::AsWritten,
         clock_shift: if is_varied { VARIED_CLOCK } else { Span::ZERO },
+        share_group: baseline.and_then(|baseline| baseline.share_group.as_ref()),
     };
     let mut rig = Rig::new(shared.plan, setup, session, shared.oversight).map_err(Halt::Blocked)?;
     rig.seeks_peers = baseline.is_none();
@@ -114,8 +117,16 @@ pub(crate) fn attempt(
         ..blank_record(it)
     };
 
-    let evidence =
-        Evidence { plan: shared.plan, script: &it.script, findings: &findings, seen: &seen, baseline };
+    let own_group = cluster.share_groups.iter().find(|it| Some(&it.group) == findings.conduct.group.as_ref());
+    let exhausted = own_group.map_or(0, |group| group.exhausted);
+    let evidence = Evidence {
+        plan: shared.plan,
+        script: &it.script,
+        findings: &findings,
+        seen: &seen,
+        baseline,
+        exhausted,
+    };
     let broken = cluster.violations.first().map(|violation| violation.property.to_string());
     conclude(&mut record, &evidence, broken);
     Ok(Attempt { record, findings, seen })
@@ -181,6 +192,7 @@ fn find(
         commits_one_short: !last_offsets.is_empty() && committed(rig) == *last_offsets,
         delivered: caught.delivered,
         conduct: rig.conduct().clone(),
+        share_group: ShareGroup::of(rig),
         strike,
         idle_faults: idle_faults.collect(),
         harms,

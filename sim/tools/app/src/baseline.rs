@@ -5,12 +5,14 @@ use trial_delivery::{Comparison, Entry, Expected, Unlearnable};
 use crate::attempt::Attempt;
 use crate::conduct::Conduct;
 use crate::obstacle::Obstacle;
+use crate::share_group::ShareGroup;
 use crate::{Sink, TestPlan};
 
 /// The application as it is without faults.
 #[derive(Clone, Debug)]
 pub(crate) struct Baseline {
     pub conduct: Conduct,
+    pub share_group: Option<ShareGroup>,
     /// True if its clock cannot skip.
     pub is_slow: bool,
     /// True if it talks to a database or another service.
@@ -60,6 +62,7 @@ impl Baseline {
         Ok(Baseline {
             expected: expected.map_err(|why| refuse(explain(plan, &findings.conduct, &why)))?,
             conduct: findings.conduct.clone(),
+            share_group: findings.share_group.clone(),
             is_slow: seen.follows_clock != Some(true),
             has_other_peers: seen.has_other_peers,
             never_idles: !findings.has_idled,

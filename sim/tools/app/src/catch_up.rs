@@ -240,7 +240,9 @@ fn ending_of(
     if missing.is_empty() {
         // A table can pass through its right values on the way to wrong ones.
         let is_final = if comparison == Comparison::Table { is_silent(FLUSHED) } else { is_steady };
-        return (is_final && has_fetched_all(rig)).then_some(Ending::Complete);
+        // A share group delivers records again once their locks have expired.
+        let is_settled = is_at_end || !rig.conduct().is_in_share_group();
+        return (is_final && is_settled && has_fetched_all(rig)).then_some(Ending::Complete);
     }
 
     let may_lose = rig.plan.promise == Promise::AtMostOnce;

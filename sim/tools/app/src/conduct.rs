@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::Span;
 use trial_wire::message::request_api;
-use trial_wire::messages::{FetchRequest, ProduceRequest};
+use trial_wire::messages::{FetchRequest, ProduceRequest, ShareFetchResponse};
 use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
 
 use crate::Sink;
@@ -166,7 +166,7 @@ impl Conduct {
                 self.wrote(api, None);
             }
             RequestKind::TxnOffsetCommit(commit) => {
-                if commit.topics.iter().any(|topic| self.is_input(&topic.name, Uuid::nil())) {
+                if commit.topics.iter().any(|topic| self.is_input(&topic.name, topic.topic_id)) {
                     self.group = Some(commit.group_id.to_string());
                 }
                 self.has_unfenced_offsets |= commit.generation_id < 0;
@@ -210,18 +210,19 @@ impl Conduct {
     }
 
     /// Returns true if the response brings input.
-    fn share_fetched(&mut self, fetch: &trial_wire::messages::ShareFetchResponse) -> bool {
+    fn share_fetched(&mut self, fetch: &ShareFetchResponse) -> bool {
         let mut has_input = false;
         for topic in &fetch.responses {
             if !self.is_input(&TopicName::default(), topic.topic_id) {
                 continue;
             }
-            // Once a partition is answered without an error, the group has its start offset there.
-            for data in topic.partitions.iter().filter(|data| data.error_code == 0) {
-                let end = data.acquired_records.iter().map(|range| range.last_offset + 1).max();
+            for data in &topic.partitions {
+                let Some(last) = data.acquired_records.iter().map(|range| range.last_offset).max() else {
+                    continue;
+                };
                 let position = self.positions.entry(data.partition_index).or_default();
-                *position = end.unwrap_or(0).max(*position);
-                has_input |= end.is_some();
+                *position = (last + 1).max(*position);
+                has_input = true;
             }
         }
 

@@ -18,6 +18,8 @@ pub(crate) struct Evidence<'a> {
     pub findings: &'a Findings,
     pub seen: &'a Seen,
     pub baseline: Option<&'a Baseline>,
+    /// The number of records that reached the delivery limit of its share group.
+    pub exhausted: u64,
 }
 
 /// Returns the mistake and its usual fix.
@@ -77,6 +79,10 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
             if conduct.has_weak_acks =>
         {
             "It writes with acks=0 or acks=1, so a record can be lost with its leader. Set acks=all."
+        }
+        _ if evidence.exhausted > 0 => {
+            "Its share group gave records up after too many deliveries (share.delivery.count.limit). While the output \
+             fails, keep retrying a record or stop polling. Do not release it again and again."
         }
         _ if has_input && conduct.is_in_share_group() => {
             "It lets go of records before their outputs are safe. Accept a record only after its deliveries are \

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, VecDeque};
 
 use trial_client::errors;
 use trial_client::producer::ProducerTransactionState as State;
-use trial_node::Span;
+use trial_node::{Span, TopicPartition};
 
 use crate::input::Prepared;
 use crate::obstacle::Halt;
-use crate::rig::{Patience, Rig};
+use crate::rig::{self, Patience, Rig};
 
 /// The number of waves in a try.
 const WAVES: usize = 10;
@@ -144,21 +144,26 @@ pub(crate) fn has_fetched_all(rig: &Rig<'_>) -> bool {
     rig.clients.feeder.is_idle() && ends.all(|(partition, last)| positions.get(partition) > Some(last))
 }
 
-/// Returns true if it has committed all input, or all but the last record of each partition.
+/// Returns true if it has committed all input. Outside a share group, the last record of each partition may be left.
 pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
     let committed = committed(rig);
+    let beyond = i64::from(rig.conduct().is_in_share_group());
     let mut ends = rig.clients.feeder.last_offsets.iter();
-    rig.clients.feeder.is_idle() && ends.all(|(partition, last)| committed.get(partition) >= Some(last))
+    rig.clients.feeder.is_idle()
+        && ends.all(|(partition, last)| committed.get(partition) >= Some(&(last + beyond)))
 }
 
-/// Returns the offsets that the application has committed in the input, by partition.
+/// Returns the offsets that the application has committed in the input, by partition. A share group has one from
+/// the moment at which it starts in a partition.
 pub(crate) fn committed(rig: &Rig<'_>) -> BTreeMap<i32, i64> {
-    if rig.conduct().is_in_share_group() {
-        let position = |partition: &i32| {
-            let tp = trial_node::TopicPartition::new(rig.plan.input_topic.clone()?, *partition);
-            Some((*partition, rig.run().share_group_position(rig.conduct().group.as_ref()?, &tp)?.0))
+    if rig.conduct().is_in_share_group()
+        && let Some((group, topic)) = rig.conduct().group.as_ref().zip(rig.plan.input_topic.as_ref())
+    {
+        let position = |partition| {
+            let tp = TopicPartition::new(topic.clone(), partition);
+            Some((partition, rig.run().share_group_position(group, &tp)?.0))
         };
-        return rig.conduct().positions.keys().filter_map(position).collect();
+        return (0..rig::partitions(rig.plan, topic) as i32).filter_map(position).collect();
     }
 
     let all = rig.run().committed_offsets().into_iter();

@@ -3,6 +3,7 @@
 use trial_process::Exit;
 use trial_text::format::listed;
 
+use crate::feed::committed;
 use crate::obstacle::Halt;
 use crate::rig::{self, Oddity, Patience, Rig};
 
@@ -57,9 +58,13 @@ fn wait_for_reading(rig: &mut Rig<'_>) -> Result<(), Halt> {
     let partitions = rig::partitions(rig.plan, topic);
 
     // An application may start at the end of the log, so no input is sent before it has a position.
-    let reads_all = |rig: &Rig<'_>| rig.conduct().positions.len() >= partitions;
+    let positions = |rig: &Rig<'_>| match rig.conduct().is_in_share_group() {
+        true => committed(rig).len(),
+        false => rig.conduct().positions.len(),
+    };
+    let reads_all = |rig: &Rig<'_>| positions(rig) >= partitions;
     rig.wait(FIRST_FETCH, |rig| reads_all(rig) || rig.seen.exits.len() >= 2)?;
-    let read = rig.conduct().positions.len();
+    let read = positions(rig);
     if reads_all(rig) {
         return Ok(());
     }

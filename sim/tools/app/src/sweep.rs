@@ -62,7 +62,7 @@ pub(crate) fn run(
         Err(Halt::Blocked(obstacle)) => return Err(obstacle),
         Err(Halt::Stopped) => return Ok(verdict::of(plan, sweep.records, None)),
     };
-    let all = tries::all(plan, &baseline.conduct, !baseline.is_slow);
+    let all = tries::all(plan, &baseline);
     let selected = tries::select(all.clone(), &plan.selection)?;
     sweep.total = Some(sweep.records.len() + selected.len());
     sweep.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });

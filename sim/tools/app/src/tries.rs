@@ -4,8 +4,10 @@ use serde_json::{Value as Json, json};
 use trial_node::Span;
 use trial_wire::ApiKey;
 
+use crate::baseline::Baseline;
 use crate::conduct::{Conduct, Write};
 use crate::obstacle::Obstacle;
+use crate::share_group::ShareGroup;
 use crate::{Selection, Sink, TestPlan};
 
 /// The most topics whose writes get kills of their own.
@@ -141,9 +143,9 @@ impl Script {
     }
 }
 
-/// Lists every try that suits the application. `is_fast` says whether its clock can skip.
-pub(crate) fn all(plan: &TestPlan, conduct: &Conduct, is_fast: bool) -> Vec<Try> {
-    let menu = Menu::new(plan, conduct, is_fast);
+/// Lists every try that suits the application.
+pub(crate) fn all(plan: &TestPlan, baseline: &Baseline) -> Vec<Try> {
+    let menu = Menu::new(plan, baseline);
     let scripts = [menu.kills(), menu.absences(), menu.requests(), menu.inputs(), menu.brokers()].concat();
     let Selection { seed, seeds, .. } = plan.selection;
 
@@ -183,6 +185,8 @@ fn selects(word: &str, name: &str) -> bool {
 struct Menu<'a> {
     plan: &'a TestPlan,
     conduct: &'a Conduct,
+    share_group: Option<&'a ShareGroup>,
+    /// True if the application's clock can skip.
     is_fast: bool,
     /// The writes to the output, or else to any topic.
     output: Option<&'a Write>,
@@ -190,14 +194,16 @@ struct Menu<'a> {
 }
 
 impl<'a> Menu<'a> {
-    fn new(plan: &'a TestPlan, conduct: &'a Conduct, is_fast: bool) -> Menu<'a> {
+    fn new(plan: &'a TestPlan, baseline: &'a Baseline) -> Menu<'a> {
+        let conduct = &baseline.conduct;
         let is_output =
             |write: &&Write| write.topic.as_ref().is_some_and(|topic| plan.sink.topics().contains(topic));
         let output = conduct.writes.iter().find(is_output).or(conduct.write(ApiKey::Produce));
         Menu {
             plan,
             conduct,
-            is_fast,
+            share_group: baseline.share_group.as_ref(),
+            is_fast: !baseline.is_slow,
             output,
             input: plan.input_topic.as_deref().map(|topic| Aim::after_input(topic, conduct)),
         }
@@ -321,7 +327,8 @@ impl<'a> Menu<'a> {
     }
 
     fn inputs(&self) -> Vec<Script> {
-        let scripts = [Some(Script::AbortedInput), self.plan.resend.then_some(Script::Resend)];
+        let may_abort = self.share_group.is_none_or(|group| group.has_isolation_level);
+        let scripts = [may_abort.then_some(Script::AbortedInput), self.plan.resend.then_some(Script::Resend)];
         scripts.into_iter().flatten().filter(|_| self.input.is_some()).collect()
     }
 
@@ -333,25 +340,26 @@ impl<'a> Menu<'a> {
         let on_coordinator = |api: Option<ApiKey>, of: &Option<String>, fault: fn(String) -> BrokerFault| {
             Some(Script::Broker(self.after(api?)?, fault(of.clone()?)))
         };
+        // Acknowledgements may travel with fetches, so the input is all that surely can be aimed at.
+        let on_share_group = |fault: &dyn Fn(&Aim, &str) -> BrokerFault| {
+            let (aim, group) = self.input.as_ref().zip(self.share_group)?;
+            Some(Script::Broker(aim.clone(), fault(aim, &group.name)))
+        };
 
         let has_followers = self.plan.scenario.as_ref().is_none_or(|scenario| scenario.cluster.nodes > 1);
         let scripts = [
             on_leader(self.after(ApiKey::Produce).or(self.input.clone()), BrokerFault::KillLeader),
             on_leader(self.before(ApiKey::Produce).filter(|_| has_followers), BrokerFault::IsolateLeader),
-            on_coordinator(self.conduct.commit(), &self.conduct.group, BrokerFault::KillGroupCoordinator),
+            on_coordinator(self.conduct.commit(), &self.conduct.group, BrokerFault::KillGroupCoordinator)
+                .or_else(|| on_share_group(&|_, group| BrokerFault::KillGroupCoordinator(group.to_owned()))),
             on_coordinator(
                 Some(ApiKey::EndTxn),
                 &self.conduct.transactional_id,
                 BrokerFault::KillTransactionCoordinator,
             ),
-            self.input
-                .clone()
-                .zip(self.conduct.group.as_ref())
-                .filter(|_| self.conduct.is_in_share_group())
-                .map(|(aim, group)| {
-                    let key = format!("{group}:{}", first_partition(&aim));
-                    Script::Broker(aim, BrokerFault::KillShareCoordinator(key))
-                }),
+            on_share_group(&|aim, group| {
+                BrokerFault::KillShareCoordinator(format!("{group}:{}", first_partition(aim)))
+            }),
             Some(Script::RollingRestart),
         ];
         scripts.into_iter().flatten().collect()

@@ -10,6 +10,7 @@ use trial_wire::ApiKey;
 use crate::TestPlan;
 use crate::baseline::Baseline;
 use crate::rig::Oddity;
+use crate::share_group::ShareGroup;
 use crate::tries::OUTAGE_MAX_SLOW;
 use crate::words::seconds;
 
@@ -157,6 +158,7 @@ fn limits(plan: &TestPlan, baseline: &Baseline) -> Vec<String> {
             Vec::from_iter(unasked.into_iter().filter(|(is_asked, _)| !is_asked).map(|(_, what)| what));
         limits.extend((!unasked.is_empty()).then(|| unasked.join("; ")));
     }
+    limits.extend(baseline.share_group.iter().flat_map(ShareGroup::limits));
     if baseline.is_slow {
         limits.push(format!(
             "timeouts of more than {}, because the application runs on the real clock",

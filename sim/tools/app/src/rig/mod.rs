@@ -31,6 +31,7 @@ use trial_world::{Engine, HostState};
 pub(crate) use clients::{OwnClients, Reader};
 pub(crate) use launch::shares_state;
 pub(crate) use pace::{Mark, Patience};
+pub use setup::DEFAULT_CLUSTER;
 pub(crate) use setup::{ClusterSetup, partitions};
 
 use self::instances::Instance;
@@ -122,7 +123,7 @@ impl<'a> Rig<'a> {
     /// Starts a cluster and runs `--reset`. The recording goes to `session`, or is thrown away.
     pub fn new(
         plan: &'a TestPlan,
-        setup: ClusterSetup,
+        setup: ClusterSetup<'_>,
         session: Option<&Path>,
         oversight: Oversight<'a>,
     ) -> Result<Rig<'a>, Obstacle> {

@@ -20,11 +20,13 @@ use super::schemas::patiently;
 use super::tap::Tap;
 use crate::TestPlan;
 use crate::obstacle::Obstacle;
+use crate::share_group::ShareGroup;
 
 /// The cluster of a test without a scenario. Few internal partitions keep idle time cheap to simulate.
-const DEFAULT: &str = r#"
+pub const DEFAULT_CLUSTER: &str = r#"
 name = "test"
 duration = "6s"
+topic = []
 
 [cluster]
 nodes = 3
@@ -45,12 +47,14 @@ const REGISTRY_PATIENCE: Span = Span::from_secs(120);
 
 /// The choices for one try's cluster.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct ClusterSetup {
+pub(crate) struct ClusterSetup<'a> {
     pub seed: u64,
     /// Keeps the scenario's faults, nemesis, admin steps and other clients if true.
     pub is_as_written: bool,
     /// The time by which its clock and the application's are ahead of the real one.
     pub clock_shift: Span,
+    /// Known after the first run.
+    pub share_group: Option<&'a ShareGroup>,
 }
 
 /// Returns the number of partitions that a topic has in every try.
@@ -64,7 +68,7 @@ pub(crate) fn partitions(plan: &TestPlan, topic: &str) -> usize {
 /// Returns a cluster whose topics exist, and the wall clock at its start. Its clock agrees with the real one now.
 pub(super) fn cluster(
     plan: &TestPlan,
-    setup: ClusterSetup,
+    setup: ClusterSetup<'_>,
     session: &Path,
     now_ms: i64,
 ) -> Result<(Recorded<ServedRun>, i64), Obstacle> {
@@ -123,10 +127,11 @@ pub(super) fn register_schemas(
     Ok(())
 }
 
-fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
+fn scenario_table(plan: &TestPlan, setup: ClusterSetup<'_>) -> Table {
     let written = plan.scenario.as_ref();
     let text = written.map(|scenario| scenario.masked_text(&Mask::standing_in(&scenario.cluster.users)));
-    let mut table: Table = text.as_deref().unwrap_or(DEFAULT).parse().expect("the scenario has been read");
+    let mut table: Table =
+        text.as_deref().unwrap_or(DEFAULT_CLUSTER).parse().expect("the scenario has been read");
 
     // The application is judged, not the scenario's expectations.
     table.remove("expect");
@@ -138,6 +143,9 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup) -> Table {
         table.insert("duration".to_owned(), format!("{}ms", warmup_ms + 1_000).into());
     }
     add_topics(&mut table, plan);
+    if let Some(group) = setup.share_group {
+        group.add_offset_reset(&mut table);
+    }
     let has_schema = plan.key_schema.is_some() || plan.value_schema.is_some();
     for service in plan.services.iter().chain(has_schema.then_some(&HttpService::Registry)) {
         table.entry(service.name()).or_insert(vec![service.one_instance()].into());
