@@ -1,8 +1,9 @@
 //! The results of share groups.
 
 use serde::{Deserialize, Serialize};
-use trial_text::format::{count, counted};
+use trial_text::format::{count, counted, span};
 
+use super::Distribution;
 use crate::layout::{Block, Column, Section, Table};
 
 /// What became of a share group's records, and how busy its workers were.
@@ -34,6 +35,9 @@ pub struct ShareGroupRecord {
     pub busy_hundredths: u64,
     /// The average number of workers that held none, in hundredths.
     pub idle_hundredths: u64,
+    /// From the intended send time until a broker confirmed the acceptance.
+    #[serde(default)]
+    pub latency_ns: Distribution,
 }
 
 impl ShareGroupRecord {
@@ -62,7 +66,10 @@ impl ShareGroupRecord {
         let workers =
             format!("{} of {} idle on average", self.idle_in_words(), counted(self.workers, "worker"));
 
+        let Distribution { count: samples, p50, p99, max, .. } = self.latency_ns;
         let more = [
+            (samples > 0)
+                .then(|| format!("accepted after p50 {}, p99 {}, max {}", span(p50), span(p99), span(max))),
             unless_zero(self.dead_letters, "in the dead letter queue"),
             unless_zero(self.dead_letters_lost, "archived without a dead letter, because its write failed"),
             unless_zero(self.refused, "acknowledged too late: the worker had lost its lock"),
@@ -81,7 +88,9 @@ pub(super) fn section(groups: &[ShareGroupRecord]) -> Section {
     let names =
         ["accepted", "rejected", "exhausted", "unfinished", "redelivered", "dead letters", "workers", "idle"];
     let group = Column { names_rows: true, ..Column::words("group") };
-    let mut table = Table::numbers([group].into_iter().chain(names.map(Column::figures)));
+    let mut table = Table::numbers(
+        [group].into_iter().chain(names.map(Column::figures)).chain(["p50", "p99"].map(Column::figures)),
+    );
     for it in groups {
         let counts = [
             it.accepted,
@@ -92,11 +101,15 @@ pub(super) fn section(groups: &[ShareGroupRecord]) -> Section {
             it.dead_letters,
             it.workers,
         ];
-        table.push([it.group.clone()].into_iter().chain(counts.map(count)).chain([it.idle_in_words()]));
+        let time = |ns| if it.latency_ns.count == 0 { "–".to_owned() } else { span(ns) };
+        let rest = [it.idle_in_words(), time(it.latency_ns.p50), time(it.latency_ns.p99)];
+        table.push([it.group.clone()].into_iter().chain(counts.map(count)).chain(rest));
     }
 
     let explanation = "A record is exhausted once it has reached the delivery limit. A worker is idle while it holds \
-                       no record; the figure is the average from the first delivery to the last acknowledgement.";
+                       no record; the figure is the average from the first delivery to the last acknowledgement. \
+                       The percentiles are of the time from a record's intended send time to its confirmed \
+                       acceptance, for the records sent once the group had started on their partition.";
     section(vec![Block::paragraph(explanation), Block::Table(table)])
 }
 

@@ -66,7 +66,7 @@ impl<E: Engine<Member>> Run<E> {
             self.compression(cluster).map_err(|error| RunError::Disk { seed: self.seed, error })?;
         record.compression.partial |= record.outside.as_ref().is_some_and(|outside| outside.sent_records > 0);
 
-        share_groups::add_to(&mut record, &self.watch.of(cluster).checkers);
+        share_groups::add_to(&mut record, &self.watch.of(cluster).checkers, &self.watch.of(cluster).load);
 
         let mut expectations = Vec::new();
         let mut remarks = Vec::new();

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use trial_checkers::{Checkers, ShareCounts};
+use trial_impact::LoadFigures;
 use trial_node::{Offset, Pending, Symptom, Time, TopicPartition};
-use trial_reports::{Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject};
+use trial_reports::{
+    Distribution, Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject,
+};
 use trial_scenarios::{Expect, Scenario};
 use trial_text::format::count;
 use trial_workloads::WorkerView;
@@ -27,7 +30,7 @@ pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) ->
 }
 
 /// Adds the results of share groups to a record, with the cases from which `trial why` starts.
-pub(crate) fn add_to(record: &mut RunRecord, checkers: &Checkers) {
+pub(crate) fn add_to(record: &mut RunRecord, checkers: &Checkers, load: &LoadFigures) {
     for counts in checkers.share_counts(Time(record.simulated_ns)) {
         let cases = [
             (Mishandling::Dropped, counts.exhausted, &counts.first_exhausted),
@@ -46,11 +49,12 @@ pub(crate) fn add_to(record: &mut RunRecord, checkers: &Checkers) {
                 interrupted: None,
             }));
         }
-        record.share_groups.push(figures(counts));
+        let latency_ns = load.acceptance_latency(checkers.share_acceptances(&counts.group));
+        record.share_groups.push(figures(counts, latency_ns));
     }
 }
 
-fn figures(it: ShareCounts) -> ShareGroupRecord {
+fn figures(it: ShareCounts, latency_ns: Distribution) -> ShareGroupRecord {
     ShareGroupRecord {
         group: it.group,
         accepted: it.accepted,
@@ -65,6 +69,7 @@ fn figures(it: ShareCounts) -> ShareGroupRecord {
         workers: it.workers,
         busy_hundredths: it.busy_hundredths,
         idle_hundredths: it.idle_hundredths,
+        latency_ns,
     }
 }
 

@@ -76,7 +76,7 @@ pub use liveness::{ClusterState, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
-pub use share::{ShareCounts, ShareStall, is_about_share_groups};
+pub use share::{ShareAcceptance, ShareCounts, ShareStall, is_about_share_groups};
 pub use trial_node::{CauseKind, Pending, Property, PropertyInfo};
 pub use violation::Violation;
 

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use hdrhistogram::Histogram;
+use trial_checkers::ShareAcceptance;
 use trial_node::{ClientEvent, RecordId, Span, Time, TopicPartition, TransactionEvent, TransactionOutcome};
 use trial_reports::{Distribution, Latencies, Series, Transactions};
 use trial_world::HostId;
@@ -290,6 +291,18 @@ impl LoadFigures {
     /// Returns the distributions of all latencies so far.
     pub fn latencies(&self) -> Latencies {
         Latencies { produce: distribution(&self.produce), end_to_end: distribution(&self.end_to_end) }
+    }
+
+    /// Returns the distribution of the times from send to acceptance. Like the end-to-end latency of consumers, it
+    /// leaves out the records that were sent before the group had started on their partition.
+    pub fn acceptance_latency(&self, acceptances: impl Iterator<Item = ShareAcceptance>) -> Distribution {
+        let mut latency = Latency::new();
+        for ShareAcceptance { id, at, started_at } in acceptances {
+            if let Some(sent) = self.intended(id).filter(|sent| *sent >= started_at) {
+                latency.record(at.since(sent).0);
+            }
+        }
+        distribution(&latency)
     }
 
     /// Returns the highest produce latency of each partition, in ns.

@@ -52,6 +52,14 @@ fn a_poisoned_record_is_rejected_or_released_up_to_the_limit() {
 }
 
 #[test]
+fn latency_counts_from_the_send_to_the_acceptance() {
+    let [quick, slow] =
+        ["", "processing_time = '60ms'"].map(|rest| run(rest, &[]).share_groups.remove(0).latency_ns);
+    assert!((80..=100).contains(&quick.count) && quick.p50 < 30_000_000, "{quick:?}");
+    assert!(slow.min >= 60_000_000 && slow.p50 < 100_000_000, "{slow:?}");
+}
+
+#[test]
 fn a_worker_that_shuts_down_finishes_its_poll_and_leaves_the_rest() {
     let record = run("stop = '10s'\nprocessing_time = '50ms'", &["share.acquire.mode=record_limit"]);
     let group = &record.share_groups[0];

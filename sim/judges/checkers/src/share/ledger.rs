@@ -129,6 +129,8 @@ pub(super) struct Waits {
     committed_end: Offset,
     delivered_end: Offset,
     since: Option<Time>,
+    /// The time of the first delivery.
+    pub started_at: Option<Time>,
     /// The start and end of each, and the records that were in flight at most when it began.
     pub stalls: Vec<(Time, Time, i64)>,
     /// The records that were in flight at most at the last delivery.
@@ -143,6 +145,7 @@ impl Waits {
 
     /// Notes a delivery up to `end`, while the stored start offset is `start`.
     pub fn delivered(&mut self, at: Time, start: Offset, end: Offset) {
+        self.started_at.get_or_insert(at);
         if end <= self.delivered_end {
             return;
         }

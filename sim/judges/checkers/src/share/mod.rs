@@ -4,6 +4,7 @@
 //! show which records the brokers consider finished. That is only a claim: each such record needs a member's
 //! acknowledgement or enough deliveries behind it.
 
+mod acceptances;
 mod dead_letters;
 mod group;
 mod ledger;
@@ -23,6 +24,7 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes};
 use crate::model::{Change, ClusterModel};
 use crate::violation::Findings;
 use crate::{Checkers, Property, PropertyInfo};
+pub use acceptances::ShareAcceptance;
 use dead_letters::DeadLetter;
 use group::Group;
 use sessions::SessionRequest;
