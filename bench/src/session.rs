@@ -3,6 +3,7 @@
 mod bystanders;
 mod clients;
 mod join;
+mod queue;
 mod stepwise;
 
 use trial_faults::ResolvedFault;
@@ -15,6 +16,7 @@ use trial_world::{Engine, FaultError, HostId, Usage, WorldError};
 use crate::load::{Load, Properties};
 use crate::memory::{Excess, Guarded};
 use crate::meter::{LoadNames, LoadStatus, Meter};
+use crate::queue::ContenderKind;
 use crate::simulated::Site;
 use crate::{limits, steady};
 use join::{JOIN_MAX, Join};
@@ -50,6 +52,18 @@ pub enum SessionError {
         "nothing was acknowledged within {waited}{last_error}; check write permissions, min.insync.replicas and the brokers' disks"
     )]
     Silent {
+        /// The time spent waiting.
+        waited: Span,
+        /// The last client error as a message suffix; empty if there was none.
+        last_error: String,
+    },
+    /// The workers of a comparison of queues never got going.
+    #[error(
+        "{} did not get records from every partition within {waited}{last_error}; check that the cluster has enough brokers for the replicas of its internal topics", .kind.in_words()
+    )]
+    Unformed {
+        /// The kind of group.
+        kind: ContenderKind,
         /// The time spent waiting.
         waited: Span,
         /// The last client error as a message suffix; empty if there was none.
@@ -91,6 +105,8 @@ pub struct BenchStage {
 pub trait ProgressListener {
     /// Called at the end of each interval.
     fn interval(&mut self, stage: &BenchStage, phase: Phase, latest: &[BenchInterval]);
+    /// Takes a line about a benchmark that has no intervals.
+    fn status(&self, _what: &str) {}
     /// Returns true if the benchmark should stop.
     fn is_interrupted(&self) -> bool;
     /// Returns the CPU time used by this process, in ns; `None` if clients are simulated.
@@ -434,19 +450,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         let is_warming_up = phase == Phase::WarmUp;
         let mut guarded = Guarded { meter: &mut self.meter, excess: &mut self.excess, is_warming_up };
         self.engine.run_until(from + self.timing.interval, &mut guarded)?;
-
-        if let Some(spent) = trial_memory::spent().filter(|_| !progress.is_interrupted()) {
-            return Err(spent.into());
-        }
-        if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
-            return Err(refusal.into());
-        }
-        if let Some((host, why)) = self.meter.halted() {
-            return Err(SessionError::Halted {
-                client: self.engine.name(*host).to_owned(),
-                why: why.clone(),
-            });
-        }
+        self.check_clients(progress)?;
 
         let now = self.engine.now();
         let status = self.status(stage);
@@ -459,6 +463,23 @@ impl<E: Engine<Member>> BenchSession<E> {
         progress.interval(stage, phase, &latest);
         for (series, interval) in series.iter_mut().zip(latest) {
             series.push(interval);
+        }
+        Ok(())
+    }
+
+    /// Fails if memory has run out, the cluster has refused a client, or one has halted.
+    fn check_clients(&self, progress: &dyn ProgressListener) -> Result<(), SessionError> {
+        if let Some(spent) = trial_memory::spent().filter(|_| !progress.is_interrupted()) {
+            return Err(spent.into());
+        }
+        if let Some(refusal) = self.meter.pushback.as_ref().and_then(|pushback| pushback.refusal) {
+            return Err(refusal.into());
+        }
+        if let Some((host, why)) = self.meter.halted() {
+            return Err(SessionError::Halted {
+                client: self.engine.name(*host).to_owned(),
+                why: why.clone(),
+            });
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use trial_scenarios::secret::{HIDDEN, Mask, is_secret};
 use crate::load::{Load, Properties};
 
 /// Producer defaults that affect benchmark results.
-const PRODUCER: [(&str, &str); 9] = [
+pub(crate) const PRODUCER: [(&str, &str); 9] = [
     ("acks", "all"),
     ("batch.size", "16384"),
     ("buffer.memory", "33554432"),
@@ -87,7 +87,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
     settings
 }
 
-fn add(settings: &mut Vec<BenchSetting>, of: &str, given: &Properties, defaults: &[(&str, &str)]) {
+pub(crate) fn add(settings: &mut Vec<BenchSetting>, of: &str, given: &Properties, defaults: &[(&str, &str)]) {
     let setting = |name: &str, value: &str, given| BenchSetting {
         of: of.to_owned(),
         name: name.to_owned(),

@@ -18,6 +18,9 @@ use trial_workloads::{Corpus, Keys};
 use super::schedule::{Clock, Schedule};
 use super::tally::{Confirmed, Tally};
 
+/// The header that holds a message's key.
+pub(super) const KEY: &str = "key";
+
 /// State shared by the clients of a load.
 #[derive(Debug)]
 pub(super) struct Shared {
@@ -114,7 +117,7 @@ impl Producer {
         let mut properties = BasicProperties::default().with_timestamp(intended.0);
         if let Some(key) = key {
             let mut headers = FieldTable::default();
-            headers.insert("key".into(), AMQPValue::LongString(key.to_vec().into()));
+            headers.insert(KEY.into(), AMQPValue::LongString(key.to_vec().into()));
             properties = properties.with_headers(headers);
         }
         let exchange = self.exchange.clone();

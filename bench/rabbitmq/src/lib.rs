@@ -3,6 +3,7 @@
 //! - [`Address`] locates the broker.
 //! - [`Topology`] maps topics, partitions and groups to exchanges and queues.
 //! - [`measure`] runs the whole benchmark, from probing the broker to deleting the queues.
+//! - [`contend`] does the same for the jobs of a comparison of queues.
 
 #![allow(clippy::disallowed_types, reason = "driving a real broker needs the real clock")]
 
@@ -10,6 +11,7 @@ mod address;
 mod broker;
 mod clients;
 mod error;
+mod jobs;
 mod probe;
 mod question;
 mod report;
@@ -27,6 +29,7 @@ use trial_reports::BenchSetting as Shown;
 
 pub use address::{Address, AddressError, AddressOption};
 pub use error::RabbitError;
+pub use jobs::{check, contend, job_settings};
 pub use probe::RabbitSoftware;
 pub use question::UnsupportedQuestion;
 pub use topology::{Exchange, Queue, QueueReader, Topology, UnsupportedLoad};
@@ -65,11 +68,8 @@ pub fn measure(
 ) -> Result<RabbitMeasurement, RabbitError> {
     question::check(question)?;
     let topology = Topology::of(loads, &prefix())?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
-    let runtime = runtime.map_err(RabbitError::Threads)?;
-    let measured = runtime.block_on(run_and_clean_up(address, loads, &topology, question, timing, progress));
-    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
-    let (software, answer) = measured?;
+    let (software, answer) =
+        block_on(run_and_clean_up(address, loads, &topology, question, timing, progress))?;
     let settings = report::settings(address, loads, &topology);
     let processors = std::thread::available_parallelism().map_or(1, |processors| processors.get() as u64);
     let mut notes: Vec<String> = report::client_note(&answer, processors).into_iter().collect();
@@ -101,6 +101,15 @@ async fn run_and_clean_up(
     let answer = answer?;
     deleted?;
     Ok((software, answer))
+}
+
+/// Runs `task` on a runtime of its own.
+fn block_on<T>(task: impl Future<Output = Result<T, RabbitError>>) -> Result<T, RabbitError> {
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
+    let runtime = runtime.map_err(RabbitError::Threads)?;
+    let result = runtime.block_on(task);
+    runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
+    result
 }
 
 /// Returns a name prefix unique to this benchmark.

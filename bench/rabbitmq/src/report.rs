@@ -2,11 +2,21 @@
 
 use trial_bench::load::Load;
 use trial_bench::question::BenchAnswer;
-use trial_reports::{BenchRun, BenchSetting};
+use trial_reports::{BenchRun, BenchSetting, BenchTarget, TargetKind};
 use trial_workloads::Keys;
 
 use super::address::Address;
+use super::probe::RabbitSoftware;
 use super::topology::{Topology, kafka_only_settings};
+
+impl RabbitSoftware {
+    /// Describes the broker at `address` as a benchmark's target.
+    pub fn target(&self, address: &Address) -> BenchTarget {
+        // RabbitMQ does not report its node count to clients.
+        let name = format!("{self} at {address}");
+        BenchTarget { kind: TargetKind::Rabbitmq, name, brokers: 0, profile: None, bands: None }
+    }
+}
 
 /// Lists the effective settings, explicit ones first.
 pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<BenchSetting> {

@@ -45,9 +45,13 @@ pub struct Schedule {
 impl Schedule {
     /// Creates a schedule that starts now.
     pub fn new(clock: Clock, pace: &Pace, producers: u32) -> Schedule {
+        Schedule::starting(clock, clock.now(), pace, producers)
+    }
+
+    pub fn starting(clock: Clock, start: Time, pace: &Pace, producers: u32) -> Schedule {
         Schedule {
             clock,
-            timetable: Timetable::new(pace, clock.now(), 0, 1),
+            timetable: Timetable::new(pace, start, 0, 1),
             due: AtomicU64::new(0),
             taken: AtomicU64::new(0),
             stopped: AtomicBool::new(false),

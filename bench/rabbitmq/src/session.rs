@@ -317,7 +317,11 @@ impl<'a> RabbitSession<'a> {
 }
 
 /// Opens one connection per client, up to [`CONNECTIONS_MAX`].
-async fn connections(address: &Address, of: &str, clients: usize) -> Result<Vec<Connection>, RabbitError> {
+pub(super) async fn connections(
+    address: &Address,
+    of: &str,
+    clients: usize,
+) -> Result<Vec<Connection>, RabbitError> {
     let mut connections = Vec::new();
     for n in 0..clients.min(CONNECTIONS_MAX) {
         connections.push(connect(address, &format!("trial-bench-{of}-{n}")).await?);

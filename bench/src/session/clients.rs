@@ -175,7 +175,7 @@ impl<E: Engine<Member>> BenchSession<E> {
     }
 
     /// Shuts the clients down and waits for them to exit.
-    fn stop(&mut self, clients: &[Client]) -> Result<(), SessionError> {
+    pub(super) fn stop(&mut self, clients: &[Client]) -> Result<(), SessionError> {
         if clients.is_empty() {
             return Ok(());
         }

@@ -137,6 +137,14 @@ pub(crate) fn percentiles(load: &LoadResult) -> String {
     quantile_curves(&curves)
 }
 
+/// Charts up to three named latencies by percentile.
+pub fn latency_chart<'a>(latencies: impl Iterator<Item = (String, &'a Histogram)>) -> String {
+    let line = |((name, latency), ink): ((String, &Histogram), Ink)| {
+        (ink, CurveStyle::Line(2), esc(&name).to_string(), curve(latency))
+    };
+    quantile_curves(&Vec::from_iter(latencies.zip([Ink::First, Ink::Second, Ink::Third]).map(line)))
+}
+
 /// A percentile curve: colour, style, name as HTML, and points (quantile in millionths, ns).
 pub(crate) type QuantileCurve = (Ink, CurveStyle, String, Vec<(u32, u64)>);
 

@@ -18,6 +18,7 @@ mod tables;
 mod text;
 mod write;
 
+pub use charts::latency_chart;
 pub use compare::*;
 pub use figures::{bytes_rate, rate};
 pub use histogram::{Histogram, HistogramError};
@@ -25,8 +26,7 @@ pub use hlog::interval_logs;
 pub use import::from_run;
 pub use merge::{MergeError, SHARE, merge};
 pub use packed::PackedHistogram;
-pub use page::bench_html;
-pub use page::head;
+pub use page::{bench_html, head, settings_section};
 pub use read::{BenchReadError, read_bench};
 pub use record::*;
 pub use spread::{Spread, Windows};

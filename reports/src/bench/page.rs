@@ -35,7 +35,7 @@ pub fn bench_html(record: &BenchRecord) -> String {
     }
     out += &others(record, shown).to_html();
 
-    out += &settings(&record.settings).to_html();
+    out += &settings_section(&record.settings).to_html();
     out + &footer(record) + PAGE_END
 }
 
@@ -361,7 +361,7 @@ fn others(record: &BenchRecord, shown: usize) -> Section {
 }
 
 /// Renders the explicit settings, followed by the defaults in a collapsed section.
-fn settings(settings: &[BenchSetting]) -> Section {
+pub fn settings_section(settings: &[BenchSetting]) -> Section {
     if settings.is_empty() {
         return Section::default();
     }

@@ -22,6 +22,7 @@ Examples:
   trial bench --bootstrap broker:9092 --max --p99 20ms find a real cluster's highest rate with p99 at most 20 ms
   trial bench --serve --payload orders.jsonl --codecs  compare all codecs and levels on your own data
   trial bench --rate 20k/s --sweep linger.ms=0,5,50    compare values of one setting
+  trial bench --queue --workers 20 --job-time 50ms     give the same jobs to a share group and a consumer group
   trial bench workload.yaml driver.yaml                run unmodified OpenMessaging Benchmark files
 
 Rates: 50000/s, 200k/s, 3000/min. Sizes: 100B, 1KiB, 64kB. Times: 250ms, 30s, 1m30s.
@@ -52,14 +53,15 @@ pub struct Bench {
     pub serve: bool,
     /// Run the same load against RabbitMQ: amqp://user:password@host:5672/vhost. Client options go in the
     /// query: ?prefetch=300 (messages per consumer) and &unconfirmed=1000 (messages in flight per producer).
-    #[arg(long, value_name = "ADDRESS", conflicts_with_all = ["bootstrap", "command_config", "serve", "machine", "brokers", "broker_config", "share"], help_heading = "Target")]
+    /// With --queue, it runs beside Kafka instead of in its place.
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "share", help_heading = "Target")]
     pub rabbitmq: Option<String>,
     /// Number of brokers to simulate or serve. A scenario file sets its own.
     #[arg(long, default_value_t = BROKERS, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Target")]
     pub brokers: u32,
     /// The version of Kafka that the simulated or served brokers behave like, from 3.9 to 4.4. The clients keep
     /// their settings, so that results compare.
-    #[arg(long, value_name = "VERSION", conflicts_with_all = ["bootstrap", "rabbitmq"], help_heading = "Target")]
+    #[arg(long, value_name = "VERSION", conflicts_with = "bootstrap", help_heading = "Target")]
     pub kafka: Option<trial_node::KafkaVersion>,
     /// Set a config on the simulated or served brokers. Can be repeated.
     #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Target")]
@@ -168,6 +170,9 @@ pub struct Bench {
     #[arg(long, value_name = "TIME", value_parser = amounts::span, help_heading = "Measurement")]
     pub warmup: Option<Span>,
 
+    #[command(flatten)]
+    pub jobs: super::queue::QueueFlags,
+
     /// Run one part of the load on an existing topic while other machines run the rest. Combine the reports
     /// with: trial bench merge PART...
     #[arg(long, value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Multiple client machines")]
@@ -176,10 +181,10 @@ pub struct Bench {
     /// Report folder, created if needed. [default: trial-report/bench, then bench-2 and so on]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    /// Print one JSON object (schema trial.bench/1) instead of the summary. Writes a report only with --report.
+    /// Print one JSON object (schema trial.bench/1, or trial.queue/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
-    /// Seed for the simulated cluster.
+    /// Seed for the simulated cluster, and for the jobs of --queue.
     #[arg(long, default_value_t = 1, value_name = "N")]
     pub seed: u64,
 }
@@ -187,7 +192,7 @@ pub struct Bench {
 impl Bench {
     /// Returns true if the target is an external cluster.
     pub fn is_real(&self) -> bool {
-        self.remote.is_given() || self.rabbitmq.is_some()
+        self.remote.is_given() || (self.rabbitmq.is_some() && !self.jobs.queue)
     }
 }
 

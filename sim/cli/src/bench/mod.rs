@@ -4,6 +4,7 @@ mod args;
 mod calibrate;
 mod machine;
 mod progress;
+mod queue;
 mod rabbitmq;
 mod real;
 mod request;
@@ -42,12 +43,16 @@ const WARM_UP: Span = Span::from_secs(10);
 
 /// Runs the benchmark. Returns true if at least one run produced usable results.
 pub fn bench(bench: &Bench) -> Result<bool> {
+    bench.jobs.check()?;
     if let Some((first, parts)) = bench.files.split_first()
         && first.as_os_str() == "merge"
     {
         return finish(bench, &merge(parts)?, None);
     }
 
+    if bench.rabbitmq.is_some() && !bench.jobs.queue {
+        rabbitmq::reject_kafka_flags(bench)?;
+    }
     ensure!(
         bench.broker_config.is_empty() || bench.serve || !bench.is_real(),
         "--broker-config only applies to Trial's own brokers; use --topic-config, or reconfigure the cluster"
@@ -60,16 +65,13 @@ pub fn bench(bench: &Bench) -> Result<bool> {
 
     if let Some(folder) = &bench.report {
         crate::out::stale::remove_report(folder, "bench.json");
+        crate::out::stale::remove_report(folder, trial_bench::queue::QUEUE_FILE);
+    }
+    if bench.jobs.queue {
+        return queue::compare(bench);
     }
     let mut plan = request::plan(bench)?;
-    for note in unheeded::notes(bench, &plan) {
-        complain!("note: {note}");
-    }
-    if let Some(folder) = report_folder(bench) {
-        // Find out now that the report cannot be written, but leave no empty folder if the run fails.
-        let mut existing = folder.ancestors().filter(|folder| folder.exists());
-        input::report_folder(existing.next().unwrap_or(Path::new(".")))?;
-    }
+    preflight(bench, &plan)?;
 
     let record = if let Some(address) = &bench.rabbitmq {
         rabbitmq::measure(bench, &plan, address)?
@@ -83,6 +85,19 @@ pub fn bench(bench: &Bench) -> Result<bool> {
         simulate(bench, &plan)?
     };
     finish(bench, &record, plan.driver.as_deref())
+}
+
+/// Names the flags that have no effect, and checks that the report can be written.
+fn preflight(bench: &Bench, plan: &BenchPlan) -> Result<()> {
+    for note in unheeded::notes(bench, plan) {
+        complain!("note: {note}");
+    }
+    if let Some(folder) = report_folder(bench) {
+        // Leave no empty folder if the run fails.
+        let mut existing = folder.ancestors().filter(|folder| folder.exists());
+        input::report_folder(existing.next().unwrap_or(Path::new(".")))?;
+    }
+    Ok(())
 }
 
 /// Merges the reports of a load that was split with `--share`.
@@ -105,14 +120,8 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
     }
 }
 
-/// Measures a cluster over real sockets.
-fn load_real(
-    bench: &Bench,
-    plan: &mut BenchPlan,
-    remote: &RemoteArgs,
-    kind: TargetKind,
-) -> Result<BenchRecord> {
-    let timing = timing(bench, plan, REAL);
+/// Connects to a cluster, and fits the plan's names, login and replicas to it.
+fn connect(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs) -> Result<BenchCluster> {
     let mut cluster = BenchCluster::connect(remote)?;
 
     // All parts of a split load use the same consumer groups.
@@ -127,6 +136,18 @@ fn load_real(
         let topics = plan.loads.iter_mut().flat_map(|load| &mut load.topics);
         topics.for_each(|topic| topic.replication_factor = topic.replication_factor.min(cluster.brokers()));
     }
+    Ok(cluster)
+}
+
+/// Measures a cluster over real sockets.
+fn load_real(
+    bench: &Bench,
+    plan: &mut BenchPlan,
+    remote: &RemoteArgs,
+    kind: TargetKind,
+) -> Result<BenchRecord> {
+    let timing = timing(bench, plan, REAL);
+    let mut cluster = connect(bench, plan, remote)?;
 
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut progress = TerminalProgress::new(bench.json, true)?;
@@ -144,19 +165,7 @@ fn load_real(
     };
     progress.done();
 
-    let target = BenchTarget {
-        kind,
-        name: match kind {
-            TargetKind::Served => {
-                format!("Trial's own brokers over TCP, {} on this machine", cluster.brokers())
-            }
-            _ => cluster.name(),
-        },
-        brokers: cluster.brokers(),
-        profile: None,
-        bands: None,
-    };
-
+    let target = cluster.target(kind);
     let mut notes = client_notes(&answer);
     notes.append(&mut cluster.notes);
     if bench.share.is_some() {

@@ -72,6 +72,10 @@ impl ProgressListener for TerminalProgress {
         self.say(&format!("{name}{acked}{p99}, backlog {backlog}, {phase}"));
     }
 
+    fn status(&self, what: &str) {
+        self.say(what);
+    }
+
     fn is_interrupted(&self) -> bool {
         self.interrupted.load(Ordering::Relaxed) || trial_memory::is_spent()
     }

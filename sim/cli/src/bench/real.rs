@@ -9,6 +9,7 @@ use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
 use trial_node::{Behavior, Endpoint, Span};
 use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
+use trial_reports::{BenchTarget, TargetKind};
 use trial_runner::Member;
 use trial_text::format::{bytes, counted};
 
@@ -51,6 +52,15 @@ impl BenchCluster {
         )
     }
 
+    /// Describes the cluster as a benchmark's target.
+    pub fn target(&self, kind: TargetKind) -> BenchTarget {
+        let name = match kind {
+            TargetKind::Served => format!("Trial's own brokers over TCP, {} on this machine", self.brokers()),
+            _ => self.name(),
+        };
+        BenchTarget { kind, name, brokers: self.brokers(), profile: None, bands: None }
+    }
+
     /// The bootstrap servers.
     pub fn bootstrap(&self) -> Vec<Endpoint> {
         self.remote.address().bootstrap.clone()
@@ -68,7 +78,7 @@ impl BenchCluster {
 
     /// Creates the loads' topics, unless `--topic` names an existing one.
     pub fn prepare(&mut self, bench: &Bench, loads: &mut [Load], longest: Span) -> Result<()> {
-        let needs = needs(loads);
+        let needs = Needs { share_groups: bench.jobs.queue, ..needs(loads) };
         self.remote.admin().check_services(&needs)?;
 
         if let Some(topic) = &bench.topic {

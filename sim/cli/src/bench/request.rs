@@ -38,13 +38,18 @@ pub fn plan(bench: &Bench) -> Result<BenchPlan> {
     if bench.tiered {
         plan.tier(bench.local_retention, bench.is_real());
     }
-    plan.apply(&LoadOverrides {
+    plan.apply(&overrides(bench)?)?;
+    Ok(plan)
+}
+
+/// Collects the settings that apply however the load was described.
+pub fn overrides(bench: &Bench) -> Result<LoadOverrides> {
+    Ok(LoadOverrides {
         replication_factor: bench.replication_factor,
         topic: properties(&bench.topic_config),
         producer: producer_properties(bench.acks.as_deref(), bench.codec.as_deref(), &bench.producer_config)?,
         consumer: properties(&bench.consumer_config),
-    })?;
-    Ok(plan)
+    })
 }
 
 fn is_yaml(file: &Path) -> bool {
@@ -56,7 +61,7 @@ fn properties(given: &[(String, String)]) -> Properties {
     given.iter().cloned().collect()
 }
 
-fn request(bench: &Bench) -> BenchRequest {
+pub fn request(bench: &Bench) -> BenchRequest {
     BenchRequest {
         is_real: bench.is_real(),
         brokers: bench.brokers,

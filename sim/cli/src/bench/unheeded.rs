@@ -86,7 +86,7 @@ fn unused_flags(bench: &Bench, plan: &BenchPlan) -> [(&'static str, bool, &'stat
         ),
         (
             "--seed",
-            (bench.serve || bench.is_real()) && bench.seed != 1,
+            (bench.serve || bench.is_real()) && bench.seed != 1 && !bench.jobs.queue,
             "only a simulated cluster has a seed",
         ),
     ]

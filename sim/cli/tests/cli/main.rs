@@ -2,6 +2,7 @@
 
 mod bench;
 mod bench_inputs;
+mod bench_queue;
 mod bench_remote;
 mod campaign;
 mod commands;

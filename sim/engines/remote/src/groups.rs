@@ -4,7 +4,8 @@ use tokio::time::{Instant, sleep};
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, DescribeGroupsRequest,
-    FindCoordinatorRequest, GroupId, LeaveGroupRequest, ListGroupsRequest,
+    FindCoordinatorRequest, GroupId, LeaveGroupRequest, ListGroupsRequest, ShareGroupDescribeRequest,
+    ShareGroupHeartbeatRequest,
 };
 use trial_wire::{ApiKey, ErrorCode, StrBytes};
 
@@ -89,6 +90,7 @@ impl Connections {
         group: &GroupId,
     ) -> Result<(), ClusterError> {
         self.remove_heartbeating(coordinator, what, group).await?;
+        self.remove_sharing(coordinator, what, group).await?;
         let request = DescribeGroupsRequest::default().with_groups(vec![group.clone()]);
         let answer = answer!(self.ask(coordinator, what, &request.into()).await?, DescribeGroups);
         let members = answer.groups.into_iter().flat_map(|group| group.members);
@@ -107,6 +109,29 @@ impl Connections {
         }
         Ok(())
     }
+
+    /// Removes the members of a share group by sending their leave heartbeat.
+    async fn remove_sharing(
+        &mut self,
+        coordinator: i32,
+        what: &str,
+        group: &GroupId,
+    ) -> Result<(), ClusterError> {
+        if !self.speaks(coordinator, ApiKey::ShareGroupDescribe) {
+            return Ok(());
+        }
+        let request = ShareGroupDescribeRequest::default().with_group_ids(vec![group.clone()]);
+        let answer = answer!(self.ask(coordinator, what, &request.into()).await?, ShareGroupDescribe);
+        for member in answer.groups.into_iter().flat_map(|group| group.members) {
+            let request = ShareGroupHeartbeatRequest::default()
+                .with_group_id(group.clone())
+                .with_member_id(member.member_id)
+                .with_member_epoch(LEAVE_EPOCH);
+            self.ask(coordinator, what, &request.into()).await?;
+        }
+        Ok(())
+    }
+
     /// Removes KIP-848 members by sending their leave heartbeat.
     async fn remove_heartbeating(
         &mut self,

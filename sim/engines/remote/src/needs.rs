@@ -19,6 +19,8 @@ use crate::topics::metadata_of;
 
 /// The FindCoordinator key type of a transactional id.
 const TRANSACTION: i8 = 1;
+/// That of a share-partition.
+const SHARE: i8 = 2;
 /// The time that a cluster gets to create and load a coordinator's topic, as it must for its first group.
 const COORDINATOR_MAX: Duration = Duration::from_secs(60);
 /// A member id that no coordinator has given out.
@@ -48,6 +50,8 @@ pub struct Needs {
     pub groups: Vec<String>,
     /// True if a group uses `group.protocol=consumer` (KIP-848).
     pub consumer_protocol: bool,
+    /// True if a group is a share group (KIP-932).
+    pub share_groups: bool,
     /// One transactional id for each set of transactional producers.
     pub transactional_ids: Vec<String>,
 }
@@ -69,6 +73,12 @@ const OF_TRANSACTIONS: Coordinator = Coordinator {
     topic: "__transaction_state",
     replication_config: "transaction.state.log.replication.factor",
 };
+const OF_SHARE_STATE: Coordinator = Coordinator {
+    key_type: SHARE,
+    topic: "__share_group_state",
+    replication_config: "share.coordinator.state.topic.replication.factor",
+};
+const USE_SHARE_GROUPS: &str = "use share groups";
 
 impl ClusterAdmin {
     /// Checks that the cluster has groups and transactions as needed, and that this login may use them.
@@ -77,6 +87,11 @@ impl ClusterAdmin {
     /// A [`ClusterError`] that names the missing API, feature, config or ACL.
     pub fn check_services(&mut self, needs: &Needs) -> Result<(), ClusterError> {
         self.check_apis(needs)?;
+
+        // Only brokers may look for a share coordinator, so there is no probe for it.
+        if needs.share_groups && !self.info().topics.iter().any(|topic| topic.name == OF_SHARE_STATE.topic) {
+            self.runtime.block_on(self.connections.check_replication(&OF_SHARE_STATE, USE_SHARE_GROUPS))?;
+        }
 
         for id in &needs.transactional_ids {
             let key = StrBytes::from_string(id.clone());
@@ -146,6 +161,23 @@ impl ClusterAdmin {
                  choose the classic group protocol"
             );
             return Err(unsupported("use group.protocol=consumer", why));
+        }
+
+        // Kafka 4.1 has a preview, whose ShareFetch can neither limit the records nor renew a lock.
+        let is_finalized = cluster.features().get("share.version").is_some_and(|level| *level >= 1);
+        let is_released = cluster
+            .about
+            .api_keys
+            .iter()
+            .any(|offered| offered.api_key == ApiKey::ShareFetch as i16 && offered.max_version >= 2);
+        if needs.share_groups && !(is_finalized && is_released) {
+            let why = if is_released {
+                "the cluster has switched them off; run kafka-features.sh upgrade --feature share.version=1"
+                    .to_owned()
+            } else {
+                format!("they need Kafka 4.2 or later, and the cluster ({software}) lacks them")
+            };
+            return Err(unsupported(USE_SHARE_GROUPS, why));
         }
         Ok(())
     }
@@ -229,7 +261,7 @@ impl Connections {
     /// Fails at once if a small cluster can never create the coordinator's topic. Without the right to read
     /// the brokers' configs, only waiting tells.
     async fn check_replication(&mut self, kind: &Coordinator, what: &str) -> Result<(), ClusterError> {
-        /// Kafka's default for both topics. Configs at their default are not listed.
+        /// Kafka's default for all these topics. Configs at their default are not listed.
         const DEFAULT_FACTOR: usize = 3;
 
         let brokers = self.brokers.len();

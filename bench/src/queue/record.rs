@@ -1,0 +1,134 @@
+//! The result of a comparison of queues, as `trial bench --queue --json` prints it.
+
+use serde::{Deserialize, Serialize};
+use trial_reports::{BenchSetting, BenchTarget, Histogram, RunState, Throttled};
+
+/// The JSON schema version. Within a version, fields are only ever added.
+pub const QUEUE_SCHEMA: &str = "trial.queue/1";
+/// The record's file in a report.
+pub const QUEUE_FILE: &str = "queue.json";
+
+/// The same jobs on several kinds of queue.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct QueueRecord {
+    /// [`QUEUE_SCHEMA`].
+    pub schema: String,
+    /// The commit that the binary was built from, or `unknown`.
+    pub commit: String,
+    /// Start time in UTC (RFC 3339); `None` if all times are simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub started: Option<String>,
+    /// The jobs and the workers, in words.
+    pub work: String,
+    /// The number of jobs that each contender was sent.
+    pub jobs: u64,
+    /// The workers of each contender.
+    pub workers: u32,
+    /// The rate at which jobs were sent, in jobs per 1,000 s.
+    pub offered_per_1000_s: u64,
+    /// The time for which they were sent, in ns.
+    pub measured_ns: u64,
+    /// The findings, in a few sentences.
+    pub answer: String,
+    /// Caveats, most important first.
+    pub notes: Vec<String>,
+    /// The effective settings.
+    pub settings: Vec<BenchSetting>,
+    /// The contenders that were measured to the end.
+    pub contenders: Vec<Contender>,
+}
+
+/// A kind of queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ContenderKind {
+    /// Workers in a share group (KIP-932).
+    ShareGroup,
+    /// Workers in a consumer group.
+    ConsumerGroup,
+    /// Workers on one quorum queue.
+    Rabbitmq,
+}
+
+impl ContenderKind {
+    /// Returns the name in a table.
+    pub fn name(self) -> &'static str {
+        match self {
+            ContenderKind::ShareGroup => "share group",
+            ContenderKind::ConsumerGroup => "consumer group",
+            ContenderKind::Rabbitmq => "RabbitMQ",
+        }
+    }
+
+    /// Returns the name in a sentence.
+    pub fn in_words(self) -> &'static str {
+        match self {
+            ContenderKind::ShareGroup => "the share group",
+            ContenderKind::ConsumerGroup => "the consumer group",
+            ContenderKind::Rabbitmq => "RabbitMQ",
+        }
+    }
+}
+
+/// A queue, and how it did.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Contender {
+    /// The kind of queue.
+    pub kind: ContenderKind,
+    /// The cluster, whose kind says whether times are simulated or real.
+    pub target: BenchTarget,
+    /// The partitions of its topic; `None` for RabbitMQ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub partitions: Option<u32>,
+    /// The delays that quotas imposed; `None` if there were none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub throttled: Option<Throttled>,
+    /// The CPU use of the clients, in thousandths of a core; `None` if they are simulated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_cpu_permille: Option<u64>,
+    /// The results.
+    #[serde(flatten)]
+    pub figures: Figures,
+}
+
+/// The results of a contender. Each job is finished, given up or unfinished.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Figures {
+    /// Sustained, or overloaded if the backlog kept growing or jobs were left unfinished.
+    pub state: RunState,
+    /// The jobs with a successful attempt.
+    pub finished: u64,
+    /// The jobs whose last attempt failed.
+    pub given_up: u64,
+    /// The jobs that had not ended when the time was up.
+    pub unfinished: u64,
+    /// The rate of finished jobs while jobs were sent, in jobs per 1,000 s.
+    pub finished_per_1000_s: u64,
+    /// The jobs that had not ended when the sending did.
+    pub backlog: u64,
+    /// The average number of workers without a job while jobs were sent, in hundredths.
+    pub idle_hundredths: u64,
+    /// The attempts that followed a failed one.
+    pub retries: u64,
+    /// The deliveries that were not a job's first.
+    pub redeliveries: u64,
+    /// The attempts at jobs that had already ended.
+    pub duplicates: u64,
+    /// From the intended send time of each finished job to the end of its work.
+    pub latency: Histogram,
+}
+
+impl Figures {
+    /// Returns true if the workers kept up with the jobs.
+    pub fn kept_up(&self) -> bool {
+        self.state == RunState::Sustained
+    }
+
+    pub(super) fn rate_in_words(&self) -> String {
+        trial_reports::rate(self.finished_per_1000_s as f64 / 1e3)
+    }
+
+    pub(super) fn idle_in_words(&self) -> String {
+        format!("{:.1}", self.idle_hundredths as f64 / 1e2)
+    }
+}

@@ -1,0 +1,117 @@
+//! Renders a comparison of queues for the terminal, and as a page.
+
+use std::path::{Path, PathBuf};
+
+use trial_reports::layout::{Block, Column, Grid, PAGE_END, Section, Table, esc, strip, unbroken};
+use trial_reports::{ReportError, head, latency_chart, put, settings_section};
+use trial_text::format::{count, precise_span};
+
+use super::record::{Contender, QUEUE_FILE, QueueRecord};
+
+const NONE: &str = "–";
+const BEHIND: &str = "* fell behind, so these times reflect the length of the run";
+const MEANINGS: &str = "Times count from a job's intended send time to the end of its work. The rate and the idle \
+                        workers are averages over the time in which jobs were sent, and the backlog is that at its \
+                        end. A consumer group's worker keeps a failed job for its retry; the others hand it back.";
+
+type Line = (&'static str, fn(&Contender) -> String);
+
+const LINES: [Line; 13] = [
+    ("times are", |it| it.target.kind.time().to_owned()),
+    ("partitions", |it| it.partitions.map_or("1 queue".to_owned(), |partitions| count(partitions.into()))),
+    ("jobs finished", |it| it.figures.rate_in_words()),
+    ("send to finish, p50", |it| time(it, it.figures.latency.percentile(500_000))),
+    ("send to finish, p90", |it| time(it, it.figures.latency.percentile(900_000))),
+    ("send to finish, p99", |it| time(it, it.figures.latency.percentile(990_000))),
+    ("send to finish, max", |it| time(it, it.figures.latency.max())),
+    ("idle workers", |it| it.figures.idle_in_words()),
+    ("retries", |it| count(it.figures.retries)),
+    ("redeliveries", |it| count(it.figures.redeliveries)),
+    ("jobs given up", |it| count(it.figures.given_up)),
+    ("backlog", |it| count(it.figures.backlog)),
+    ("jobs left undone", |it| count(it.figures.unfinished)),
+];
+
+fn time(contender: &Contender, ns: Option<u64>) -> String {
+    let mark = if contender.figures.kept_up() { "" } else { "*" };
+    ns.map_or(NONE.to_owned(), |ns| precise_span(ns) + mark)
+}
+
+impl QueueRecord {
+    /// Renders the targets, the work, the table, the caveats and the answer.
+    pub fn to_text(&self) -> String {
+        let names = self.contenders.iter().map(|it| it.kind.name().to_owned());
+        let mut rows = vec![Vec::from_iter([String::new()].into_iter().chain(names))];
+        rows.extend(self.rows());
+
+        let mut out = format!("{}\n{}\n\n{}", self.targets(), self.work, Grid::FIGURES.lines(&rows));
+        if self.has_laggard() {
+            out += &format!("{BEHIND}\n");
+        }
+        out.push('\n');
+        for note in &self.notes {
+            out += &format!("note: {note}\n");
+        }
+
+        // A server chooses its own name.
+        let is_shown = |letter: &char| *letter == '\n' || !letter.is_control();
+        format!("{out}\n{}", self.answer).chars().filter(is_shown).collect()
+    }
+
+    /// Writes the record and the page to an existing folder, and returns the page's path.
+    ///
+    /// # Errors
+    /// [`ReportError`] for the first file that cannot be written.
+    pub fn write(&self, folder: &Path) -> Result<PathBuf, ReportError> {
+        let json = serde_json::to_string_pretty(self).expect("a record has string keys only");
+        put(folder, QUEUE_FILE, &(json + "\n"))?;
+        put(folder, "report.html", &self.to_html())
+    }
+
+    fn to_html(&self) -> String {
+        let targets = self.targets();
+        let facts = [("started", self.started.as_deref()), ("commit", Some(self.commit.as_str()))];
+        let header = format!(
+            "<header>\n<p class=\"target\">{}</p>\n<h1 class=\"answer\">{}</h1>\n{}{}</header>\n",
+            esc(&targets),
+            esc(&unbroken(&self.answer)),
+            Block::list_of_class("notes", &self.notes).to_html(),
+            strip(facts.into_iter().filter_map(|(name, value)| Some((name, value?))))
+        );
+
+        let names = self.contenders.iter().map(|it| Column::figures(it.kind.name()));
+        let mut table = Table::numbers([Column::names("figure")].into_iter().chain(names));
+        self.rows().for_each(|row| table.push(row));
+
+        let mut blocks = vec![Block::paragraph(format!("{}.", self.work)), Block::Table(table)];
+        blocks.extend(self.has_laggard().then(|| Block::note(format!("{BEHIND}."))));
+        blocks.push(Block::note(MEANINGS));
+        let curves = self
+            .contenders
+            .iter()
+            .map(|it| (format!("{}, {} time", it.kind.name(), it.target.kind.time()), &it.figures.latency));
+        blocks.push(Block::html(latency_chart(curves)));
+
+        let results = Section::new("queues", "The same jobs on each queue", blocks).to_html();
+        let settings = settings_section(&self.settings).to_html();
+        format!("{}{header}{results}{settings}{PAGE_END}", head(&format!("queues: {targets}")))
+    }
+
+    fn targets(&self) -> String {
+        let named = |it: &Contender| format!("{}, in {} time", it.target.name, it.target.kind.time());
+        let mut targets = Vec::from_iter(self.contenders.iter().map(named));
+        targets.dedup();
+        targets.join("; ")
+    }
+
+    fn rows(&self) -> impl Iterator<Item = Vec<String>> {
+        let row = |(name, cell): Line| {
+            [name.to_owned()].into_iter().chain(self.contenders.iter().map(cell)).collect()
+        };
+        LINES.into_iter().map(row)
+    }
+
+    fn has_laggard(&self) -> bool {
+        self.contenders.iter().any(|it| !it.figures.kept_up())
+    }
+}
