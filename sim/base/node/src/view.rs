@@ -385,6 +385,8 @@ pub enum CoordinatorEntry<'a> {
         member: &'a str,
         /// The member's epoch.
         member_epoch: i32,
+        /// The oldest epoch in which the member may commit for the partition (KIP-1251).
+        assignment_epoch: i32,
         /// The topic.
         topic_id: trial_wire::Uuid,
         /// The partition's index.

@@ -120,8 +120,7 @@ pub const APIS: &[Api] = &[
     api(ApiKey::AddOffsetsToTxn, 0, 4, Listener::Broker),
     growing(ApiKey::EndTxn, 0, [4, 5, 5, 5, 5, 5], Listener::Broker),
     growing(ApiKey::WriteTxnMarkers, 1, [1, 1, 1, 2, 2, 2], Listener::Broker),
-    // Kafka 4.4 also has version 6, with topic ids, which the broker does not handle.
-    growing(ApiKey::TxnOffsetCommit, 0, [4, 5, 5, 5, 5, 5], Listener::Broker),
+    growing(ApiKey::TxnOffsetCommit, 0, [4, 5, 5, 5, 5, 6], Listener::Broker),
     api(ApiKey::DescribeAcls, 1, 3, Listener::Broker),
     api(ApiKey::CreateAcls, 1, 3, Listener::Both),
     api(ApiKey::DeleteAcls, 1, 3, Listener::Both),

@@ -43,6 +43,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     let scenario = prepared.scenario.clone();
 
     let mut served = ServedRun::new(prepared, header.wall_start_ms)?;
+    served.report_hints(print_hint);
     // Holds the folder's lock until we return.
     let data = args.data_dir.as_ref().map(|folder| data_dir::keep_in(folder, &scenario, &mut served));
     let data = data.transpose().context("--data-dir")?;
@@ -65,6 +66,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     let users = Password::pair(&written.cluster.users, &scenario.cluster.users);
     let (served, stats, journal) = run_server(&mut ports.server, served, journal, users, args)?;
 
+    served.last_hints().iter().for_each(|hint| print_hint(hint));
     say!("\nClients disconnected. Finishing the scenario and running the checks.");
     let (events, hash) = served.run.position();
     let mut record = served.run.finish(&mut |_| ())?.record;
@@ -229,6 +231,10 @@ fn flush_journal_on_panic() {
         tell(about);
         std::thread::sleep(PANIC_FLUSH_DELAY);
     }));
+}
+
+fn print_hint(hint: &str) {
+    complain!("hint: {hint}");
 }
 
 fn print_results(record: &RunRecord, html: PathBuf, stats: &ServerStats, spec: &RunSpec) {

@@ -3,12 +3,12 @@
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::path::Path;
-use std::process::{Child, ChildStdout, Stdio};
+use std::process::{Child, ChildStdout, Command, Stdio};
 
 use bytes::{Bytes, BytesMut};
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
-use trial_wire::messages::MetadataRequest;
+use trial_wire::messages::{MetadataRequest, ShareGroupHeartbeatRequest};
 use trial_wire::{RequestKind, ResponseKind};
 
 use crate::harness::{folder, text, trial_in};
@@ -23,6 +23,10 @@ impl Served {
     fn start(folder: &Path, arguments: &[&str]) -> Served {
         let mut command = trial_in(folder);
         command.args(["serve", "--listen", "127.0.0.1:0", "--report", "report"]).args(arguments);
+        Served::of(&mut command)
+    }
+
+    fn of(command: &mut Command) -> Served {
         let mut process = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let printed = BufReader::new(process.stdout.take().unwrap());
         Served { process, printed }
@@ -87,6 +91,27 @@ fn brokers_advertise_the_given_address_and_the_session_ends_with_stdin() {
     drop(served.process.stdin.take());
     served.passed();
     assert!(folder.join("report/report.html").exists());
+}
+
+#[test]
+fn a_request_of_a_later_kafka_closes_the_connection_and_earns_a_hint() {
+    let mut command = trial_in(&folder("serve-hint"));
+    command.args(["serve", "--listen", "127.0.0.1:0", "--report", "report", "--exit-with-stdin"]);
+    let mut served = Served::of(command.stderr(Stdio::piped()));
+    let mut complaints = served.process.stderr.take().unwrap();
+
+    let mut socket = TcpStream::connect(&served.addresses("bootstrap.servers")[0]).unwrap();
+    let mut frame = BytesMut::new();
+    encode_request_frame(1, 1, "worker", &ShareGroupHeartbeatRequest::default().into(), &mut frame).unwrap();
+    socket.write_all(&frame).unwrap();
+    assert_eq!(socket.read(&mut [0]).unwrap(), 0);
+
+    drop(served.process.stdin.take());
+    served.passed();
+    let mut printed = String::new();
+    complaints.read_to_string(&mut printed).unwrap();
+    let hint = "hint: client `worker` sent ShareGroupHeartbeat v1, which Kafka 4.1 lacks; use --kafka 4.2 or later\n";
+    assert_eq!(printed.matches(hint).count(), 1, "{printed}");
 }
 
 #[test]

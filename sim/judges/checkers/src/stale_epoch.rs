@@ -156,11 +156,9 @@ impl Arrival<'_> {
                 self.member("a SyncGroup", &it.group_id, &it.member_id, it.generation_id)
             }
             RequestKind::OffsetCommit(it) => {
-                self.member("a commit", &it.group_id, &it.member_id, it.generation_id_or_member_epoch);
+                self.committer(&it.group_id, &it.member_id, it.generation_id_or_member_epoch);
             }
-            RequestKind::TxnOffsetCommit(it) => {
-                self.member("a commit", &it.group_id, &it.member_id, it.generation_id)
-            }
+            RequestKind::TxnOffsetCommit(it) => self.committer(&it.group_id, &it.member_id, it.generation_id),
 
             RequestKind::AddOffsetsToTxn(it) => {
                 self.producer(
@@ -306,6 +304,18 @@ impl Arrival<'_> {
         self.coordinated(sent, known_in, || format!("{request} for group {group_id} from generation"));
     }
 
+    /// Like [`Self::member`], but a commit may be as old as the member's oldest partition (KIP-1251).
+    fn committer(&mut self, group_id: &str, member_id: &str, sent: i32) {
+        let known_in = |entry: CoordinatorEntry<'_>| match entry {
+            CoordinatorEntry::Group { group, classic: true, epoch, .. } if group == group_id => Some(epoch),
+            CoordinatorEntry::Owned { group, member, member_epoch, assignment_epoch, .. } => {
+                ((group, member) == (group_id, member_id)).then_some(member_epoch.min(assignment_epoch))
+            }
+            _ => None,
+        };
+        self.coordinated(sent, known_in, || format!("a commit for group {group_id} from generation"));
+    }
+
     fn producer(&mut self, request: &str, id: &str, producer: i64, sent: i16, behind_max: i16) {
         let known_in = |entry: CoordinatorEntry<'_>| match entry {
             CoordinatorEntry::Transaction { transactional_id, producer_id, producer_epoch, .. }
@@ -319,7 +329,7 @@ impl Arrival<'_> {
         self.coordinated(sent.into(), known_in, || format!("{request} of {id} with producer epoch"));
     }
 
-    /// Compares with the epoch that `known_in` finds among the entries of the loaded coordinators.
+    /// Compares with the lowest epoch that `known_in` finds among the entries of the loaded coordinators.
     fn coordinated(
         &mut self,
         sent: i32,
@@ -329,7 +339,8 @@ impl Arrival<'_> {
         let mut found = None;
         for &tp in self.coordinators {
             self.broker.coordinator_entries(tp, &mut |entry| {
-                found = known_in(entry).map(|known| (tp, known)).or(found);
+                let known = known_in(entry).map(|known| (tp, known));
+                found = known.into_iter().chain(found).min_by_key(|(_, known)| *known);
             });
         }
         let Some((tp, known)) = found else { return };

@@ -80,7 +80,9 @@ pub(crate) fn attempt(
 
     let findings = match find(&mut rig, shared.input, &it.script, baseline) {
         Ok(findings) => findings,
-        Err(Halt::Blocked(obstacle)) if obstacle.output.is_empty() => {
+        Err(Halt::Blocked(mut obstacle)) if obstacle.output.is_empty() => {
+            // All instances would get the same hint.
+            obstacle.what.extend(rig.version_hints().first().map(|hint| format!("\nhint: {hint}")));
             return Err(Halt::Blocked(Obstacle::with_output(obstacle, &rig.seen.output)));
         }
         Err(halt) => return Err(halt),

@@ -166,7 +166,7 @@ impl Conduct {
                 self.wrote(api, None);
             }
             RequestKind::TxnOffsetCommit(commit) => {
-                if commit.topics.iter().any(|topic| self.is_input(&topic.name, Uuid::nil())) {
+                if commit.topics.iter().any(|topic| self.is_input(&topic.name, topic.topic_id)) {
                     self.group = Some(commit.group_id.to_string());
                 }
                 self.has_unfenced_offsets |= commit.generation_id < 0;

@@ -17,6 +17,7 @@ mod cluster;
 mod command;
 mod control;
 mod files;
+mod hints;
 mod http;
 mod lifetime;
 mod limits;

@@ -8,6 +8,7 @@ use trial_runner::{OutsideHost, PreparedRun, Run, RunError};
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
 
+use crate::hints::VersionHints;
 use crate::session::RecordedCheckpoint;
 use crate::{
     BrokerListeners, CertificateLogin, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster,
@@ -18,6 +19,8 @@ pub struct ServedRun {
     /// The run.
     pub run: Run,
     on_failure: fn(&str, &str),
+    hints: VersionHints,
+    on_hint: Option<fn(&str)>,
 }
 
 impl ServedRun {
@@ -30,13 +33,23 @@ impl ServedRun {
     }
 
     pub(crate) fn of(run: Run) -> ServedRun {
-        ServedRun { run, on_failure: |_, _| () }
+        ServedRun { run, on_failure: |_, _| (), hints: VersionHints::default(), on_hint: None }
     }
 
     /// Calls `tell` with the host and the reason whenever a process dies or fails to start.
     pub fn report_failures(&mut self, tell: fn(&str, &str)) {
         self.run.collect_failures();
         self.on_failure = tell;
+    }
+
+    /// Calls `tell` once for each client that seems to need a newer version of Kafka.
+    pub fn report_hints(&mut self, tell: fn(&str)) {
+        self.on_hint = Some(tell);
+    }
+
+    /// Returns the hints that were not yet reported, without waiting for silent clients any longer.
+    pub fn last_hints(&self) -> Vec<String> {
+        self.hints.clone().take(None)
     }
 }
 
@@ -73,6 +86,9 @@ impl ServedCluster for ServedRun {
         for (host, why) in self.run.take_failures() {
             (self.on_failure)(&host, &why);
         }
+        if let Some(tell) = self.on_hint {
+            self.hints.take(Some(self.run.now())).iter().for_each(|hint| tell(hint));
+        }
         ran
     }
 
@@ -93,10 +109,15 @@ impl ServedCluster for ServedRun {
     }
 
     fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
-        self.run.connect(from, to)
+        let conn = self.run.connect(from, to)?;
+        if let Some(config) = self.run.effective_config(to) {
+            self.hints.opened(conn, config.behavior.kafka());
+        }
+        Some(conn)
     }
 
     fn request(&mut self, conn: ConnId, request: Request, _frame: Bytes) -> Result<(), MessageError> {
+        self.hints.request(conn, &request);
         self.run.request(conn, request)
     }
 
@@ -105,6 +126,7 @@ impl ServedCluster for ServedRun {
     }
 
     fn close(&mut self, conn: ConnId) {
+        self.hints.closed(conn);
         self.run.close(conn);
     }
 
@@ -113,7 +135,17 @@ impl ServedCluster for ServedRun {
     }
 
     fn arrivals(&mut self) -> Vec<Input> {
-        self.run.arrivals()
+        let arrivals = self.run.arrivals();
+        for input in &arrivals {
+            match input {
+                Input::Response { conn, response } => {
+                    self.hints.response(self.run.now(), *conn, &response.body)
+                }
+                Input::Closed { conn, .. } => self.hints.closed(*conn),
+                _ => {}
+            }
+        }
+        arrivals
     }
 
     fn execute(&mut self, order: &ControlCommand) -> Result<String, String> {

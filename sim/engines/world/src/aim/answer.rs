@@ -63,7 +63,12 @@ pub(super) fn refusal(request: &RequestKind, version: i16, error: ErrorCode) -> 
             OffsetCommitResponse::default().with_topics(topics).into()
         }
         RequestKind::TxnOffsetCommit(it) => {
-            let topics = topics!(it.topics, TxnOffsetCommitResponseTopic, TxnOffsetCommitResponsePartition);
+            let topics = topics!(
+                it.topics,
+                TxnOffsetCommitResponseTopic,
+                TxnOffsetCommitResponsePartition,
+                with_topic_id
+            );
             TxnOffsetCommitResponse::default().with_topics(topics).into()
         }
         RequestKind::OffsetFetch(it) => offset_fetch(it, version, error).into(),

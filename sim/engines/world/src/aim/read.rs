@@ -60,7 +60,7 @@ pub(super) fn names_topic(request: &RequestKind, topics: TopicFilter<'_>) -> boo
             let batched = it.transactions.iter().flat_map(|transaction| &transaction.topics);
             batched.chain(&it.v3_and_below_topics).any(|it| named(&it.name))
         }
-        RequestKind::TxnOffsetCommit(it) => it.topics.iter().any(|it| named(&it.name)),
+        RequestKind::TxnOffsetCommit(it) => it.topics.iter().any(|it| topics.admits(&it.name, it.topic_id)),
         _ => false,
     }
 }
@@ -135,7 +135,7 @@ pub(super) fn took_effect(response: &ResponseKind, topics: TopicFilter<'_>) -> b
             it.error_code == 0
         }
         ResponseKind::TxnOffsetCommit(it) => {
-            each!(&it.topics, partitions.error_code);
+            each!(&it.topics, partitions.error_code, topic_id);
             true
         }
         ResponseKind::FindCoordinator(it) => {

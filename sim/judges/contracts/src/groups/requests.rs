@@ -12,8 +12,10 @@ use super::difference::shortened;
 use super::model::{Reply, client_error};
 use crate::Breaches;
 
-/// The first version of OffsetCommit and OffsetFetch with topic ids. Kafka has not released it.
+/// The first version of OffsetCommit and OffsetFetch with topic ids, which no probe sends.
 const TOPIC_IDS: i16 = 10;
+/// The same for TxnOffsetCommit.
+const TRANSACTIONAL_TOPIC_IDS: i16 = 6;
 
 /// A connection and a correlation id.
 pub(super) type Key = (ConnId, i32);
@@ -45,7 +47,8 @@ impl Requests {
         let is_followed = match request_api(&request.body) {
             OffsetCommit | OffsetFetch => request.api_version < TOPIC_IDS,
             JoinGroup | SyncGroup | Heartbeat | LeaveGroup | ConsumerGroupHeartbeat => true,
-            TxnOffsetCommit | OffsetDelete => true,
+            TxnOffsetCommit => request.api_version < TRANSACTIONAL_TOPIC_IDS,
+            OffsetDelete => true,
             DescribeGroups | ConsumerGroupDescribe | ListGroups | DeleteGroups => true,
             _ => false,
         };

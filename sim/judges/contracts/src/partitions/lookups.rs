@@ -16,6 +16,7 @@ pub(super) const EARLIEST: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
 const EARLIEST_LOCAL: i64 = -4;
 const LATEST_TIERED: i64 = -5;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
 const DEBUGGING_REPLICA: i32 = -2;
 
 /// An answer to ListOffsets.
@@ -119,6 +120,7 @@ fn offset_due(
 ) -> Result<Option<Found>, ErrorCode> {
     match (wanted.timestamp, version) {
         (EARLIEST.., _) | (MAX_TIMESTAMP, 7..) | (EARLIEST_LOCAL, 8..) | (LATEST_TIERED, 9..) => {}
+        (EARLIEST_PENDING_UPLOAD, 11..) => {}
         _ => return Err(ErrorCode::UnsupportedVersion),
     }
     let replica = replica_named(scene, name, wanted.partition_index)?;
@@ -138,7 +140,7 @@ fn offset_due(
     };
 
     match wanted.timestamp {
-        LATEST_TIERED => Ok(Some(NOTHING)),
+        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(Some(NOTHING)),
         LATEST => {
             unless_lagging(Found { offset: end.0, timestamp: -1, leader_epoch: replica.leader_epoch.0 })
         }

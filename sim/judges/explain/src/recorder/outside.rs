@@ -91,7 +91,7 @@ impl Recorder {
             }
             RequestKind::TxnOffsetCommit(it) => {
                 for (topic, p) in it.topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t, p))) {
-                    let partition = self.find_partition(&topic.name, p.partition_index);
+                    let partition = self.addressed(&topic.name, topic.topic_id, p.partition_index);
                     commit(&it.group_id, partition, p.committed_offset, Some(&it.transactional_id));
                 }
             }
@@ -138,7 +138,8 @@ impl Recorder {
             }
             ResponseKind::TxnOffsetCommit(it) => {
                 for (topic, p) in it.topics.iter().flat_map(|t| t.partitions.iter().map(move |p| (t, p))) {
-                    request.answer(self.find_partition(&topic.name, p.partition_index), p.error_code);
+                    request
+                        .answer(self.addressed(&topic.name, topic.topic_id, p.partition_index), p.error_code);
                 }
             }
             _ => {

@@ -2,10 +2,10 @@
 
 use trial_metadata::supported_features;
 use trial_node::Io;
-use trial_wire::api::{APIS, Api, lookup};
+use trial_wire::api::{APIS, Api, Listener, lookup};
 use trial_wire::messages::api_versions_response::{ApiVersion, FinalizedFeatureKey, SupportedFeatureKey};
 use trial_wire::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use trial_wire::{ApiKey, ErrorCode, ResponseKind};
+use trial_wire::{ApiKey, ErrorCode, ResponseKind, StrBytes};
 
 use super::{Caller, offered};
 use crate::{Broker, Token};
@@ -23,10 +23,8 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
         return broker.connections.respond(io, token, ResponseKind::ApiVersions(response));
     }
 
-    let response = if version >= 3
-        && !(valid(&request.client_software_name) && valid(&request.client_software_version))
-    {
-        ApiVersionsResponse::default().with_error_code(ErrorCode::InvalidRequest.code())
+    let response = if let Err(error) = check(broker, caller, request) {
+        ApiVersionsResponse::default().with_error_code(error.code())
     } else {
         let served = APIS.iter().filter(|api| api.served_on(caller.listener()));
         let mut response = ApiVersionsResponse::default()
@@ -61,6 +59,26 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
     };
 
     broker.connections.respond(io, caller.token, ResponseKind::ApiVersions(response));
+}
+
+/// Checks the client's software, and that it has reached the broker that it meant (KIP-1242).
+fn check(broker: &Broker, caller: Caller, request: &ApiVersionsRequest) -> Result<(), ErrorCode> {
+    let names_software = valid(&request.client_software_name) && valid(&request.client_software_version);
+    if (caller.token.api_version >= 3 && !names_software)
+        || request.cluster_id.is_some() != (request.node_id != -1)
+    {
+        return Err(ErrorCode::InvalidRequest);
+    }
+
+    let is_meant = |cluster_id: &StrBytes| {
+        *cluster_id == broker.config.cluster_id && request.node_id == broker.config.node_id.0
+    };
+    match &request.cluster_id {
+        Some(cluster_id) if caller.listener() == Listener::Broker && !is_meant(cluster_id) => {
+            Err(ErrorCode::RebootstrapRequired)
+        }
+        _ => Ok(()),
+    }
 }
 
 fn line(api: &Api) -> ApiVersion {

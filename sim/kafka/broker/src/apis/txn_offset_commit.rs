@@ -19,6 +19,8 @@ use crate::replica::{TransactionSupport, Waiter};
 
 /// The first version whose clients can handle COORDINATOR_LOAD_IN_PROGRESS (KAFKA-7296).
 const LOADING_VERSION: i16 = 2;
+/// The first version that names topics by id (KIP-1319).
+const TOPIC_ID_VERSION: i16 = 6;
 
 pub(super) fn serve(
     broker: &mut Broker,
@@ -30,6 +32,12 @@ pub(super) fn serve(
     let token = caller.token;
     let merge = if token.api_version < LOADING_VERSION { merge_for_old_clients } else { merge };
     let mut partial = PartialResponse::new(token, merge);
+    let unnamed =
+        if token.api_version >= TOPIC_ID_VERSION { name_topics(broker, &mut request) } else { Vec::new() };
+    if !unnamed.is_empty() {
+        partial.done(errors(&unnamed, ErrorCode::UnknownTopicId));
+    }
+
     let mut unknown = Vec::new();
     request.topics.retain_mut(|topic| {
         let gone = take_unknown(broker, &topic.name, &mut topic.partitions, |p| p.partition_index);
@@ -42,7 +50,7 @@ pub(super) fn serve(
         partial.done(errors(&unknown, ErrorCode::UnknownTopicOrPartition));
     }
     let id = broker.next_id();
-    if request.topics.is_empty() && !unknown.is_empty() {
+    if request.topics.is_empty() && !(unknown.is_empty() && unnamed.is_empty()) {
         return broker.gather(io, id, partial);
     }
     let kind = CoordinatorKind::Group;
@@ -86,6 +94,15 @@ pub(super) fn serve(
     });
 }
 
+/// Resolves topic ids to names. Removes and returns the topics with an unknown id.
+fn name_topics(broker: &Broker, request: &mut TxnOffsetCommitRequest) -> Vec<TxnOffsetCommitRequestTopic> {
+    for topic in &mut request.topics {
+        topic.name =
+            broker.published.image.topic(topic.topic_id).map(|it| it.name.clone()).unwrap_or_default();
+    }
+    request.topics.extract_if(.., |topic| topic.name.is_empty()).collect()
+}
+
 pub(super) fn errors(topics: &[TxnOffsetCommitRequestTopic], error: ErrorCode) -> ResponseKind {
     let topics = topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|partition| {
@@ -95,6 +112,7 @@ pub(super) fn errors(topics: &[TxnOffsetCommitRequestTopic], error: ErrorCode) -
         });
         TxnOffsetCommitResponseTopic::default()
             .with_name(topic.name.clone())
+            .with_topic_id(topic.topic_id)
             .with_partitions(partitions.collect())
     });
     TxnOffsetCommitResponse::default().with_topics(topics.collect()).into()
@@ -133,7 +151,11 @@ fn merge_for_old_clients(parts: Vec<ResponseKind>) -> ResponseKind {
 fn merged(parts: Vec<ResponseKind>) -> TxnOffsetCommitResponse {
     let mut merged = TxnOffsetCommitResponse::default();
     for topic in answers!(parts, TxnOffsetCommit).flat_map(|part| part.topics) {
-        match merged.topics.iter_mut().find(|merged| merged.name == topic.name) {
+        match merged
+            .topics
+            .iter_mut()
+            .find(|merged| (&merged.name, merged.topic_id) == (&topic.name, topic.topic_id))
+        {
             Some(merged) => merged.partitions.extend(topic.partitions),
             None => merged.topics.push(topic),
         }

@@ -497,6 +497,7 @@ fn group_config(config: &BrokerConfig) -> GroupConfig {
         offsets_retention_check_interval: config.offsets_retention_check_interval,
         consumer_session_timeout: config.group_consumer_session_timeout,
         consumer_heartbeat_interval: config.group_consumer_heartbeat_interval,
+        consumer_assignment_interval: config.group_consumer_assignment_interval,
         consumer_max_size: positive(config.group_consumer_max_size),
         consumer_assignors: assignors.collect(),
         consumer_migration_policy: policy,

@@ -30,6 +30,8 @@ const MAX_TIMESTAMP: i64 = -3;
 pub(super) const EARLIEST_LOCAL: i64 = -4;
 /// Asks for the last tiered offset (KIP-1005).
 const LATEST_TIERED: i64 = -5;
+/// Asks for the first offset that is not yet in tiered storage (KIP-1023).
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
 /// The replica id of a tool that may ask any replica.
 const DEBUGGING_REPLICA: i32 = -2;
 /// The first version that supports OFFSET_NOT_AVAILABLE (KIP-207).
@@ -241,6 +243,7 @@ fn first_version(timestamp: i64) -> i16 {
         MAX_TIMESTAMP => 7,
         EARLIEST_LOCAL => 8,
         LATEST_TIERED => 9,
+        EARLIEST_PENDING_UPLOAD => 11,
         _ => i16::MAX,
     }
 }
@@ -268,6 +271,7 @@ fn find_offset(
         EARLIEST => return at(log.earliest_offset()),
         EARLIEST_LOCAL => return at(log.log_start_offset()),
         LATEST_TIERED => return at(partition.last_tiered.min(log.log_end_offset() + -1)),
+        EARLIEST_PENDING_UPLOAD => return earliest_pending_upload(partition).map_or(Ok(None), at),
         LATEST => {
             check_latest_available(partition, params)?;
             let leader_epoch = partition.leader_epoch;
@@ -281,6 +285,14 @@ fn find_offset(
         Some(found) => Ok(Some(found.into())),
         None => Ok(check_latest_available(partition, params).map(|()| None)?),
     }
+}
+
+/// Returns `None` without tiered storage, and while a new leader does not yet know what the store has.
+fn earliest_pending_upload(partition: &Partition) -> Option<Offset> {
+    let log = &partition.log;
+    let is_known =
+        partition.last_tiered != Offset::UNKNOWN || log.log_start_offset() == log.earliest_offset();
+    (log.config().tiering.is_some() && is_known).then(|| log.earliest_offset().max(partition.last_tiered + 1))
 }
 
 /// Withholds the latest offset from clients until a new leader's high watermark reaches the start of its

@@ -28,6 +28,8 @@ pub struct GroupConfig {
     pub consumer_session_timeout: Span,
     /// `group.consumer.heartbeat.interval.ms` (KIP-848).
     pub consumer_heartbeat_interval: Span,
+    /// `group.consumer.assignment.interval.ms` (KIP-1263): the least time between two target assignments.
+    pub consumer_assignment_interval: Span,
     /// `group.consumer.max.size` (KIP-848).
     pub consumer_max_size: usize,
     /// `group.consumer.assignors` (KIP-848): the server-side assignors by name; the first is the default.
@@ -96,6 +98,7 @@ impl Default for GroupConfig {
             offsets_retention_check_interval: Span::from_secs(600),
             consumer_session_timeout: Span::from_secs(45),
             consumer_heartbeat_interval: Span::from_secs(5),
+            consumer_assignment_interval: Span::from_secs(1),
             consumer_max_size: i32::MAX as usize,
             consumer_assignors: vec![ServerAssignor::Uniform, ServerAssignor::Range],
             consumer_migration_policy: MigrationPolicy::Bidirectional,

@@ -147,7 +147,13 @@ impl Coordinator for GroupCoordinator {
                 offsets::commit(&mut self.groups, &mut self.offsets, &mut ctx, (call, version), body);
             }
             RequestKind::TxnOffsetCommit(body) => {
-                offsets::commit_in_transaction(&self.groups, &mut self.offsets, &mut ctx, call, body);
+                offsets::commit_in_transaction(
+                    &self.groups,
+                    &mut self.offsets,
+                    &mut ctx,
+                    (call, version),
+                    body,
+                );
             }
             RequestKind::OffsetFetch(mut body) => {
                 body.require_stable &= !ctx.config.behavior.has_bug(KnownBug::UnstableOffsets);

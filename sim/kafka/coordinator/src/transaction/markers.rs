@@ -8,18 +8,18 @@ use trial_node::{KafkaFault, KnownBug, NodeId, ProducerId, TopicPartition};
 use trial_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use trial_wire::messages::write_txn_markers_response::WritableTxnMarkerResult;
 use trial_wire::messages::{ProducerId as WireProducerId, WriteTxnMarkersRequest};
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
 
 use super::TransactionCoordinator;
 use super::answer::Caller;
 use super::state;
 use crate::{CoordinatorContext, CoordinatorOutput, SendId};
 
-/// The version of WriteTxnMarkers.
-const VERSION: i16 = 1;
+/// The first version of WriteTxnMarkers with the transaction version (KIP-1228).
+const WITH_TRANSACTION_VERSION: i16 = 2;
 
-/// Kafka sends the transaction version in WriteTxnMarkers v2 (KIP-1228), which our codec lacks. We send it as
-/// a tagged field in v1, which other implementations ignore.
+/// Carries the transaction version in version 1, so that a leader can tell a late marker. Other implementations
+/// ignore it.
 const TRANSACTION_VERSION_TAG: i32 = 1_228;
 
 /// Returns a marker's transaction version: 2 if its epoch is higher than that of all the transaction's
@@ -27,7 +27,7 @@ const TRANSACTION_VERSION_TAG: i32 = 1_228;
 pub fn marker_transaction_version(marker: &WritableTxnMarker) -> i8 {
     match marker.unknown_tagged_fields.get(&TRANSACTION_VERSION_TAG).map(|field| &field[..]) {
         Some([version]) => version.cast_signed(),
-        _ => 0,
+        _ => marker.transaction_version,
     }
 }
 
@@ -162,15 +162,16 @@ impl TransactionCoordinator {
 
         for (to, markers) in by_broker {
             let id = SendId(self.next_number());
-            let wire = markers.iter().map(|marker| self.wire_marker(marker)).collect();
+            let version = api::latest_in(self.config.behavior.kafka(), ApiKey::WriteTxnMarkers);
+            let wire = markers.iter().map(|marker| self.wire_marker(marker, version)).collect();
             let body = RequestKind::WriteTxnMarkers(WriteTxnMarkersRequest::default().with_markers(wire));
             self.markers.sent.insert(id, InFlightMarkers { to, markers });
             self.markers.busy.insert(to);
-            self.outputs.push_back(CoordinatorOutput::Send { id, to, version: VERSION, body });
+            self.outputs.push_back(CoordinatorOutput::Send { id, to, version, body });
         }
     }
 
-    fn wire_marker(&self, marker: &SentMarker) -> WritableTxnMarker {
+    fn wire_marker(&self, marker: &SentMarker, version: i16) -> WritableTxnMarker {
         let known = self.ids[&marker.id].logged.as_ref().expect("transaction is prepared");
         let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
         for tp in &marker.partitions {
@@ -189,7 +190,9 @@ impl TransactionCoordinator {
             .with_transaction_result(known.log.state == TransactionState::PrepareCommit)
             .with_coordinator_epoch(self.coordinator_epoch.0)
             .with_topics(topics);
-        if known.bumps_epoch() {
+        if known.bumps_epoch() && version >= WITH_TRANSACTION_VERSION {
+            wire.transaction_version = 2;
+        } else if known.bumps_epoch() {
             wire.unknown_tagged_fields.insert(TRANSACTION_VERSION_TAG, Bytes::from_static(&[2]));
         }
         wire

@@ -206,6 +206,11 @@ impl<'a> Rig<'a> {
         self.cluster.run()
     }
 
+    /// Returns the signs that the application needs a newer version of Kafka.
+    pub fn version_hints(&self) -> Vec<String> {
+        self.cluster.cluster.cluster().last_hints()
+    }
+
     pub fn conduct(&self) -> &Conduct {
         &self.cluster.conduct
     }

@@ -3,7 +3,7 @@
 use trial_coordinator::group::inspect::{
     ClassicPhase, ConsumerFacts, ConsumerMemberFacts, GroupFacts, MemberTimer, Progress, Standing, TimerFacts,
 };
-use trial_node::Span;
+use trial_node::{KafkaVersion, Span};
 use trial_wire::ErrorCode::{self, *};
 use trial_wire::StrBytes;
 use trial_wire::messages::ConsumerGroupHeartbeatRequest as Heartbeat;
@@ -33,7 +33,12 @@ impl Model<'_> {
             }
             _ => self.check_heartbeat(caller, body).and_then(|()| {
                 require(body.member_epoch == JOINS, GroupIdNotFound)?;
-                self.serve_heartbeat(caller, body, &ConsumerFacts::default())
+                let epoch = i32::from(self.is_from(KafkaVersion::V4_3));
+                self.serve_heartbeat(
+                    caller,
+                    body,
+                    &ConsumerFacts { epoch, target_epoch: epoch, ..ConsumerFacts::default() },
+                )
             }),
         };
         if let Err(error) = result {
@@ -118,6 +123,7 @@ impl Model<'_> {
                 Some(Some((old, _))) if old != id || fences_itself => return Err(UnreleasedInstanceId),
                 _ if !group.members.contains_key(id) => return Ok(Arrival::New),
                 Some(_) => return Ok(Arrival::Known),
+                None if self.is_from(KafkaVersion::V4_2) => return Ok(Arrival::Known),
                 None => {}
             }
         }
@@ -145,6 +151,8 @@ impl Model<'_> {
         } else if let (Some(member), Some(_)) = (group.members.get_mut(id), self.write(then)) {
             member.standing.epoch = STEPS_OUT;
             member.standing.revoking.clear();
+            member.standing.since.retain(|partition, _| member.standing.assigned.contains(partition));
+            member.standing.since.values_mut().for_each(|epoch| *epoch = JOINS);
             self.facts.groups.insert(body.group_id.0.clone(), GroupFacts::Consumer(group));
         }
         Ok(())
@@ -180,6 +188,9 @@ impl Model<'_> {
         group.members.retain(|id, _| !gone.contains(id));
         group.targets.retain(|id, _| !gone.contains(id));
         group.epoch += 1;
+        if group.members.is_empty() && self.is_from(KafkaVersion::V4_3) {
+            (group.target_epoch, group.target_timestamp_ms) = (group.epoch, 0);
+        }
         self.refresh_topics(&mut group);
         if self.write(then).is_some() {
             self.facts.groups.insert(group_id.clone(), GroupFacts::Consumer(group));
@@ -229,6 +240,10 @@ impl Model<'_> {
             TimerFacts::Consumer(group.clone(), id.clone(), timer),
             millis(member.rebalance_timeout_ms),
         );
+    }
+
+    pub(super) fn is_from(&self, kafka: KafkaVersion) -> bool {
+        self.around.config.behavior.kafka() >= kafka
     }
 
     pub(super) fn consumer_group(&self, id: &StrBytes) -> Option<ConsumerFacts> {

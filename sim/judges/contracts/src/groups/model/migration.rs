@@ -4,7 +4,7 @@ use trial_coordinator::group::inspect::{
     ClassicFacts, ClassicMemberFacts, ClassicTimer, ConsumerFacts, ConsumerMemberFacts, GroupFacts, Standing,
     TimerFacts,
 };
-use trial_node::{KafkaFault, Span};
+use trial_node::{KafkaFault, KafkaVersion, Span};
 use trial_wire::ErrorCode::{self, *};
 use trial_wire::StrBytes;
 use trial_wire::messages::ConsumerGroupHeartbeatRequest;
@@ -82,8 +82,11 @@ impl Model<'_> {
         // A cooperative member goes on reading during a rebalance (KIP-429).
         for (id, claimed) in claims {
             let free = Partitions::from_iter(claimed.into_iter().filter(|it| !is_held(&group, it)));
-            let assigned = &mut group.members.get_mut(id)?.standing.assigned;
+            let Standing { assigned, since, .. } = &mut group.members.get_mut(id)?.standing;
             assigned.extend(free);
+            if self.is_from(KafkaVersion::V4_3) {
+                since.extend(assigned.iter().map(|partition| (*partition, epoch)));
+            }
             group.targets.insert(id.clone(), assigned.clone());
         }
         Some(group)

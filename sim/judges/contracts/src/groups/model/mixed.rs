@@ -80,7 +80,7 @@ impl Model<'_> {
         )?;
 
         // A member that must give up partitions has to learn which, before it joins again.
-        if group.epoch > member.standing.epoch && member.standing.progress != Progress::Revoking {
+        if self.is_behind(group_id, &group, member) && member.standing.progress != Progress::Revoking {
             return Err(self.await_rejoin(group_id, id, member));
         }
         self.cancel_timer(&TimerFacts::Consumer(group_id.clone(), id.clone(), MemberTimer::Sync));
@@ -106,7 +106,7 @@ impl Model<'_> {
             Progress::Revoking => true,
             Progress::Waiting => missing.all(|partition| !is_held(&group, partition)),
         };
-        if can_advance || group.epoch > member.standing.epoch {
+        if can_advance || self.is_behind(group_id, &group, member) {
             return Err(self.await_rejoin(group_id, id, member));
         }
         Ok(())
@@ -133,6 +133,14 @@ impl Model<'_> {
         } else {
             self.remove_members(group_id, group, &gone, Then::Answer(caller.call, items));
         }
+    }
+
+    /// From Kafka 4.3 on, a classic member hears of a new group epoch only once it has a target, unless nobody
+    /// else can ask for one.
+    fn is_behind(&self, id: &StrBytes, group: &ConsumerFacts, member: &ConsumerMemberFacts) -> bool {
+        let must_ask = group.members.values().all(|it| it.classic.is_some()) && self.has_waited(id, group);
+        let hears_at_once = must_ask || !self.is_from(trial_node::KafkaVersion::V4_3);
+        member.standing.epoch < if hears_at_once { group.epoch } else { group.target_epoch }
     }
 
     /// The time to join again counts from the first time that the member is told.

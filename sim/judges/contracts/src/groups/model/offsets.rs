@@ -6,7 +6,7 @@ use trial_coordinator::Marker;
 use trial_coordinator::group::inspect::{
     ClassicFacts, ClassicPhase as Phase, ConsumerFacts, GroupFacts, OffsetFacts, OffsetKey,
 };
-use trial_node::{KafkaFault, Offset, ProducerId};
+use trial_node::{KafkaFault, KafkaVersion, Offset, ProducerId, TopicIdPartition};
 use trial_wire::ErrorCode::{self, *};
 use trial_wire::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, TxnOffsetCommitRequest,
@@ -23,6 +23,8 @@ struct Committer<'a> {
     id: &'a StrBytes,
     instance: Option<&'a StrBytes>,
     epoch: i32,
+    /// The existing partitions that it commits for. `None` before Kafka 4.3, where only the epoch counts.
+    partitions: Option<Vec<TopicIdPartition>>,
 }
 
 /// The partitions that a request asks for, or `None` for all that have an offset.
@@ -67,14 +69,29 @@ impl Committer<'_> {
         }
         let member = group.members.get(self.id).ok_or(UnknownMemberId)?;
         require(knows_epochs || member.classic.is_some(), UnsupportedVersion)?;
-        check_epoch(group, self.id, self.epoch)
+
+        // KIP-1251: an older epoch will do for partitions that the member has held since.
+        let has_held = |it| member.standing.since.get(it).is_some_and(|since| *since <= self.epoch);
+        let may_lag = self.partitions.as_ref().is_some_and(|partitions| partitions.iter().all(has_held));
+        if may_lag && self.epoch < member.standing.epoch {
+            Ok(())
+        } else {
+            check_epoch(group, self.id, self.epoch)
+        }
     }
 }
 
 impl Model<'_> {
     pub(super) fn commit(&mut self, caller: &Caller, body: &OffsetCommitRequest) {
         let epoch = body.generation_id_or_member_epoch;
-        let from = Committer { id: &body.member_id, instance: body.group_instance_id.as_ref(), epoch };
+        let now_ms = self.around.now.wall_ms;
+        let expires_ms =
+            (body.retention_time_ms != -1).then(|| now_ms.saturating_add(body.retention_time_ms));
+        let offsets = offsets_of!(body, None, now_ms, expires_ms);
+
+        let partitions = self.committed_partitions(&offsets);
+        let from =
+            Committer { id: &body.member_id, instance: body.group_instance_id.as_ref(), epoch, partitions };
         let verdict = match self.facts.groups.get(&body.group_id.0) {
             _ if body.group_id.len() > STRING_BYTES_MAX => Err(InvalidGroupId),
             None => require(epoch < 0, if caller.version >= 9 { GroupIdNotFound } else { IllegalGeneration }),
@@ -86,19 +103,20 @@ impl Model<'_> {
         if verdict.is_ok() {
             self.in_classic(&body.group_id, |it| it.renew_session(&body.member_id));
         }
-
-        let now_ms = self.around.now.wall_ms;
-        let expires_ms =
-            (body.retention_time_ms != -1).then(|| now_ms.saturating_add(body.retention_time_ms));
-        self.write_offsets(caller, verdict, offsets_of!(body, None, now_ms, expires_ms));
+        self.write_offsets(caller, verdict, offsets);
     }
 
     /// Before KIP-447 a producer named no member, and that is still allowed.
     pub(super) fn commit_in_transaction(&mut self, caller: &Caller, body: &TxnOffsetCommitRequest) {
+        let producer = Some(ProducerId(body.producer_id.0));
+        let now_ms = self.around.now.wall_ms;
+        let offsets = offsets_of!(body, producer, now_ms, None);
+
         let from = Committer {
             id: &body.member_id,
             instance: body.group_instance_id.as_ref(),
             epoch: body.generation_id,
+            partitions: self.committed_partitions(&offsets),
         };
         let verdict = match self.facts.groups.get(&body.group_id.0) {
             _ if body.group_id.len() > STRING_BYTES_MAX => Err(InvalidGroupId),
@@ -110,10 +128,16 @@ impl Model<'_> {
                 .check_consumer(group, true)
                 .map_err(|it| if it == StaleMemberEpoch { IllegalGeneration } else { it }),
         };
+        self.write_offsets(caller, verdict, offsets);
+    }
 
-        let producer = Some(ProducerId(body.producer_id.0));
-        let now_ms = self.around.now.wall_ms;
-        self.write_offsets(caller, verdict, offsets_of!(body, producer, now_ms, None));
+    fn committed_partitions(&self, offsets: &[(OffsetKey, OffsetFacts)]) -> Option<Vec<TopicIdPartition>> {
+        let existing = offsets.iter().filter_map(|(key, _)| {
+            self.check_partition(&key.topic, key.partition).ok()?;
+            let topic_id = self.around.metadata.topic_id(&TopicName(key.topic.clone()))?;
+            Some(TopicIdPartition { topic_id, partition: key.partition })
+        });
+        self.is_from(KafkaVersion::V4_3).then(|| existing.collect())
     }
 
     fn write_offsets(

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use regex::Regex;
 use trial_coordinator::group::inspect::{ConsumerFacts, ConsumerMemberFacts, GroupFacts, Progress, Standing};
+use trial_node::{KafkaVersion, TopicIdPartition};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::{Model, assignment};
@@ -39,10 +40,9 @@ impl Arrival {
             Arrival::Known => group.members[id].clone(),
             Arrival::Successor(old) => {
                 let old = group.members[old].clone();
-                ConsumerMemberFacts {
-                    standing: Standing { assigned: old.standing.assigned, ..standing },
-                    ..old
-                }
+                let Standing { assigned, mut since, .. } = old.standing;
+                since.retain(|partition, _| assigned.contains(partition));
+                ConsumerMemberFacts { standing: Standing { assigned, since, ..standing }, ..old }
             }
         }
     }
@@ -79,14 +79,40 @@ impl Model<'_> {
         if is_news || next.topics != group.topics || next.regexes != group.regexes {
             next.epoch += 1;
         }
-        if next.epoch > next.target_epoch {
+        if next.epoch > next.target_epoch && self.has_waited(group_id, group) {
             self.retarget(group_id, &mut next);
         }
 
-        let target = next.targets.get(id).cloned().unwrap_or_default();
+        // An outdated target gives a member nothing of a topic that it has dropped.
+        let member = &next.members[id];
+        let is_wanted = |it: &&TopicIdPartition| {
+            let mut topics = next.topics.iter().filter(|(_, (id, _))| *id == it.topic_id);
+            next.epoch <= next.target_epoch
+                || topics.any(|(name, _)| assignment::subscribes(&next, member, name))
+        };
+        let target = next.targets.get(id).into_iter().flatten().filter(is_wanted).copied().collect();
+        let wanted = member.standing.assigned.iter().filter(is_wanted).copied().collect();
+
         let standing = &mut next.members.get_mut(id).expect("it was just inserted").standing;
-        reconcile(standing, (next.target_epoch, &target), owned, group);
+        let before = standing.clone();
+        if !reconcile(self.is_from(KafkaVersion::V4_2), standing, (next.target_epoch, &target), owned, group)
+            && is_news
+        {
+            keep_only(standing, wanted, owned);
+        }
+        if self.is_from(KafkaVersion::V4_3) {
+            date(standing, &before);
+        }
         Ok(next)
+    }
+
+    /// Returns true if the group's assignment interval has passed (KIP-1263).
+    pub(super) fn has_waited(&self, group_id: &StrBytes, group: &ConsumerFacts) -> bool {
+        let own = self.around.metadata.group_value(group_id, "consumer.assignment.interval.ms");
+        let default = self.around.config.group_consumer_assignment_interval.as_millis().cast_signed();
+        let interval_ms = own.and_then(|text| text.parse().ok()).unwrap_or(default);
+        let waited_ms = self.around.now.wall_ms - group.target_timestamp_ms;
+        group.target_timestamp_ms == 0 || interval_ms == 0 || waited_ms >= interval_ms
     }
 
     /// Drops the regexes that nobody uses, and looks up the subscribed topics.
@@ -124,6 +150,9 @@ impl Model<'_> {
     /// Takes the coordinator's new target assignment, and checks it.
     fn retarget(&mut self, group_id: &StrBytes, group: &mut ConsumerFacts) {
         group.target_epoch = group.epoch;
+        if self.is_from(KafkaVersion::V4_3) {
+            group.target_timestamp_ms = self.around.now.wall_ms;
+        }
         let is_refused = matches!(self.write, Some((_, None)));
         if !is_refused && let Some(GroupFacts::Consumer(observed)) = self.observed_group(group_id) {
             let assignor = assignment::assignor(group, &self.around.config.group_consumer_assignors);
@@ -137,42 +166,69 @@ impl Model<'_> {
 }
 
 /// Moves a member one step towards its target. It gives up partitions first, and gets none that another still holds.
+/// Returns false if it has no step to take.
 fn reconcile(
+    is_from_4_2: bool,
     standing: &mut Standing,
     (epoch, target): (i32, &Partitions),
     owned: Option<&Partitions>,
     group: &ConsumerFacts,
-) {
+) -> bool {
     let still_reads = |partitions: &Partitions| {
         owned.map_or(!partitions.is_empty(), |owned| !owned.is_disjoint(partitions))
     };
     let has_revoked = match standing.progress {
-        Progress::Stable if standing.epoch == epoch => return,
-        Progress::Revoking if owned.is_none() || still_reads(&standing.revoking) => return,
+        Progress::Stable if standing.epoch == epoch => return false,
+        Progress::Revoking if owned.is_none() || still_reads(&standing.revoking) => return false,
         progress => progress == Progress::Revoking,
     };
 
     let previous_epoch = standing.epoch;
     let revoking = &standing.assigned - target;
     *standing = if still_reads(&revoking) {
-        let epoch = previous_epoch + i32::from(has_revoked);
+        let epoch = previous_epoch + i32::from(has_revoked && !is_from_4_2);
         Standing {
             epoch,
             previous_epoch,
             progress: Progress::Revoking,
             assigned: &standing.assigned & target,
             revoking,
+            ..Standing::default()
         }
     } else {
-        let assigned = Partitions::from_iter(
-            target.iter().copied().filter(|it| standing.assigned.contains(it) || !is_held(group, it)),
-        );
+        let is_own = |it: &TopicIdPartition| {
+            standing.assigned.contains(it) || (is_from_4_2 && standing.revoking.contains(it))
+        };
+        let assigned =
+            Partitions::from_iter(target.iter().copied().filter(|it| is_own(it) || !is_held(group, it)));
         let progress = if assigned == *target { Progress::Stable } else { Progress::Waiting };
-        Standing { epoch, previous_epoch, progress, assigned, revoking: Partitions::new() }
+        Standing { epoch, previous_epoch, progress, assigned, ..Standing::default() }
     };
+    true
 }
 
-pub(super) fn is_held(group: &ConsumerFacts, partition: &trial_node::TopicIdPartition) -> bool {
+/// Takes all but `wanted` from a member, within its epoch.
+fn keep_only(standing: &mut Standing, wanted: Partitions, owned: Option<&Partitions>) {
+    if wanted == standing.assigned {
+        return;
+    }
+    let revoking = &(&standing.assigned - &wanted) | &standing.revoking;
+    if owned.is_none_or(|owned| !owned.is_disjoint(&revoking)) {
+        (standing.progress, standing.revoking) = (Progress::Revoking, revoking);
+    }
+    (standing.previous_epoch, standing.assigned) = (standing.epoch, wanted);
+}
+
+/// A partition dates from the epoch in which the member last got it (KIP-1251).
+fn date(standing: &mut Standing, before: &Standing) {
+    let kept = &(&standing.assigned & &before.assigned) | &standing.revoking;
+    standing.since = standing.assigned.iter().map(|it| (*it, standing.epoch)).collect();
+    standing
+        .since
+        .extend(kept.into_iter().map(|it| (it, before.since.get(&it).copied().unwrap_or(before.epoch))));
+}
+
+pub(super) fn is_held(group: &ConsumerFacts, partition: &TopicIdPartition) -> bool {
     group
         .members
         .values()

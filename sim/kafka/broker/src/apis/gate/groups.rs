@@ -85,7 +85,7 @@ impl Gate<'_> {
     }
 
     /// Checks Read permission on a topic, looked up by id if the name is empty. Unknown ids pass.
-    fn reads(&self, name: &TopicName, id: Uuid) -> bool {
+    pub fn reads(&self, name: &TopicName, id: Uuid) -> bool {
         let known = self.image.topic(id).map(|topic| &topic.name);
         let name = Some(name).filter(|name| !name.is_empty()).or(known);
         name.is_none_or(|name| self.access.topic(Read, name))

@@ -67,7 +67,7 @@ impl Gate<'_> {
         if !self.access.group(Read, &request.group_id) {
             return refuse_all(GROUP_REFUSED);
         }
-        let refused = take(&mut request.topics, |topic| self.access.topic(Read, &topic.name))?;
+        let refused = take(&mut request.topics, |topic| self.reads(&topic.name, topic.topic_id))?;
         let refused = txn_offset_commit::errors(&refused, ErrorCode::TopicAuthorizationFailed);
         self.refuse_parts(Some(refused), request.topics.is_empty())
     }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use trial_node::KafkaVersion;
 use trial_wire::{StrBytes, TopicName};
 
 use super::assignor::Partitions;
@@ -38,12 +39,13 @@ impl<'g> Sender<'g> {
 
     /// A static member rejoining under a new id. It inherits the partitions, but its epoch starts over.
     pub(super) fn successor(predecessor: &'g StrBytes, member: &ConsumerGroupMember) -> Sender<'g> {
-        let assigned = member.assignment.assigned.clone();
+        let MemberAssignment { assigned, mut assignment_epochs, .. } = member.assignment.clone();
+        assignment_epochs.retain(|partition, _| assigned.contains(partition));
         Sender {
             predecessor: Some(predecessor),
             is_new: false,
             metadata: member.metadata.clone(),
-            assignment: MemberAssignment { assigned, ..MemberAssignment::default() },
+            assignment: MemberAssignment { assigned, assignment_epochs, ..MemberAssignment::default() },
         }
     }
 }
@@ -131,14 +133,14 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
     }
 
     /// Returns the assignment epoch and the member's target partitions. Recomputes the target assignment
-    /// first if it is behind the group epoch.
+    /// first if it is behind the group epoch, and not too recent.
     pub(super) fn target(
         &mut self,
         ctx: &GroupContext<'_, '_>,
         epoch_update: &EpochUpdate<'_>,
     ) -> (i32, Partitions) {
         let group = self.group;
-        if epoch_update.epoch <= group.target_epoch {
+        if epoch_update.epoch <= group.target_epoch || !group.may_assign(ctx) {
             let before = self.sender.predecessor.unwrap_or(self.id);
             let target = group.targets.get(before).cloned().unwrap_or_default();
             if self.sender.predecessor.is_some() {
@@ -157,7 +159,9 @@ impl<'a, 'g: 'a> Change<'a, 'g> {
                 self.records.push(group.target_record(member, partitions));
             }
         }
-        self.records.push(group.target_epoch_record(epoch_update.epoch));
+        let timestamp_ms =
+            if ctx.config.behavior.kafka() >= KafkaVersion::V4_3 { ctx.env.now.wall_ms } else { 0 };
+        self.records.push(group.target_epoch_record(epoch_update.epoch, timestamp_ms));
         (epoch_update.epoch, targets.remove(self.id.as_str()).unwrap_or_default())
     }
 

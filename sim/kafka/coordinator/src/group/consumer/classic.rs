@@ -152,7 +152,8 @@ impl ConsumerGroup {
             return Err(ErrorCode::InconsistentGroupProtocol);
         }
         // A member with partitions to revoke must receive that assignment before it rejoins.
-        if self.epoch > assignment.epoch && assignment.state != MemberState::UnrevokedPartitions {
+        if self.epoch_to_reach(ctx) > assignment.epoch && assignment.state != MemberState::UnrevokedPartitions
+        {
             self.expect_join(ctx, &body.member_id, metadata);
             return Err(ErrorCode::RebalanceInProgress);
         }
@@ -183,7 +184,7 @@ impl ConsumerGroup {
             return Err(ErrorCode::IllegalGeneration);
         }
         self.reset_session_timer(ctx, &body.member_id, metadata);
-        let must_rejoin = self.epoch > assignment.epoch
+        let must_rejoin = self.epoch_to_reach(ctx) > assignment.epoch
             || match assignment.state {
                 MemberState::Stable => false,
                 MemberState::UnrevokedPartitions => true,
@@ -194,6 +195,17 @@ impl ConsumerGroup {
             return Err(ErrorCode::RebalanceInProgress);
         }
         Ok(())
+    }
+
+    /// Returns the epoch for which a classic member must join again.
+    ///
+    /// From Kafka 4.3 on it waits for the target assignment, which the heartbeats of KIP-848 members bring about.
+    /// Without such members, only its own JoinGroup can.
+    fn epoch_to_reach(&self, ctx: &GroupContext<'_, '_>) -> i32 {
+        let is_up_to_classic =
+            || self.members.values().all(|member| member.metadata.classic.is_some()) && self.may_assign(ctx);
+        let waits = ctx.config.behavior.kafka() >= trial_node::KafkaVersion::V4_3 && !is_up_to_classic();
+        if waits { self.target_epoch } else { self.epoch }
     }
 
     /// Returns true if other members still own partitions in this member's target.

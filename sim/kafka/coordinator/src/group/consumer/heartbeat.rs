@@ -1,6 +1,6 @@
 //! Handles ConsumerGroupHeartbeat, which members use to join, receive and acknowledge assignments, and leave.
 
-use trial_node::KafkaFault;
+use trial_node::{KafkaFault, KafkaVersion, TopicIdPartition};
 use trial_wire::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, StrBytes};
@@ -12,8 +12,9 @@ use super::member::{
     JOIN_EPOCH, LEAVE_EPOCH, LEAVE_STATIC_EPOCH, MemberAssignment, MemberMetadata, MemberState, by_topic,
     each_of,
 };
-use super::reconcile::{Target, reconcile};
+use super::reconcile::{Target, reconcile, unsubscribe};
 use super::regex::{InvalidRegex, RegexResolution};
+use super::target::subscribed_ids;
 use crate::CoordinatorRecord;
 use crate::group::GroupConfig;
 use crate::group::classic::Caller;
@@ -111,7 +112,11 @@ fn decide(
             Ok(decision)
         }
         None if body.member_epoch == JOIN_EPOCH => {
-            ConsumerGroup::new(body.group_id.0.clone()).heartbeat(ctx, request)
+            // From Kafka 4.3 on, no member stays in the epoch of a join while it waits for an assignment.
+            let epoch = i32::from(ctx.config.behavior.kafka() >= KafkaVersion::V4_3);
+            let group =
+                ConsumerGroup { epoch, target_epoch: epoch, ..ConsumerGroup::new(body.group_id.0.clone()) };
+            group.heartbeat(ctx, request)
         }
         None => {
             let id = body.group_id.as_str();
@@ -251,9 +256,23 @@ impl ConsumerGroup {
         let mut change = Change { group: self, id, sender, metadata, records: Vec::new() };
         change.member();
         let epoch_update = change.epoch(ctx, resolving)?;
-        let (target_epoch, target) = change.target(ctx, &epoch_update);
+        let (target_epoch, mut target) = change.target(ctx, &epoch_update);
+
+        // A target that waits for its interval may have topics that the member has dropped since.
+        let subscribed = (target_epoch < epoch_update.epoch)
+            .then(|| subscribed_ids(metadata, &epoch_update.topics, &epoch_update.regexes));
+        let is_subscribed =
+            |it: &TopicIdPartition| subscribed.as_ref().is_none_or(|ids| ids.contains(&it.topic_id));
+        target.retain(is_subscribed);
+
         let target = Target { epoch: target_epoch, partitions: &target };
-        let step = reconcile(&sender.assignment, &target, owned, |partition| self.is_held(partition));
+        let kafka = ctx.config.behavior.kafka();
+        let mut step =
+            reconcile(kafka, &sender.assignment, &target, owned, |partition| self.is_held(partition));
+        if step.is_none() && !metadata.has_same_subscription(&sender.metadata) {
+            step = unsubscribe(&sender.assignment, is_subscribed, owned);
+        }
+
         let mut records = change.records;
         if let Some(step) = &step {
             records.push(self.assignment_record(id, step));
@@ -274,6 +293,10 @@ impl ConsumerGroup {
 
         let Some(instance_id) = &body.instance_id else {
             return match self.members.get(id) {
+                // From Kafka 4.2 on, a member that was fenced may join again before its session has expired.
+                Some(member) if joins && ctx.config.behavior.kafka() >= KafkaVersion::V4_2 => {
+                    Ok(Sender::known(member))
+                }
                 Some(member) => {
                     validate_epoch(&member.assignment, body.member_epoch, owned)?;
                     Ok(Sender::known(member))
@@ -357,11 +380,13 @@ impl ConsumerGroup {
         } else {
             // Release the partitions pending revocation. Reserve the rest until the member returns or its
             // session expires.
-            let away = MemberAssignment {
+            let mut away = MemberAssignment {
                 epoch: LEAVE_STATIC_EPOCH,
                 pending_revocation: Partitions::new(),
                 ..member.assignment.clone()
             };
+            // Its successor starts in the epoch of a join.
+            away.assignment_epochs.values_mut().for_each(|epoch| *epoch = JOIN_EPOCH);
             vec![self.assignment_record(id, &away)]
         };
 

@@ -22,6 +22,8 @@ pub struct ConsumerFacts {
     pub regexes: BTreeMap<StrBytes, (BTreeSet<TopicName>, Offset)>,
     /// The epoch of the target assignment.
     pub target_epoch: i32,
+    /// The time of the target assignment in Unix milliseconds, or 0 if it does not delay the next.
+    pub target_timestamp_ms: i64,
     /// The target assignment by member.
     pub targets: BTreeMap<StrBytes, BTreeSet<TopicIdPartition>>,
 }
@@ -62,6 +64,8 @@ pub struct Standing {
     pub assigned: BTreeSet<TopicIdPartition>,
     /// The partitions that it must give up.
     pub revoking: BTreeSet<TopicIdPartition>,
+    /// The epoch in which it got each partition, from Kafka 4.3 on.
+    pub since: BTreeMap<TopicIdPartition, i32>,
 }
 
 /// A member's progress towards its target.
@@ -86,6 +90,7 @@ impl ConsumerGroup {
             topics: topics.collect(),
             regexes: regexes.collect(),
             target_epoch: self.target_epoch,
+            target_timestamp_ms: self.target_timestamp_ms,
             targets: self.targets.clone(),
         }
     }
@@ -103,6 +108,7 @@ fn member_facts(member: &ConsumerGroupMember) -> ConsumerMemberFacts {
         },
         assigned: assignment.assigned,
         revoking: assignment.pending_revocation,
+        since: assignment.assignment_epochs,
     };
 
     ConsumerMemberFacts {

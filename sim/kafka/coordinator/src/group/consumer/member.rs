@@ -1,6 +1,6 @@
 //! The metadata and current assignment of a KIP-848 group member.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::TopicIdPartition;
@@ -233,6 +233,8 @@ pub(super) struct MemberAssignment {
     pub(super) assigned: Partitions,
     /// Partitions the member must revoke but may still be reading.
     pub(super) pending_revocation: Partitions,
+    /// The epoch in which the member got each partition that it holds (KIP-1251). Empty before Kafka 4.3.
+    pub(super) assignment_epochs: BTreeMap<TopicIdPartition, i32>,
 }
 
 impl Default for MemberAssignment {
@@ -243,6 +245,7 @@ impl Default for MemberAssignment {
             state: MemberState::Stable,
             assigned: Partitions::new(),
             pending_revocation: Partitions::new(),
+            assignment_epochs: BTreeMap::new(),
         }
     }
 }
@@ -258,6 +261,20 @@ impl MemberAssignment {
         self.assigned.contains(partition) || self.pending_revocation.contains(partition)
     }
 
+    /// Returns the oldest epoch in which the member may commit for the partition.
+    pub(super) fn assignment_epoch(&self, partition: &TopicIdPartition) -> i32 {
+        self.assignment_epochs.get(partition).copied().unwrap_or(self.epoch)
+    }
+
+    /// Fills in the assignment epochs. A partition keeps its epoch unless the member has let go of it since `before`.
+    pub(super) fn date_partitions(&mut self, before: &MemberAssignment) {
+        let dated = self.assigned.union(&self.pending_revocation).map(|partition| {
+            let is_kept = before.assigned.contains(partition) || self.pending_revocation.contains(partition);
+            (*partition, if is_kept { before.assignment_epoch(partition) } else { self.epoch })
+        });
+        self.assignment_epochs = dated.collect();
+    }
+
     /// Converts to the log format.
     pub(super) fn record(&self) -> CurrentMemberAssignment {
         CurrentMemberAssignment {
@@ -266,6 +283,7 @@ impl MemberAssignment {
             state: self.state as i8,
             assigned: by_topic(&self.assigned),
             pending_revocation: by_topic(&self.pending_revocation),
+            assignment_epochs: self.assignment_epochs.clone(),
         }
     }
 
@@ -277,6 +295,7 @@ impl MemberAssignment {
             state: MemberState::replayed(record.state),
             assigned: partitions(&record.assigned),
             pending_revocation: partitions(&record.pending_revocation),
+            assignment_epochs: record.assignment_epochs.clone(),
         }
     }
 }

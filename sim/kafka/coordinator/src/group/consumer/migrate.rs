@@ -17,7 +17,7 @@ use crate::group::migrant::MigratingMember;
 use crate::group::{GroupConfig, timers};
 use crate::{ClusterMetadata, CoordinatorRecord};
 
-use trial_node::Span;
+use trial_node::{KafkaVersion, Span};
 
 impl ConsumerGroup {
     /// Converts a non-empty classic group. The generation becomes the epoch, and the current assignment
@@ -55,6 +55,11 @@ impl ConsumerGroup {
             let free: Vec<_> = claimed.into_iter().filter(|partition| !group.is_held(partition)).collect();
             group.members.get_mut(&id).expect("member was just inserted").assignment.assigned.extend(free);
         }
+        if ctx.config.behavior.kafka() >= KafkaVersion::V4_3 {
+            for member in group.members.values_mut() {
+                member.assignment.date_partitions(&MemberAssignment::default());
+            }
+        }
         let targets =
             group.members.iter().map(|(id, member)| (id.clone(), member.assignment.assigned.clone()));
         group.targets = targets.collect();
@@ -83,7 +88,7 @@ impl ConsumerGroup {
         records.extend(members.iter().map(|(id, member)| self.metadata_record(id, &member.metadata)));
         records.push(self.epoch_record(self.epoch));
         records.extend(self.targets.iter().map(|(id, target)| self.target_record(id, target)));
-        records.push(self.target_epoch_record(self.target_epoch));
+        records.push(self.target_epoch_record(self.target_epoch, self.target_timestamp_ms));
         records.extend(members.iter().map(|(id, member)| self.assignment_record(id, &member.assignment)));
     }
 

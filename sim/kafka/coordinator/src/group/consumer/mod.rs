@@ -35,12 +35,12 @@ mod timeout;
 use std::collections::BTreeMap;
 
 use trial_node::view::CoordinatorEntry;
-use trial_node::{Offset, TopicIdPartition};
+use trial_node::{KafkaVersion, Offset, TopicIdPartition};
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use self::member::{ConsumerGroupMember, LEAVE_EPOCH, MemberAssignment, MemberMetadata};
 use self::regex::{Regexes, ResolvedRegex};
-use super::context::owned;
+use super::context::{GroupContext, owned};
 use super::record::ConsumerGroupRecord;
 
 pub(super) use assignor::Partitions;
@@ -61,6 +61,8 @@ pub(super) struct ConsumerGroup {
     regexes: Regexes,
     /// The group epoch the target assignment was computed for.
     target_epoch: i32,
+    /// The time at which it was computed, in Unix milliseconds. 0 lets the next one follow at once (KIP-1263).
+    target_timestamp_ms: i64,
     /// The target assignment by member.
     targets: BTreeMap<StrBytes, Partitions>,
     /// True if `topics` may be stale. Not persisted.
@@ -86,6 +88,7 @@ impl ConsumerGroup {
             members: BTreeMap::new(),
             regexes: Regexes::new(),
             target_epoch: 0,
+            target_timestamp_ms: 0,
             targets: BTreeMap::new(),
             topics_outdated: true,
             topics_version: Offset(-1),
@@ -113,7 +116,8 @@ impl ConsumerGroup {
                 self.members.remove(member.as_bytes());
             }
             ConsumerGroupRecord::TargetAssignmentMetadata { epoch, .. } => {
-                self.target_epoch = epoch.unwrap_or(0);
+                (self.target_epoch, self.target_timestamp_ms) =
+                    epoch.map_or((0, 0), |it| (it.epoch, it.timestamp_ms));
             }
             ConsumerGroupRecord::TargetAssignmentMember { member, partitions: Some(partitions), .. } => {
                 self.targets.insert(owned(member), member::partitions(&partitions));
@@ -164,6 +168,18 @@ impl ConsumerGroup {
         self.members.values().all(|member| member.assignment.is_reconciled_to(self.target_epoch))
     }
 
+    /// Returns true unless the last target assignment is too recent (KIP-1263).
+    fn may_assign(&self, ctx: &GroupContext<'_, '_>) -> bool {
+        if self.target_timestamp_ms == 0 {
+            return true;
+        }
+        let own = ctx.env.metadata.group_value(&self.group_id, "consumer.assignment.interval.ms");
+        let default = ctx.config.consumer_assignment_interval.as_millis();
+        let interval_ms = own.and_then(|text| text.parse().ok()).unwrap_or(default);
+        interval_ms == 0
+            || ctx.env.now.wall_ms >= self.target_timestamp_ms.saturating_add_unsigned(interval_ms)
+    }
+
     /// Marks the topic metadata stale after a topic or ACL change. The next heartbeat refreshes it.
     pub(super) fn metadata_changed(&mut self, version: Offset) {
         self.topics_outdated = true;
@@ -197,19 +213,21 @@ impl ConsumerGroup {
         self.members.values().any(names) || self.regexes.values().any(matches)
     }
 
-    /// Checks that the member may commit offsets in this epoch.
+    /// Checks that the member may commit offsets for all of `partitions` in this epoch.
     ///
+    /// From Kafka 4.3 on, an older epoch passes if the member has held each partition since then (KIP-1251).
     /// Non-members may commit to an empty group with a negative epoch. `supports_member_epoch` is false if the request
     /// version predates member epochs.
     ///
     /// # Errors
     /// UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, STALE_MEMBER_EPOCH, or ILLEGAL_GENERATION for a classic
     /// member.
-    pub(super) fn validate_offset_commit(
+    pub(super) fn validate_offset_commit<'t>(
         &self,
-        member_id: &str,
-        member_epoch: i32,
+        ctx: &GroupContext<'_, '_>,
+        (member_id, member_epoch): (&str, i32),
         supports_member_epoch: bool,
+        mut partitions: impl Iterator<Item = (&'t TopicName, i32)>,
     ) -> Result<(), ErrorCode> {
         if member_epoch < 0 && self.members.is_empty() {
             return Ok(());
@@ -218,7 +236,15 @@ impl ConsumerGroup {
         if !supports_member_epoch && member.metadata.classic.is_none() {
             return Err(ErrorCode::UnsupportedVersion);
         }
-        member.validate_epoch(member_epoch)
+
+        let has_held = |(topic, partition)| {
+            let partition =
+                ctx.env.metadata.topic_id(topic).map(|topic_id| TopicIdPartition { topic_id, partition });
+            partition.is_some_and(|it| member.assignment.assignment_epoch(&it) <= member_epoch)
+        };
+        let may_lag =
+            ctx.config.behavior.kafka() >= KafkaVersion::V4_3 && member_epoch < member.assignment.epoch;
+        if may_lag && partitions.all(has_held) { Ok(()) } else { member.validate_epoch(member_epoch) }
     }
 
     /// Checks that the member may fetch offsets. A request with no member id and a negative epoch always may.
@@ -256,6 +282,7 @@ impl ConsumerGroup {
                     group,
                     member: id,
                     member_epoch: assignment.epoch,
+                    assignment_epoch: assignment.assignment_epoch(partition),
                     topic_id: partition.topic_id,
                     partition: partition.partition,
                 });

@@ -4,7 +4,7 @@
 //! still owns. It then enters the target epoch and receives its new partitions as other members release them.
 //! A partition is therefore never reassigned until its owner has revoked it, left or been fenced.
 
-use trial_node::TopicIdPartition;
+use trial_node::{KafkaVersion, TopicIdPartition};
 
 use super::assignor::Partitions;
 use super::member::{MemberAssignment, MemberState};
@@ -21,6 +21,7 @@ pub(super) struct Target<'a> {
 /// `owned` lists the partitions the member reported, if it did. `is_held` checks whether any member holds a
 /// partition.
 pub(super) fn reconcile(
+    kafka: KafkaVersion,
     current: &MemberAssignment,
     target: &Target<'_>,
     owned: Option<&Partitions>,
@@ -30,25 +31,29 @@ pub(super) fn reconcile(
         MemberState::Stable if current.epoch == target.epoch => return None,
         MemberState::UnrevokedPartitions if still_holds(owned, &current.pending_revocation) => return None,
         // The member acknowledged the revocation. Advance by one epoch; the target may be further ahead.
-        MemberState::UnrevokedPartitions => current.epoch + 1,
-        MemberState::Stable | MemberState::UnreleasedPartitions => current.epoch,
+        MemberState::UnrevokedPartitions if kafka < KafkaVersion::V4_2 => current.epoch + 1,
+        _ => current.epoch,
     };
     let kept: Partitions = current.assigned.intersection(target.partitions).copied().collect();
     let revoked: Partitions = current.assigned.difference(target.partitions).copied().collect();
 
-    let next = if !revoked.is_empty() && still_holds(owned, &revoked) {
+    let has_let_go =
+        |partition| kafka >= KafkaVersion::V4_2 && current.pending_revocation.contains(partition);
+
+    let mut next = if !revoked.is_empty() && still_holds(owned, &revoked) {
         MemberAssignment {
             epoch,
             previous_epoch: current.epoch,
             state: MemberState::UnrevokedPartitions,
             assigned: kept,
             pending_revocation: revoked,
+            ..MemberAssignment::default()
         }
     } else {
         let mut assigned = kept;
         let mut state = MemberState::Stable;
         for partition in target.partitions.difference(&current.assigned) {
-            if is_held(partition) {
+            if is_held(partition) && !has_let_go(partition) {
                 state = MemberState::UnreleasedPartitions;
             } else {
                 assigned.insert(*partition);
@@ -59,10 +64,35 @@ pub(super) fn reconcile(
             previous_epoch: current.epoch,
             state,
             assigned,
-            pending_revocation: Partitions::new(),
+            ..MemberAssignment::default()
         }
     };
+    if kafka >= KafkaVersion::V4_3 {
+        next.date_partitions(current);
+    }
     (next != *current).then_some(next)
+}
+
+/// Takes away the topics that a member has dropped, while the target assignment waits for its interval (KIP-1263).
+pub(super) fn unsubscribe(
+    current: &MemberAssignment,
+    is_subscribed: impl Fn(&TopicIdPartition) -> bool,
+    owned: Option<&Partitions>,
+) -> Option<MemberAssignment> {
+    let (assigned, dropped): (Partitions, Partitions) =
+        current.assigned.iter().partition(|it| is_subscribed(it));
+    if dropped.is_empty() {
+        return None;
+    }
+
+    let mut next = MemberAssignment { previous_epoch: current.epoch, assigned, ..current.clone() };
+    let revoked = &dropped | &current.pending_revocation;
+    if still_holds(owned, &revoked) {
+        next.state = MemberState::UnrevokedPartitions;
+        next.pending_revocation = revoked;
+    }
+    next.date_partitions(current);
+    Some(next)
 }
 
 /// A member that does not report its partitions is assumed to still hold them all.
@@ -90,7 +120,14 @@ mod tests {
         revoked: &[i32],
     ) -> MemberAssignment {
         let (assigned, pending_revocation) = (set(assigned), set(revoked));
-        MemberAssignment { epoch, previous_epoch, state, assigned, pending_revocation }
+        MemberAssignment {
+            epoch,
+            previous_epoch,
+            state,
+            assigned,
+            pending_revocation,
+            ..MemberAssignment::default()
+        }
     }
 
     fn step(
@@ -101,7 +138,9 @@ mod tests {
         held: &[i32],
     ) -> Option<MemberAssignment> {
         let (target, owned, held) = (set(target), owned.map(set), set(held));
-        reconcile(current, &Target { epoch, partitions: &target }, owned.as_ref(), |p| held.contains(p))
+        reconcile(KafkaVersion::V4_1, current, &Target { epoch, partitions: &target }, owned.as_ref(), |p| {
+            held.contains(p)
+        })
     }
 
     #[test]

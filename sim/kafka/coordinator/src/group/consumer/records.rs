@@ -9,7 +9,7 @@ use super::member::{MemberAssignment, MemberMetadata, by_topic};
 use super::regex::ResolvedRegex;
 use super::{ConsumerGroup, TopicMetadata};
 use crate::CoordinatorRecord;
-use crate::group::record::{self, ConsumerGroupRecord};
+use crate::group::record::{self, ConsumerGroupRecord, TargetEpoch};
 
 impl ConsumerGroup {
     pub(super) fn epoch_record(&self, epoch: i32) -> CoordinatorRecord {
@@ -42,8 +42,9 @@ impl ConsumerGroup {
         ConsumerGroupRecord::RegularExpression { group: &self.group_id, regex, value: None }.encode()
     }
 
-    pub(super) fn target_epoch_record(&self, epoch: i32) -> CoordinatorRecord {
-        ConsumerGroupRecord::TargetAssignmentMetadata { group: &self.group_id, epoch: Some(epoch) }.encode()
+    pub(super) fn target_epoch_record(&self, epoch: i32, timestamp_ms: i64) -> CoordinatorRecord {
+        let epoch = Some(TargetEpoch { epoch, timestamp_ms });
+        ConsumerGroupRecord::TargetAssignmentMetadata { group: &self.group_id, epoch }.encode()
     }
 
     pub(super) fn target_record(&self, member: &str, partitions: &Partitions) -> CoordinatorRecord {

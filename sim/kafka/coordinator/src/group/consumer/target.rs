@@ -81,12 +81,6 @@ impl<'a> Members<'a> {
         regexes: &Regexes,
     ) -> BTreeMap<&'a str, Partitions> {
         static NOTHING: Partitions = Partitions::new();
-        let ids = |member: &MemberMetadata| -> BTreeSet<Uuid> {
-            let resolved = member.subscribed_topic_regex.as_ref().and_then(|regex| regexes.get(regex));
-            let matching = resolved.into_iter().flat_map(|resolved| &resolved.topics);
-            let names = member.subscribed_topic_names.iter().chain(matching);
-            names.filter_map(|name| topics.get(name)).map(|topic| topic.id).collect()
-        };
         let counts: PartitionCounts = topics.values().map(|topic| (topic.id, topic.partitions)).collect();
         let subscribers: Subscribers<'a> = self
             .metadata
@@ -95,11 +89,23 @@ impl<'a> Members<'a> {
                 let before = self.successor.filter(|(new, _)| *new == id).map_or(id, |(_, old)| old);
                 let target = self.group.targets.get(before.as_bytes()).unwrap_or(&NOTHING);
                 let instance_id = member.instance_id.as_deref();
-                (id, Subscriber { instance_id, topics: ids(member), target })
+                (id, Subscriber { instance_id, topics: subscribed_ids(member, topics, regexes), target })
             })
             .collect();
         assignor.assign(&subscribers, &counts)
     }
+}
+
+/// Returns the existing topics that a member subscribes to.
+pub(super) fn subscribed_ids(
+    member: &MemberMetadata,
+    topics: &BTreeMap<TopicName, TopicMetadata>,
+    regexes: &Regexes,
+) -> BTreeSet<Uuid> {
+    let resolved = member.subscribed_topic_regex.as_ref().and_then(|regex| regexes.get(regex));
+    let matching = resolved.into_iter().flat_map(|resolved| &resolved.topics);
+    let names = member.subscribed_topic_names.iter().chain(matching);
+    names.filter_map(|name| topics.get(name)).map(|topic| topic.id).collect()
 }
 
 /// See [`Members::preferred_assignor`].

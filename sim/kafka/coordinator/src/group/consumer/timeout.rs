@@ -125,6 +125,12 @@ impl ConsumerGroup {
             records.push(self.topics_record(&topics));
         }
         records.push(self.epoch_record(self.epoch + 1));
+        if members.len() == self.members.len()
+            && ctx.config.behavior.kafka() >= trial_node::KafkaVersion::V4_3
+        {
+            // The next member to join need not wait for the assignment interval.
+            records.push(self.target_epoch_record(self.epoch + 1, 0));
+        }
         records
     }
 }

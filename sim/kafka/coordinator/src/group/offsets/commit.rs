@@ -1,6 +1,6 @@
 //! Handles OffsetCommit and TxnOffsetCommit requests.
 
-use trial_node::{Behavior, KnownBug, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_node::{KnownBug, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
 use trial_wire::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
@@ -21,6 +21,8 @@ use crate::{CoordinatorCallId, CoordinatorRecord};
 
 /// First version that supports KIP-848 member epochs.
 const MEMBER_EPOCH: i16 = 9;
+/// First version of TxnOffsetCommit whose clients understand STALE_MEMBER_EPOCH and GROUP_ID_NOT_FOUND (KIP-1319).
+const GROUP_ERRORS: i16 = 6;
 /// The `retention_time_ms` that selects the broker's default.
 const DEFAULT_RETENTION: i64 = -1;
 
@@ -64,10 +66,10 @@ pub(in crate::group) fn commit_in_transaction(
     groups: &Groups,
     offsets: &mut Offsets,
     ctx: &mut GroupContext<'_, '_>,
-    call: CoordinatorCallId,
+    (call, version): (CoordinatorCallId, i16),
     body: TxnOffsetCommitRequest,
 ) {
-    let valid = validate_in_transaction(groups, &body, ctx.config.behavior).err();
+    let valid = validate_in_transaction(groups, ctx, version, &body).err();
     let mut commits =
         Commits { group: &body.group_id, refused: valid, expire_timestamp_ms: None, records: Vec::new() };
     let mut topics = Vec::with_capacity(body.topics.len());
@@ -81,8 +83,10 @@ pub(in crate::group) fn commit_in_transaction(
         let partitions = commits.add_topic(offsets, ctx, &topic.name, entry, |partition, code| {
             TxnOffsetCommitResponsePartition::default().with_partition_index(partition).with_error_code(code)
         });
-        let name = topic.name.clone();
-        topics.push(TxnOffsetCommitResponseTopic::default().with_name(name).with_partitions(partitions));
+        let named = TxnOffsetCommitResponseTopic::default()
+            .with_name(topic.name.clone())
+            .with_topic_id(topic.topic_id);
+        topics.push(named.with_partitions(partitions));
     }
     let response = TxnOffsetCommitResponse::default().with_topics(topics);
     let transaction = (ProducerId(body.producer_id.0), ProducerEpoch(body.producer_epoch));
@@ -107,6 +111,10 @@ fn validate(
     }
     let epoch = body.generation_id_or_member_epoch;
     let instance_id = body.group_instance_id.as_deref();
+    let partitions = body
+        .topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
     match groups.get_mut(&body.group_id.0) {
         // A commit from a non-member creates an empty group.
         None if epoch < 0 => Ok(()),
@@ -119,10 +127,6 @@ fn validate(
             Ok(())
         }
         Some(Group::Streams(group)) => {
-            let partitions = body
-                .topics
-                .iter()
-                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
             let partitions = partitions.filter(|partition| exists(ctx, *partition));
             group.validate_offset_commit(
                 ctx.config.behavior,
@@ -132,7 +136,7 @@ fn validate(
             )
         }
         Some(Group::Consumer(group)) => {
-            group.validate_offset_commit(&body.member_id, epoch, version >= MEMBER_EPOCH)
+            group.validate_offset_commit(ctx, (&body.member_id, epoch), version >= MEMBER_EPOCH, partitions)
         }
     }
 }
@@ -140,47 +144,43 @@ fn validate(
 /// Rejects commits from an old generation, whose partitions may have been reassigned (KIP-447).
 fn validate_in_transaction(
     groups: &Groups,
+    ctx: &GroupContext<'_, '_>,
+    version: i16,
     body: &TxnOffsetCommitRequest,
-    behavior: Behavior,
 ) -> Result<(), ErrorCode> {
     if body.group_id.is_empty() || body.group_id.len() > STRING_LENGTH_MAX {
         return Err(ErrorCode::InvalidGroupId);
     }
+    let behavior = ctx.config.behavior;
     let instance_id = body.group_instance_id.as_deref();
+    let sender = (body.member_id.as_str(), body.generation_id);
     let anonymous = body.generation_id == -1 && body.member_id.is_empty() && instance_id.is_none();
+    let partitions = body
+        .topics
+        .iter()
+        .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
+    let for_old_producers = |error| match error {
+        ErrorCode::StaleMemberEpoch | ErrorCode::GroupIdNotFound if version < GROUP_ERRORS => {
+            ErrorCode::IllegalGeneration
+        }
+        error => error,
+    };
+
     match groups.get(&body.group_id.0) {
         _ if behavior.has_bug(KnownBug::ZombieCommit) => Ok(()),
         None if body.generation_id < 0 => Ok(()),
-        None => Err(ErrorCode::IllegalGeneration),
+        None => Err(for_old_producers(ErrorCode::GroupIdNotFound)),
         Some(Group::Share(_)) => Err(ErrorCode::GroupIdNotFound),
         Some(Group::Classic(group)) => {
             group.validate_offset_commit(&body.member_id, instance_id, body.generation_id, true)
         }
-        Some(Group::Streams(_)) if anonymous => Ok(()),
-        Some(Group::Streams(group)) => {
-            let partitions = body
-                .topics
-                .iter()
-                .flat_map(|topic| topic.partitions.iter().map(|it| (&topic.name, it.partition_index)));
-            let valid = group.validate_offset_commit(
-                behavior,
-                (&body.member_id, body.generation_id),
-                true,
-                partitions,
-            );
-            valid.map_err(|error| {
-                if error == ErrorCode::StaleMemberEpoch { ErrorCode::IllegalGeneration } else { error }
-            })
-        }
         // A producer may know only the group's id, as all did before KIP-447.
-        Some(Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
+        Some(Group::Streams(_) | Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
+        Some(Group::Streams(group)) => {
+            group.validate_offset_commit(behavior, sender, true, partitions).map_err(for_old_producers)
+        }
         Some(Group::Consumer(group)) => {
-            let valid = group.validate_offset_commit(&body.member_id, body.generation_id, true);
-            // Producers do not understand STALE_MEMBER_EPOCH.
-            valid.map_err(|error| match error {
-                ErrorCode::StaleMemberEpoch => ErrorCode::IllegalGeneration,
-                error => error,
-            })
+            group.validate_offset_commit(ctx, sender, true, partitions).map_err(for_old_producers)
         }
     }
 }

@@ -1,11 +1,15 @@
 //! Codec for the records of KIP-848 groups. All values use version 0, which is a flexible version.
 
+use std::collections::BTreeMap;
+
+use trial_node::TopicIdPartition;
 use trial_wire::Uuid;
 use trial_wire::primitive::{
     ReadError, Reader, put_compact_array_len, put_compact_bytes, put_compact_string, put_tagged_fields,
     put_uuid, put_uvarint,
 };
 
+use super::streams::{TargetEpoch, put_target_epoch, target_epoch};
 use super::text::{put_string, string};
 use super::{GroupRecordError, read_value, record};
 use crate::CoordinatorRecord;
@@ -40,8 +44,8 @@ pub enum ConsumerGroupRecord<'a> {
     TargetAssignmentMetadata {
         /// The group.
         group: &'a str,
-        /// The group epoch the target assignment was computed for.
-        epoch: Option<i32>,
+        /// The group epoch the target assignment was computed for, and the time.
+        epoch: Option<TargetEpoch>,
     },
     /// ConsumerGroupTargetAssignmentMember (7): a member's target assignment.
     TargetAssignmentMember {
@@ -124,6 +128,12 @@ pub struct TopicPartitions {
     pub partitions: Vec<i32>,
 }
 
+impl TopicPartitions {
+    fn each(&self) -> impl Iterator<Item = TopicIdPartition> {
+        self.partitions.iter().map(|&partition| TopicIdPartition { topic_id: self.topic_id, partition })
+    }
+}
+
 /// A member's current assignment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CurrentMemberAssignment {
@@ -137,6 +147,8 @@ pub struct CurrentMemberAssignment {
     pub assigned: Vec<TopicPartitions>,
     /// Partitions the member has yet to revoke.
     pub pending_revocation: Vec<TopicPartitions>,
+    /// The epoch in which the member got each partition of both lists (KIP-1251). Empty before Kafka 4.3.
+    pub assignment_epochs: BTreeMap<TopicIdPartition, i32>,
 }
 
 /// The topics that match a regex.
@@ -172,8 +184,8 @@ impl<'a> ConsumerGroupRecord<'a> {
     /// Returns true if the record has no value.
     pub fn is_tombstone(&self) -> bool {
         match self {
-            ConsumerGroupRecord::Metadata { epoch, .. }
-            | ConsumerGroupRecord::TargetAssignmentMetadata { epoch, .. } => epoch.is_none(),
+            ConsumerGroupRecord::Metadata { epoch, .. } => epoch.is_none(),
+            ConsumerGroupRecord::TargetAssignmentMetadata { epoch, .. } => epoch.is_none(),
             ConsumerGroupRecord::PartitionMetadata { topics, .. } => topics.is_none(),
             ConsumerGroupRecord::MemberMetadata { value, .. } => value.is_none(),
             ConsumerGroupRecord::TargetAssignmentMember { partitions, .. } => partitions.is_none(),
@@ -195,7 +207,7 @@ impl<'a> ConsumerGroupRecord<'a> {
                 encode(5, &[group, member], value.as_ref(), put_member)
             }
             ConsumerGroupRecord::TargetAssignmentMetadata { group, epoch } => {
-                encode(6, &[group], epoch.as_ref(), put_i32)
+                encode(6, &[group], epoch.as_ref(), put_target_epoch)
             }
             ConsumerGroupRecord::TargetAssignmentMember { group, member, partitions } => {
                 encode(7, &[group, member], partitions.as_deref(), |out, partitions| {
@@ -207,8 +219,9 @@ impl<'a> ConsumerGroupRecord<'a> {
                     put_i32(out, &value.member_epoch);
                     put_i32(out, &value.previous_member_epoch);
                     out.extend_from_slice(&value.state.to_be_bytes());
-                    put_array(out, &value.assigned, put_partitions);
-                    put_array(out, &value.pending_revocation, put_partitions);
+                    for topics in [&value.assigned, &value.pending_revocation] {
+                        put_array(out, topics, |out, topic| put_held(out, topic, &value.assignment_epochs));
+                    }
                 })
             }
             ConsumerGroupRecord::RegularExpression { group, regex, value } => {
@@ -241,7 +254,7 @@ impl<'a> ConsumerGroupRecord<'a> {
             },
             6 => ConsumerGroupRecord::TargetAssignmentMetadata {
                 group,
-                epoch: decode(kind, value, Reader::i32)?,
+                epoch: read_value(kind, value, 0..=0, |_, reader| target_epoch(reader))?,
             },
             7 => ConsumerGroupRecord::TargetAssignmentMember {
                 group,
@@ -252,12 +265,14 @@ impl<'a> ConsumerGroupRecord<'a> {
                 group,
                 member: string(key)?,
                 value: decode(kind, value, |reader| {
+                    let mut assignment_epochs = BTreeMap::new();
                     Ok(CurrentMemberAssignment {
                         member_epoch: reader.i32()?,
                         previous_member_epoch: reader.i32()?,
                         state: reader.i8()?,
-                        assigned: array(reader, partitions)?,
-                        pending_revocation: array(reader, partitions)?,
+                        assigned: held(reader, &mut assignment_epochs)?,
+                        pending_revocation: held(reader, &mut assignment_epochs)?,
+                        assignment_epochs,
                     })
                 })?,
             },
@@ -277,7 +292,7 @@ impl<'a> ConsumerGroupRecord<'a> {
     }
 }
 
-/// Encodes a record with no tagged fields, except for member metadata (key 5), where `put` writes them.
+/// Encodes a record with no tagged fields, except for keys 5 and 6, where `put` writes them.
 pub(super) fn encode<T: ?Sized>(
     kind: i16,
     key: &[&str],
@@ -293,7 +308,7 @@ pub(super) fn encode<T: ?Sized>(
         |out: &mut Vec<u8>| {
             out.extend_from_slice(&0i16.to_be_bytes());
             put(out, value);
-            if kind != 5 {
+            if !matches!(kind, 5 | 6) {
                 put_uvarint(out, 0);
             }
         }
@@ -368,6 +383,36 @@ pub(super) fn put_partitions(out: &mut Vec<u8>, topic: &TopicPartitions) {
     put_uuid(out, topic.topic_id);
     put_array(out, &topic.partitions, put_i32);
     put_uvarint(out, 0);
+}
+
+/// Reads a member's partitions, and adds their assignment epochs to `epochs`.
+fn held(
+    reader: &mut Reader<'_>,
+    epochs: &mut BTreeMap<TopicIdPartition, i32>,
+) -> Result<Vec<TopicPartitions>, ReadError> {
+    let mut topics = Vec::new();
+    for _ in 0..reader.compact_array_len()? {
+        let topic = TopicPartitions { topic_id: reader.uuid()?, partitions: array(reader, Reader::i32)? };
+        reader.tagged_fields(|tag, mut field| {
+            if tag == 0 {
+                epochs.extend(topic.each().zip(array(&mut field, Reader::i32)?));
+            }
+            Ok(())
+        })?;
+        topics.push(topic);
+    }
+    Ok(topics)
+}
+
+fn put_held(out: &mut Vec<u8>, topic: &TopicPartitions, epochs: &BTreeMap<TopicIdPartition, i32>) {
+    let epochs: Option<Vec<i32>> = topic.each().map(|partition| epochs.get(&partition).copied()).collect();
+    let Some(epochs) = epochs.filter(|epochs| !epochs.is_empty()) else { return put_partitions(out, topic) };
+
+    let mut field = Vec::new();
+    put_array(&mut field, &epochs, put_i32);
+    put_uuid(out, topic.topic_id);
+    put_array(out, &topic.partitions, put_i32);
+    put_tagged_fields(out, &[(0, &field)]);
 }
 
 fn member<'a>(reader: &mut Reader<'a>) -> Result<ConsumerMemberMetadata<'a>, ReadError> {

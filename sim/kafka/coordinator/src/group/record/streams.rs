@@ -331,7 +331,7 @@ fn put_member(out: &mut Vec<u8>, value: &StreamsMemberMetadata) {
     put_end(out);
 }
 
-fn target_epoch(reader: &mut Reader<'_>) -> Result<TargetEpoch, ReadError> {
+pub(super) fn target_epoch(reader: &mut Reader<'_>) -> Result<TargetEpoch, ReadError> {
     let mut value = TargetEpoch { epoch: reader.i32()?, timestamp_ms: 0 };
     reader.tagged_fields(|tag, mut field| {
         if tag == 0 {
@@ -342,7 +342,7 @@ fn target_epoch(reader: &mut Reader<'_>) -> Result<TargetEpoch, ReadError> {
     Ok(value)
 }
 
-fn put_target_epoch(out: &mut Vec<u8>, value: &TargetEpoch) {
+pub(super) fn put_target_epoch(out: &mut Vec<u8>, value: &TargetEpoch) {
     put_i32(out, &value.epoch);
     match value.timestamp_ms {
         0 => put_end(out),

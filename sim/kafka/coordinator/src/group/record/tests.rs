@@ -113,14 +113,24 @@ proptest! {
             state,
             assigned: assigned.clone(),
             pending_revocation,
+            assignment_epochs: Default::default(),
         };
+        let held = crate::group::consumer::partitions(&assigned);
+        let with_epochs = CurrentMemberAssignment {
+            assigned: crate::group::consumer::by_topic(&held),
+            pending_revocation: Vec::new(),
+            assignment_epochs: held.into_iter().zip(0..).collect(),
+            ..current.clone()
+        };
+        let target = TargetEpoch { epoch, timestamp_ms: i64::from(state) };
         let resolved = RegularExpression { topics: said.subscribed_topic_names.clone(), version: 7, timestamp_ms: 8 };
         let (group, member) = (&*group, &*member);
         for part in [
             ConsumerGroupRecord::Metadata { group, epoch: Some(epoch) },
             ConsumerGroupRecord::PartitionMetadata { group, topics: Some(topics.collect()) },
             ConsumerGroupRecord::MemberMetadata { group, member, value: Some(said) },
-            ConsumerGroupRecord::TargetAssignmentMetadata { group, epoch: Some(epoch) },
+            ConsumerGroupRecord::TargetAssignmentMetadata { group, epoch: Some(target) },
+            ConsumerGroupRecord::CurrentMemberAssignment { group, member, value: Some(with_epochs) },
             ConsumerGroupRecord::TargetAssignmentMember { group, member, partitions: Some(assigned) },
             ConsumerGroupRecord::CurrentMemberAssignment { group, member, value: Some(current) },
             ConsumerGroupRecord::RegularExpression { group, regex: member, value: Some(resolved) },

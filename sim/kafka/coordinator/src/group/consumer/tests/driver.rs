@@ -69,6 +69,7 @@ pub(in crate::group) struct Driver {
     topics: Topics,
     rng: Rng,
     now: Time,
+    pub(in crate::group) wall_ms: i64,
     calls: u64,
     log: Vec<CoordinatorRecord>,
     /// Fails appends as if too few replicas were in sync.
@@ -87,6 +88,7 @@ impl Driver {
             topics: Topics::default(),
             rng: Rng::named(1, "coordinator"),
             now: Time(0),
+            wall_ms: 0,
             calls: 0,
             log: Vec::new(),
             refuses_appends: false,
@@ -105,7 +107,7 @@ impl Driver {
         &mut self,
         run: impl FnOnce(&mut GroupCoordinator, &mut CoordinatorContext<'_>) -> T,
     ) -> T {
-        let now = Now { mono: self.now, wall_ms: 0 };
+        let now = Now { mono: self.now, wall_ms: self.wall_ms };
         let mut env =
             CoordinatorContext { now, clock_ahead_ms: 0, rng: &mut self.rng, metadata: &self.topics };
         let result = run(&mut self.coordinator, &mut env);
@@ -119,7 +121,7 @@ impl Driver {
                 CoordinatorOutput::Append { ticket, records, transaction } => {
                     assert_eq!(transaction, None);
                     let result = self.append(records);
-                    let now = Now { mono: self.now, wall_ms: 0 };
+                    let now = Now { mono: self.now, wall_ms: self.wall_ms };
                     let mut env = CoordinatorContext {
                         now,
                         clock_ahead_ms: 0,
@@ -317,7 +319,9 @@ fn show(record: &CoordinatorRecord) -> String {
         ConsumerGroupRecord::MemberMetadata { member, value, .. } => {
             format!("{member} {}", if value.is_some() { "said" } else { "is gone" })
         }
-        ConsumerGroupRecord::TargetAssignmentMetadata { epoch, .. } => format!("target epoch {epoch:?}"),
+        ConsumerGroupRecord::TargetAssignmentMetadata { epoch, .. } => {
+            format!("target epoch {:?}", epoch.map(|it| it.epoch))
+        }
         ConsumerGroupRecord::TargetAssignmentMember { member, partitions, .. } => {
             let partitions =
                 partitions.map(|topics| topics.into_iter().flat_map(|t| t.partitions).collect::<Vec<_>>());

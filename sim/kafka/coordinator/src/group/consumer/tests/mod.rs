@@ -1,6 +1,7 @@
 pub(in crate::group) mod driver;
 mod random;
 mod regex;
+mod versions;
 
 use trial_node::Span;
 use trial_wire::messages::leave_group_request::MemberIdentity;

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use proptest::prelude::*;
-use trial_node::Span;
+use trial_node::{Behavior, KafkaVersion, Span};
 use trial_wire::messages::ConsumerGroupHeartbeatResponse;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -150,11 +150,16 @@ fn step() -> impl Strategy<Value = Step> {
 
 proptest! {
     #[test]
-    fn partitions_are_exclusive_and_eventually_assigned(steps in prop::collection::vec(step(), 1..80)) {
+    fn partitions_are_exclusive_and_eventually_assigned(
+        steps in prop::collection::vec(step(), 1..80),
+        kafka in prop::sample::select(&[KafkaVersion::V4_1, KafkaVersion::V4_2, KafkaVersion::V4_4][..]),
+    ) {
         let mut partitions = 5;
-        let mut driver = Driver::new(GroupConfig::default(), &[("orders", partitions)]);
+        let config = GroupConfig { behavior: Behavior::default().with_kafka(kafka), ..GroupConfig::default() };
+        let mut driver = Driver::new(config, &[("orders", partitions)]);
         let mut clients: Vec<Client> = (0..4).map(Client::new).collect();
         for step in steps {
+            driver.wall_ms += 300;
             match step {
                 Step::Beat(i) => clients[i].beat(&mut driver, false),
                 Step::Lose(i) => clients[i].beat(&mut driver, true),
@@ -185,6 +190,7 @@ proptest! {
                 client.beat(&mut driver, false);
             }
             driver.pass(Span::from_secs(5));
+            driver.wall_ms += 5_000;
             assert_exclusive(&driver, &clients);
         }
         let mut read: Vec<i32> = clients.iter().flat_map(|client| client.reads.iter().copied()).collect();

@@ -430,7 +430,7 @@ fn show(record: &GroupRecord<'_>) -> String {
     match part {
         Metadata { epoch: Some(epoch), .. } => format!("epoch {epoch}"),
         PartitionMetadata { topics: Some(_), .. } => "topics".to_owned(),
-        TargetAssignmentMetadata { epoch: Some(epoch), .. } => format!("target epoch {epoch}"),
+        TargetAssignmentMetadata { epoch: Some(epoch), .. } => format!("target epoch {}", epoch.epoch),
         MemberMetadata { member, value: Some(value), .. } => match &value.classic {
             Some(classic) => format!("{member} classic {}", classic.session_timeout_ms),
             None => (*member).to_owned(),

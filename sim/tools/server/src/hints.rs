@@ -1,0 +1,239 @@
+//! Notices clients that need a newer version of Kafka than the cluster has.
+//!
+//! Some send a request that the version lacks. Most read in ApiVersions that it is missing, and give up without
+//! a word. A share consumer or a Streams application has by then found its group's coordinator and connected to it,
+//! so it shows as a client that does this and then never speaks of a group.
+
+use std::collections::BTreeMap;
+
+use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
+use trial_wire::message::request_api;
+use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
+
+/// The time that a client has for its first request to the coordinator.
+const SILENCE_MAX: Span = Span::from_secs(5);
+/// The number of client ids that are followed, which bounds both the memory and the hints.
+const CLIENTS_MAX: usize = 1_000;
+/// The length at which a client's id is cut, in characters.
+const SHOWN_MAX: usize = 120;
+/// FindCoordinator's key type for a group.
+const GROUP_KEY: i8 = 0;
+/// The first version with share groups and streams groups.
+const NEW_GROUPS: KafkaVersion = KafkaVersion::V4_2;
+/// The first version whose clusters start with the consumer protocol (KIP-848).
+const CONSUMER_PROTOCOL: KafkaVersion = KafkaVersion::V4_0;
+
+/// The requests with which a client uses a coordinator that it has looked up.
+const GROUP_APIS: [ApiKey; 11] = [
+    ApiKey::JoinGroup,
+    ApiKey::Heartbeat,
+    ApiKey::LeaveGroup,
+    ApiKey::ConsumerGroupHeartbeat,
+    ApiKey::OffsetCommit,
+    ApiKey::OffsetFetch,
+    ApiKey::OffsetDelete,
+    ApiKey::TxnOffsetCommit,
+    ApiKey::DescribeGroups,
+    ApiKey::ConsumerGroupDescribe,
+    ApiKey::DeleteGroups,
+];
+
+/// Watches the traffic of external clients, and changes nothing in it.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct VersionHints {
+    connections: BTreeMap<ConnId, Connection>,
+    /// By client id.
+    clients: BTreeMap<StrBytes, Progress>,
+    /// The clients that have reached a coordinator and not used it yet, with the time and the cluster's version.
+    silent: BTreeMap<StrBytes, (Time, KafkaVersion)>,
+    due: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+struct Connection {
+    kafka: KafkaVersion,
+    client_id: StrBytes,
+    /// True if its ApiVersions request came after its client's lookup of a coordinator.
+    follows_lookup: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Progress {
+    LookedUp,
+    UsesGroup,
+    Hinted,
+}
+
+impl VersionHints {
+    pub fn opened(&mut self, conn: ConnId, kafka: KafkaVersion) {
+        if kafka < KafkaVersion::NEWEST {
+            self.connections
+                .insert(conn, Connection { kafka, client_id: StrBytes::new(), follows_lookup: false });
+        }
+    }
+
+    pub fn closed(&mut self, conn: ConnId) {
+        self.connections.remove(&conn);
+    }
+
+    pub fn request(&mut self, conn: ConnId, request: &Request) {
+        let Some(connection) = self.connections.get_mut(&conn) else { return };
+        if connection.client_id != request.client_id {
+            // A copy, so that the request's buffer can be freed.
+            connection.client_id = StrBytes::from_string(request.client_id.to_string());
+        }
+        let (key, version, kafka) = (request_api(&request.body), request.api_version, connection.kafka);
+        let progress = self.clients.get(&connection.client_id).copied();
+
+        // Clients try their newest ApiVersions first, and then fall back.
+        if key == ApiKey::ApiVersions {
+            connection.follows_lookup = progress == Some(Progress::LookedUp);
+            return;
+        }
+
+        let client = connection.client_id.clone();
+        let is_lookup =
+            matches!(&*request.body, RequestKind::FindCoordinator(it) if it.key_type == GROUP_KEY);
+        if let Some(since) = lacking(kafka, key, version) {
+            self.hint(&client, since, &format!("sent {key:?} v{version}, which Kafka {kafka} lacks"));
+        } else if is_lookup && progress.is_none() && kafka < NEW_GROUPS {
+            self.advance(&client, Progress::LookedUp);
+        } else if GROUP_APIS.contains(&key) && progress != Some(Progress::Hinted) {
+            self.advance(&client, Progress::UsesGroup);
+        }
+    }
+
+    pub fn response(&mut self, now: Time, conn: ConnId, response: &ResponseKind) {
+        let Some(Connection { kafka, client_id, follows_lookup }) = self.connections.get(&conn) else {
+            return;
+        };
+        match response {
+            ResponseKind::ApiVersions(it) if it.error_code == 0 && *follows_lookup => {
+                if self.clients.get(client_id) == Some(&Progress::LookedUp) {
+                    self.silent.entry(client_id.clone()).or_insert((now, *kafka));
+                }
+            }
+            ResponseKind::ConsumerGroupHeartbeat(it)
+                if it.error_code == ErrorCode::UnsupportedVersion.code() && *kafka < CONSUMER_PROTOCOL =>
+            {
+                let what = format!("has group.protocol=consumer, which is off in Kafka {kafka}");
+                self.hint(&client_id.clone(), CONSUMER_PROTOCOL, &what);
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns the hints that are due at `now`, or all that may still come if the clients have ended.
+    pub fn take(&mut self, now: Option<Time>) -> Vec<String> {
+        let is_overdue = |_: &StrBytes, (since, _): &mut (Time, KafkaVersion)| {
+            now.is_none_or(|now| now >= *since + SILENCE_MAX)
+        };
+        for (client, (_, kafka)) in Vec::from_iter(self.silent.extract_if(.., is_overdue)) {
+            let what = format!(
+                "found its group's coordinator, but sent it nothing. If it is a share consumer or has \
+                 group.protocol=streams, it needs APIs that Kafka {kafka} lacks"
+            );
+            self.hint(&client, NEW_GROUPS, &what);
+        }
+        std::mem::take(&mut self.due)
+    }
+
+    fn hint(&mut self, client: &StrBytes, since: KafkaVersion, what: &str) {
+        if self.clients.get(client) != Some(&Progress::Hinted) && self.advance(client, Progress::Hinted) {
+            let client = client.as_str().escape_debug().to_string();
+            self.due.push(format!("client `{client:.SHOWN_MAX$}` {what}; use --kafka {since} or later"));
+        }
+    }
+
+    /// Returns false if there is no room to follow the client.
+    fn advance(&mut self, client: &StrBytes, progress: Progress) -> bool {
+        let has_room = self.clients.len() < CLIENTS_MAX || self.clients.contains_key(client);
+        if has_room {
+            self.clients.insert(client.clone(), progress);
+            self.silent.remove(client);
+        }
+        has_room
+    }
+}
+
+/// Returns the version of Kafka that brought a request, if it is later than `kafka`.
+fn lacking(kafka: KafkaVersion, key: ApiKey, version: i16) -> Option<KafkaVersion> {
+    let api = api::lookup(key)?;
+    if api.built_into(kafka).is_some_and(|built| built.supports(version)) { None } else { api.since(version) }
+}
+
+#[cfg(test)]
+mod tests {
+    use trial_wire::messages::{
+        ApiVersionsRequest, ApiVersionsResponse, ConsumerGroupHeartbeatRequest,
+        ConsumerGroupHeartbeatResponse, FindCoordinatorRequest, OffsetFetchRequest,
+    };
+
+    use super::*;
+
+    const BOOTSTRAP: ConnId = ConnId(1);
+    const COORDINATOR: ConnId = ConnId(2);
+    const LATE: Option<Time> = Some(Time(SILENCE_MAX.0));
+
+    fn send(hints: &mut VersionHints, conn: ConnId, api_version: i16, body: impl Into<RequestKind>) {
+        let body = Box::new(body.into());
+        hints.request(conn, &Request { correlation_id: 0, api_version, client_id: "worker\n".into(), body });
+    }
+
+    /// Lets a client look up its coordinator and connect to it.
+    fn at_coordinator(kafka: KafkaVersion, is_answered: bool) -> VersionHints {
+        let mut hints = VersionHints::default();
+        hints.opened(BOOTSTRAP, kafka);
+        send(&mut hints, BOOTSTRAP, 6, FindCoordinatorRequest::default());
+        hints.opened(COORDINATOR, kafka);
+        send(&mut hints, COORDINATOR, 5, ApiVersionsRequest::default());
+        if is_answered {
+            hints.response(Time::ZERO, COORDINATOR, &ApiVersionsResponse::default().into());
+        }
+        hints
+    }
+
+    #[test]
+    fn a_client_that_never_uses_its_coordinator_gets_one_hint() {
+        let mut hints = at_coordinator(KafkaVersion::V4_1, true);
+        assert!(hints.take(Some(Time(1))).is_empty());
+        assert_eq!(hints.clone().take(None), hints.clone().take(LATE));
+        assert_eq!(
+            hints.take(LATE),
+            [
+                "client `worker\\n` found its group's coordinator, but sent it nothing. If it is a share consumer or has \
+              group.protocol=streams, it needs APIs that Kafka 4.1 lacks; use --kafka 4.2 or later"
+            ]
+        );
+        assert!(hints.take(None).is_empty());
+    }
+
+    #[test]
+    fn other_clients_get_none() {
+        let mut working = at_coordinator(KafkaVersion::V4_1, true);
+        send(&mut working, COORDINATOR, 9, OffsetFetchRequest::default());
+        let with_silent_broker = at_coordinator(KafkaVersion::V4_1, false);
+        let with_new_kafka = at_coordinator(KafkaVersion::V4_2, true);
+
+        for mut hints in [working, with_silent_broker, with_new_kafka] {
+            assert_eq!(hints.take(None), [""; 0]);
+        }
+    }
+
+    #[test]
+    fn the_consumer_protocol_needs_kafka_4() {
+        let refusal =
+            ConsumerGroupHeartbeatResponse::default().with_error_code(ErrorCode::UnsupportedVersion.code());
+        let mut hints = at_coordinator(KafkaVersion::V3_9, true);
+        for _ in 0..2 {
+            send(&mut hints, COORDINATOR, 0, ConsumerGroupHeartbeatRequest::default());
+            hints.response(Time::ZERO, COORDINATOR, &refusal.clone().into());
+        }
+        assert_eq!(
+            hints.take(None),
+            [
+                "client `worker\\n` has group.protocol=consumer, which is off in Kafka 3.9; use --kafka 4.0 or later"
+            ]
+        );
+    }
+}
