@@ -6,8 +6,15 @@ import tomllib
 from collections import defaultdict
 from pathlib import Path
 
+import protocol
+
 HERE = Path(__file__).resolve().parent
 DOCS = HERE.parents[2] / "docs/differences-from-kafka.md"
+
+
+def short_release() -> str:
+    """Returns the version under test as Trial and known.toml spell it."""
+    return ".".join(map(str, protocol.release()))
 
 
 class Recording:
@@ -48,6 +55,7 @@ def problems(kafka, trial, apis):
     for name, side in (("Kafka", kafka), ("Trial", trial)):
         yield from ((api, f"on {name}, {text}") for api, text in side.broken)
     asked = {(api, version) for api, _, version in kafka.answers.keys() & trial.answers.keys()}
+    # A version that Trial lacks shows as a difference in ApiVersions.
     yield from ((api, f"v{version} has no case") for api, version in sorted(kafka.offered & trial.offered - asked))
 
     found, explained = differences(kafka, trial), set()
@@ -55,7 +63,7 @@ def problems(kafka, trial, apis):
     for entry in tomllib.loads((HERE / "known.toml").read_text())["difference"]:
         if entry["reason"] not in docs:
             yield "known.toml", f"{DOCS.name} does not say: {entry['reason']}"
-        for pattern in entry["lines"]:
+        for pattern in entry.get("lines", []) + entry.get(f"only in {short_release()}", []):
             matches = set(filter(re.compile(".*".join(map(re.escape, pattern.split("*")))).fullmatch, found))
             explained |= matches
             if not matches and (not apis or pattern.split()[0] in apis):
@@ -78,4 +86,7 @@ def report(kafka, trial, apis):
             print(f"    {text}")
     compared = sum((api, version) in shared for api, _, version in trial.answers)
     print(f"Compared {compared} answers in {len(shared)} versions of {len(names)} APIs.")
+    if not apis:
+        lacking = sorted({api for api, _ in kafka.offered - trial.offered})
+        print(f"Kafka {short_release()} also offers: {', '.join(lacking)}")
     return not any(failures[name] for name in [*names, "known.toml"])

@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from cluster import CLOSED, Connection, errors, until
 from flatten import Flattener
+from protocol import release
 
 UNKNOWN_ID = uuid.UUID(int=77)
 GROUP, TRANSACTION = 0, 1
@@ -21,6 +22,11 @@ def case(*apis, since=0, setup="plain"):
         return function
 
     return register
+
+
+def is_switched_off(api: str) -> bool:
+    """Returns true for the APIs of share groups and streams groups, in a release that has them only as a preview."""
+    return release() < (4, 2) and ("Share" in api or "Streams" in api)
 
 
 @dataclass

@@ -7,6 +7,7 @@ fields that the dict lacks get their defaults. Nothing here comes from Trial's c
 import functools
 import io
 import json
+import os
 import re
 import struct
 import subprocess
@@ -16,6 +17,14 @@ from pathlib import Path
 
 NUMBERS = {"bool": "?", "int8": "b", "int16": "h", "uint16": "H", "int32": "i", "int64": "q", "float64": "d"}
 NO_ID = uuid.UUID(int=0)
+DEFAULT_RELEASE = "4.1.1"
+# Later releases have another name for the same field.
+RENAMED = {"GenerationIdOrMemberEpoch": "GenerationId"}
+
+
+def release() -> tuple[int, ...]:
+    """Returns the version of Kafka under test, such as (4, 1)."""
+    return tuple(map(int, os.environ.get("KAFKA_VERSION", DEFAULT_RELEASE).split(".")[:2]))
 
 
 @functools.cache
@@ -65,7 +74,8 @@ def read_number(source, code):
 
 
 def key_of(field):
-    return field["name"][0].lower() + field["name"][1:]
+    name = RENAMED.get(field["name"], field["name"])
+    return name[0].lower() + name[1:]
 
 
 class Codec:
@@ -107,7 +117,8 @@ class Codec:
         return {"string": text, "uuid": NO_ID, "bytes": b"", "records": None}[kind]
 
     def write_struct(self, fields, values):
-        unknown = values.keys() - map(key_of, fields)
+        # Cases give a topic's ID wherever they give its name, because each release takes it in more places.
+        unknown = values.keys() - map(key_of, fields) - {"topicId"}
         assert not unknown, f"{self.message['name']} has no field {unknown}"
         plain, tagged = self.split(fields)
         out = b"".join(self.write(field, field["type"], values.get(key_of(field), self.default(field))) for field in plain)

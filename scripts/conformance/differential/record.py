@@ -11,7 +11,7 @@ import traceback
 from pathlib import Path
 
 from cluster import Cluster
-from probe import CASES, GROUP, TRANSACTION, Probe
+from probe import CASES, GROUP, TRANSACTION, Probe, is_switched_off
 
 
 def main(setup, file, *apis):
@@ -23,9 +23,9 @@ def main(setup, file, *apis):
     saved = json.loads(Path(file).read_text()) if apis and Path(file).exists() else {}
     answers, broken = ([entry for entry in saved.get(part, []) if entry[0] not in apis] for part in ("answers", "broken"))
     for wanted, api, since, function in CASES:
-        if wanted != setup or (apis and api not in apis):
+        if wanted != setup or (apis and api not in apis) or is_switched_off(api):
             continue
-        for version in (version for version in cluster.offered[api] if version >= since):
+        for version in (version for version in cluster.offered.get(api, []) if version >= since):
             probe = Probe(cluster, api, version)
             try:
                 function(probe)

@@ -4,11 +4,12 @@ import struct
 
 from batches import TRANSACTIONAL, batch
 from cluster import until
-from probe import GROUP, TRANSACTION
-from protocol import Codec
+from probe import GROUP, TRANSACTION, Probe, named
+from protocol import Codec, release
 
 # Long enough that no session or transaction ends by itself during a case.
 LONG_MS = 60_000
+GROUP_RESOURCE = 32
 
 
 def produce(topic, records, partition=0, **fields):
@@ -22,7 +23,7 @@ def fetch(topic, *indexes, **partition):
 
 
 def partition_of(topic, index=0, **fields):
-    return {"topics": [{"name": topic.name, "partitions": [dict(fields, partitionIndex=index)]}]}
+    return {"topics": [{"name": topic.name, "topicId": topic.id, "partitions": [dict(fields, partitionIndex=index)]}]}
 
 
 def fill(p, topic, *batches, partition=0):
@@ -78,9 +79,17 @@ def first_heartbeat(group, topic, **fields):
     return {"groupId": group, "memberId": "first"} | subscription | fields
 
 
+def assign_every(p: Probe, group: str, interval_ms: int) -> None:
+    """Sets a KIP-848 group's assignment interval, so that no answer depends on the speed of the machine."""
+    if release() >= (4, 3):
+        configs = named({"consumer.assignment.interval.ms": str(interval_ms)})
+        p.prepare("IncrementalAlterConfigs", resources=[{"resourceType": GROUP_RESOURCE, "resourceName": group, "configs": configs}])
+
+
 def consumer_member(p, topic, word="consumer", **fields):
     """Starts a KIP-848 group with one member. Returns the same fields as `classic_member`."""
     p.use_coordinator(GROUP)
+    assign_every(p, p.name(word), 0)
     joined = p.prepare("ConsumerGroupHeartbeat", **first_heartbeat(p.name(word), topic, **fields))
     return {"groupId": p.name(word), "memberId": joined["memberId"], "generationId": joined["memberEpoch"]}
 

@@ -9,16 +9,21 @@ import functools
 from batches import batch
 from cases.configs import quota, resource
 from cases.security import ALL, DESCRIBE, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter, credential
+from cases.share_fetching import in_session
 from cases.share_groups import STATE_APIS, joining, reset, state
 from cases.streams_groups import first_streams_heartbeat
-from probe import UNKNOWN_ID, Topic, case
+from cluster import CLOSED, errors
+from probe import UNKNOWN_ID, Probe, Topic, case, is_switched_off
+from protocol import definitions
 from steps import add_partitions, fetch, first_heartbeat, join, partition_of, produce
+
+UNSUPPORTED_VERSION = 35
 
 
 def requests(topic, name):
     """Maps each API to a request about this topic, and the group or transactional ID `name`."""
     group, producer = {"groupId": name}, {"transactionalId": name, "producerId": 1}
-    indexes = {"topics": [{"name": topic.name, "partitionIndexes": [0]}]}
+    indexes = {"topics": [{"name": topic.name, "topicId": topic.id, "partitionIndexes": [0]}]}
     resources = {"resources": [resource(2, topic.name), resource(4, "1"), resource(16, name)]}
     operations = {"includeTopicAuthorizedOperations": True, "includeClusterAuthorizedOperations": True}
     return {
@@ -71,6 +76,8 @@ def requests(topic, name):
         "OffsetFetch": group | indexes | {"groups": [group | indexes]},
         "OffsetForLeaderEpoch": {"topics": [{"topic": topic.name, "partitions": [{}]}]},
         "Produce": produce(topic, batch()),
+        "ShareAcknowledge": in_session(name, topic, 1, (0, 0, [1])),
+        "ShareFetch": in_session(name, topic, 0),
         "ShareGroupDescribe": {"groupIds": [name]},
         "ShareGroupHeartbeat": joining(name, topic),
         "StreamsGroupDescribe": {"groupIds": [name]},
@@ -103,3 +110,13 @@ def rights(p):
         p.check(user, user=user, **known)
         if unknown != known:
             p.check(f"{user}, unknown topic", user=user, **unknown)
+
+
+@case("ApiVersions", since=4)
+def previews(p: Probe) -> None:
+    """Checks that both refuse share groups and streams groups before 4.2: with UNSUPPORTED_VERSION, or by disconnecting."""
+    for api, request in requests(p.topic(), p.name("group")).items():
+        if is_switched_off(api) and api not in STATE_APIS and f"{api}Request" in definitions():
+            answer = p.call(api, version=int(definitions()[f"{api}Request"]["validVersions"][-1]), **request)
+            assert answer is CLOSED or errors(answer) == {UNSUPPORTED_VERSION}, f"{api} is served: {answer}"
+            p.record(api, {"refused": True})

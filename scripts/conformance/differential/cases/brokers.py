@@ -1,6 +1,6 @@
 """APIs about the cluster as a whole."""
 
-from probe import case
+from probe import Probe, case
 
 SOFTWARE = {"clientSoftwareName": "differential", "clientSoftwareVersion": "1"}
 
@@ -12,6 +12,14 @@ def versions(p):
         p.check("invalid software name", **SOFTWARE | {"clientSoftwareName": "a b"})
         p.record("from the future", p.call(p.api, version=99, **SOFTWARE))
         p.record("another API from the future", p.call("Metadata", version=99))
+
+
+@case("ApiVersions", since=5)
+def intended_broker(p: Probe) -> None:
+    own = p.call("DescribeCluster")["clusterId"]
+    for label, cluster, node in [("right", own, 1), ("other node", own, 2), ("other cluster", "other", 1), ("no node", own, -1), ("no cluster", None, 1)]:
+        answer = p.ask(clusterId=cluster, nodeId=node, **SOFTWARE)
+        p.record(label, {"errorCode": answer["errorCode"], "lists APIs": bool(answer["apiKeys"])})
 
 
 @case("DescribeCluster")

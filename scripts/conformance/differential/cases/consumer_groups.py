@@ -1,7 +1,7 @@
 """The KIP-848 group protocol."""
 
-from probe import GROUP, case
-from steps import classic_member, first_heartbeat
+from probe import GROUP, Probe, case
+from steps import assign_every, classic_member, first_heartbeat
 
 
 @case("ConsumerGroupHeartbeat")
@@ -41,21 +41,41 @@ def reconciliation(p):
         partitions = None if owned is None else [{"topicId": topic.id, "partitions": owned}]
         return p.check(label, groupId=group, memberId=member, memberEpoch=epoch, topicPartitions=partitions)
 
-    p.check("join", **first_heartbeat(group, topic, serverAssignor="range"))
-    beat("acknowledge", "first", 1, [0, 1])
-    beat("idle", "first", 1)
-    beat("unknown member", "stranger", 1)
+    assign_every(p, group, 0)
+    first = p.check("join", **first_heartbeat(group, topic, serverAssignor="range"))["memberEpoch"]
+    beat("acknowledge", "first", first, [0, 1])
+    beat("idle", "first", first)
+    beat("unknown member", "stranger", first)
     beat("newer epoch", "first", 9)
     p.check("second joins", **first_heartbeat(group, topic, memberId="second", serverAssignor="range"))
-    beat("told to revoke", "first", 1)
+    beat("told to revoke", "first", first)
     p.record("while revoking", p.call("ConsumerGroupDescribe", groupIds=[group]))
-    beat("revoked", "first", 1, [0])
-    beat("answer was lost", "first", 1, [0])
-    beat("older epoch", "first", 1, [0, 1])
-    beat("second gets its share", "second", 2)
+    beat("revoked", "first", first, [0])
+    beat("answer was lost", "first", first, [0])
+    beat("older epoch", "first", first, [0, 1])
+    beat("second gets its share", "second", first + 1)
     beat("leave", "second", -1)
     beat("leave again", "second", -1)
-    beat("first gets all", "first", 2)
+    beat("first gets all", "first", first + 1)
+    p.check("join again", **first_heartbeat(group, topic, serverAssignor="range"))
+
+
+@case("ConsumerGroupHeartbeat")
+def assignment_interval(p: Probe) -> None:
+    topic, group = p.topic(), p.name("group")
+    p.use_coordinator(GROUP)
+    assign_every(p, group, 15_000)
+    epoch = p.check("join", **first_heartbeat(group, topic, serverAssignor="range"))["memberEpoch"]
+    first = {"groupId": group, "memberId": "first", "memberEpoch": epoch}
+    p.check("second joins", **first_heartbeat(group, topic, memberId="second", serverAssignor="range"))
+    p.check("first drops the topic", subscribedTopicNames=[], **first)
+    p.record("meanwhile", p.call("ConsumerGroupDescribe", groupIds=[group]))
+    p.check("first has revoked", topicPartitions=[], **first)
+
+    for member in "first", "second":
+        p.prepare("ConsumerGroupHeartbeat", groupId=group, memberId=member, memberEpoch=-1)
+    p.record("empty", p.call("ConsumerGroupDescribe", groupIds=[group]))
+    p.check("third joins", **first_heartbeat(group, topic, memberId="third"))
 
 
 @case("ConsumerGroupHeartbeat")

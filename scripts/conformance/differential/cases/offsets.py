@@ -1,6 +1,7 @@
 """Committed offsets."""
 
-from probe import GROUP, case
+from cluster import until
+from probe import GROUP, Probe, case
 from steps import Producer, classic_member, commit, consumer_member, partition_of, record_offsets
 
 
@@ -32,7 +33,7 @@ def unusual_offsets(p, topic):
         "long metadata": partition_of(topic, committedMetadata="m" * 5000),
         "negative offset": partition_of(topic, committedOffset=-5),
         "no topics": {},
-        "no partitions": {"topics": [{"name": topic.name}]},
+        "no partitions": {"topics": [{"name": topic.name, "topicId": topic.id}]},
         "null metadata": partition_of(topic, committedOffset=3, committedLeaderEpoch=2, committedMetadata=None),
     }
 
@@ -41,8 +42,7 @@ def unusual_offsets(p, topic):
 def committing(p):
     topic = p.topic()
     for label, member in committers(p, topic).items():
-        fields = {name.replace("generationId", "generationIdOrMemberEpoch"): value for name, value in member.items()}
-        p.check(label, **fields, **partition_of(topic))
+        p.check(label, **member, **partition_of(topic))
     for label, offsets in unusual_offsets(p, topic).items():
         p.check(label, groupId=p.name("simple"), **offsets)
     record_offsets(p, "result", p.name("simple"))
@@ -68,10 +68,29 @@ def in_a_transaction(p):
     record_offsets(p, "result", group)
 
 
+@case("OffsetCommit", "TxnOffsetCommit", since=3)
+def old_epoch(p: Probe) -> None:
+    topic, producer = p.topic(), Producer(p)
+    member = consumer_member(p, topic)
+    p.prepare("AddOffsetsToTxn", node=producer.node, groupId=member["groupId"], **producer.fields())
+    p.prepare("CreatePartitions", topics=[{"name": topic.name, "count": 2, "assignments": None}], timeoutMs=30_000)
+    old = member["generationId"]
+    beat = {"groupId": member["groupId"], "memberId": member["memberId"], "memberEpoch": old}
+    until(lambda: p.call("ConsumerGroupHeartbeat", **beat)["memberEpoch"] > old)
+
+    sender = member | (producer.fields() if p.api == "TxnOffsetCommit" else {})
+    both = [{"name": topic.name, "topicId": topic.id, "partitions": [{"partitionIndex": 0}, {"partitionIndex": 1}]}]
+    p.check("kept partition", **sender, **partition_of(topic, 0))
+    p.check("new partition", **sender, **partition_of(topic, 1))
+    p.check("both", **sender, topics=both)
+    p.check("before it had any", **sender | {"generationId": old - 1}, **partition_of(topic, 0))
+    producer.end(False)
+
+
 @case("OffsetFetch")
 def fetching(p):
     topic, producer, group = p.topic(replicas=[[1], [1]]), Producer(p), p.name("simple")
-    some = [{"name": topic.name, "partitionIndexes": [0, 1, 7]}, {"name": p.missing.name, "partitionIndexes": [0]}]
+    some = [{"name": it.name, "topicId": it.id, "partitionIndexes": indexes} for it, indexes in ((topic, [0, 1, 7]), (p.missing, [0]))]
 
     def send(label, group, topics=some, member=None, epoch=-1, **fields):
         wanted = {"groupId": group, "topics": topics}
@@ -88,7 +107,7 @@ def fetching(p):
         send("all", group, None)
     if p.version >= 8:
         p.check("group twice", groups=[{"groupId": group, "topics": None}] * 2)
-    for member, epoch in (("first", 1), ("first", 9), ("stranger", 1), ("", -1)):
+    for member, epoch in (("first", 1), ("first", 2), ("first", 9), ("stranger", 1), ("", -1)):
         send(f"member {member} at epoch {epoch}", modern, member=member, epoch=epoch)
     p.prepare("AddOffsetsToTxn", node=producer.node, groupId=group, **producer.fields())
     p.prepare("TxnOffsetCommit", version=3, groupId=group, **producer.fields(), **partition_of(topic))

@@ -6,10 +6,10 @@ from typing import Any
 from batches import batch
 from cluster import errors, until
 from probe import GROUP, TRANSIENT, Probe, Topic, case, named
-from steps import classic_member, consumer_member, fill, first_heartbeat, join, partition_of
+from steps import GROUP_RESOURCE, classic_member, consumer_member, fill, first_heartbeat, join, partition_of
 
 Fields = dict[str, Any]
-SHARE, GROUP_RESOURCE = 2, 32
+SHARE = 2
 AVAILABLE, ACKNOWLEDGED, ARCHIVED = 0, 2, 4
 
 

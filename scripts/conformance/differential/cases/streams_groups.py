@@ -4,11 +4,10 @@ from typing import Any
 
 from cluster import until
 from probe import GROUP, Probe, Topic, case, named
-from steps import LONG_MS, Producer, classic_member, commit, consumer_member, first_heartbeat, join, partition_of
+from steps import GROUP_RESOURCE, LONG_MS, Producer, classic_member, commit, consumer_member, first_heartbeat, join, partition_of
 
 Fields = dict[str, Any]
 HEARTBEAT = "StreamsGroupHeartbeat"
-GROUP_RESOURCE = 32
 MISSING_INTERNAL_TOPICS = 3
 NO_TASKS: Fields = {"activeTasks": [], "standbyTasks": [], "warmupTasks": []}
 ENDPOINT: Fields = {"userEndpoint": {"host": "app", "port": 40_000}}
@@ -221,7 +220,7 @@ def commits(p: Probe) -> None:
     member(p, group, topic, "second").beat()
 
     def record(label: str, index: int, epoch: int) -> None:
-        fields = {"groupId": group, "memberId": "first", "generationIdOrMemberEpoch": epoch} | partition_of(topic, index)
+        fields = {"groupId": group, "memberId": "first", "generationId": epoch} | partition_of(topic, index)
         p.record(label, p.call("OffsetCommit", version=9, **fields))
         p.record(f"{label}, in a transaction", p.call("TxnOffsetCommit", version=4, **fields | producer.fields()))
 

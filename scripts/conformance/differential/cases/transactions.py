@@ -93,6 +93,8 @@ def markers(p):
     send("follower", node=2)
     send("no replica", node=3)
     send("older epoch", producerEpoch=0)
+    if p.version >= 2:
+        send("same epoch in transaction version 2", transactionVersion=2)
     send("abort")
     send("older coordinator", coordinatorEpoch=-1)
     record_log(p, "log", topic)
