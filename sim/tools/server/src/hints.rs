@@ -108,10 +108,12 @@ impl VersionHints {
             return;
         };
         match response {
-            ResponseKind::ApiVersions(it) if it.error_code == 0 && *follows_lookup => {
-                if self.clients.get(client_id) == Some(&Progress::LookedUp) {
-                    self.silent.entry(client_id.clone()).or_insert((now, *kafka));
-                }
+            ResponseKind::ApiVersions(it)
+                if it.error_code == 0
+                    && *follows_lookup
+                    && self.clients.get(client_id) == Some(&Progress::LookedUp) =>
+            {
+                self.silent.entry(client_id.clone()).or_insert((now, *kafka));
             }
             ResponseKind::ConsumerGroupHeartbeat(it)
                 if it.error_code == ErrorCode::UnsupportedVersion.code() && *kafka < CONSUMER_PROTOCOL =>
