@@ -58,8 +58,9 @@ impl Scenario {
             .map(|config| (ConfigScope::Topic, config))
             .chain(steps().map(|step| (ConfigScope::Broker, &step.broker_config)));
 
+        let kafka = self.behavior().kafka();
         let unused =
-            configs.flat_map(|(scope, config)| config.keys().filter(move |it| scope.def(it).is_none()));
+            configs.flat_map(|(scope, config)| config.keys().filter(move |it| !scope.has_effect(it, kafka)));
         let names = Vec::from_iter(std::collections::BTreeSet::from_iter(unused.cloned())).join(", ");
         (!names.is_empty()).then(|| format!("these configs have no effect on a simulated run: {names}"))
     }

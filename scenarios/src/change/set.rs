@@ -148,8 +148,8 @@ impl Setting {
     pub(super) fn needs_machine(&self, changed: &Scenario) -> Option<String> {
         let name = self.key.split_once("config.").map_or(self.key.as_str(), |(_, name)| name);
         let is_set = changed.cluster.config.contains_key(name) && changed.machine.kind.is_none();
-        let needs_machine =
-            is_inert(ConfigScope::Broker, name, false) && !is_inert(ConfigScope::Broker, name, true);
+        let is_inert = |has_type| is_inert(ConfigScope::Broker, name, changed.behavior().kafka(), has_type);
+        let needs_machine = is_inert(false) && !is_inert(true);
         (is_set && needs_machine)
             .then(|| format!("{name} has no effect on Trial's brokers without a machine.type"))
     }

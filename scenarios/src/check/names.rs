@@ -65,7 +65,8 @@ impl Scenario {
             .into_iter()
             .filter(|(_, config)| self.can_have_share_groups() || !config.starts_with("share."))
             .filter_map(|(topic, config)| {
-                let default = ConfigScope::Broker.def(config)?.default.parse().ok()?;
+                let default =
+                    ConfigScope::Broker.def_in(config, self.behavior().kafka())?.default.parse().ok()?;
                 let given = self.cluster.config.get(config).and_then(|count| count.text().parse().ok());
                 Some((topic.to_owned(), given.unwrap_or(default)))
             });

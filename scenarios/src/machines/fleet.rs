@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use trial_metadata::config::ConfigScope;
-use trial_node::Span;
+use trial_node::{KafkaVersion, Span};
 use trial_world::{Allowance, BrokerProcess, Hardware, MachineProfile, Model, ProcessModel, StandIn};
 
 /// More threads than this in one pool make no difference.
@@ -21,8 +21,9 @@ const MODELLED: [&str; 5] = [
 
 /// Returns true if a valid config of Kafka changes nothing in Trial's brokers. `has_type` says whether they run
 /// on the model of a machine type.
-pub fn is_inert(scope: ConfigScope, name: &str, has_type: bool) -> bool {
-    scope.def(name).is_none() && !(has_type && MODELLED.contains(&name))
+pub fn is_inert(scope: ConfigScope, name: &str, kafka: KafkaVersion, has_type: bool) -> bool {
+    let is_modelled = has_type && MODELLED.contains(&name);
+    !is_modelled && !scope.has_effect(name, kafka)
 }
 
 /// The machines of a cluster and its clients.

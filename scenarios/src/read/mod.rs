@@ -214,7 +214,7 @@ fn read(
     options: &ReadOptions,
     kafka: Option<KafkaVersion>,
 ) -> Result<Scenario, ScenarioError> {
-    let (text, left_out) = server_properties::embed(text, file)?;
+    let (text, left_out) = server_properties::embed(text, file, kafka)?;
     let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
     read_tree(TreeOrigin { file, text: &text, left_out, kafka }, root, purpose, options)
 }

@@ -7,8 +7,8 @@ use std::path::Path;
 
 use toml::de::{DeTable, DeValue};
 use trial_metadata::config::ConfigScope;
-use trial_node::Behavior;
 use trial_node::config::Value;
+use trial_node::{Behavior, KafkaVersion};
 use trial_text::properties::{self, Malformed};
 
 use crate::Cluster;
@@ -29,11 +29,16 @@ pub fn parse(bytes: &[u8]) -> Result<Configs, Malformed> {
 
 /// Turns a scenario into plain TOML that needs no other file, keeping its line numbers. Reports and recorded
 /// sessions save this text, so it gets only the usable part of `cluster.properties`, whose path starts in
-/// the folder of `file`. Also returns what was left out in each cluster.
+/// the folder of `file`. Also returns what was left out in each cluster. That depends on its version, which
+/// `kafka` replaces.
 ///
 /// # Errors
 /// [`ScenarioError`] if the properties cannot be read.
-pub(crate) fn embed(text: &str, file: &str) -> Result<(String, Vec<LeftOut>), ScenarioError> {
+pub(crate) fn embed(
+    text: &str,
+    file: &str,
+    kafka: Option<KafkaVersion>,
+) -> Result<(String, Vec<LeftOut>), ScenarioError> {
     let mut text = quote_pasted(text);
     if !text.contains("properties") {
         return Ok((text, Vec::new()));
@@ -47,7 +52,8 @@ pub(crate) fn embed(text: &str, file: &str) -> Result<(String, Vec<LeftOut>), Sc
     });
     let fields = Vec::from_iter(clusters.iter().map(|cluster| {
         let field = cluster.get_ref().get("properties")?;
-        Some((field.span(), field.get_ref().as_str()?.to_owned()))
+        let kafka = kafka.or_else(|| version_of(cluster.get_ref(), &text)).unwrap_or_default();
+        Some((field.span(), field.get_ref().as_str()?.to_owned(), kafka))
     }));
     drop(root);
 
@@ -62,13 +68,20 @@ pub(crate) fn embed(text: &str, file: &str) -> Result<(String, Vec<LeftOut>), Sc
     Ok((text, left_out))
 }
 
+/// Reads a cluster's `kafka`, with or without quotes. A wrong one is reported later, with its line.
+fn version_of(cluster: &DeValue<'_>, text: &str) -> Option<KafkaVersion> {
+    let (_, value) =
+        cluster.as_table()?.iter().find(|(key, _)| spelled(key.get_ref(), &["kafka"]).is_some())?;
+    value.get_ref().as_str().or_else(|| text.get(value.span()))?.parse().ok()
+}
+
 /// Replaces the value of one cluster's `properties`.
 fn embed_one(
     text: &mut String,
-    (span, given): (Range<usize>, String),
+    (span, given, kafka): (Range<usize>, String, KafkaVersion),
     file: &str,
 ) -> Result<LeftOut, ScenarioError> {
-    let mut left_out = LeftOut::default();
+    let mut left_out = LeftOut::new(kafka);
     let line = 1 + text[..span.start].matches('\n').count();
     let usable = if given.contains('\n') {
         usable(given.as_bytes(), &mut left_out)
@@ -166,7 +179,8 @@ impl Cluster {
             *dirs = Value::Text(flat_log_dirs(&dirs.text()));
         }
         self.config.retain(|name, value| {
-            let has_effect = scope.def(name).is_some() || THREAD_POOLS.contains(&name.as_str());
+            let has_effect =
+                scope.has_effect(name, behavior.kafka()) || THREAD_POOLS.contains(&name.as_str());
             let is_valid = is_valid(name, value);
             let reason = Reason::by_name(name).or(is_valid.then_some(Reason::Harmless));
             let Some(reason) = reason.filter(|_| !has_effect) else { return true };

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_metadata::config::{ConfigError, ConfigKind, ConfigScope};
-use trial_node::Behavior;
+use trial_node::{Behavior, KafkaVersion};
 
 use crate::secret::is_secret;
 
@@ -71,26 +71,35 @@ impl Reason {
         has_part(name, REMOVED).then_some(Reason::Removed).or(is_wiring.then_some(Reason::Wiring))
     }
 
-    fn text(self) -> &'static str {
-        match self {
+    fn text(self, kafka: KafkaVersion) -> String {
+        let text = match self {
             Reason::Unimplemented => "not implemented, so your cluster may behave differently",
             Reason::Value => "the value is not supported, so the default applies",
             Reason::Placeholder => "the value is filled in at run time, so the default applies",
             Reason::Overridden => "set twice; as in Java, the last value counts",
-            Reason::Unknown => "unknown to Apache Kafka 4.1",
+            Reason::Unknown => return format!("unknown to Apache Kafka {kafka}"),
             Reason::Security => "security settings and secrets are never copied",
             Reason::Removed => "removed in Kafka 4",
             Reason::Wiring => "Trial gives the nodes their ids, roles and addresses",
             Reason::Harmless => "no effect on a simulated run",
-        }
+        };
+        text.to_owned()
     }
 }
 
 /// The names of the configs that were left out, by reason. Values are not kept, since any might be a secret.
 #[derive(Clone, Debug, Default)]
-pub struct LeftOut(BTreeMap<Reason, BTreeSet<String>>);
+pub struct LeftOut {
+    kafka: KafkaVersion,
+    names: BTreeMap<Reason, BTreeSet<String>>,
+}
 
 impl LeftOut {
+    /// Starts an empty list, for configs that are meant for this version of Kafka.
+    pub fn new(kafka: KafkaVersion) -> LeftOut {
+        LeftOut { kafka, names: BTreeMap::new() }
+    }
+
     /// Returns the configs that a scenario can use, and remembers the others.
     ///
     /// # Errors
@@ -103,7 +112,7 @@ impl LeftOut {
         let mut kept = Configs::new();
         let mut errors = Vec::new();
         for (name, value) in configs {
-            match judge(scope, &name, value.trim()) {
+            match judge(scope, &name, value.trim(), self.kafka) {
                 Ok(None) => drop(kept.insert(name, value.trim().to_owned())),
                 Ok(Some(reason)) => self.add(reason, &name),
                 Err(error) => errors.push(error.to_string()),
@@ -121,31 +130,36 @@ impl LeftOut {
             _ if is_name => name,
             _ => "(oddly named entries)",
         };
-        self.0.entry(reason).or_default().insert(shown.to_owned());
+        self.names.entry(reason).or_default().insert(shown.to_owned());
     }
 
     /// One line for each reason.
     pub fn notes(&self) -> Vec<String> {
         let line = |(reason, names): (&Reason, &BTreeSet<String>)| {
-            format!("left out ({}): {}", reason.text(), Vec::from_iter(names.clone()).join(", "))
+            format!("left out ({}): {}", reason.text(self.kafka), Vec::from_iter(names.clone()).join(", "))
         };
-        self.0.iter().map(line).collect()
+        self.names.iter().map(line).collect()
     }
 }
 
-fn judge(scope: ConfigScope, name: &str, value: &str) -> Result<Option<Reason>, ConfigError> {
+fn judge(
+    scope: ConfigScope,
+    name: &str,
+    value: &str,
+    kafka: KafkaVersion,
+) -> Result<Option<Reason>, ConfigError> {
     let is_security =
         is_secret(name) || (has_part(name, SECURITY) && name != "listener.security.protocol.map");
     if let Some(reason) = is_security.then_some(Reason::Security).or(Reason::by_name(name)) {
         return Ok(Some(reason));
     }
-    let kind = scope.def(name).map(|def| def.kind);
+    let kind = scope.def_in(name, kafka).map(|def| def.kind);
     let is_unreadable = match kind {
         Some(ConfigKind::Int(..) | ConfigKind::Long(..) | ConfigKind::Ratio) => value.parse::<f64>().is_err(),
         kind => kind == Some(ConfigKind::Bool),
     };
-    Ok(Some(match scope.check(name, value, Behavior::default()) {
-        Ok(_) if kind.is_some() || THREAD_POOLS.contains(&name) => return Ok(None),
+    Ok(Some(match scope.check(name, value, Behavior::default().with_kafka(kafka)) {
+        Ok(_) if scope.has_effect(name, kafka) || THREAD_POOLS.contains(&name) => return Ok(None),
         Ok(_) => Reason::Harmless,
         Err(ConfigError::Unknown { .. }) => Reason::Unknown,
         Err(ConfigError::Unsupported { .. }) => Reason::Unimplemented,

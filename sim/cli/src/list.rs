@@ -73,7 +73,7 @@ fn configs() {
 fn print_file(name: &str) -> Result<()> {
     let Some((_, text)) = catalog::FILES.iter().find(|(known, _)| *known == name) else {
         // This fails with a hint, unless the name is that of a file.
-        crate::input::scenario(name)?;
+        crate::input::scenario(name, None)?;
         bail!("{name} is a file, not a built-in scenario");
     };
     say!("{}", text.trim_end());
@@ -83,7 +83,7 @@ fn print_file(name: &str) -> Result<()> {
 fn scenarios() -> Result<()> {
     let width = catalog::FILES.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     for (name, _) in catalog::FILES {
-        say!("{name:<width$} {}", crate::input::scenario(name)?.about);
+        say!("{name:<width$} {}", crate::input::scenario(name, None)?.about);
     }
     say!("\nRun one with `trial run NAME`; print its file with `trial list NAME`.");
     Ok(())

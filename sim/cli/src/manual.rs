@@ -85,7 +85,7 @@ pub fn manual(part: &Manual) -> Result<bool> {
         Manual::Catalog => {
             header(&["scenario", "variants", "description"]);
             for (name, _) in catalog::FILES {
-                let scenario = input::scenario(name)?;
+                let scenario = input::scenario(name, None)?;
                 row(&[&format!("`{name}`"), &scenario.variants.all().len().to_string(), &scenario.about]);
             }
         }

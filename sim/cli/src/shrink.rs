@@ -79,8 +79,10 @@ pub fn shrink(args: &ShrinkArgs) -> Result<bool> {
 fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
     let file = Path::new(&args.scenario);
     if !SessionFile::is_at(file) {
-        let mut spec =
-            args.choices.applied_to(RunSpec::new(input::source(&args.scenario)?, args.seed.unwrap_or(1)));
+        let mut spec = args.choices.applied_to(RunSpec::new(
+            input::source(&args.scenario, args.choices.variant.kafka)?,
+            args.seed.unwrap_or(1),
+        ));
         spec.changes.nemesis = args.nemesis;
         return Ok((spec, Vec::new()));
     }

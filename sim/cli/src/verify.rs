@@ -47,7 +47,7 @@ pub fn verify(args: &VerifyArgs) -> Result<bool> {
 
     let mut equal = true;
     for name in names {
-        let spec = RunSpec::new(crate::input::source(name)?, args.seed);
+        let spec = RunSpec::new(crate::input::source(name, None)?, args.seed);
         let scenario = spec.unedited_scenario()?;
         let footprint = Footprint::of(&scenario, None);
         footprint.admit()?;

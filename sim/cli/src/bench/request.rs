@@ -17,7 +17,7 @@ pub fn plan(bench: &Bench) -> Result<BenchPlan> {
         [file] if !is_yaml(file) => {
             reject_load_flags(bench, &[("--size", bench.payload.is_none() && bench.size.is_some())])?;
             let named = file.to_str().context("the scenario path is not valid UTF-8")?;
-            let scenario = input::scenario(named)?;
+            let scenario = input::scenario(named, bench.kafka)?;
             if scenario.has_several_clusters() {
                 return Err(trial_runner::spec::SpecError::SeveralClusters("a benchmark").into());
             }

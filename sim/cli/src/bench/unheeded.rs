@@ -38,7 +38,9 @@ pub fn notes(bench: &Bench, plan: &BenchPlan) -> Vec<String> {
         ("--broker-config", ConfigScope::Broker, &bench.broker_config),
         ("--topic-config", ConfigScope::Topic, &bench.topic_config),
     ] {
-        let inert = given.iter().filter(|(name, _)| !bench.is_real() && is_inert(scope, name, !bench.serve));
+        let inert = given.iter().filter(|(name, _)| {
+            !bench.is_real() && is_inert(scope, name, bench.kafka.unwrap_or_default(), !bench.serve)
+        });
         notes.extend(inert.map(|(name, _)| format!("{flag} {name} has no effect on Trial's brokers")));
     }
 

@@ -28,7 +28,11 @@ use crate::version::BUILD;
 
 /// Runs or merges a campaign. Returns true if every run passed and none is missing.
 pub fn campaign(args: &CampaignArgs) -> Result<bool> {
-    if let Some(named) = args.scenario.as_deref().filter(|named| args.allow_apps && input::has_app(named)) {
+    if let Some(named) = args
+        .scenario
+        .as_deref()
+        .filter(|named| args.allow_apps && input::has_app(named, args.choices.variant.kafka))
+    {
         return crate::test::test_for(args.as_test(named), args.results.junit.as_deref());
     }
 
@@ -75,7 +79,8 @@ fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
 fn open(args: &CampaignArgs) -> Result<Campaign> {
     let named = args.scenario.as_deref().unwrap_or_default();
     let seeds = args.seed_range();
-    let spec = args.choices.applied_to(RunSpec::new(input::source(named)?, seeds.first));
+    let spec =
+        args.choices.applied_to(RunSpec::new(input::source(named, args.choices.variant.kafka)?, seeds.first));
     let scenario = spec.scenario()?;
     if let Some(note) = input::duration::note_if_long(&scenario, &spec.engine) {
         complain!("note: {named}: {note}");

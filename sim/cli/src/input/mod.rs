@@ -12,6 +12,7 @@ use std::sync::Mutex;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
+use trial_node::KafkaVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{RunError, RunSpec};
 use trial_scenarios::{Scenario, catalog};
@@ -28,14 +29,15 @@ const CORPUS_MIB_MAX: u64 = 1_024;
 /// The contents of the pipes read so far.
 static PIPED: Mutex<BTreeMap<PathBuf, Bytes>> = Mutex::new(BTreeMap::new());
 
-/// Loads a scenario from the catalog, a file or standard input, and prints a file's notes.
-pub fn scenario(named: &str) -> Result<Scenario> {
-    load(named).map(|(_, scenario)| scenario)
+/// Loads a scenario from the catalog, a file or standard input, and prints a file's notes. `kafka` replaces its
+/// version, without which a file that needs a later one would be refused.
+pub fn scenario(named: &str, kafka: Option<KafkaVersion>) -> Result<Scenario> {
+    load(named, kafka).map(|(_, scenario)| scenario)
 }
 
 /// Like [`scenario`], but returns the source for a spec.
-pub fn source(named: &str) -> Result<ScenarioSource> {
-    let (source, scenario) = load(named)?;
+pub fn source(named: &str, kafka: Option<KafkaVersion>) -> Result<ScenarioSource> {
+    let (source, scenario) = load(named, kafka)?;
     refuse_app(&scenario)?;
     Ok(source)
 }
@@ -47,12 +49,12 @@ pub fn refuse_app(scenario: &Scenario) -> Result<()> {
 }
 
 /// Returns true for a valid scenario with an `[[app]]`.
-pub fn has_app(named: &str) -> bool {
-    let read = text(named).ok().and_then(|(file, text)| Scenario::to_serve(&file, &text).ok());
+pub fn has_app(named: &str, kafka: Option<KafkaVersion>) -> bool {
+    let read = text(named).ok().and_then(|(file, text)| Scenario::to_serve_as(kafka, &file, &text).ok());
     read.is_some_and(|scenario| scenario.app().is_some())
 }
 
-fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
+fn load(named: &str, kafka: Option<KafkaVersion>) -> Result<(ScenarioSource, Scenario)> {
     ensure!(
         past_run::report_folder(Path::new(named)).is_none(),
         "{named} is a report; give its scenario instead, as the report's `repeat` command does"
@@ -65,7 +67,7 @@ fn load(named: &str) -> Result<(ScenarioSource, Scenario)> {
         None => return unknown(named),
     };
 
-    let scenario = source.parse(None, false)?;
+    let scenario = source.parse(kafka, false)?;
     if is_file(named) {
         print_notes(&source.file_name(), &scenario);
     }

@@ -48,7 +48,7 @@ impl PastRun {
             Some(folder) => of_report(folder)?.into_spec()?,
             None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
             None => {
-                let mut spec = RunSpec::new(input::source(&named)?, 1);
+                let mut spec = RunSpec::new(input::source(&named, args.variant.kafka)?, 1);
                 spec.changes.kafka = args.variant.kafka;
                 source = Some(spec.source.clone());
                 recipe::stored(&spec, &spec.unedited_scenario()?)

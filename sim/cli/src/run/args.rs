@@ -104,7 +104,7 @@ impl RunArgs {
         self.refuse_contradictions()?;
 
         let mut spec = RunSpec {
-            source: input::source(&self.scenario)?,
+            source: input::source(&self.scenario, self.variant.kafka)?,
             changes: self.changes.added_to(Changes {
                 kafka: self.variant.kafka,
                 nemesis: self.nemesis,

@@ -19,7 +19,7 @@ use crate::out::{complain, stale};
 
 /// Runs the scenario. Returns true if every run passed.
 pub fn run(args: &RunArgs) -> Result<bool> {
-    if args.allow_apps && input::has_app(&args.scenario) {
+    if args.allow_apps && input::has_app(&args.scenario, args.variant.kafka) {
         return crate::test::test_for(args.as_test(), args.junit.as_deref());
     }
 

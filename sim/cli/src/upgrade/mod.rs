@@ -108,7 +108,6 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
     let (before, after) = (before?, after?);
     let [from, to] = [&before, &after].map(|scenario| scenario.behavior().kafka());
     ensure!(from != to, "both versions are {to}; name another with --from or --to");
-    input::print_notes(&args.scenario, &before);
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
     let mut runner = SeedRunner { pool, seeds: args.seeds, mask: after.mask() };
@@ -152,7 +151,7 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
 impl UpgradeArgs {
     /// Describes the first run under each version.
     fn specs(&self) -> Result<[RunSpec; 2]> {
-        let mut template = RunSpec::new(input::source(&self.scenario)?, self.seeds.first);
+        let mut template = RunSpec::new(input::source(&self.scenario, self.from)?, self.seeds.first);
         template.changes = Changes { nemesis: self.nemesis, set: self.set.clone(), ..Changes::default() };
         template.variant.group_protocol = self.group_protocol;
         let mut specs = [self.from, Some(self.to)].map(|kafka| RunSpec {

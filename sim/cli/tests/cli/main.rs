@@ -38,4 +38,5 @@ mod size;
 mod sql_prompt;
 mod sql_tests;
 mod verdicts;
+mod versions;
 mod wording;

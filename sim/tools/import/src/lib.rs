@@ -114,7 +114,7 @@ fn convert(
     options: &ImportOptions,
 ) -> Result<Imported, ImportError> {
     cluster.notes.extend(cluster.release_note());
-    let mut left_out = LeftOut::default();
+    let mut left_out = LeftOut::new(cluster.kafka().unwrap_or_default());
     let layout = Layout::new(&mut cluster, options, &mut left_out)?;
     let outline = |mut cluster: Description, options: &ImportOptions, left_out: &mut LeftOut| {
         topics::fit(&mut cluster, &layout, options, left_out)?;

@@ -52,6 +52,11 @@ const SWITCHES: &[&str] = &[
 const READ_AS_TEXT: &[&str] = &["errors.deadletterqueue.group.enable"];
 
 impl ConfigScope {
+    /// Returns true if the config changes what Trial's brokers do under this version of Kafka.
+    pub fn has_effect(self, name: &str, kafka: KafkaVersion) -> bool {
+        self.def_in(name, kafka).is_some() || (READ_AS_TEXT.contains(&name) && self.exists_in(name, kafka))
+    }
+
     /// Checks a config from a scenario or a broker's properties, and returns its name. One of Kafka's that
     /// would matter but is not implemented may only have its default.
     ///
