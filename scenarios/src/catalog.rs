@@ -136,6 +136,7 @@ catalog! {
     "kafka-throttled-records-dropped",
     "kafka-lost-task-assignment",
     "kafka-endpoint-hides-status",
+    "kafka-latest-reads-all",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

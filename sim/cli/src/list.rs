@@ -46,9 +46,12 @@ fn checkers() {
 
 fn kafka_faults() {
     for fault in trial_node::KafkaFault::ALL {
-        say!("{:>2} {:<26} {}", *fault as u8, fault.name(), fault.title());
+        let mut ends = fault.versions().map(|kafka| kafka.name());
+        let versions = Vec::from_iter([ends.next(), ends.next_back()].into_iter().flatten()).join("-");
+        say!("{:>2} {:<31} {versions:<7}  {}", *fault as u8, fault.name(), fault.title());
     }
-    say!("\nSee one with `trial run kafka-NAME`; add `--mend NAME` to see what a fix would change.");
+    say!("\nThe versions are those in which a new cluster can meet the fault.");
+    say!("See one with `trial run kafka-NAME`; add `--mend NAME` to see what a fix would change.");
 }
 
 fn bugs() {

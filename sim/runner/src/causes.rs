@@ -74,16 +74,7 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
             )
         });
 
-        let kafka = scenario.behavior().kafka();
-        let absence = match fault.presence(kafka) {
-            Presence::Gone => Some(format!("Kafka {kafka} has fixed {name}")),
-            // The scenario may have switched on what the fault needs.
-            Presence::Dormant(why) if cause.is_none() => {
-                Some(format!("no {name} in Kafka {kafka}, where {why}"))
-            }
-            _ => None,
-        };
-        if let Some(what) = absence {
+        if let Some(what) = absence(scenario, *fault, causes) {
             Expectation { what, met: cause.is_none(), found, subject: Subject::Other }
         } else if scenario.behavior().has(*fault) {
             // A consumer that this fault kills is started again, and only rarely does its group then fail to form.
@@ -101,6 +92,30 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
         }
     };
     scenario.expect.shows.iter().map(judge).collect()
+}
+
+/// Explains why a run does not show the faults of `expect.shows` that its version of Kafka lacks.
+pub(crate) fn remarks(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<String> {
+    let kafka = scenario.behavior().kafka();
+    let remark = |fault: &KafkaFault| {
+        let absence = absence(scenario, *fault, causes)?;
+        let nearest = fault.versions().rfind(|other| *other < kafka).or(fault.versions().next())?;
+        Some(format!("{absence}; to see it, use --kafka {nearest}"))
+    };
+    scenario.expect.shows.iter().filter_map(remark).collect()
+}
+
+/// Says that the scenario's version of Kafka lacks a fault, if it does.
+fn absence(scenario: &Scenario, fault: KafkaFault, causes: &[CauseRecord]) -> Option<String> {
+    let (kafka, name) = (scenario.behavior().kafka(), fault.name());
+    match fault.presence(kafka) {
+        Presence::Gone => Some(format!("Kafka {kafka} does not have the fault {name}")),
+        // The scenario may have switched on what the fault needs.
+        Presence::Dormant(why) if causes.iter().all(|cause| cause.name != name) => {
+            Some(format!("a new cluster of Kafka {kafka} cannot meet the fault {name}, because {why}"))
+        }
+        _ => None,
+    }
 }
 
 /// Names the mended faults as `--mend` takes them.

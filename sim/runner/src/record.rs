@@ -104,6 +104,7 @@ impl<E: Engine<Member>> Run<E> {
         record.expectations = view.expectations(&record, expectations);
         if !watch.scenario.has_several_clusters() {
             record.expectations.extend(causes::expectations(&watch.scenario, &record.causes));
+            record.remarks.extend(causes::remarks(&watch.scenario, &record.causes));
         }
         record.expectations.extend(bounds::judge(&watch.scenario.expect, &record));
         record.expectations.extend(share_groups::bounds(&watch.scenario.expect, &record));

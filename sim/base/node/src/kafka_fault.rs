@@ -75,7 +75,7 @@ pub enum Presence {
     Assumed,
     /// A new cluster cannot meet it, for the given reason.
     Dormant(&'static str),
-    /// Kafka has fixed it.
+    /// Kafka has fixed it, or did not have it yet.
     Gone,
 }
 
@@ -251,7 +251,7 @@ kafka_faults! {
     LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
 
     /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
-    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
+    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: OUTAGE;
 
     /// A coordinator change makes a new share group read its topics from the start.
     LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
@@ -294,6 +294,11 @@ impl KafkaFault {
             }
             _ => Presence::There,
         }
+    }
+
+    /// The versions in which a new cluster can meet the fault, oldest first.
+    pub fn versions(self) -> impl DoubleEndedIterator<Item = KafkaVersion> {
+        KafkaVersion::ALL.into_iter().filter(move |kafka| self.presence(*kafka).can_strike())
     }
 
     /// Returns the trace event that reports this fault. Pass `tp` if the harm starts in one partition.

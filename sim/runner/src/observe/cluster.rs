@@ -376,6 +376,8 @@ impl ClusterWatch {
             KafkaFault::EmptyReplicaElected | KafkaFault::UnmountedDisk => {
                 tp.as_ref().is_some_and(|tp| self.checkers.is_destroyed(tp))
             }
+            // Nor does a new leader know whether an earlier one had chosen a start offset.
+            KafkaFault::LatestNotStored => tp.as_ref().is_some_and(|tp| !self.checkers.has_share_start(tp)),
             _ => false,
         }
     }

@@ -17,7 +17,9 @@ use std::collections::BTreeMap;
 
 use trial_node::trace::ShareChange;
 use trial_node::view::BrokerView;
-use trial_node::{ConnId, NodeId, Offset, Request, Response, Time, TopicIdPartition, TraceEvent};
+use trial_node::{
+    ConnId, NodeId, Offset, Request, Response, Time, TopicIdPartition, TopicPartition, TraceEvent,
+};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use crate::model::{Change, ClusterModel};
@@ -190,6 +192,13 @@ impl Checkers {
     /// Starts to follow share groups. `has_dead_letter_queues` is true from `share.version` 2 on.
     pub fn follow_share_groups(&mut self, has_dead_letter_queues: bool) {
         self.share = Some(Box::new(ShareGroups { has_dead_letter_queues, ..ShareGroups::default() }));
+    }
+
+    /// Returns true if a leader has given some share group a start offset in the partition.
+    pub fn has_share_start(&self, tp: &TopicPartition) -> bool {
+        let Some((share, id)) = self.share.as_ref().zip(self.model.id_of(tp)) else { return false };
+        let mut ledgers = share.groups.values().filter_map(|group| group.ledgers.get(&id));
+        ledgers.any(|ledger| ledger.given_start.is_some())
     }
 
     /// Sees a request just before the broker does, for the sake of share groups.
