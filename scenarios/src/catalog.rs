@@ -83,6 +83,7 @@ catalog! {
     "share-slow-worker",
     "share-poison-record",
     "share-random-faults",
+    "share-long-random-faults",
     "mirror-both-ways",
     "mirror-retention-gap",
     "region-lost",

@@ -53,7 +53,7 @@ fn kafka_faults() {
 
 fn bugs() {
     for bug in trial_node::KnownBug::ALL {
-        say!("{:<24} {:<13} {:<12} {}", bug.name(), bug.area(), bug.source(), bug.title());
+        say!("{:<24} {:<14} {:<12} {}", bug.name(), bug.area(), bug.source(), bug.title());
     }
 }
 

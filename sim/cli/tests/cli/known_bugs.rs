@@ -44,12 +44,12 @@ macro_rules! areas {
         #[test]
         #[cfg_attr(not(feature = "known-bugs"), ignore = "needs --features known-bugs")]
         fn $area() {
-            replay(stringify!($area));
+            replay(&stringify!($area).replace('_', " "));
         }
     )*};
 }
 
-areas!(replication, quorum, transactions, groups, cleaning, recovery);
+areas!(replication, quorum, transactions, groups, share_groups, streams_groups, cleaning, recovery);
 
 #[test]
 fn a_bug_that_the_build_lacks_is_refused() {

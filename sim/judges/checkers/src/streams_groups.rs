@@ -3,6 +3,9 @@
 //! It reads the heartbeats and commits at the brokers, so it judges real applications too. From the coordinator
 //! it takes only who is a member, because no message tells of a session that has expired.
 
+#[cfg(test)]
+mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{BrokerView, CoordinatorEntry};

@@ -72,6 +72,8 @@ pub(crate) struct FakeBroker {
     changed_coordinators: Vec<TopicIdPartition>,
     /// The broker's transaction coordinator.
     pub(crate) transactions: Option<TransactionCoordinator>,
+    /// The members of streams groups, as group, member and epoch.
+    pub(crate) streams_members: Vec<(&'static str, &'static str, i32)>,
     /// Number of times a log was read in full.
     pub(crate) whole_reads: Cell<u32>,
     pub(crate) offline_log_dirs: Vec<String>,
@@ -115,6 +117,7 @@ impl FakeBroker {
             metadata: MetadataView::default(),
             changed_coordinators: Vec::new(),
             transactions: None,
+            streams_members: Vec::new(),
             whole_reads: Cell::new(0),
             offline_log_dirs: Vec::new(),
             configs: Vec::new(),
@@ -291,6 +294,9 @@ impl BrokerView for FakeBroker {
     fn coordinator_entries(&self, _: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         if let Some(coordinator) = &self.transactions {
             coordinator.entries(each);
+        }
+        for &(group, member, member_epoch) in &self.streams_members {
+            each(CoordinatorEntry::StreamsMember { group, member, member_epoch });
         }
     }
     fn quorum_changed(&self) -> bool {
