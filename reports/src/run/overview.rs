@@ -49,7 +49,8 @@ pub(crate) fn figures(record: &RunRecord) -> Section {
     let seed = record.seed.to_string();
     let length = moment(record.simulated_ns);
     let time = format!("{} time", record.kind_of_time());
-    let facts: [(&str, &str); 7] = [
+    let facts: [(&str, &str); 8] = [
+        ("Kafka", &record.kafka),
         ("variant", &record.variant),
         ("engine", &record.engine),
         ("profile", &record.profile),

@@ -42,6 +42,9 @@ pub struct RunRecord {
     /// The scenario variant, e.g. `group.protocol=consumer, transaction.version=1`; empty if there are none.
     #[serde(default)]
     pub variant: String,
+    /// The version of Kafka that the scenario or a flag chose; empty if none did, which means 4.1.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub kafka: String,
     /// The commit that the binary was built from, or `unknown`.
     pub commit: String,
     /// Pass or fail.

@@ -24,7 +24,9 @@ const SILENT_PER_LINE: usize = 4;
 /// Sums up a run. `html` is the path of its page, if one was written.
 pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let mut out = Summary::default();
-    let chosen = if record.variant.is_empty() { String::new() } else { format!(", {}", record.variant) };
+    let choices =
+        [("Kafka ", &record.kafka), ("", &record.variant)].into_iter().filter(|it| !it.1.is_empty());
+    let chosen = String::from_iter(choices.map(|(label, choice)| format!(", {label}{choice}")));
     let caveat = record.caveat().map_or(String::new(), |caveat| format!(", {}", caveat.in_words()));
     out.unlabelled(format!(
         "{}: {} (seed {}{chosen}){caveat}",

@@ -54,6 +54,7 @@ impl RunRecord {
             profile: self.profile.clone(),
             seed: self.seed,
             variant: self.variant.clone(),
+            kafka: self.kafka.clone(),
             commit: self.commit.clone(),
             verdict: Verdict::Pass,
             trace_hash: self.trace_hash.clone(),

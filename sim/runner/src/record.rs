@@ -141,6 +141,10 @@ impl<E: Engine<Member>> Run<E> {
             profile: scenario.machine.label().to_owned(),
             seed: self.seed,
             variant: scenario.variant().to_string(),
+            // A real cluster has its own version.
+            kafka: String::from_iter(
+                scenario.cluster.kafka.filter(|_| self.guest.is_none()).map(|it| it.name()),
+            ),
             commit: "unknown".to_owned(),
             verdict: Verdict::Fail,
             trace_hash: if self.guest.is_some() {

@@ -148,7 +148,9 @@ pub enum SpecError {
     #[error("a bug cannot be put back into a real cluster; remove --bug or cluster.bug")]
     BugInRealCluster,
     /// Another version of Kafka was asked of a recording, whose requests depend on the answers of its own.
-    #[error("a recorded session keeps the version of Kafka that its clients met; remove --kafka")]
+    #[error(
+        "a recorded session keeps the version of Kafka that its clients met; remove --kafka or --set kafka"
+    )]
     SessionHasVersion,
     /// Something that works with one cluster only was asked of several.
     #[error("{0} works with one cluster, and this scenario has several; keep one [[cluster]]")]

@@ -7,7 +7,7 @@ use trial_node::KafkaVersion;
 use trial_reports::{RunRecord, Verdict};
 use trial_text::format::{count, span};
 
-/// A time differs only if the longer one exceeds the shorter by a fifth, and by this much. Counts differ by one.
+/// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.
 const TIME_DIFFERENCE_MIN_NS: u64 = 200_000;
 
 /// The sum of the runs with one version and one set of defaults.
@@ -19,8 +19,8 @@ pub(super) struct Outcome {
     /// The command that repeats the first run that failed.
     pub first_failure: Option<String>,
     pub acked_records: u64,
-    /// The harmed records and the violations of all runs, by kind, whether or not the scenario expects them.
-    pub harms: BTreeMap<String, u64>,
+    /// The harmed records and the violations by kind and seed, whether or not the scenario expects them.
+    pub harms: BTreeMap<String, BTreeMap<u64, u64>>,
     /// The number of runs in which each known fault struck.
     pub faults: BTreeMap<String, u64>,
     /// Each time, in every run that has it.
@@ -62,7 +62,7 @@ impl Outcome {
             record.violation_counts.iter().map(|it| (format!("violations of {}", it.property), it.count));
         let failed = ("records whose write failed".to_owned(), record.failed_records);
         for (kind, count) in harmed.chain([failed]).chain(violations).filter(|(_, count)| *count > 0) {
-            *self.harms.entry(kind).or_default() += count;
+            *self.harms.entry(kind).or_default().entry(record.seed).or_default() += count;
         }
 
         for cause in record.causes.iter().filter(|cause| cause.kafka_fault.is_some()) {
@@ -97,7 +97,9 @@ impl Outcome {
 
         let mut rows = vec![counts("runs that failed".to_owned(), both.map(|it| it.failed_runs))];
         for kind in BTreeSet::from_iter(both.iter().flat_map(|it| it.harms.keys())) {
-            rows.push(counts(kind.clone(), both.map(|it| it.harms.get(kind).copied().unwrap_or(0))));
+            let by_seed = both.map(|it| it.harms.get(kind).cloned().unwrap_or_default());
+            let sums = by_seed.each_ref().map(|it| it.values().sum());
+            rows.push(Difference { differs: harms_differ(&by_seed), ..counts(kind.clone(), sums) });
         }
         for name in BTreeSet::from_iter(both.iter().flat_map(|it| it.faults.keys())) {
             rows.push(counts(
@@ -132,6 +134,17 @@ impl Outcome {
     }
 }
 
+/// Any new value shifts the timing of a run, and with it the counts. So the sums must differ by a fifth, and no seed
+/// may go the other way.
+fn harms_differ(by_seed: &[BTreeMap<u64, u64>; 2]) -> bool {
+    let mut sides = by_seed.each_ref().map(|counts| (counts.values().sum::<u64>(), counts));
+    sides.sort_by_key(|(sum, _)| *sum);
+    let [(low, lower), (high, higher)] = sides;
+
+    let is_one_way = lower.iter().all(|(seed, count)| higher.get(seed) >= Some(count));
+    is_one_way && high - low >= (low / 5).max(1)
+}
+
 fn times_differ(times: [Option<u64>; 2]) -> bool {
     let [Some(one), Some(other)] = times else { return times[0] != times[1] };
     one.abs_diff(other) >= TIME_DIFFERENCE_MIN_NS.max(one.min(other) / 5)
@@ -142,17 +155,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_harmed_record_is_a_difference_and_a_slightly_longer_time_is_not() {
-        let outcome = |lost, p99_ns| Outcome {
-            harms: [("records lost".to_owned(), lost)].into(),
+    fn a_figure_differs_by_a_fifth_and_only_if_no_seed_goes_the_other_way() {
+        let outcome = |lost: [u64; 2], p99_ns| Outcome {
+            harms: [("records lost".to_owned(), (1..).zip(lost).collect())].into(),
             times_ns: [("write, p99", vec![p99_ns])].into(),
             ..Outcome::new(KafkaVersion::V4_4)
         };
         let differing = |other| {
-            Vec::from_iter(outcome(1_000, 10_000_000).differences(&other).into_iter().map(|it| it.figure))
+            Vec::from_iter(outcome([50, 50], 10_000_000).differences(&other).into_iter().map(|it| it.figure))
         };
 
-        assert_eq!(differing(outcome(1_001, 11_000_000)), ["records lost"]);
-        assert_eq!(differing(outcome(1_000, 13_000_000)), ["write, p99"]);
+        assert_eq!(differing(outcome([50, 70], 11_000_000)), ["records lost"]);
+        assert_eq!(differing(outcome([55, 55], 13_000_000)), ["write, p99"]);
+        assert!(differing(outcome([49, 500], 10_000_000)).is_empty());
     }
 }

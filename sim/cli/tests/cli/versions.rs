@@ -52,6 +52,7 @@ fn the_flag_and_the_field_give_the_same_run_and_the_default_is_4_1() {
 
     assert_eq!(hash(&written, ""), hash(&plain, " --kafka 3.9"));
     assert_eq!(hash(&written, " --kafka 4.1"), hash(&plain, ""));
+    assert_eq!(json(&written, "run s.toml")["kafka"], "3.9");
     assert_ne!(hash(&written, ""), hash(&plain, ""));
 }
 

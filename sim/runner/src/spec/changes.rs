@@ -110,6 +110,10 @@ impl RunSpec {
         }
 
         let edited = scenario.with_settings(&self.changes.set).map_err(SpecError::of("--set"))?;
+        if self.session.is_some() && edited.behavior().kafka() != scenario.behavior().kafka() {
+            return Err(SpecError::SessionHasVersion);
+        }
+
         let mut edited =
             edited.without_faults(&self.changes.without_faults).map_err(SpecError::of("--without-fault"))?;
         // A session's operator may have injected more faults, which only its replay brings up.

@@ -175,7 +175,7 @@ fn a_member_that_keeps_a_revoked_task_is_removed() {
 
     driver.pass(Span::from_secs(19));
     other.beat(driver).unwrap();
-    assert_eq!(other.active, []);
+    assert!(other.active.is_empty());
     driver.pass(Span::from_secs(1));
     other.beat(driver).unwrap();
     assert_eq!(other.active, [0, 1]);
