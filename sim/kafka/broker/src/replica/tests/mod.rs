@@ -366,6 +366,7 @@ impl Cluster {
             | ReplicaOutput::VerifyTransaction { .. } => self.for_coordinators.push((from, output)),
             ReplicaOutput::Trace(event) => self.traces.push((from, *event)),
             ReplicaOutput::Tier(output) => unreachable!("these brokers have no tiered storage: {output:?}"),
+            ReplicaOutput::Share(output) => unreachable!("these brokers have no share groups: {output:?}"),
             ReplicaOutput::DirectoryFailed { path, .. } => self.failed_directories.push((from, path)),
         }
     }
