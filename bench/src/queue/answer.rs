@@ -8,6 +8,8 @@ use super::work::Work;
 
 /// A client that uses this much of a core, in thousandths, may have held its contender back.
 const CPU_SATURATED: u64 = 900;
+/// The percentiles that an answer may give, in millionths and in words.
+const PERCENTILES: [(u32, &str); 3] = [(990_000, "99 %"), (900_000, "90 %"), (500_000, "half")];
 
 impl Work {
     /// Describes the jobs and the workers.
@@ -63,7 +65,7 @@ pub fn answer(work: &Work, contenders: &[Contender]) -> String {
     sentences.join(" ")
 }
 
-/// Gives the contenders' p99, or their median if the jobs are too few for that.
+/// Gives the contenders' p99, or a lower percentile if the jobs are too few for that.
 fn of_latencies(work: &Work, kept_up: &[&Contender]) -> Option<String> {
     let names = Vec::from_iter(kept_up.iter().map(|it| it.kind.in_words().to_owned()));
     let opening =
@@ -77,7 +79,7 @@ fn of_latencies(work: &Work, kept_up: &[&Contender]) -> Option<String> {
         let times: Vec<String> = kept_up.iter().map(within).collect::<Option<_>>()?;
         Some(format!("; from send to finish, {part} of the jobs took at most {}", listed(&times, 3)))
     };
-    let latencies = [(990_000, "99 %"), (500_000, "half")].into_iter().find_map(at).unwrap_or_default();
+    let latencies = PERCENTILES.into_iter().find_map(at).unwrap_or_default();
     (!kept_up.is_empty()).then(|| format!("{opening}{latencies}."))
 }
 

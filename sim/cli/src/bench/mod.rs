@@ -122,7 +122,7 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
 
 /// Connects to a cluster, and fits the plan's names, login and replicas to it.
 fn connect(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs) -> Result<BenchCluster> {
-    let mut cluster = BenchCluster::connect(remote)?;
+    let cluster = BenchCluster::connect(remote)?;
 
     // All parts of a split load use the same consumer groups.
     let own = real::prefix();
