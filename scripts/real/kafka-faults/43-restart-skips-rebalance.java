@@ -88,6 +88,6 @@ class RestartSkipsRebalance extends Fault {
     private boolean isStableWithOnePartition(String name) throws Exception {
         var group = cluster.admin().describeConsumerGroups(List.of(name)).all().get().get(name);
         int partitions = group.members().stream().mapToInt(member -> member.assignment().topicPartitions().size()).sum();
-        return group.groupState().toString().equals("Stable") && partitions == 1;
+        return group.state().toString().equals("Stable") && partitions == 1;
     }
 }

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use trial_checkers::{Allowed, CauseKind, Checkers};
+use trial_metadata::BootstrapFeatures;
+use trial_metadata::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE as ELR_VERSION;
 use trial_node::{KafkaFault, Presence};
 use trial_reports::{CauseRecord, Expectation, Note, Subject};
 use trial_scenarios::Scenario;
@@ -16,12 +18,26 @@ pub(crate) fn is_allowed(scenario: &Scenario, kind: CauseKind) -> bool {
     let expect = &scenario.expect;
     match kind {
         CauseKind::Kafka(fault) => {
-            scenario.behavior().has(fault) && (expect.shows.contains(&fault) || expect.allow.contains(&kind))
+            let is_shown = expect.shows.iter().any(|shown| reported_as(scenario, *shown) == fault);
+            scenario.behavior().has(fault) && (is_shown || expect.allow.contains(&kind))
         }
         CauseKind::PowerLoss
         | CauseKind::UncleanElection
         | CauseKind::LateEndTxn
         | CauseKind::DisksDestroyed => expect.allow.contains(&kind),
+    }
+}
+
+/// Returns the fault that a run reports in place of `fault`. Without eligible leader replicas, a controller elects
+/// a replaced disk for the same reason as an unmounted one, and cannot tell them apart.
+fn reported_as(scenario: &Scenario, fault: KafkaFault) -> KafkaFault {
+    let chosen = scenario.cluster.features.iter().map(|(name, level)| (name.as_str(), *level));
+    let features = BootstrapFeatures::new_for(scenario.behavior(), chosen);
+    match fault {
+        KafkaFault::EmptyReplicaElected if features.is_ok_and(|it| it.level(ELR_VERSION) == 0) => {
+            KafkaFault::UnmountedDisk
+        }
+        _ => fault,
     }
 }
 
@@ -63,7 +79,7 @@ pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseReco
 
 /// Evaluates `expect.shows`.
 pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<Expectation> {
-    let judge = |fault: &KafkaFault| {
+    let judge = |fault: KafkaFault| {
         let name = fault.name();
         let cause = causes.iter().find(|cause| cause.name == name);
         let found = cause.map_or("it never struck".to_owned(), |cause| {
@@ -74,12 +90,12 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
             )
         });
 
-        if let Some(what) = absence(scenario, *fault, causes) {
+        if let Some(what) = absence(scenario, fault, causes) {
             Expectation { what, met: cause.is_none(), found, subject: Subject::Other }
-        } else if scenario.behavior().has(*fault) {
+        } else if scenario.behavior().has(fault) {
             // A consumer that this fault kills is started again, and only rarely does its group then fail to form.
             let may_break_nothing =
-                fault.breaks().is_empty() || *fault == KafkaFault::EarlyUpgradeKillsConsumer;
+                fault.breaks().is_empty() || fault == KafkaFault::EarlyUpgradeKillsConsumer;
             let met = cause.is_some_and(|cause| cause.violations > 0 || may_break_nothing);
             Expectation { what: format!("shows {name}"), met, found, subject: Subject::Other }
         } else {
@@ -91,13 +107,21 @@ pub(crate) fn expectations(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<E
             }
         }
     };
-    scenario.expect.shows.iter().map(judge).collect()
+    scenario.expect.shows.iter().map(|fault| judge(reported_as(scenario, *fault))).collect()
 }
 
-/// Explains why a run does not show the faults of `expect.shows` that its version of Kafka lacks.
+/// Explains why a run does not show the faults of `expect.shows` that its cluster lacks.
 pub(crate) fn remarks(scenario: &Scenario, causes: &[CauseRecord]) -> Vec<String> {
     let kafka = scenario.behavior().kafka();
     let remark = |fault: &KafkaFault| {
+        let reported = reported_as(scenario, *fault);
+        if reported != *fault {
+            let (name, other) = (fault.name(), reported.name());
+            return Some(format!(
+                "without eligible leader replicas, the fault {name} is reported as {other}"
+            ));
+        }
+
         let absence = absence(scenario, *fault, causes)?;
         let nearest = fault.versions().rfind(|other| *other < kafka).or(fault.versions().next())?;
         Some(format!("{absence}; to see it, use --kafka {nearest}"))

@@ -71,8 +71,6 @@ pub(crate) enum Legacy {
 pub enum Presence {
     /// A real cluster showed it.
     There,
-    /// Nobody tried it on a real cluster of this version. Trial assumes that it is there.
-    Assumed,
     /// A new cluster cannot meet it, for the given reason.
     Dormant(&'static str),
     /// Kafka has fixed it, or did not have it yet.
@@ -82,7 +80,7 @@ pub enum Presence {
 impl Presence {
     /// Returns true if a new cluster can meet the fault.
     pub fn can_strike(self) -> bool {
-        matches!(self, Presence::There | Presence::Assumed)
+        self == Presence::There
     }
 }
 
@@ -251,7 +249,7 @@ kafka_faults! {
     LostTaskAssignment = 48, "lost-task-assignment", legacy: Present, breaks: OUTAGE;
 
     /// A streams group kills an application that has an endpoint instead of telling it what is wrong.
-    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: OUTAGE;
+    EndpointHidesStatus = 50, "endpoint-hides-status", legacy: Present, breaks: &[];
 
     /// A coordinator change makes a new share group read its topics from the start.
     LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
@@ -259,6 +257,7 @@ kafka_faults! {
 
 impl KafkaFault {
     /// The fault's state in a version of Kafka, as `scripts/real/found-in-kafka` found it.
+    /// `scripts/check/faults-by-version` fails if this claims a fault for a version in which nobody saw it.
     #[inline]
     pub fn presence(self, kafka: KafkaVersion) -> Presence {
         use KafkaFault::*;
@@ -283,7 +282,6 @@ impl KafkaFault {
             (BackgroundRevocation | LateMarker, V4_2 | V4_3 | V4_4) | (LastEpoch, V4_3 | V4_4) => {
                 Presence::Gone
             }
-            (RestartSkipsRebalance, V3_9 | V4_0 | V4_2 | V4_3 | V4_4) => Presence::Assumed,
             (LatestReadsAll, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no share groups"),
             (LatestReadsAll, V4_2 | V4_3) => Presence::Gone,
             (AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped, V3_9 | V4_0 | V4_1) => {

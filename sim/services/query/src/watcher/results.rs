@@ -108,6 +108,11 @@ fn some_work(run: &dyn RunView, suspects: &Suspects<'_>) -> Option<Expectation> 
         return None;
     }
 
+    // The audit cannot count the inputs of a query that it does not check, but an output shows that there was one.
+    if suspects.outcomes.iter().any(|it| it.unchecked.is_some() && it.outputs > 0) {
+        return None;
+    }
+
     let read = suspects.outcomes.iter().map(|it| it.counts.processed - it.counts.undecodable).sum();
     let expectation = Expectation {
         what: format!("{} processes at least 1 record", query.name),
