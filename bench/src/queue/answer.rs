@@ -102,6 +102,11 @@ pub fn notes(work: &Work, contenders: &[Contender]) -> Vec<String> {
                     cluster; --bootstrap measures one.";
         notes.push(text.to_owned());
     }
+    if contenders.iter().any(|it| it.target.kind == TargetKind::Real) {
+        let text = "There is no warm-up. Brokers that are new to share groups serve them slowly at first; on \
+                    those, repeat the run until the figures settle.";
+        notes.push(text.to_owned());
+    }
     let text = if has_rabbitmq {
         "RabbitMQ's quorum queue syncs each job to disk before it delivers it; by default, Kafka only replicates it."
     } else {
