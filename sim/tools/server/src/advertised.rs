@@ -128,6 +128,16 @@ impl Advertised {
                     self.replace(&mut node.host, &mut node.port);
                 }
             }
+            ResponseKind::ShareFetch(fetch) => {
+                for node in &mut fetch.node_endpoints {
+                    self.replace(&mut node.host, &mut node.port);
+                }
+            }
+            ResponseKind::ShareAcknowledge(acknowledged) => {
+                for node in &mut acknowledged.node_endpoints {
+                    self.replace(&mut node.host, &mut node.port);
+                }
+            }
             _ => {}
         }
     }
