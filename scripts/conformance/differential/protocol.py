@@ -112,8 +112,8 @@ class Codec:
             return int(text or "0", 0)
         if kind.startswith("[]"):
             return []
-        if "fields" in field:
-            return {key_of(inner): self.default(inner) for inner in field["fields"]}
+        if kind[0].isupper():
+            return {key_of(inner): self.default(inner) for inner in field.get("fields") or self.shared[kind]}
         return {"string": text, "uuid": NO_ID, "bytes": b"", "records": None}[kind]
 
     def write_struct(self, fields, values):

@@ -194,10 +194,11 @@ def lag(p: Probe) -> None:
 
     done: Fields = {"stateEpoch": 2, "startOffset": 2, "deliveryCompleteCount": 3, "stateBatches": ranges((4, 6, ACKNOWLEDGED, 1))}
     p.prepare("WriteShareGroupState", node=share_coordinator(p), **state(group, topic, **done))
-    named_topics = [{"topicName": topic.name, "partitions": [0, 1, 5, -1]}, {"topicName": p.missing.name, "partitions": [0]}]
+    named_topics = [{"topicName": topic.name, "partitions": [0, 1, 5]}, {"topicName": p.missing.name, "partitions": [0]}]
     for word, name in ("group", group), ("unknown group", p.name("unknown")), ("classic", classic_member(p)["groupId"]):
         for label, topics in ("all", None), ("none", []), ("some", named_topics):
             p.check(f"{word}, {label}", groups=[{"groupId": name, "topics": topics}])
+    p.check("negative partition", groups=[{"groupId": group, "topics": [{"topicName": topic.name, "partitions": [-1]}]}])
     p.check("wrong broker", groups=[{"groupId": group, "topics": None}], node=p.other_node)
 
 

@@ -9,7 +9,7 @@ const ALWAYS: [&str; 2] = [
 ];
 
 /// Changes, each with the version that brought it.
-const CHANGES: [(KafkaVersion, &str); 10] = [
+const CHANGES: [(KafkaVersion, &str); 9] = [
     (
         V4_0,
         "3.9: ZooKeeper, and the old group coordinator. Trial runs the new one, with the classic protocol only.",
@@ -26,12 +26,8 @@ const CHANGES: [(KafkaVersion, &str); 10] = [
     ),
     (V4_2, "4.2: controllers that join the quorum by themselves. Trial's voters are fixed."),
     (V4_3, "4.3: cordoned log directories (KIP-1066), and followers that start at the last tiered offset."),
-    (V4_3, "4.3: at most one assignment per second in a consumer group (KIP-1263)."),
-    (
-        V4_3,
-        "4.3: commits with an old member epoch, which pass if the member still owns the partition (KIP-1251).",
-    ),
     (V4_4, "4.4: delayed copies to tiered storage, and the clients' check of a broker's identity."),
+    (V4_4, "4.4: unregistering a controller, and plugins for the topologies of streams groups (KIP-1331)."),
 ];
 
 /// Lists what a comparison of two versions cannot show.
