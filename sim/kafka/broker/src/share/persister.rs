@@ -145,14 +145,18 @@ impl Broker {
         let Some((lane, ids)) = self.shares.persister.in_flight.remove(&completion.tag) else { return };
         self.shares.persister.lanes.entry(lane).and_modify(|lane| lane.requests_in_flight -= 1);
 
+        // Calls about the same partition get their results in the order of the request.
+        let mut answered: BTreeMap<TopicIdPartition, usize> = BTreeMap::new();
         for id in ids {
             let persister = &mut self.shares.persister;
             let call = persister.calls.get_mut(&id).expect("a call in flight is known");
-            let (answer, error) = match completion.result.as_ref().map(|response| part(response, call.tp)) {
-                Ok(Some((response, code))) => (Ok(response), ErrorCode::try_from_code(code)),
-                Ok(None) => (Err(ErrorCode::UnknownServerError), None),
-                Err(error) => (Err(error_of(*error)), Some(error_of(*error))),
-            };
+            let nth = *answered.entry(call.tp).and_modify(|nth| *nth += 1).or_default();
+            let (answer, error) =
+                match completion.result.as_ref().map(|response| part(response, call.tp, nth)) {
+                    Ok(Some((response, code))) => (Ok(response), ErrorCode::try_from_code(code)),
+                    Ok(None) => (Err(ErrorCode::UnknownServerError), None),
+                    Err(error) => (Err(error_of(*error)), Some(error_of(*error))),
+                };
 
             let is_lost = completion.result.is_err();
             match (is_lost || error.is_some_and(is_retriable)).then(|| call.sends.backoff(io.rng)).flatten() {
@@ -214,8 +218,8 @@ macro_rules! state_apis {
             }
         }
 
-        /// The part of a response that is about `tp`, with its error code.
-        fn part(response: &ResponseKind, tp: TopicIdPartition) -> Option<(ResponseKind, i16)> {
+        /// The part of a response that is the `nth` about `tp`, from 0, with its error code.
+        fn part(response: &ResponseKind, tp: TopicIdPartition, nth: usize) -> Option<(ResponseKind, i16)> {
             fn blank<T: Default>(_: &T) -> T {
                 T::default()
             }
@@ -223,7 +227,7 @@ macro_rules! state_apis {
                 $(ResponseKind::$api(response) => {
                     let mut topics = response.results.iter().filter(|topic| topic.topic_id == tp.topic_id);
                     topics.find_map(|topic| {
-                        let result = topic.partitions.iter().find(|result| result.partition == tp.partition)?;
+                        let result = topic.partitions.iter().filter(|result| result.partition == tp.partition).nth(nth)?;
                         let topic = blank(topic).with_topic_id(tp.topic_id).with_partitions(vec![result.clone()]);
                         Some((blank(response).with_results(vec![topic]).into(), result.error_code))
                     })

@@ -21,6 +21,7 @@ use crate::group::topic_hash::metadata_hash;
 use crate::{ClusterMetadata, CoordinatorRecord};
 
 const LEAVE_EPOCH: i32 = -1;
+const SESSION_TIMEOUT: &str = "share.session.timeout.ms";
 /// The wait before a silent member is removed again, in case the append failed.
 const RETRY: Span = Span::from_millis(500);
 
@@ -279,7 +280,7 @@ impl ShareGroup {
     }
 
     fn session_timeout(&self, ctx: &GroupContext<'_, '_>) -> Span {
-        let own = ctx.env.metadata.group_config(&self.id, "share.session.timeout.ms");
+        let own = ctx.env.metadata.group_config(&self.id, SESSION_TIMEOUT);
         own.unwrap_or(ctx.config.share.session_timeout)
     }
 
@@ -300,9 +301,11 @@ impl ShareGroup {
             return;
         }
 
-        let config = &ctx.config.share;
-        let two_heartbeats = config.heartbeat_interval.times(2).min(config.session_timeout);
-        let both = Decision::timed_out("group.share.session.timeout.ms", config.session_timeout, ctx.now());
+        let timeout = self.session_timeout(ctx);
+        let is_own = ctx.env.metadata.group_value(&self.id, SESSION_TIMEOUT).is_some();
+        let setting = if is_own { SESSION_TIMEOUT } else { "group.share.session.timeout.ms" };
+        let two_heartbeats = ctx.config.share.heartbeat_interval.times(2).min(timeout);
+        let both = Decision::timed_out(setting, timeout, ctx.now());
         ctx.decided(both.map(|it| it.at_least(two_heartbeats)));
 
         let records = self.removal(ctx, id);

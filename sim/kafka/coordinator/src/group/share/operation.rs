@@ -135,9 +135,9 @@ impl Operation {
         let group = find(groups, &calls[0].group).ok().flatten();
 
         // A failed reset leaves its partitions initializing, as in Kafka.
-        let succeeded = calls.iter().all(|call| call.error().is_none());
+        let succeeded = || calls.iter().all(|call| call.error().is_none());
         if let Some(group) = group
-            && (purpose == Purpose::Initialize || (purpose == Purpose::AlterOffsets && succeeded))
+            && (purpose == Purpose::Initialize || (purpose == Purpose::AlterOffsets && succeeded()))
         {
             group.finish_initializing(ctx, &calls);
         }

@@ -50,7 +50,10 @@ impl StreamsGroup {
         let Some(member) = self.members.get(id) else { return };
         if matches!(timer, Timer::Session(_)) {
             let StreamsConfig { session_timeout, heartbeat_interval, .. } = StreamsConfig::of(ctx, &self.id);
-            let both = Decision::timed_out("group.streams.session.timeout.ms", session_timeout, ctx.now());
+            let own = "streams.session.timeout.ms";
+            let is_own = ctx.env.metadata.group_value(&self.id, own).is_some();
+            let setting = if is_own { own } else { "group.streams.session.timeout.ms" };
+            let both = Decision::timed_out(setting, session_timeout, ctx.now());
             ctx.decided(both.map(|it| it.at_least(heartbeat_interval.times(2).min(session_timeout))));
         } else if member.assignment.state == StreamsMemberState::UnrevokedTasks {
             ctx.rebalance_timed_out(rebalance_timeout(member));
