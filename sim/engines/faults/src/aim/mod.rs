@@ -159,8 +159,9 @@ impl TryFrom<TriggerForm> for Trigger {
             return Err("nth counts from 1".to_owned());
         }
 
+        let with_effects = [&AIMED_APIS[..], &ONLY_READ].concat();
         let limits: [(&str, bool, &[ApiKey]); 3] = [
-            ("after", point == Point::After, &AIMED_APIS),
+            ("after", point == Point::After, &with_effects),
             ("topic", topic.is_some(), &WITH_TOPICS),
             ("group", group.is_some(), &WITH_GROUPS),
         ];
@@ -181,6 +182,14 @@ impl From<Trigger> for TriggerForm {
         TriggerForm { before: name(Point::Before), after: name(Point::After), nth, client, topic, group }
     }
 }
+
+/// The requests whose responses Trial can read, but not forge.
+const ONLY_READ: [ApiKey; 4] = [
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
+    ApiKey::StreamsGroupHeartbeat,
+];
 
 const WITH_TOPICS: [ApiKey; 9] = [
     ApiKey::Produce,

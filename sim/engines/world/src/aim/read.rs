@@ -147,6 +147,7 @@ pub(super) fn took_effect(response: &ResponseKind, topics: TopicFilter<'_>) -> b
         ResponseKind::SyncGroup(it) => it.error_code == 0,
         ResponseKind::ConsumerGroupHeartbeat(it) => it.error_code == 0,
         ResponseKind::StreamsGroupHeartbeat(it) => it.error_code == 0,
+        ResponseKind::ShareGroupHeartbeat(it) => it.error_code == 0,
         ResponseKind::InitProducerId(it) => it.error_code == 0,
         ResponseKind::AddOffsetsToTxn(it) => it.error_code == 0,
         ResponseKind::EndTxn(it) => it.error_code == 0,
