@@ -71,6 +71,12 @@ impl Group {
     }
 }
 
+/// Returns true if this broker has the group read only committed records.
+pub(super) fn reads_committed(group: &str, broker: &dyn BrokerView) -> bool {
+    let level = broker.group_config(group, "share.isolation.level");
+    level.is_some_and(|level| level.trim().eq_ignore_ascii_case("read_committed"))
+}
+
 impl Settings {
     fn read(group: &str, broker: &dyn BrokerView) -> Settings {
         let own = |name: &str| broker.group_config(group, name).map(|value| value.trim().to_owned());
@@ -88,7 +94,7 @@ impl Settings {
             delivery_limit: number("delivery.count.limit", 5).try_into().unwrap_or(i16::MAX),
             max_locks: number("partition.max.record.locks", 2_000),
             starts_at_earliest: is("share.auto.offset.reset", "earliest"),
-            reads_committed: is("share.isolation.level", "read_committed"),
+            reads_committed: reads_committed(group, broker),
             dead_letter_topic: own("errors.deadletterqueue.topic.name").filter(|name| !name.is_empty()),
         }
     }
@@ -145,7 +151,7 @@ impl Members {
         &self.sessions[id.0 as usize]
     }
 
-    /// Returns the session that a request belongs to. With `opens`, that is a new one.
+    /// Returns the session that a request belongs to. With `opens`, that is a new one if the last has ended.
     pub fn enter(
         &mut self,
         at: Time,
@@ -158,15 +164,19 @@ impl Members {
         if !conns.contains(&conn) {
             conns.push(conn);
         }
-        if *id != new && !opens {
-            return *id;
+        match self.sessions.get_mut(id.0 as usize) {
+            Some(_) if !opens => return *id,
+            // The broker keeps the member's locks, although the member has dropped its records.
+            Some(session) if session.is_open => session.held = 0,
+            _ => {
+                *id = new;
+                self.sessions.push(Session { client_id: client_id.clone(), broker, is_open: true, held: 0 });
+            }
         }
 
-        let old = std::mem::replace(id, new);
-        self.sessions.push(Session { client_id: client_id.clone(), broker, is_open: true, held: 0 });
-        self.sessions[old.0 as usize].is_open = old == new;
+        let id = *id;
         self.recount(at);
-        new
+        id
     }
 
     /// Ends the member's latest session with a broker.

@@ -20,8 +20,16 @@ pub(super) struct Ledger {
     /// The highest start offset that the share coordinator has stored.
     pub stored_start: Offset,
     pub is_loaded: bool,
+    /// A write was refused for its leader epoch, and the state has not been loaded since.
+    pub has_fenced_write: bool,
+    /// The time of the last load after such a refusal.
+    pub reloaded_at: Option<Time>,
     /// A client's reset has reached the share coordinator. It takes effect when a leader next loads the state.
     pub is_resetting: bool,
+    /// The group's requests for a reset that have reached the share coordinator.
+    pub resets_used: u32,
+    /// The group's lost fetches that went to brokers which did not lead this partition.
+    pub lost_elsewhere: u32,
     pub waits: Waits,
 }
 
@@ -33,10 +41,14 @@ pub(super) struct Record {
     pub attempts: i16,
     /// The delivery count of the last delivery.
     pub last_count: i16,
-    /// The group's lost fetches at that time.
+    /// The partition's lost fetches that cannot account for another delivery.
     pub lost_fetches: u32,
     pub lock: Option<Lock>,
+    /// The lock that the last acknowledgement has ended, unless it is refused.
+    pub given_up: Option<Lock>,
     pub delivered_at: Time,
+    /// A fetch got it that was to read only committed records.
+    pub was_read_as_committed: bool,
 
     /// The acknowledgements of each [`Ending`] that were sent and not refused.
     pub asked: [u8; 3],

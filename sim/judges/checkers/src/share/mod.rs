@@ -21,7 +21,7 @@ use trial_node::view::BrokerView;
 use trial_node::{
     ConnId, NodeId, Offset, Request, Response, Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
-use trial_wire::{RequestKind, ResponseKind, StrBytes};
+use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use crate::model::{Change, ClusterModel};
 use crate::violation::Findings;
@@ -75,8 +75,10 @@ pub(crate) struct ShareGroups {
     unanswered: BTreeMap<(NodeId, ConnId, i32), Unanswered>,
     /// The time at which each replica last saw its leader epoch change.
     epoch_changed_at: BTreeMap<(NodeId, TopicIdPartition), Time>,
-    /// False if `share.version` is, or may have been, too low for dead letter queues.
+    /// False if `share.version` starts too low for dead letter queues.
     has_dead_letter_queues: bool,
+    /// The requests to make it too low that were not refused.
+    downgrades: u32,
 }
 
 #[derive(Debug)]
@@ -87,6 +89,8 @@ enum Unanswered {
     /// A client asks to move or delete the offsets of these groups.
     Reset(Vec<StrBytes>),
     DeadLetters(Vec<DeadLetter>),
+    /// A client asks for a `share.version` without dead letter queues.
+    Downgrade,
 }
 
 /// A broker at the moment of a message.
@@ -115,9 +119,11 @@ impl ShareGroups {
                 self.dead_letters_in(scene, produce).map(Unanswered::DeadLetters)
             }
             RequestKind::UpdateFeatures(update) => {
-                self.has_dead_letter_queues &=
-                    update.feature_updates.iter().all(|it| it.feature.as_str() != "share.version");
-                None
+                let mut levels =
+                    update.feature_updates.iter().filter(|it| it.feature.as_str() == "share.version");
+                let downgrades = !update.validate_only && levels.any(|it| it.max_version_level < 2);
+                self.downgrades += u32::from(downgrades);
+                downgrades.then_some(Unanswered::Downgrade)
             }
             other => self.state_request(other),
         };
@@ -134,6 +140,10 @@ impl ShareGroups {
             (Some(Unanswered::DeadLetters(letters)), ResponseKind::Produce(produce)) => {
                 self.dead_letters_answered(scene, &letters, produce);
             }
+            (Some(Unanswered::Downgrade), ResponseKind::UpdateFeatures(update)) => {
+                let refusals = [ErrorCode::InvalidUpdateVersion, ErrorCode::ClusterAuthorizationFailed];
+                self.downgrades -= u32::from(refusals.iter().any(|it| it.code() == update.error_code));
+            }
             _ => {}
         }
     }
@@ -143,9 +153,11 @@ impl ShareGroups {
         let is_lost = |node: NodeId, other: ConnId| node == broker && conn.is_none_or(|conn| conn == other);
         for (_, lost) in self.unanswered.extract_if(.., |(node, conn, _), _| is_lost(*node, *conn)) {
             if let Unanswered::Session(request) = lost
+                && request.is_fetch
                 && let Some(group) = self.groups.get_mut(&request.group)
             {
-                group.lost_fetches += u32::from(request.is_fetch);
+                group.lost_fetches += 1;
+                request.not_led.iter().for_each(|id| group.ledger(*id).lost_elsewhere += 1);
             }
         }
         self.groups.values_mut().for_each(|group| group.members.disconnect(at, &is_lost));

@@ -4,7 +4,7 @@ use trial_node::{ConnId, LeaderEpoch, Offset, Request, Span, Time, TopicIdPartit
 use trial_wire::messages::share_fetch_response::AcquiredRecords;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
-use super::group::{Group, Members, SessionId};
+use super::group::{Group, Members, SessionId, reads_committed};
 use super::ledger::{Confirmation, Ending, Lock, Record};
 use super::{Scene, ShareGroups, committed_end};
 use crate::Property;
@@ -22,6 +22,11 @@ const RENEW: i8 = 4;
 pub(super) struct SessionRequest {
     pub group: StrBytes,
     pub is_fetch: bool,
+    /// The group's partitions that the broker did not lead when it arrived.
+    pub not_led: Vec<TopicIdPartition>,
+    reads_committed: bool,
+    /// The group's lost fetches when it arrived.
+    lost_fetches: u32,
     member: StrBytes,
     session: SessionId,
     closes: bool,
@@ -131,8 +136,19 @@ impl ShareGroups {
             group.members.close(at, member, broker.node_id());
         }
 
-        let (group, member) = (id.clone(), member.clone());
-        Some(SessionRequest { group, is_fetch, member, session, closes: epoch == CLOSE, arrived: at, runs })
+        let is_led = |id: &TopicIdPartition| broker.replica(*id).is_some_and(|replica| replica.leader);
+        Some(SessionRequest {
+            group: id.clone(),
+            is_fetch,
+            not_led: group.ledgers.keys().copied().filter(|id| !is_led(id)).collect(),
+            reads_committed: group.settings.reads_committed && reads_committed(id, broker),
+            lost_fetches: group.lost_fetches,
+            member: member.clone(),
+            session,
+            closes: epoch == CLOSE,
+            arrived: at,
+            runs,
+        })
     }
 
     pub(super) fn session_response(
@@ -186,6 +202,11 @@ impl ShareGroups {
                 // A response can wait for the acknowledgements of its request, and outlive the locks that it brings.
                 let is_current = until > scene.at
                     && group.members.session(request.session).is_open
+                    && group
+                        .ledgers
+                        .get(&id)
+                        .and_then(|it| it.reloaded_at)
+                        .is_none_or(|at| at < request.arrived)
                     && self.epoch_changed_at.get(&(node, id)).is_none_or(|at| *at < request.arrived);
                 let replica = scene.broker.replica(id).filter(|replica| replica.leader && is_current);
                 let lock =
@@ -205,7 +226,7 @@ impl Group {
         let mut count = 0;
         for (_, record) in ledger.known(run.first, run.last) {
             count += 1;
-            record.lock.take_if(|lock| lock.session == session);
+            record.given_up = record.lock.take_if(|lock| lock.session == session);
             if let Some(ending) = run.ending() {
                 record.asked[ending as usize] = record.asked[ending as usize].saturating_add(1);
             }
@@ -218,6 +239,11 @@ impl Group {
         let Some(ledger) = self.ledgers.get_mut(&run.id) else { return };
         for (_, record) in ledger.known(run.first, run.last) {
             self.refused += u64::from(error == Some(ErrorCode::InvalidRecordState));
+            // One record that the member does not hold makes the broker refuse all, and their locks go on.
+            if matches!(error, Some(ErrorCode::InvalidRecordState | ErrorCode::InvalidRequest)) {
+                record.lock = record.lock.or(record.given_up.take_if(|lock| lock.session == session));
+            }
+
             match (run.ending(), error, &mut record.lock) {
                 (Some(ending), None, _) => {
                     record.confirmed.get_or_insert(Confirmation {
@@ -256,7 +282,15 @@ impl Group {
         ledger.waits.delivered(scene.at, ledger.stored_start.max(first_delivered), last.min(end) + 1);
 
         let mut count = 0;
-        let mut offence = None;
+        let is_uncommitted =
+            last >= end && scene.model.slot(id).and_then(|it| scene.model.intact(it)).is_some();
+        let mut offence = is_uncommitted.then(|| {
+            let what = format!("records are committed only below offset {end}");
+            (first.max(end), (Property::ReadBeforeCommit, what))
+        });
+        let lost_fetches = self.lost_fetches - ledger.lost_elsewhere;
+        // While the response waited, other fetches may have acquired its records again.
+        let lost_earlier = lost_fetches.saturating_sub(self.lost_fetches - request.lost_fetches);
         for (offset, record) in ledger.cover(first, last, end) {
             count += 1;
             if record.deliveries > 0 && self.first_redelivery.is_none() {
@@ -265,11 +299,12 @@ impl Group {
                     Some((scene.at, format!("offset {offset} of {name} was delivered again, because {why}")));
             }
             record.delivered_at = scene.at;
+            record.was_read_as_committed |= request.reads_committed;
             let unseen = i64::from(range.delivery_count) - 1 - i64::from(record.attempts);
-            let unseen = unseen.clamp(0, (self.lost_fetches - record.lost_fetches).into());
+            let unseen = unseen.clamp(0, (lost_fetches - record.lost_fetches).into());
             record.attempts = record.attempts.saturating_add(1).saturating_add(unseen as i16);
             record.deliveries = record.deliveries.saturating_add(1);
-            record.lost_fetches = self.lost_fetches;
+            record.lost_fetches = lost_earlier.max(record.lost_fetches + unseen as u32);
 
             let Some(lock) = lock else { continue };
             if record.confirmed.is_some_and(|it| it.leader_epoch > lock.leader_epoch) {

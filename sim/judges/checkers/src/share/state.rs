@@ -62,6 +62,9 @@ impl ShareGroups {
                 self.groups.get_mut(id).filter(|_| refusals.iter().any(|it| it.code() == code))
             {
                 group.resets_asked -= 1;
+                for ledger in group.ledgers.values_mut() {
+                    ledger.resets_used = ledger.resets_used.min(group.resets_asked);
+                }
             }
         }
     }
@@ -93,11 +96,21 @@ impl ShareGroups {
                 let Some(group) = self.groups.get_mut(&request.group_id) else { return };
                 for topic in &request.topics {
                     let results = response.results.iter().filter(|it| it.topic_id == topic.topic_id);
-                    let written = results.flat_map(|it| &it.partitions).filter(|it| it.error_code == 0);
-                    for state in
-                        written.filter_map(|it| topic.partitions.iter().find(|p| p.partition == it.partition))
-                    {
+                    let mut results = Vec::from_iter(results.flat_map(|it| &it.partitions));
+                    for state in &topic.partitions {
+                        // Writes that have queued up name a partition several times, and each has its result.
+                        let index = results.iter().position(|it| it.partition == state.partition);
+                        let Some(code) = index.map(|index| results.remove(index).error_code) else {
+                            continue;
+                        };
                         let id = TopicIdPartition { topic_id: topic.topic_id, partition: state.partition };
+                        if code == ErrorCode::FencedLeaderEpoch.code() {
+                            group.ledger(id).has_fenced_write = true;
+                        }
+                        if code != 0 {
+                            continue;
+                        }
+
                         let batches = state.state_batches.iter();
                         let batches = batches.map(|it| {
                             (it.first_offset, it.last_offset, it.delivery_state, it.delivery_count)
@@ -117,10 +130,14 @@ impl ShareGroups {
 }
 
 impl Group {
-    /// Without a client's request, nothing that reaches the share coordinator lets the group start over.
+    /// Without a client's request, nothing that reaches the share coordinator lets the group start over. Each
+    /// request does so once.
     fn begin_reset(&mut self, ids: impl Iterator<Item = (trial_wire::Uuid, i32)>) {
-        for (topic_id, partition) in ids.filter(|_| self.resets_asked > 0) {
-            if let Some(ledger) = self.ledgers.get_mut(&TopicIdPartition { topic_id, partition }) {
+        for (topic_id, partition) in ids {
+            if let Some(ledger) = self.ledgers.get_mut(&TopicIdPartition { topic_id, partition })
+                && ledger.resets_used < self.resets_asked
+            {
+                ledger.resets_used = self.resets_asked;
                 ledger.is_resetting = true;
             }
         }
@@ -130,7 +147,17 @@ impl Group {
     fn load(&mut self, scene: Scene<'_>, id: TopicIdPartition, state: &PartitionResult) {
         let ledger = self.ledgers.entry(id).or_default();
         if ledger.is_resetting {
-            self.retired.push((id, std::mem::take(ledger)));
+            let old = std::mem::take(ledger);
+            ledger.resets_used = old.resets_used;
+            self.retired.push((id, old));
+        }
+
+        // A write from a broker's earlier time as leader makes it drop its present locks too, as in Kafka.
+        if std::mem::take(&mut ledger.has_fenced_write) {
+            ledger.reloaded_at = Some(scene.at);
+            for (_, record) in ledger.known(Offset::ZERO, Offset(i64::MAX)) {
+                (record.lock, record.given_up) = (None, None);
+            }
         }
 
         // The first state is an operator's, or that of an earlier run.

@@ -9,6 +9,7 @@ use super::*;
 use crate::Occasion;
 use crate::testing::{FakeBroker, NoDisk, TP, batch};
 
+const GAP: i8 = 0;
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
@@ -29,16 +30,19 @@ fn group() -> StrBytes {
     StrBytes::from_static_str("workers")
 }
 
+fn is_judged(property: Property) -> bool {
+    is_about_share_groups(property) || matches!(property, Property::AbortedRead | Property::ReadBeforeCommit)
+}
+
 fn code(error: Option<ErrorCode>) -> i16 {
     error.map_or(0, |error| error.code())
 }
 
 impl Stage {
     fn new(configs: &[(&'static str, &'static str)]) -> Stage {
-        let mut checkers = Checkers::new(&Vec::from_iter(
-            Property::of_kafka()
-                .filter(|it| is_about_share_groups(*it) || *it == Property::TransactionRegistered),
-        ));
+        let properties =
+            Property::of_kafka().filter(|it| is_judged(*it) || *it == Property::TransactionRegistered);
+        let mut checkers = Checkers::new(&Vec::from_iter(properties));
         checkers.follow_share_groups(true);
         let mut broker = FakeBroker::new(1);
         broker.configs =
@@ -85,11 +89,29 @@ impl Stage {
         self.checkers.broker_acted(self.broker.now, (&self.broker, &mut NoDisk), Occasion::Other, &effects);
     }
 
+    /// Appends two transactions: offset 10 is aborted by 11, and offset 12 is committed by 13.
+    fn append_transactions(&mut self) {
+        self.broker.step(&mut self.checkers, |replica| {
+            replica.batches.extend((10..14).map(|offset| trial_node::view::BatchView {
+                producer_id: ProducerId(7),
+                transactional: true,
+                control: offset % 2 == 1,
+                ..batch(offset, 1, 0)
+            }));
+            replica.commits = vec![13];
+            replica.high_watermark = 14;
+        });
+    }
+
     fn fetch(&mut self, member: u64) {
+        self.fetch_in_epoch(member, 1);
+    }
+
+    fn fetch_in_epoch(&mut self, member: u64, epoch: i32) {
         let request = ShareFetchRequest::default()
             .with_group_id(Some(GroupId(group())))
             .with_member_id(Some(member.to_string().into()))
-            .with_share_session_epoch(1);
+            .with_share_session_epoch(epoch);
         self.request(member, request);
     }
 
@@ -163,11 +185,14 @@ impl Stage {
 
     /// Asks to move the offsets to 0. Whatever the answer, the brokers then start over.
     fn rewind(&mut self, error: Option<ErrorCode>) {
-        use initialize_share_group_state_request::*;
-        use read_share_group_state_response::*;
         self.request(9, AlterShareGroupOffsetsRequest::default().with_group_id(GroupId(group())));
         self.respond(9, AlterShareGroupOffsetsResponse::default().with_error_code(code(error)));
+        self.start_over();
+    }
 
+    fn start_over(&mut self) {
+        use initialize_share_group_state_request::*;
+        use read_share_group_state_response::*;
         let topic = InitializeStateData::default()
             .with_topic_id(TP.topic_id)
             .with_partitions(vec![PartitionData::default()]);
@@ -216,7 +241,7 @@ impl Stage {
     /// Ends the run, and lists the violations with their offsets.
     fn finish(mut self) -> Vec<(&'static str, i64)> {
         self.checkers.finish(self.broker.now, &[]);
-        let violations = self.checkers.violations().iter().filter(|it| is_about_share_groups(it.property));
+        let violations = self.checkers.violations().iter().filter(|it| is_judged(it.property));
         violations.map(|it| (it.property.name(), it.offset.unwrap().0)).collect()
     }
 }
@@ -246,6 +271,9 @@ fn a_record_has_one_holder_until_its_lock_ends() {
         held
     );
     assert_eq!(after(&|stage| stage.elect(2)), []);
+    assert_eq!(after(&|stage| stage.fetch_in_epoch(1, 0)), held, "a new session keeps the locks");
+    let refused = Some(ErrorCode::InvalidRecordState);
+    assert_eq!(after(&|stage| stage.acknowledge(1, (0, 4), &[RELEASE], refused)), held);
 
     let renews = |stage: &mut Stage| {
         stage.pass(Span::from_secs(20));
@@ -309,6 +337,12 @@ fn exhaustion_needs_its_deliveries_or_lost_fetches() {
     assert_eq!(after(&|_| {}), (0, vec![("share-outcome", 0)]), "the broker's count is no evidence");
     assert_eq!(after(&|stage| stage.deliver(2, (0, 0), 2)), (1, vec![]));
     assert_eq!(after(&loses_fetch), (1, vec![]));
+
+    let loses_fetch_at_follower = |stage: &mut Stage| {
+        stage.broker.replicas.entry(TP).and_modify(|replica| replica.leader = false);
+        loses_fetch(stage);
+    };
+    assert_eq!(after(&loses_fetch_at_follower), (0, vec![("share-outcome", 0)]));
 }
 
 #[test]
@@ -322,17 +356,7 @@ fn read_committed_excuses_only_aborted_records() {
             ["share group workers is behind in orders-0: offset 0 was never delivered"]
         );
 
-        // Offset 10 is aborted by 11, and offset 12 is committed by 13.
-        stage.broker.step(&mut stage.checkers, |replica| {
-            replica.batches.extend((10..14).map(|offset| trial_node::view::BatchView {
-                producer_id: ProducerId(7),
-                transactional: true,
-                control: offset % 2 == 1,
-                ..batch(offset, 1, 0)
-            }));
-            replica.commits = vec![13];
-            replica.high_watermark = 14;
-        });
+        stage.append_transactions();
         stage.store(14, &[]);
         stage.finish()
     };
@@ -355,6 +379,64 @@ fn only_an_alteration_that_was_not_refused_lets_a_group_start_over() {
 
     assert_eq!(after(Some(ErrorCode::NonEmptyGroup)), [("share-redelivery", 0); 2]);
     assert_eq!(after(None), [("share-one-holder", 0)], "the checks go on");
+}
+
+#[test]
+fn an_alteration_lets_a_group_start_over_only_once() {
+    let mut stage = Stage::new(&[]);
+    stage.deliver(1, (0, 0), 1);
+    stage.rewind(None);
+    stage.deliver(1, (0, 0), 1);
+    stage.acknowledge(1, (0, 0), &[ACCEPT], None);
+    stage.start_over();
+    stage.deliver(1, (0, 0), 1);
+    assert_eq!(stage.finish(), [("share-redelivery", 0)]);
+}
+
+#[test]
+fn a_delivery_holds_only_what_the_group_may_read() {
+    let after = |level, offsets| {
+        let mut stage = Stage::new(&[("share.isolation.level", level)]);
+        stage.append_transactions();
+        stage.deliver(1, offsets, 1);
+        stage.finish()
+    };
+
+    assert_eq!(after("read_committed", (11, 13)), []);
+    assert_eq!(after("read_committed", (9, 13)), [("aborted-read", 10)]);
+    assert_eq!(after("read_uncommitted", (9, 13)), []);
+    assert_eq!(after("read_uncommitted", (9, 14)), [("read-before-commit", 14)]);
+}
+
+#[test]
+fn a_late_rejection_of_an_accepted_record_needs_no_dead_letter() {
+    let mut stage = Stage::new(&[QUEUE]);
+    stage.deliver(1, (0, 0), 1);
+    stage.pass(LOCK);
+    stage.deliver(2, (0, 0), 2);
+    stage.acknowledge(2, (0, 0), &[ACCEPT], Some(ErrorCode::RequestTimedOut));
+    stage.store(1, &[(0, ACKNOWLEDGED, 2)]);
+    stage.acknowledge(1, (0, 0), &[REJECT], None);
+    assert_eq!((stage.counts().accepted, stage.finish()), (1, vec![]));
+}
+
+#[test]
+fn a_gap_finishes_a_marker_but_no_record() {
+    let mut stage = Stage::new(&[]);
+    stage.append_transactions();
+    stage.deliver(1, (10, 11), 1);
+    stage.acknowledge(1, (10, 11), &[GAP], None);
+    assert_eq!(stage.finish(), [("share-outcome", 10)]);
+}
+
+#[test]
+fn a_group_that_starts_at_the_end_is_behind_until_its_state_is_loaded() {
+    let mut stage = Stage::new(&[("share.auto.offset.reset", "latest")]);
+    stage.fetch(1);
+    assert_eq!(
+        stage.pending(),
+        ["share group workers is behind in orders-0: no leader has loaded its state"]
+    );
 }
 
 #[test]

@@ -73,7 +73,7 @@ enum Fate {
     Unfinished,
     /// The brokers are done with it, for no reason that was seen.
     Dropped,
-    /// It was finished earlier, or the offset has no record.
+    /// It was finished earlier.
     NotOwed,
 }
 
@@ -95,12 +95,12 @@ impl Owed {
 }
 
 impl Group {
-    fn fate(&self, now: Time, record: &Record, is_passed: bool) -> Fate {
+    fn fate(&self, now: Time, ledger: &Ledger, record: &Record, is_passed: bool) -> Fate {
         let limit = self.settings.delivery_limit;
         let asked = |ending: Ending| record.asked[ending as usize] > 0;
         let stored = record.stored.map(|(state, _)| state);
         // A delivery that nobody saw counts only if a fetch was lost since the last one that was seen.
-        let lost = i64::from(self.lost_fetches - record.lost_fetches);
+        let lost = i64::from(self.lost_fetches - ledger.lost_elsewhere - record.lost_fetches);
         let unseen = if record.stored.is_some_and(|(_, count)| count >= limit) { lost } else { 0 };
         let is_used_up = i64::from(record.attempts) + unseen >= i64::from(limit);
 
@@ -111,12 +111,15 @@ impl Group {
             _ if record.is_inherited => Fate::NotOwed,
             // Kafka confirms any acknowledgement below the start offset, even one that comes too late.
             Some(Ending::Accept) if stored > Some(Stored::Acknowledged) && is_used_up => Fate::Exhausted,
+            Some(Ending::Reject) if stored == Some(Stored::Acknowledged) && asked(Ending::Accept) => {
+                Fate::Accepted
+            }
             Some(Ending::Accept) => Fate::Accepted,
             Some(Ending::Reject) => Fate::Rejected,
-            Some(Ending::Gap) => Fate::NotOwed,
+            // The offset has a record, so a member that calls it a gap has never seen it.
+            Some(Ending::Gap) => Fate::Dropped,
             None if may_be_acknowledged && asked(Ending::Accept) => Fate::Accepted,
             None if may_be_archived && asked(Ending::Reject) => Fate::Rejected,
-            None if may_be_archived && asked(Ending::Gap) => Fate::NotOwed,
             None if may_be_archived && is_used_up => Fate::Exhausted,
             None if stored.is_some() || is_passed => Fate::Dropped,
             // A leader does not repeat the write that follows an expiry.
@@ -130,7 +133,7 @@ impl Group {
 
 impl ShareGroups {
     fn needs_letters(&self, group: &Group) -> bool {
-        self.has_dead_letter_queues && group.settings.dead_letter_topic.is_some()
+        self.has_dead_letter_queues && self.downgrades == 0 && group.settings.dead_letter_topic.is_some()
     }
 }
 
@@ -156,7 +159,7 @@ impl Checkers {
             for offset in (batch.base_offset.max(from).0..=batch.last_offset.0).map(Offset) {
                 let record = ledger.get(offset);
                 let is_passed = offset < ledger.stored_start;
-                let fate = group.fate(now, &record, is_passed);
+                let fate = group.fate(now, ledger, &record, is_passed);
                 let is_open = matches!(fate, Fate::Unfinished | Fate::Dropped);
                 if fate == Fate::NotOwed || (is_open && (is_gone || self.may_be_removed(name, offset))) {
                     continue;
@@ -191,6 +194,11 @@ impl Checkers {
             (0..).map_while(|partition| self.model.id_of(&TopicPartition { topic: topic.clone(), partition }))
         {
             let ledger = group.ledgers.get(&id).unwrap_or(&untouched);
+            // Without a start the group would owe nothing, however long it gets nothing.
+            if group.start(ledger).is_none() && !ledger.is_loaded && !self.is_deleted(topic) {
+                let tp = TopicPartition { topic: topic.clone(), partition: id.partition };
+                pending.push(behind(name, &tp).because("no leader has loaded its state"));
+            }
             self.each_owed((now, ledger.stored_start), group, (id, ledger), &mut |tp, owed| {
                 let what = match owed.record.deliveries {
                     _ if share.needs_letters(group) && owed.lacks_letter() && !owed.is_archived => {
@@ -202,11 +210,7 @@ impl Checkers {
                     0 => "was never delivered".to_owned(),
                     deliveries => format!("is unfinished after {}", deliveries_in_words(deliveries)),
                 };
-                let summary = format!("share group {} is behind in {tp}", name.as_str());
-                pending.push(
-                    Pending::new(Symptom::ShareGroupBehind, summary)
-                        .because(format!("offset {} {what}", owed.offset)),
-                );
+                pending.push(behind(name, tp).because(format!("offset {} {what}", owed.offset)));
                 ControlFlow::Break(())
             });
         }
@@ -230,8 +234,38 @@ impl Checkers {
         Some(position)
     }
 
+    /// Reports the aborted batches of which a `read_committed` group got a record.
+    fn check_aborted_deliveries(&mut self, at: Time) {
+        let mut found = Vec::new();
+        for (name, group) in self.share.iter().flat_map(|share| &share.groups) {
+            for (id, ledger) in group.all_ledgers().filter(|_| group.settings.reads_committed) {
+                let Some(slot) = self.model.slot(id).filter(|it| self.transactions.aborted(*it).is_some())
+                else {
+                    continue;
+                };
+                let Some((tp, committed)) = self.model.intact(slot) else { continue };
+                let batches = committed.batches.range(Offset::ZERO, committed.end);
+                for batch in
+                    batches.filter(|it| it.transactional && !it.control && self.may_be_aborted(slot, it))
+                {
+                    let mut offsets = (batch.base_offset.0..=batch.last_offset.0).map(Offset);
+                    let delivered = offsets.find(|offset| ledger.get(*offset).was_read_as_committed);
+                    found.extend(delivered.map(|offset| (name, tp, offset)));
+                }
+            }
+        }
+
+        for (name, tp, offset) in found {
+            let what =
+                format!("share group {} got offset {offset} of {tp}, which was aborted", name.as_str());
+            self.findings.of(Property::AbortedRead);
+            self.findings.about(tp, Some(offset)).report_in(Scope::Clients(tp), at, vec![what]);
+        }
+    }
+
     /// Reports the records that the brokers are done with and should not be.
     pub(crate) fn check_share_groups(&mut self, at: Time) {
+        self.check_aborted_deliveries(at);
         let Some(share) = &self.share else { return };
         let mut runs: Vec<(Property, StrBytes, TopicPartition, Owed, Offset)> = Vec::new();
         for (name, group) in &share.groups {
@@ -361,6 +395,10 @@ impl Group {
         let retired = self.retired.iter().map(|(id, ledger)| (*id, ledger));
         retired.chain(self.ledgers.iter().map(|(id, ledger)| (*id, ledger)))
     }
+}
+
+fn behind(group: &str, tp: &TopicPartition) -> Pending {
+    Pending::new(Symptom::ShareGroupBehind, format!("share group {group} is behind in {tp}"))
 }
 
 fn deliveries_in_words(deliveries: u16) -> String {

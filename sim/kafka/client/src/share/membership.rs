@@ -188,6 +188,11 @@ impl ShareConsumer {
                 self.membership.end();
                 self.membership.next_at = now.mono;
             }
+            // The coordinator has lost its log. Java throws, and an application then starts a new consumer.
+            ErrorCode::GroupIdNotFound if sent_epoch != JOIN => {
+                self.membership.end();
+                self.back_off(now, io);
+            }
             _ => self.state = State::Failed(error),
         }
     }

@@ -161,9 +161,17 @@ impl SharePartition {
 
     /// Returns the offset to read from, or `None` if the limit on locks allows no more records.
     pub fn fetch_offset(&mut self) -> Option<i64> {
-        let offset = self.next_fetch_offset();
-        let is_full = offset == self.end_offset + 1 && self.in_flight_records() >= self.rules.locks_max;
-        (!is_full).then_some(offset)
+        // Kafka keeps the window open after its last hole is filled. The finished records in it then hold back the start
+        // offset, and if they use up the locks, nothing is ever delivered again.
+        if self.first_gap().is_some() && self.is_full() {
+            self.gap_window = None;
+            self.advance();
+        }
+        (!self.is_full()).then(|| self.next_fetch_offset())
+    }
+
+    fn is_full(&mut self) -> bool {
+        self.next_fetch_offset() == self.end_offset + 1 && self.in_flight_records() >= self.rules.locks_max
     }
 
     /// The last offset that a fetch for `max_records` from `fetch_offset` needs to read.

@@ -202,6 +202,14 @@ fn a_new_leader_delivers_the_holes_in_the_stored_state() {
 }
 
 #[test]
+fn finished_records_behind_a_filled_hole_do_not_use_up_the_locks() {
+    let mut queue = Queue::loaded(rules(), 0, &[range(10, 59, RecordState::Acknowledged, 1)]);
+    assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
+    queue.acknowledge("a", 0, 9, &[ACCEPT]);
+    assert_eq!(queue.fetch("a", 10), [(60, 69, 1)]);
+}
+
+#[test]
 fn the_log_start_passes_available_records_but_not_locks() {
     let mut queue = Queue::new(rules());
     queue.fetch("a", 10);
