@@ -4,6 +4,7 @@ import java.util.Map;
 import java.util.Optional;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.errors.TimeoutException;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** The same worker as worker.py, in the group `java`. */
@@ -21,9 +22,21 @@ public class Worker {
                     consumer.acknowledge(record, fails ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);
                     System.out.println((fails ? "released " : "accepted ") + record.value());
                 }
-                boolean confirmed = consumer.commitSync(Duration.ofSeconds(20)).values().stream().allMatch(Optional::isEmpty);
-                System.out.println(confirmed ? "confirmed" : "unconfirmed");
+                System.out.println(commit(consumer) ? "confirmed" : "unconfirmed");
             }
+        } catch (RuntimeException e) {
+            // Java's launcher for source files fails on Kafka's exceptions without a stack trace, and hides them.
+            e.printStackTrace();
+            System.exit(1);
+        }
+    }
+
+    /** Returns true if the brokers have confirmed all acknowledgements. One without power does not answer. */
+    private static boolean commit(KafkaShareConsumer<String, String> consumer) {
+        try {
+            return consumer.commitSync(Duration.ofSeconds(20)).values().stream().allMatch(Optional::isEmpty);
+        } catch (TimeoutException e) {
+            return false;
         }
     }
 }
