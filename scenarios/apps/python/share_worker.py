@@ -9,7 +9,7 @@ from functools import partial
 from confluent_kafka import AcknowledgeType, KafkaError, Message, Producer, ShareConsumer
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--mistake", choices=["accept-first", "ignore-delivery"])
+parser.add_argument("--mistake", choices=["accept-first", "ignore-delivery", "release-at-once"])
 MISTAKE = parser.parse_args().mistake
 SERVERS = os.environ["KAFKA_BOOTSTRAP_SERVERS"]
 
@@ -18,7 +18,9 @@ def main() -> None:
     stop = threading.Event()
     signal.signal(signal.SIGTERM, lambda *_: stop.set())
 
-    producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True})
+    # Each release uses up one of a record's five deliveries, so the producer keeps trying for five minutes first.
+    patience_ms = 5_000 if MISTAKE in ("ignore-delivery", "release-at-once") else 300_000
+    producer = Producer({"bootstrap.servers": SERVERS, "enable.idempotence": True, "delivery.timeout.ms": patience_ms})
     consumer = ShareConsumer({"bootstrap.servers": SERVERS, "group.id": "workers", "share.acknowledgement.mode": "explicit"})
     consumer.subscribe(["in"])
 
