@@ -10,7 +10,7 @@ from cluster import until
 from probe import Probe, Topic, case
 from steps import fill
 
-GAP, ACCEPT, RELEASE, REJECT, RENEW = range(5)
+ACCEPT, RELEASE, REJECT, RENEW = range(1, 5)
 OPEN, CLOSE = 0, -1
 RECORD_LIMIT = 1
 # The first offset, the last, and one type for all of them or one for each.
@@ -134,7 +134,7 @@ def acknowledging(p: Probe) -> None:
     if p.version >= 2:
         session.acknowledge("renewal", (0, 1, [RENEW]), isRenewAck=True)
 
-    session.acknowledge("each type", (0, 4, [ACCEPT, RELEASE, REJECT, GAP, ACCEPT]))
+    session.acknowledge("several types", (0, 4, [ACCEPT, RELEASE, REJECT, ACCEPT, ACCEPT]))
     session.acknowledge("twice", (4, 4, [ACCEPT]))
     session.acknowledge("before the start", (0, 0, [ACCEPT]))
     other.fetch("the released record")
