@@ -110,7 +110,7 @@ pub fn notes(work: &Work, contenders: &[Contender]) -> Vec<String> {
     let text = if has_rabbitmq {
         "RabbitMQ's quorum queue syncs each job to disk before it delivers it; by default, Kafka only replicates it."
     } else {
-        "RabbitMQ was not measured; --rabbitmq adds it."
+        "RabbitMQ was not measured; a whole run with --rabbitmq adds it."
     };
     notes.push(text.to_owned());
     notes

@@ -35,7 +35,7 @@ pub struct ShareGroupRecord {
     pub busy_hundredths: u64,
     /// The average number of workers that held none, in hundredths.
     pub idle_hundredths: u64,
-    /// From the intended send time until a broker confirmed the acceptance.
+    /// From the intended send time until the acceptance reached a broker.
     #[serde(default)]
     pub latency_ns: Distribution,
 }
@@ -108,7 +108,7 @@ pub(super) fn section(groups: &[ShareGroupRecord]) -> Section {
 
     let explanation = "A record is exhausted once it has reached the delivery limit. A worker is idle while it holds \
                        no record; the figure is the average from the first delivery to the last acknowledgement. \
-                       The percentiles are of the time from a record's intended send time to its confirmed \
+                       The percentiles are of the time from a record's intended send time to its \
                        acceptance, for the records sent once the group had started on their partition.";
     section(vec![Block::paragraph(explanation), Block::Table(table)])
 }

@@ -11,7 +11,7 @@ use crate::Checkers;
 pub struct ShareAcceptance {
     /// The record.
     pub id: RecordId,
-    /// The time of the confirmation.
+    /// The time at which the acceptance reached the broker.
     pub at: Time,
     /// The time at which the group got its first record of that partition.
     pub started_at: Time,
@@ -30,7 +30,7 @@ impl Checkers {
 
             let ledger = group?.ledgers.get(&partition)?;
             let confirmed = ledger.get(offset).confirmed.filter(|it| it.ending == Ending::Accept)?;
-            Some(ShareAcceptance { id, at: confirmed.at, started_at: ledger.waits.started_at? })
+            Some(ShareAcceptance { id, at: confirmed.asked_at, started_at: ledger.waits.started_at? })
         })
     }
 }

@@ -79,6 +79,8 @@ pub(super) enum Ending {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Confirmation {
+    /// The arrival of the acknowledgement. Its answer may wait for the fetch that carries it.
+    pub asked_at: Time,
     pub ending: Ending,
     pub session: SessionId,
     pub leader_epoch: LeaderEpoch,

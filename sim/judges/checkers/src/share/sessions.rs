@@ -37,6 +37,7 @@ pub(super) struct SessionRequest {
 /// Consecutive offsets with the same acknowledge type.
 #[derive(Clone, Copy, Debug)]
 struct Run {
+    arrived: Time,
     id: TopicIdPartition,
     /// The broker's epoch when they arrived.
     leader_epoch: LeaderEpoch,
@@ -68,7 +69,14 @@ fn add_runs(
     let mut next = first;
     for same in kinds.chunk_by(|a, b| a == b) {
         let end = if kinds.len() == 1 { last } else { next.saturating_add(same.len() as i64 - 1).min(last) };
-        runs.push(Run { id, leader_epoch, first: Offset(next), last: Offset(end), kind: same[0] });
+        runs.push(Run {
+            arrived: scene.at,
+            id,
+            leader_epoch,
+            first: Offset(next),
+            last: Offset(end),
+            kind: same[0],
+        });
         next = end.saturating_add(1);
     }
 }
@@ -247,6 +255,7 @@ impl Group {
             match (run.ending(), error, &mut record.lock) {
                 (Some(ending), None, _) => {
                     record.confirmed.get_or_insert(Confirmation {
+                        asked_at: run.arrived,
                         ending,
                         session,
                         leader_epoch: run.leader_epoch,

@@ -48,7 +48,7 @@ fn each_layout_has_its_own_keys_and_defaults() {
                 "offsets.topic.replication.factor = 1",
             ][..],
         ),
-        ("replicaCount: 2\nkraft: { enabled: true }", &["nodes = 2 supervisor", "features", "!ZooKeeper"]),
+        ("replicaCount: 2\nkraft: { enabled: true }", &["nodes = 2 supervisor", "kafka = 3.9", "!ZooKeeper"]),
         (
             "extraConfig: \"num.partitions=2\\nlog.roll.hours=5\"\ncontroller: { extraConfig: num.partitions=6 }\n\
              extraEnvVars: [{ name: KAFKA_CFG_MIN_INSYNC_REPLICAS, value: '2' }]",
@@ -72,7 +72,7 @@ fn each_layout_has_its_own_keys_and_defaults() {
         ("controller: { replicaCount: three }", &["a.yaml:1: replicaCount: expected a whole number"]),
         (
             "kind: HelmRelease\nspec: { chart: { spec: { chart: kafka, version: 22.1.x, sourceRef: { name: bitnami } } } }",
-            &["version 22", "nodes = 1 supervisor", "features"],
+            &["version 22", "nodes = 1 supervisor", "kafka = 3.9"],
         ),
     ] {
         assert_has(&outline(&[("a.yaml", values)], &["a.yaml"]), wanted);

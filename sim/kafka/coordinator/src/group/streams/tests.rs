@@ -144,6 +144,8 @@ fn tasks_run_only_while_the_topics_fit() {
     assert_eq!(after(CHANGELOG, None), (vec![3], 0));
     assert_eq!(after(CHANGELOG, Some(1)), (vec![], 1));
     assert_eq!(after(INPUT, Some(2)), (vec![2], 0));
+    // As in Kafka, the heartbeat that gives a task up cannot also get it back.
+    assert_eq!(after(CHANGELOG, Some(2)), (vec![], 1));
     assert_eq!(after(CHANGELOG, Some(2)), (vec![], 2));
     assert_eq!(after(INPUT, None), (vec![1], 0));
 }
