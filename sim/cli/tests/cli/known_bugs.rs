@@ -49,7 +49,7 @@ macro_rules! areas {
     )*};
 }
 
-areas!(replication, quorum, transactions, groups, share_groups, streams_groups, cleaning, recovery);
+areas!(replication, quorum, transactions, groups, share_groups, cleaning, recovery);
 
 #[test]
 fn a_bug_that_the_build_lacks_is_refused() {
