@@ -73,7 +73,7 @@ impl Queue {
     }
 
     fn wait(&mut self, span: Span) {
-        self.now = self.now + span;
+        self.now += span;
         if self.partition.next_expiry() <= self.now {
             self.partition.expire_locks(self.now);
         }
