@@ -137,7 +137,7 @@ fn each_mistake_is_reported_once_with_its_line() {
                s.toml:16: config queue.buffering.max.ms: linger.ms is already set to another value; remove one of them
                s.toml:17: config partitioner.class: Trial does not implement "com.example.ByRegion", and ignoring it could change the result; remove it or use a workload without `keys`
                s.toml:18: config retries: "-1" is not a whole number from 0 to 2147483647
-               s.toml:21: kind: unknown variant `consum`, expected one of `produce`, `consume`, `pipeline`, `bank`, `lists`, `probe`; did you mean "consume"?
+               s.toml:21: kind: unknown variant `consum`, expected one of `produce`, `consume`, `pipeline`, `bank`, `lists`, `share`, `probe`; did you mean "consume"?
                s.toml:23: at: "10" is not a duration, such as "250ms", "1.5s" or "2m" (units: ns, us, ms, s, m, h)
                s.toml:27: a: expected a whole number from 0 to 4294967295; found "many"
                s.toml:29: there is no event "leader-electd"; did you mean "leader-elected"?"#]].assert_eq(&Scenario::from_toml("s.toml", text).unwrap_err().to_string());

@@ -32,7 +32,7 @@ fn impossible_aims_have_clear_errors() {
         give either before or after, as in { before = "OffsetCommit" }
         "OfsetCommit" is not a request that clients send; did you mean "OffsetCommit"?
         nth counts from 1
-        topic does not work with EndTxn, only with Produce, Fetch, ListOffsets, Metadata, OffsetCommit, OffsetFetch, AddPartitionsToTxn, TxnOffsetCommit
+        topic does not work with EndTxn, only with Produce, Fetch, ShareFetch, ListOffsets, Metadata, OffsetCommit, OffsetFetch, AddPartitionsToTxn, TxnOffsetCommit
         when: fires once; remove every and times, and write a fault for each nth
         answer_error: "NOT_ENOUGH_REPLICA" is not an error of Kafka; did you mean "NOT_ENOUGH_REPLICAS"?
         answer_error: a broker never gives NOT_ENOUGH_REPLICAS for a request that takes effect; after Produce, use REQUEST_TIMED_OUT, NOT_ENOUGH_REPLICAS_AFTER_APPEND, NOT_LEADER_OR_FOLLOWER

@@ -143,6 +143,8 @@ const SILENT: &[(&str, &[&str])] = &[
     (
         "identity or layout",
         &[
+            "errors.deadletterqueue.topic.name.prefix",
+            "group.streams.num.standby.replicas",
             "client.id",
             "client.rack",
             "default.replication.factor",
@@ -218,6 +220,8 @@ const SILENT: &[(&str, &[&str])] = &[
     (
         "takes effect on every request or record, so no moment stands out",
         &[
+            "share.acknowledgement.mode",
+            "share.acquire.mode",
             "check.crcs",
             "flush.messages",
             "group.consumer.assignors",
@@ -251,6 +255,7 @@ const SILENT: &[(&str, &[&str])] = &[
             "group.share.initialize.retry.interval.ms",
             "group.streams.assignment.interval.ms",
             "group.streams.heartbeat.interval.ms",
+            "group.streams.initial.rebalance.delay.ms",
             "heartbeat.interval.ms",
             "leader.imbalance.check.interval.seconds",
             "log.cleaner.backoff.ms",

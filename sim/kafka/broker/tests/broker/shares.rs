@@ -2,12 +2,14 @@
 
 use trial_broker::BROKER_PORT;
 use trial_node::{Behavior, ConnId, Span, TraceEvent};
-use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use trial_wire::messages::create_topics_request::{
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
+};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::{
-    CreateTopicsRequest, FetchRequest, GroupId, IncrementalAlterConfigsRequest, ProduceRequest,
+    BrokerId, CreateTopicsRequest, FetchRequest, GroupId, IncrementalAlterConfigsRequest, ProduceRequest,
     ShareAcknowledgeRequest, ShareFetchRequest, ShareFetchResponse, ShareGroupHeartbeatRequest,
     share_acknowledge_request as acknowledge, share_fetch_request as fetch,
 };
@@ -47,6 +49,7 @@ impl Queue {
 
         queue.orders = queue.create("orders", &[]);
         queue.create("__consumer_offsets", &[]);
+        queue.create("__share_group_state", &[]);
         let configs =
             [("share.auto.offset.reset", "earliest")].iter().chain(group_config).map(|&(name, value)| {
                 AlterableConfig::default().with_name(name.into()).with_value(Some(value.into()))
@@ -76,10 +79,14 @@ impl Queue {
         let configs = configs.iter().map(|&(name, value)| {
             CreatableTopicConfig::default().with_name(name.into()).with_value(Some(value.into()))
         });
+        // The share coordinator is on another broker than the leader, so that each can fail alone.
+        let replicas = if name == "__share_group_state" { [2, 0, 1] } else { [1, 2, 0] };
+        let placed = CreatableReplicaAssignment::default().with_broker_ids(replicas.map(BrokerId).to_vec());
         let topic = CreatableTopic::default()
             .with_name(TopicName(name.into()))
-            .with_num_partitions(1)
-            .with_replication_factor(3)
+            .with_num_partitions(-1)
+            .with_replication_factor(-1)
+            .with_assignments(vec![placed])
             .with_configs(configs.collect());
         let request = CreateTopicsRequest::default().with_topics(vec![topic]).with_timeout_ms(10_000);
         let ResponseKind::CreateTopics(created) = self.cluster.ask(0, BROKER_PORT, request) else { panic!() };
@@ -283,7 +290,7 @@ fn an_acknowledgement_outlasts_the_move_of_the_share_coordinator() {
     let mut a = queue.member("a");
     queue.fetch(&mut a);
     let coordinator = queue.leader("__share_group_state");
-    assert_ne!(coordinator, queue.leader("orders"), "the test needs another seed");
+    assert_ne!(coordinator, queue.leader("orders"));
 
     queue.cluster.kill(coordinator);
     assert_eq!(queue.acknowledge(&mut a, 0, 4, ACCEPT), None);

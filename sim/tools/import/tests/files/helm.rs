@@ -28,7 +28,7 @@ provisioning: { topics: [{ name: orders, partitions: 3, config: { retention.ms: 
         # assumed Bitnami's kafka chart, version 32, and its defaults
         # left out (that version of the chart ignores them): numPartitions
         # controller.persistence.enabled is false: the storage is ephemeral, so a pod that is replaced loses its data, but the scenario's disks survive and your cluster may fare worse; to lose one, add the fault file_lost with file = *
-        [cluster] nodes = 4 controllers = 3 supervisor = { restart_after = 10s, restart_after_max = 300s } features = { eligible.leader.replicas.version = 0 }
+        [cluster] kafka = 4.0 nodes = 4 controllers = 3 supervisor = { restart_after = 10s, restart_after_max = 300s }
         [cluster.config] log.retention.hours = 9 min.insync.replicas = 2 num.partitions = 6
         [[topic]] name = orders partitions = 3 replication_factor = 3 config = { min.insync.replicas = 2, retention.ms = 7000000 }
     "#]].assert_eq(&outline(&files, &["values.yaml", "values-kafka.yaml"]));

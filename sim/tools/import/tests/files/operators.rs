@@ -73,7 +73,7 @@ spec: { name: Carts, replicas: 3, partitionCount: 4, configs: { cleanup.policy: 
         # assumed Kafka's defaults beyond configOverrides.server; Confluent's operator adds settings of its own that may differ, such as min.insync.replicas, and `trial import --bootstrap` shows them
         # assumed an even spread over 2 zones (--zones) for 5 nodes of unknown rack
         # left out (security settings and secrets are never copied): ssl.key.password
-        [cluster] nodes = 4 controllers = 5 racks = [0, 1, 0, 1] controller_racks = [0, 1, 0, 1, 0] supervisor = { restart_after = 10s, restart_after_max = 300s } features = { eligible.leader.replicas.version = 0, group.version = 0, transaction.version = 0 }
+        [cluster] kafka = 3.9 nodes = 4 controllers = 5 racks = [0, 1, 0, 1] controller_racks = [0, 1, 0, 1, 0] supervisor = { restart_after = 10s, restart_after_max = 300s }
         [cluster.config] broker.session.timeout.ms = 12000 num.partitions = 6
         [[topic]] name = Carts partitions = 4 replication_factor = 3 config = { cleanup.policy = compact }
     "#]].assert_eq(&outline(&[("a.yaml", resources)], &[]));

@@ -64,7 +64,7 @@ resource "kafka_topic" "all" {
         # assumed gp3 volumes for kafka.m5.large
         # left out ./big.tfvars; name it to apply it
         # left out (security settings and secrets are never copied): ssl.key.password
-        [cluster] nodes = 6 controllers = 3 racks = [zone-1, zone-2, zone-3, zone-1, zone-2, zone-3] controller_racks = [zone-1, zone-2, zone-3] features = { eligible.leader.replicas.version = 0, group.version = 0, transaction.version = 0 }
+        [cluster] kafka = 3.9 nodes = 6 controllers = 3 racks = [zone-1, zone-2, zone-3, zone-1, zone-2, zone-3] controller_racks = [zone-1, zone-2, zone-3]
         [cluster.config] auto.create.topics.enable = false default.replication.factor = 3 min.insync.replicas = 2 num.network.threads = 5 num.partitions = 12 num.replica.fetchers = 2 unclean.leader.election.enable = true
         [machine] type = m5.large volume = gp3 volume_size = 200GiB
         [[topic]] name = shop.carts partitions = 2 replication_factor = 3 config = { cleanup.policy = compact }
