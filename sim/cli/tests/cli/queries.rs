@@ -72,7 +72,8 @@ fn events<'a>(record: &'a RunRecord, kind: &str) -> Vec<&'a str> {
 
 #[test]
 fn each_story_turns_red_with_the_setting_that_it_names() {
-    let stories = Vec::from_iter(catalog::FILES.iter().filter(|(name, _)| name.starts_with("streams-")));
+    let is_story = |name: &str| name.starts_with("streams-") && !name.ends_with("random-faults");
+    let stories = Vec::from_iter(catalog::FILES.iter().filter(|(name, _)| is_story(name)));
     assert_eq!(stories.len(), 5);
     for (name, text) in stories {
         let story = Scenario::from_toml(name, text).unwrap();

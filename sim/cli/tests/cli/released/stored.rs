@@ -81,8 +81,9 @@ fn imports_give_the_same_scenarios() {
         Scenario::from_toml(file, &then).unwrap();
 
         let now = printed(&folder, &["import", file, "--fail", "broker"]);
-        // It only acts on a broker that exits by itself, which used to end the run.
-        let now = Vec::from_iter(now.lines().filter(|line| !line.starts_with("supervisor = "))).join("\n");
+        // A supervisor only acts on a broker that exits by itself, which used to end the run. 4.1 is the default.
+        let is_new = |line: &str| line.starts_with("supervisor = ") || line == "kafka = \"4.1\"";
+        let now = Vec::from_iter(now.lines().filter(|line| !is_new(line))).join("\n");
         assert_eq!(fields(&now), fields(&then), "{file}");
     }
 }
