@@ -6,7 +6,7 @@ use trial_text::format::{count, counted, span};
 use super::Distribution;
 use crate::layout::{Block, Column, Section, Table};
 
-/// What became of a share group's records, and how busy its workers were.
+/// The outcomes of a share group's records, and the load on its workers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShareGroupRecord {
     /// The group.

@@ -86,7 +86,7 @@ macro_rules! default_of {
     };
 }
 
-/// What a field adds to each step of [`structure`], depending on its place.
+/// The code that a field adds to each step of [`structure`], depending on its place.
 macro_rules! place {
     (shape tag($tag:literal, $first:literal, $last:literal)) => {
         crate::Place { first: $first, last: $last, tag: Some($tag) }

@@ -55,7 +55,7 @@ pub struct Decoder<'a> {
     bytes: &'a Bytes,
     position: usize,
     version: Version,
-    /// What is left of [`ELEMENTS_MAX`].
+    /// The unused part of [`ELEMENTS_MAX`].
     elements: usize,
     error: Option<DecodeError>,
 }

@@ -1,4 +1,4 @@
-//! How each type of field is written and read.
+//! Writes and reads each type of field.
 
 use bytes::Bytes;
 use uuid::Uuid;

@@ -17,7 +17,7 @@ pub enum Shape {
     Nullable(&'static Shape),
 }
 
-/// Where a field stands in its structure.
+/// The place of a field in its structure.
 #[derive(Clone, Copy, Debug)]
 pub struct Place {
     /// The first version that has the field.

@@ -1,4 +1,4 @@
-//! What a partition leader reports about a share group (KIP-932).
+//! The events that a partition leader reports about a share group (KIP-932).
 
 use std::fmt;
 
