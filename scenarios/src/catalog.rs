@@ -138,6 +138,7 @@ catalog! {
     "kafka-lost-task-assignment",
     "kafka-endpoint-hides-status",
     "kafka-latest-reads-all",
+    "kafka-filled-hole-stall",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

@@ -107,6 +107,9 @@ pub struct Scenario {
     /// Notes on the places that can be read in two ways.
     #[serde(skip)]
     pub(crate) doubts: Vec<String>,
+    /// True if a flag has replaced the file's version of Kafka.
+    #[serde(skip)]
+    pub(crate) has_kafka_from_flag: bool,
     /// The file's text, rewritten if it uses other spellings than the documented ones.
     #[serde(skip)]
     pub(crate) source: String,

@@ -1,5 +1,6 @@
 //! Says in words what a comparison of queues has shown, and what it has not.
 
+use trial_node::Span;
 use trial_reports::{TargetKind, rate};
 use trial_text::format::{count, counted, listed, precise_span};
 
@@ -8,6 +9,8 @@ use super::work::Work;
 
 /// A client that uses this much of a core, in thousandths, may have held its contender back.
 const CPU_SATURATED: u64 = 900;
+/// The default of `share.record.lock.duration.ms`.
+const DEFAULT_LOCK: Span = Span::from_secs(30);
 /// The percentiles that an answer may give, in millionths and in words.
 const PERCENTILES: [(u32, &str); 3] = [(990_000, "99 %"), (900_000, "90 %"), (500_000, "half")];
 
@@ -41,10 +44,19 @@ pub fn answer(work: &Work, contenders: &[Contender]) -> String {
     let is_simulated = |it: &Contender| it.target.kind == TargetKind::Simulated;
     let any_simulated = contenders.iter().any(is_simulated);
     let compared = contenders.iter().filter(|it| is_simulated(it) == any_simulated);
-    let (kept_up, behind): (Vec<&Contender>, Vec<&Contender>) = compared.partition(|it| it.figures.kept_up());
+    let (kept_up, others): (Vec<&Contender>, Vec<&Contender>) = compared.partition(|it| it.figures.kept_up());
 
     let mut sentences = Vec::from_iter(of_latencies(work, &kept_up));
-    for Contender { kind, figures, .. } in behind {
+    for Contender { kind, figures, .. } in others {
+        if !figures.fell_behind() {
+            sentences.push(format!(
+                "The run was too short to tell whether {} keeps up: its backlog grew, but a few slow jobs can do that. \
+                 Raise --duration.",
+                kind.in_words()
+            ));
+            continue;
+        }
+
         let left = match figures.unfinished {
             0 => String::new(),
             jobs => format!(", and left {} undone", counted(jobs, "job")),
@@ -135,6 +147,18 @@ fn of_contender(work: &Work, contender: &Contender) -> Vec<String> {
         ));
     }
 
+    // A run ends when each job has ended once, so it may never see the repeat.
+    let longest =
+        Span(work.job_time.0 / 2 * 3).max(if work.slow_jobs.0 > 0 { work.slow_time } else { Span::ZERO });
+    if *kind == ContenderKind::ShareGroup && longest > DEFAULT_LOCK {
+        notes.push(format!(
+            "Jobs of {} outlast a share group's default lock of {}. They are delivered again, which these figures \
+             may not show.",
+            longest.in_words(),
+            DEFAULT_LOCK.in_words()
+        ));
+    }
+
     match (kind, *partitions) {
         (ContenderKind::ConsumerGroup, Some(partitions)) if partitions < work.workers => notes.push(format!(
             "A consumer group needs a partition for each worker, so {} of its {} had nothing to do.",
@@ -158,7 +182,7 @@ fn capitalized(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use trial_node::{Span, Time};
+    use trial_node::Time;
     use trial_reports::BenchTarget;
 
     use super::*;

@@ -94,7 +94,8 @@ pub struct Contender {
 /// The results of a contender. Each job is finished, given up or unfinished.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Figures {
-    /// Sustained, or overloaded if the backlog kept growing or jobs were left unfinished.
+    /// Sustained, or overloaded if the backlog kept growing or jobs were left unfinished. Unsteady if it grew by no more
+    /// than a few slow jobs can explain.
     pub state: RunState,
     /// The jobs with a successful attempt.
     pub finished: u64,
@@ -122,6 +123,11 @@ impl Figures {
     /// Returns true if the workers kept up with the jobs.
     pub fn kept_up(&self) -> bool {
         self.state == RunState::Sustained
+    }
+
+    /// Returns true if they did not. A short run may show neither.
+    pub fn fell_behind(&self) -> bool {
+        self.state == RunState::Overloaded
     }
 
     pub(super) fn rate_in_words(&self) -> String {

@@ -33,7 +33,7 @@ const LINES: [Line; 13] = [
 ];
 
 fn time(contender: &Contender, ns: Option<u64>) -> String {
-    let mark = if contender.figures.kept_up() { "" } else { "*" };
+    let mark = if contender.figures.fell_behind() { "*" } else { "" };
     ns.map_or(NONE.to_owned(), |ns| precise_span(ns) + mark)
 }
 
@@ -112,6 +112,6 @@ impl QueueRecord {
     }
 
     fn has_laggard(&self) -> bool {
-        self.contenders.iter().any(|it| !it.figures.kept_up())
+        self.contenders.iter().any(|it| it.figures.fell_behind())
     }
 }

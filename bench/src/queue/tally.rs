@@ -125,12 +125,12 @@ impl Tally {
     pub fn figures(self) -> Figures {
         let backlogs = self.backlogs();
         let unfinished = self.left();
-        let is_behind = unfinished > 0 || self.has_grown(&backlogs);
+        let state = if unfinished > 0 { RunState::Overloaded } else { self.trend(&backlogs) };
 
         let duration_ns = u128::from(self.work.duration.0);
         let busy_hundredths = (u128::from(self.busy.0) * 100 / duration_ns) as u64;
         Figures {
-            state: if is_behind { RunState::Overloaded } else { RunState::Sustained },
+            state,
             finished: self.latency.count(),
             given_up: self.given_up,
             unfinished,
@@ -156,13 +156,30 @@ impl Tally {
 
     /// Compares the last third with the one before, since the first starts from an empty queue. It takes the lowest
     /// backlog of each, because slow jobs make it swell for a while even if the workers keep up.
-    fn has_grown(&self, backlogs: &[u64; SLICES]) -> bool {
+    fn trend(&self, backlogs: &[u64; SLICES]) -> RunState {
         let lowest = |third: usize| {
             let slices = &backlogs[third * SLICES / 3..][..SLICES / 3];
             slices.iter().copied().min().unwrap_or(0)
         };
         let allowed = (self.states.len() as u64 / 3 / GROWTH_PART).max(self.work.workers.into());
-        lowest(2) > lowest(1) + allowed
+
+        match lowest(2).saturating_sub(lowest(1) + allowed) {
+            0 => RunState::Sustained,
+            growth if growth <= self.swell_of_slow_jobs() => RunState::Unsteady,
+            _ => RunState::Overloaded,
+        }
+    }
+
+    /// Returns the jobs that pile up if every worker meets one slow job. In a short run, a few of those fill a whole
+    /// third. The figure does not grow with the run, so a longer one shows an overload all the same.
+    fn swell_of_slow_jobs(&self) -> u64 {
+        let Work { rate, slow_jobs, slow_time, .. } = self.work;
+        let may_keep_up = rate.records_per_s() < self.work.capacity_per_s();
+        if slow_jobs.0 > 0 && may_keep_up {
+            (rate.records_per_s() * slow_time.0 as f64 / 1e9) as u64
+        } else {
+            0
+        }
     }
 }
 
@@ -176,7 +193,11 @@ mod tests {
 
     /// Finishes each of the 1,000 jobs of the sample in 10 ms, from the time that `begin` gives for it.
     fn finished(begin: fn(u64) -> u64) -> Figures {
-        let mut tally = Tally::new(Work::sample(), Time::ZERO);
+        finished_of(Work::sample(), begin)
+    }
+
+    fn finished_of(work: Work, begin: fn(u64) -> u64) -> Figures {
+        let mut tally = Tally::new(work, Time::ZERO);
         for job in 0..1_000 {
             let from = at(begin(job));
             let until = from + Span::from_millis(10);
@@ -197,6 +218,16 @@ mod tests {
         let slow = finished(|job| job * 20);
         assert_eq!((slow.state, slow.backlog, slow.finished), (RunState::Overloaded, 500, 1_000));
         assert_eq!((slow.finished_per_1000_s, slow.idle_hundredths), (50_000, 350));
+    }
+
+    #[test]
+    fn a_growth_that_slow_jobs_could_explain_decides_nothing() {
+        let with_slow_jobs = Work { slow_jobs: crate::queue::Chance(5_000), ..Work::sample() };
+        let held_up = |job| job * 10 + if job < 500 { 0 } else { 800 };
+
+        assert_eq!(finished(held_up).state, RunState::Overloaded);
+        assert_eq!(finished_of(with_slow_jobs, held_up).state, RunState::Unsteady);
+        assert_eq!(finished_of(with_slow_jobs, |job| job * 20).state, RunState::Overloaded);
     }
 
     #[test]

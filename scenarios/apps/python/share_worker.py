@@ -9,7 +9,7 @@ from functools import partial
 from confluent_kafka import AcknowledgeType, KafkaError, Message, Producer, ShareConsumer
 
 parser = argparse.ArgumentParser(description=__doc__)
-parser.add_argument("--mistake", choices=["accept-first", "ignore-delivery", "release-at-once"])
+parser.add_argument("--mistake", choices=["accept-first", "ignore-delivery", "ignore-patiently", "release-at-once"])
 MISTAKE = parser.parse_args().mistake
 SERVERS = os.environ["KAFKA_BOOTSTRAP_SERVERS"]
 
@@ -41,7 +41,7 @@ def copy(batch: list[Message], consumer: ShareConsumer, producer: Producer) -> N
 
     def delivered(message: Message, error: KafkaError | None, _: Message) -> None:
         if MISTAKE != "accept-first":
-            is_safe = error is None or MISTAKE == "ignore-delivery"
+            is_safe = error is None or MISTAKE in ("ignore-delivery", "ignore-patiently")
             consumer.acknowledge(message, AcknowledgeType.ACCEPT if is_safe else AcknowledgeType.RELEASE)
 
     for message in batch:

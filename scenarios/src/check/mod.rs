@@ -106,11 +106,10 @@ impl Problems {
 }
 
 impl Scenario {
-    /// Returns the problems of the selected variant.
+    /// Returns the problems of the selected variant, apart from those of [`Scenario::check_brokers`].
     pub(crate) fn check(&self) -> Vec<CheckError> {
         let mut problems = Problems::default();
         self.check_header(&mut problems);
-        self.check_cluster(&mut problems);
         self.check_variants(&mut problems);
         self.check_topics(&mut problems);
         self.check_acls(&mut problems);
@@ -134,6 +133,13 @@ impl Scenario {
         }
         self.check_expect(&mut problems);
         self.check_nemesis(&mut problems);
+        problems.errors
+    }
+
+    /// Returns the problems of `[cluster]`, which are the same in every variant.
+    pub(crate) fn check_brokers(&self) -> Vec<CheckError> {
+        let mut problems = Problems::default();
+        self.check_cluster(&mut problems);
         problems.errors
     }
 

@@ -42,10 +42,11 @@ impl Doubts {
                 table.iter().for_each(|(key, it)| self.numbers(key.get_ref(), key.span().start, it.get_ref()))
             }
             DeValue::Array(items) => items.iter().for_each(|it| self.numbers(key, at, it.get_ref())),
+            DeValue::Integer(_) | DeValue::Boolean(_) | DeValue::Datetime(_) => {}
+            DeValue::String(text) if !text.contains(['.', '%']) => {}
             _ if is_secret(key) || NO_COUNTS.iter().any(|ending| name.ends_with(ending)) => {}
             DeValue::Float(number) => self.number(key, at, number.as_str()),
             DeValue::String(text) => self.number(key, at, text.trim()),
-            DeValue::Integer(_) | DeValue::Boolean(_) | DeValue::Datetime(_) => {}
         }
     }
 

@@ -250,6 +250,9 @@ fn read_tree(
     let services = options.services.manifests().collect();
     let folder = Path::new(file).with_file_name("");
     let mut findings = Findings { source: text.to_owned(), folder, services, ..Findings::default() };
+    if let Some(misplaced) = clusters::child(&mut root, "kafka").filter(|it| it.text().is_some()) {
+        findings.reject(misplaced, "kafka belongs under [cluster]; move it there".to_owned());
+    }
     connectors::complete(&mut root, &mut findings);
     let Some(read) = clusters::read_each(&mut root, &options.services, &mut findings) else {
         return Err(failed(findings.problems));
@@ -261,6 +264,7 @@ fn read_tree(
     for scenario in &mut clusters {
         scenario.source = text.to_owned();
         scenario.read_with = options.clone();
+        scenario.has_kafka_from_flag = kafka.is_some();
         scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
         scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
         scenario.fit_variants();
@@ -336,6 +340,9 @@ fn syntax_problem(text: &str, error: &toml::de::Error) -> (usize, String) {
         message if message.starts_with("string values must be quoted") => {
             "a value with letters or a unit needs quotes, as in \"30s\""
         }
+        message if message.starts_with("invalid float") && line.contains("kafka") => {
+            "a version needs quotes, as in kafka = \"4.4\""
+        }
         message => message,
     };
     (at, what.to_owned())
@@ -382,6 +389,7 @@ fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Pur
     }
     Scenario::acquaint(clusters);
     for scenario in clusters.iter_mut() {
+        errors.extend(scenario.check_brokers());
         for variant in scenario.variants.all().into_iter().rev() {
             scenario.variant = variant;
             errors.extend(scenario.check());

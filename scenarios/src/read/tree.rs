@@ -73,6 +73,10 @@ impl Node {
                 i64::from_str_radix(n.as_str(), n.radix())
                     .map_or_else(|_| n.to_string().into(), Value::Integer),
             ),
+            // As a number, the version 4.10 would be 4.1.
+            DeValue::Float(n) if key.eq_ignore_ascii_case("kafka") && n.as_str().ends_with('0') => {
+                Content::Scalar(n.as_str().into())
+            }
             DeValue::Float(n) => {
                 Content::Scalar(n.as_str().parse().map_or_else(|_| n.as_str().into(), Value::Float))
             }

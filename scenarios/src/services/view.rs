@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
-use trial_node::{Behavior, Endpoint, Span};
+use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
 use trial_service::{Deployment, ScenarioTopic, ScenarioView, UserSchema};
 use trial_workloads::Workload;
 use trial_world::WorldConfig;
@@ -32,6 +32,10 @@ impl ScenarioView for Scenario {
 
     fn behavior(&self) -> Behavior {
         Scenario::behavior(self)
+    }
+
+    fn version_fix(&self, since: KafkaVersion) -> String {
+        Scenario::version_fix(self, since)
     }
 
     fn has_workloads(&self) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
-use trial_metadata::config::ConfigScope;
+use trial_metadata::config::{ConfigError, ConfigLink, ConfigScope};
 use trial_node::KafkaVersion;
 use trial_node::config::{Value, properties};
 use trial_text::nearest;
@@ -116,7 +116,8 @@ impl Scenario {
         if !self.can_have_share_groups() {
             let kafka = self.behavior().kafka();
             return Some(format!(
-                "Kafka {kafka} has no share groups; set kafka = \"4.2\" or later under [cluster]"
+                "Kafka {kafka} has no share groups; {}",
+                self.version_fix(KafkaVersion::V4_2)
             ));
         }
         let is_off = self.cluster.features.get("share.version") == Some(&0);
@@ -145,6 +146,8 @@ impl Scenario {
                 } else if let Some(own) = key.strip_prefix("group.").filter(|own| is_share_group_config(own))
                 {
                     *what = format!("{key} is a config of brokers; a share group has {own}");
+                } else {
+                    what.extend(self.other_config(key));
                 }
             }
             if wrong.is_empty() {
@@ -159,6 +162,32 @@ impl Scenario {
             let what = self.unknown_share_group(&expected.group);
             problems.extend(what.map(|what| Mistake::based_on(Basis::Groups, "share_groups", what)));
         }
+    }
+
+    /// Names the config that does what a refused one was probably meant to do, as the end of a message.
+    fn other_config(&self, key: &str) -> Option<String> {
+        let kafka = self.behavior().kafka();
+        let all = ConfigScope::Group.implemented();
+        if ConfigScope::Group.absence(key, kafka).is_some() {
+            let ConfigLink::Broker(of_brokers) = all.iter().find(|def| def.name == key)?.link else {
+                return None;
+            };
+            let exists = ConfigScope::Broker.exists_in(of_brokers, kafka);
+            return exists.then(|| format!("; for all groups, set {of_brokers} under [cluster.config]"));
+        }
+
+        // A name from memory has the right words in another order, which is more than a slip of the fingers.
+        let Err(ConfigError::Unknown { nearest: None, .. }) =
+            ConfigScope::Group.check(key, "", self.behavior())
+        else {
+            return None;
+        };
+        let common = |name: &str| {
+            name.split('.').filter(|word| *word != "share" && key.split('.').any(|own| own == *word)).count()
+        };
+        let names = all.iter().map(|def| def.name).filter(|name| is_share_group_config(name));
+        let near = names.max_by_key(|name| common(name)).filter(|name| common(name) >= 2)?;
+        Some(format!("; did you mean {near}?"))
     }
 
     /// Without share workloads, any name may be that of real clients.

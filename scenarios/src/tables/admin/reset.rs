@@ -38,6 +38,12 @@ impl ResetEntry {
         let workloads = scenario.workloads.iter().map(|workload| workload.get_ref());
         let members = workloads.filter(|w| w.consumer().is_some_and(|role| role.group == Some(&self.group)));
         let read: Vec<String> = members.map(|workload| workload.topics()[0].to_owned()).collect();
+        if read.is_empty() && scenario.worker_groups().any(|group| group == self.group) {
+            return Err(wrong(&format!(
+                "{:?} is a share group; this step is for consumer groups",
+                self.group
+            )));
+        }
         if read.is_empty() {
             let near = meant(nearest(&self.group, scenario.groups()));
             return Err(Mistake {

@@ -16,6 +16,14 @@ pub(super) fn kafka<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option
 }
 
 impl Scenario {
+    /// Tells the user how to get at least this version. Against a flag, an edit of the file would not help.
+    pub(crate) fn version_fix(&self, since: KafkaVersion) -> String {
+        match self.has_kafka_from_flag {
+            true => format!("give {since} or later on the command line"),
+            false => format!("set kafka = \"{since}\" or later under [cluster]"),
+        }
+    }
+
     /// Returns true for a version without the new group protocol and without levels of `transaction.version`.
     pub(crate) fn predates_variants(&self) -> bool {
         self.behavior().kafka() < KafkaVersion::V4_0

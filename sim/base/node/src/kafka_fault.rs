@@ -253,6 +253,9 @@ kafka_faults! {
 
     /// A coordinator change makes a new share group read its topics from the start.
     LatestReadsAll = 51, "latest-reads-all", legacy: Mended, breaks: &[];
+
+    /// A share group stops for good in a partition after its leader has died.
+    FilledHoleStall = 52, "filled-hole-stall", legacy: Present, breaks: &[Liveness];
 }
 
 impl KafkaFault {
@@ -284,9 +287,10 @@ impl KafkaFault {
             }
             (LatestReadsAll, V3_9 | V4_0 | V4_1) => Presence::Dormant("there are no share groups"),
             (LatestReadsAll, V4_2 | V4_3) => Presence::Gone,
-            (AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped, V3_9 | V4_0 | V4_1) => {
-                Presence::Dormant("there are no share groups")
-            }
+            (
+                AbortedRecordsStall | LatestNotStored | ThrottledRecordsDropped | FilledHoleStall,
+                V3_9 | V4_0 | V4_1,
+            ) => Presence::Dormant("there are no share groups"),
             (LostTaskAssignment | EndpointHidesStatus, V3_9 | V4_0 | V4_1) => {
                 Presence::Dormant("there are no streams groups")
             }

@@ -85,6 +85,11 @@ pub trait BrokerView {
     /// Calls `each` for every entry of a coordinator's durable state, in a deterministic order.
     fn coordinator_entries(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>));
 
+    /// Like [`BrokerView::coordinator_entries`], but may leave out the offsets, of which there is one per partition.
+    fn coordinator_members(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
+        self.coordinator_entries(tp, each);
+    }
+
     /// Returns true if the last `Node::open` or `Node::handle` call changed [`BrokerView::quorum`].
     fn quorum_changed(&self) -> bool;
 
@@ -128,6 +133,15 @@ pub trait BrokerView {
 
     /// Calls `each` for every partition in this broker's metadata.
     fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>));
+
+    /// Calls `each` for this partition, if it is in this broker's metadata.
+    fn partition(&self, id: TopicIdPartition, each: &mut dyn FnMut(PartitionView<'_>)) {
+        self.partitions(&mut |partition| {
+            if partition.id == id {
+                each(partition);
+            }
+        });
+    }
 
     /// Like [`BrokerView::partitions`], but only for those of which this broker has a replica.
     fn hosted(&self, each: &mut dyn FnMut(PartitionView<'_>, ReplicaView<'_>)) {
@@ -336,7 +350,7 @@ pub enum CoordinatorKind {
 }
 
 /// A piece of coordinator state that must be recoverable from the log.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum CoordinatorEntry<'a> {
     /// A group's committed offset.
     Offset {
@@ -512,7 +526,7 @@ pub enum CoordinatorEntry<'a> {
 }
 
 /// The state of a transactional id. Discriminants match the log format (KIP-98).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[repr(i8)]
 pub enum TransactionState {
     /// No transaction yet.

@@ -15,7 +15,9 @@ pub fn dashed(name: &str) -> String {
 
 /// Drops a name's case and separators, so that `linger.ms`, `LINGER_MS` and `lingerMs` compare equal.
 pub fn folded(name: &str) -> String {
-    name.trim().to_ascii_lowercase().replace(['_', ' ', '-', '.'], "")
+    let mut folded = name.trim().to_ascii_lowercase();
+    folded.retain(|letter| !matches!(letter, '_' | ' ' | '-' | '.'));
+    folded
 }
 
 #[cfg(test)]

@@ -133,7 +133,7 @@ pub fn compare(bench: &Bench) -> Result<bool> {
     }
     let record = record(&plan, results, (is_real || rabbitmq.is_some()).then_some(started));
     finish(bench, &record)?;
-    Ok(is_complete && record.contenders.iter().any(|contender| contender.figures.kept_up()))
+    Ok(is_complete && record.contenders.iter().any(|contender| !contender.figures.fell_behind()))
 }
 
 fn work(bench: &Bench) -> Work {

@@ -15,7 +15,7 @@ use bytes::Bytes;
 use trial_node::KafkaVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{RunError, RunSpec};
-use trial_scenarios::{Scenario, catalog};
+use trial_scenarios::{Scenario, Setting, catalog};
 use trial_text::decode_text;
 
 use crate::import;
@@ -32,12 +32,17 @@ static PIPED: Mutex<BTreeMap<PathBuf, Bytes>> = Mutex::new(BTreeMap::new());
 /// Loads a scenario from the catalog, a file or standard input, and prints a file's notes. `kafka` replaces its
 /// version, without which a file that needs a later one would be refused.
 pub fn scenario(named: &str, kafka: Option<KafkaVersion>) -> Result<Scenario> {
-    load(named, kafka).map(|(_, scenario)| scenario)
+    load(named, kafka, &[]).map(|(_, scenario)| scenario)
 }
 
 /// Like [`scenario`], but returns the source for a spec.
 pub fn source(named: &str, kafka: Option<KafkaVersion>) -> Result<ScenarioSource> {
-    let (source, scenario) = load(named, kafka)?;
+    source_to_change(named, kafka, &[])
+}
+
+/// Like [`source`], but leaves out the notes that no longer hold once `set` is applied.
+pub fn source_to_change(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<ScenarioSource> {
+    let (source, scenario) = load(named, kafka, set)?;
     refuse_app(&scenario)?;
     Ok(source)
 }
@@ -54,7 +59,7 @@ pub fn has_app(named: &str, kafka: Option<KafkaVersion>) -> bool {
     read.is_some_and(|scenario| scenario.app().is_some())
 }
 
-fn load(named: &str, kafka: Option<KafkaVersion>) -> Result<(ScenarioSource, Scenario)> {
+fn load(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<(ScenarioSource, Scenario)> {
     ensure!(
         past_run::report_folder(Path::new(named)).is_none(),
         "{named} is a report; give its scenario instead, as the report's `repeat` command does"
@@ -69,7 +74,13 @@ fn load(named: &str, kafka: Option<KafkaVersion>) -> Result<(ScenarioSource, Sce
 
     let scenario = source.parse(kafka, false)?;
     if is_file(named) {
-        print_notes(&source.file_name(), &scenario);
+        // A setting that does not fit is reported when it is applied, and so are the notes that it brings.
+        let changed = (!set.is_empty()).then(|| scenario.with_settings(set).ok()).flatten();
+        let lasting = changed.map(|changed| changed.notes());
+        for note in scenario.notes().iter().filter(|note| lasting.as_ref().is_none_or(|it| it.contains(note)))
+        {
+            complain!("note: {}: {note}", source.file_name());
+        }
     }
     Ok((source, scenario))
 }

@@ -104,7 +104,7 @@ impl RunArgs {
         self.refuse_contradictions()?;
 
         let mut spec = RunSpec {
-            source: input::source(&self.scenario, self.variant.kafka)?,
+            source: input::source_to_change(&self.scenario, self.variant.kafka, &self.changes.set)?,
             changes: self.changes.added_to(Changes {
                 kafka: self.variant.kafka,
                 nemesis: self.nemesis,

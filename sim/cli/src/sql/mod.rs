@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
-use trial_node::Span;
+use trial_node::{KafkaVersion, Span};
 use trial_prompt::{AfterScript, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_scenarios::{BARE, Scenario};
 use trial_text::quantity::parse_span;
@@ -39,8 +39,8 @@ Examples:
 
 Exit codes: 0 every statement succeeded, 1 a running query or a test failed, 2 a statement or other input is wrong.")]
 #[command(mut_args = RemoteArgs::adapt(
-    |bootstrap| bootstrap.conflicts_with_all(["at", "seed"]).help("Use the running cluster at these addresses"),
-    |config| config.conflicts_with_all(["at", "seed"]),
+    |bootstrap| bootstrap.conflicts_with_all(["at", "seed", "kafka"]).help("Use the running cluster at these addresses"),
+    |config| config.conflicts_with_all(["at", "seed", "kafka"]),
 ))]
 pub struct Sql {
     /// A built-in scenario or .toml file to simulate, or a .sql script. [default: three empty brokers]
@@ -73,6 +73,9 @@ pub struct Sql {
     /// Seed of the simulation. [default: 1]
     #[arg(long, value_name = "N", value_parser = crate::flags::seed, allow_negative_numbers = true)]
     seed: Option<u64>,
+    /// The version of Kafka to simulate, from 3.9 to 4.4. [default: the scenario's, or else 4.1]
+    #[arg(long, value_name = "VERSION")]
+    kafka: Option<KafkaVersion>,
     #[command(flatten)]
     remote: RemoteArgs,
     #[command(flatten)]
@@ -169,7 +172,7 @@ fn open(
     if !args.remote.is_given() {
         let bare = || Ok(("serve.toml".to_owned(), BARE.to_owned()));
         let (file, text) = named.map_or_else(bare, |named| input::served_text(named))?;
-        let scenario = Scenario::to_serve(&file, &text)?;
+        let scenario = Scenario::to_serve_as(args.kafka, &file, &text)?;
         input::refuse_app(&scenario)?;
         return Ok(trial_shell::simulate(scenario, args.at, options)?);
     }

@@ -19,7 +19,7 @@ use crate::out::{self, masked, say};
 
 const SUITE: &str = "trial sql --test";
 /// The flags of a session, which a test has no use for.
-const OF_SESSIONS: [&str; 12] = [
+const OF_SESSIONS: [&str; 13] = [
     "scenario",
     "execute",
     "file",
@@ -29,6 +29,7 @@ const OF_SESSIONS: [&str; 12] = [
     "idle",
     "duration",
     "at",
+    "kafka",
     "bootstrap",
     "command_config",
     "registry",

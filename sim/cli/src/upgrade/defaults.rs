@@ -44,10 +44,18 @@ fn linger(before: &Scenario, after: &Scenario) -> Option<ChangedDefault> {
 fn of_brokers(before: &Scenario, after: &Scenario) -> Vec<ChangedDefault> {
     let [old, new] = [before, after].map(|scenario| scenario.behavior().kafka());
     let relied_on = broker_configs().iter().filter(|def| {
-        ConfigScope::Broker.exists_in(def.name, new) && !after.cluster.config.contains_key(def.name)
+        let is_bound = def.name.ends_with(".max.assignment.interval.ms");
+        ConfigScope::Broker.exists_in(def.name, new)
+            && !after.cluster.config.contains_key(def.name)
+            && !is_bound
     });
     let changed = relied_on.filter_map(|def| {
-        let [from, to] = [old, new].map(|kafka| def.default_in(kafka));
+        // Before KIP-1263, nothing kept two assignments apart.
+        let is_interval = def.name.ends_with(".assignment.interval.ms");
+        let [from, to] = [old, new].map(|kafka| match ConfigScope::Broker.exists_in(def.name, kafka) {
+            false if is_interval => "0",
+            _ => def.default_in(kafka),
+        });
         // A linger of -1 acts like 0, and no run under the older version had a share coordinator.
         let is_alike =
             def.name.ends_with(".append.linger.ms") && [from, to].iter().all(|it| ["0", "-1"].contains(it));

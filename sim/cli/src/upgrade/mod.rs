@@ -3,28 +3,30 @@
 //! A default counts as a cause only if a run with its old value shows a difference.
 
 mod defaults;
+mod faults;
 mod limits;
 mod outcome;
+mod seeds;
 mod summary;
 
 use std::num::NonZeroUsize;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde::Serialize;
-use trial_campaign::{Job, Pool};
-use trial_node::{KafkaFault, KafkaVersion};
-use trial_reports::Verdict;
+use trial_campaign::Pool;
+use trial_node::KafkaVersion;
 use trial_runner::RunSpec;
 use trial_runner::spec::Changes;
-use trial_scenarios::secret::Mask;
 use trial_scenarios::{ProtocolChoice, Setting};
 
 use crate::flags::{self, EffortArgs, Range};
 use crate::input;
-use crate::out::{repeat, say};
+use crate::out::say;
 use defaults::ChangedDefault;
+use faults::FaultChange;
 use outcome::{Difference, Outcome};
+use seeds::SeedRunner;
 
 /// `trial upgrade`.
 #[derive(Debug, Args)]
@@ -47,7 +49,7 @@ pub struct UpgradeArgs {
     /// The seeds to run under each version, and again for each default that changes.
     #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, default_value = "1-3")]
     seeds: Range,
-    /// Replace the scenario's faults with random ones, drawn from each seed.
+    /// Replace the scenario's faults with random ones, drawn from each seed. Both versions get the same.
     #[arg(long)]
     nemesis: bool,
     /// Run the variant with this consumer group protocol. Defaults to the first that both versions have.
@@ -72,21 +74,17 @@ struct Upgrade {
     scenario: String,
     first_seed: u64,
     last_seed: u64,
+    /// The version under which a nemesis drew the faults of all runs.
+    faults_drawn_under: Option<&'static str>,
     from: Outcome,
     to: Outcome,
+    /// The two side by side.
+    figures: Vec<Difference>,
     /// The known faults that a new cluster can meet only under the first version.
     faults_that_go: Vec<FaultChange>,
     faults_that_come: Vec<FaultChange>,
     defaults: Vec<TriedDefault>,
     not_modelled: Vec<&'static str>,
-}
-
-#[derive(Debug, Serialize)]
-struct FaultChange {
-    name: &'static str,
-    title: &'static str,
-    /// The runs in which it struck, under the version that has it.
-    runs: u64,
 }
 
 /// A default, with the effect of its old value under the second version.
@@ -110,21 +108,35 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
     ensure!(from != to, "both versions are {to}; name another with --from or --to");
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
-    let mut runner = SeedRunner { pool, seeds: args.seeds, mask: after.mask() };
-    let under_old = runner.run(&old, from)?;
-    let under_new = runner.run(&new, to)?;
+    let mut runner = SeedRunner::new(pool, args.seeds, after.mask());
+    let mut run = |spec, kafka| runner.run(spec, kafka, |_, _| Ok(()));
+    // The older version draws the faults, since the newer could draw settings that it lacks.
+    let (under_old, under_new) = if from < to {
+        (run(&old, from)?, run(&new, to)?)
+    } else {
+        let under_new = run(&new, to)?;
+        (run(&old, from)?, under_new)
+    };
+    let is_random = runner.has_random_faults();
 
     let mut defaults = Vec::new();
     for ChangedDefault { name, from: old_value, to: new_value, set } in defaults::changed(&before, &after) {
-        let mut spec = new.clone();
-        spec.changes.set.extend(set.iter().cloned());
-        let put_back = spec.scenario().is_ok().then(|| runner.run(&spec, to)).transpose()?;
+        let put_back = |runner: &SeedRunner, spec: &mut RunSpec| {
+            // A nemesis may have drawn a value of its own, and then this seed does not rely on the default.
+            let before = scenario_of(&runner.spec(&old, from, spec.seed))?;
+            let own =
+                defaults::changed(&before, &scenario_of(spec)?).into_iter().filter(|it| it.name == name);
+            spec.changes.set.extend(own.flat_map(|it| it.set));
+            Ok(())
+        };
+        let is_taken = after.with_settings(&set).is_ok();
+        let outcome = is_taken.then(|| runner.run(&new, to, put_back)).transpose()?;
         defaults.push(TriedDefault {
             name,
             from: old_value,
             to: new_value,
             set: set.iter().map(Setting::to_string).collect(),
-            differences: put_back.map(|put_back| under_new.differences(&put_back)),
+            differences: outcome.map(|outcome| under_new.differences(&outcome, is_random)),
         });
     }
 
@@ -133,8 +145,10 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
         scenario: after.name.clone(),
         first_seed: args.seeds.first,
         last_seed: args.seeds.last,
-        faults_that_go: faults_only_in(from, to, &under_old),
-        faults_that_come: faults_only_in(to, from, &under_new),
+        faults_drawn_under: is_random.then(|| from.min(to).name()),
+        figures: under_old.beside(&under_new, is_random),
+        faults_that_go: faults::only_in(&before, to, &under_old),
+        faults_that_come: faults::only_in(&after, from, &under_new),
         from: under_old,
         to: under_new,
         defaults,
@@ -151,7 +165,8 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
 impl UpgradeArgs {
     /// Describes the first run under each version.
     fn specs(&self) -> Result<[RunSpec; 2]> {
-        let mut template = RunSpec::new(input::source(&self.scenario, self.from)?, self.seeds.first);
+        let source = input::source_to_change(&self.scenario, self.from, &self.set)?;
+        let mut template = RunSpec::new(source, self.seeds.first);
         template.changes = Changes { nemesis: self.nemesis, set: self.set.clone(), ..Changes::default() };
         template.variant.group_protocol = self.group_protocol;
         let mut specs = [self.from, Some(self.to)].map(|kafka| RunSpec {
@@ -175,50 +190,4 @@ fn scenario_of(spec: &RunSpec) -> Result<trial_scenarios::Scenario> {
         Some(kafka) => spec.scenario().with_context(|| format!("under Kafka {kafka}")),
         None => Ok(spec.scenario()?),
     }
-}
-
-/// Runs each seed of a spec on the workers.
-struct SeedRunner {
-    pool: Pool,
-    seeds: Range,
-    mask: Mask,
-}
-
-impl SeedRunner {
-    fn run(&mut self, spec: &RunSpec, kafka: KafkaVersion) -> Result<Outcome> {
-        let seeds = self.seeds.first..=self.seeds.last;
-        let mut upcoming = seeds.clone();
-        let mut outcome = Outcome::new(kafka);
-
-        for seed in seeds {
-            while self.pool.has_room()
-                && let Some(seed) = upcoming.next()
-            {
-                self.pool.submit(Job { detailed: true, ..Job::new(RunSpec { seed, ..spec.clone() }) });
-            }
-
-            let command = || repeat::command(&RunSpec { seed, ..spec.clone() }, &self.mask, None);
-            let record = match self.pool.answer()? {
-                Ok(completed) => completed.record,
-                Err(breakdown) => bail!("{breakdown}\nrepeat: {}", command()),
-            };
-            if record.verdict == Verdict::Fail {
-                outcome.first_failure.get_or_insert_with(command);
-            }
-            outcome.add(&record);
-        }
-        Ok(outcome)
-    }
-}
-
-/// Lists the faults that a new cluster can meet in `kafka`, but not in `other`.
-fn faults_only_in(kafka: KafkaVersion, other: KafkaVersion, outcome: &Outcome) -> Vec<FaultChange> {
-    let is_only_here =
-        |fault: &&KafkaFault| fault.presence(kafka).can_strike() && !fault.presence(other).can_strike();
-    let change = |fault: &KafkaFault| FaultChange {
-        name: fault.name(),
-        title: fault.title(),
-        runs: outcome.faults.get(fault.name()).copied().unwrap_or(0),
-    };
-    KafkaFault::ALL.iter().filter(is_only_here).map(change).collect()
 }

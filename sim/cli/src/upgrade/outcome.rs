@@ -2,16 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
+use trial_query::{QueryRecord, TaskRecord};
 use trial_reports::{RunRecord, Verdict};
 use trial_text::format::{count, span};
 
 /// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.
 const TIME_DIFFERENCE_MIN_NS: u64 = 200_000;
 
+/// A figure of each run that has it, by seed.
+type BySeed = BTreeMap<u64, u64>;
+
 /// The sum of the runs with one version and one set of defaults.
-#[derive(Debug, Serialize)]
+#[derive(Debug, Default, Serialize)]
 pub(super) struct Outcome {
     pub kafka: &'static str,
     pub runs: u64,
@@ -19,12 +23,17 @@ pub(super) struct Outcome {
     /// The command that repeats the first run that failed.
     pub first_failure: Option<String>,
     pub acked_records: u64,
-    /// The harmed records and the violations by kind and seed, whether or not the scenario expects them.
-    pub harms: BTreeMap<String, BTreeMap<u64, u64>>,
-    /// The number of runs in which each known fault struck.
-    pub faults: BTreeMap<String, u64>,
-    /// Each time, in every run that has it.
-    pub times_ns: BTreeMap<&'static str, Vec<u64>>,
+    /// The harmed records and the violations by kind, whether or not the scenario expects them.
+    harms: BTreeMap<String, BySeed>,
+    /// The runs in which each known fault struck.
+    #[serde(serialize_with = "as_sums")]
+    faults: BTreeMap<String, BySeed>,
+    #[serde(serialize_with = "as_lists")]
+    times_ns: BTreeMap<&'static str, BySeed>,
+    /// The highest lag of any query's task.
+    query_lag: BySeed,
+    #[serde(skip)]
+    failed: BySeed,
 }
 
 /// One figure of two outcomes.
@@ -33,43 +42,46 @@ pub(super) struct Difference {
     pub figure: String,
     pub values: [String; 2],
     pub is_time: bool,
-    #[serde(skip)]
+    /// False if the difference is small, or may be chance.
     pub differs: bool,
 }
 
 impl Outcome {
     pub fn new(kafka: KafkaVersion) -> Outcome {
-        Outcome {
-            kafka: kafka.name(),
-            runs: 0,
-            failed_runs: 0,
-            first_failure: None,
-            acked_records: 0,
-            harms: BTreeMap::new(),
-            faults: BTreeMap::new(),
-            times_ns: BTreeMap::new(),
-        }
+        Outcome { kafka: kafka.name(), ..Outcome::default() }
     }
 
     pub fn add(&mut self, record: &RunRecord) {
         self.runs += 1;
-        self.failed_runs += u64::from(record.verdict == Verdict::Fail);
         self.acked_records += record.acked_records;
+        if record.verdict == Verdict::Fail {
+            self.failed_runs += 1;
+            self.failed.insert(record.seed, 1);
+        }
 
         let harmed = record.record_counts().into_iter().filter(|figure| figure.is_harm);
         let harmed = harmed.map(|figure| (format!("records {}", figure.title()), figure.count));
         let violations =
             record.violation_counts.iter().map(|it| (format!("violations of {}", it.property), it.count));
         let failed = ("records whose write failed".to_owned(), record.failed_records);
-        for (kind, count) in harmed.chain([failed]).chain(violations).filter(|(_, count)| *count > 0) {
-            *self.harms.entry(kind).or_default().entry(record.seed).or_default() += count;
+        let shared = record.share_groups.iter().flat_map(|group| {
+            [
+                ("exhausted", group.exhausted),
+                ("redelivered", group.redelivered),
+                ("without their dead letter", group.dead_letters_lost),
+            ]
+            .map(|(what, count)| (format!("records {what}"), count))
+        });
+        for (kind, count) in harmed.chain([failed]).chain(shared).chain(violations) {
+            self.add_harm(kind, record.seed, count);
         }
 
         for cause in record.causes.iter().filter(|cause| cause.kafka_fault.is_some()) {
-            *self.faults.entry(cause.name.clone()).or_default() += 1;
+            self.faults.entry(cause.name.clone()).or_default().insert(record.seed, 1);
         }
 
         let [write, delivery] = [&record.latency_ns.produce, &record.latency_ns.end_to_end];
+        let accepted = record.share_groups.iter().map(|group| &group.latency_ns).filter(|it| it.count > 0);
         let outages = record
             .outages
             .iter()
@@ -79,94 +91,173 @@ impl Outcome {
             ("write, p99", (write.count > 0).then_some(write.p99)),
             ("end to end, p50", (delivery.count > 0).then_some(delivery.p50)),
             ("end to end, p99", (delivery.count > 0).then_some(delivery.p99)),
+            ("until accepted, p50", accepted.clone().map(|it| it.p50).max()),
+            ("until accepted, p99", accepted.map(|it| it.p99).max()),
             ("longest outage", Some(outages.max().unwrap_or(0))),
         ] {
-            self.times_ns.entry(name).or_default().extend(time);
+            self.add_time(name, record.seed, time);
+        }
+        self.add_queries(record);
+    }
+
+    fn add_queries(&mut self, record: &RunRecord) {
+        let queries: Option<Vec<QueryRecord>> = record.services.get("queries").and_then(|it| it.figures());
+        let Some(queries) = queries else { return };
+        let pulls = || queries.iter().flat_map(|query| &query.pulls);
+
+        let again = queries.iter().map(|query| query.processed_again).sum();
+        self.add_harm("records that a query processed again".to_owned(), record.seed, again);
+        let unanswered = pulls().map(|pull| pull.asked.saturating_sub(pull.answered)).sum();
+        self.add_harm("pull queries unanswered".to_owned(), record.seed, unanswered);
+        self.add_time("longest gap of a pull query", record.seed, pulls().map(|it| it.longest_gap_ns).max());
+
+        let lag = queries.iter().flat_map(|query| &query.tasks).map(TaskRecord::lag_max).max();
+        self.query_lag.insert(record.seed, lag.unwrap_or(0));
+    }
+
+    fn add_harm(&mut self, kind: String, seed: u64, count: u64) {
+        if count > 0 {
+            *self.harms.entry(kind).or_default().entry(seed).or_default() += count;
         }
     }
 
-    /// Lists the figures of this outcome beside those of `other`: counts as sums, and times as the median run.
-    pub fn beside(&self, other: &Outcome) -> Vec<Difference> {
+    fn add_time(&mut self, name: &'static str, seed: u64, ns: Option<u64>) {
+        self.times_ns.entry(name).or_default().extend(ns.map(|ns| (seed, ns)));
+    }
+
+    pub fn runs_that_met(&self, fault: &str) -> u64 {
+        self.faults.get(fault).map_or(0, sum)
+    }
+
+    /// Lists the figures of this outcome beside those of `other`: counts as sums, and the others as the median run.
+    /// `is_random` says that a nemesis drew the faults.
+    pub fn beside(&self, other: &Outcome, is_random: bool) -> Vec<Difference> {
         let both = [self, other];
-        let counts = |figure: String, [own, others]: [u64; 2]| Difference {
-            figure,
-            values: [own, others].map(count),
-            is_time: false,
-            differs: own != others,
+        let none = BySeed::new();
+        let counts = |figure: String, by_seed: [Option<&BySeed>; 2]| {
+            let by_seed = by_seed.map(|it| it.unwrap_or(&none));
+            let sums = by_seed.map(sum);
+            let differs = is_apart(sums, 1) && seeds_agree(by_seed, sums, is_random, |[a, b]| a != b);
+            Difference { figure, values: sums.map(count), is_time: false, differs }
         };
 
-        let mut rows = vec![counts("runs that failed".to_owned(), both.map(|it| it.failed_runs))];
+        let mut rows = vec![counts("runs that failed".to_owned(), both.map(|it| Some(&it.failed)))];
         for kind in BTreeSet::from_iter(both.iter().flat_map(|it| it.harms.keys())) {
-            let by_seed = both.map(|it| it.harms.get(kind).cloned().unwrap_or_default());
-            let sums = by_seed.each_ref().map(|it| it.values().sum());
-            rows.push(Difference { differs: harms_differ(&by_seed), ..counts(kind.clone(), sums) });
+            rows.push(counts(kind.clone(), both.map(|it| it.harms.get(kind))));
         }
         for name in BTreeSet::from_iter(both.iter().flat_map(|it| it.faults.keys())) {
-            rows.push(counts(
-                format!("runs that met {name}"),
-                both.map(|it| it.faults.get(name).copied().unwrap_or(0)),
-            ));
+            rows.push(counts(format!("runs that met {name}"), both.map(|it| it.faults.get(name))));
         }
 
+        rows.extend(level("highest lag of a query", both.map(|it| &it.query_lag), false, is_random));
         for name in self.times_ns.keys() {
-            let times = both.map(|it| it.median_ns(name));
-            if times.iter().any(|time| time.is_some_and(|ns| ns > 0)) {
-                rows.push(Difference {
-                    figure: (*name).to_owned(),
-                    values: times.map(|time| time.map_or("none".to_owned(), span)),
-                    is_time: true,
-                    differs: times_differ(times),
-                });
-            }
+            let by_seed = both.map(|it| it.times_ns.get(name).unwrap_or(&none));
+            rows.extend(level(name, by_seed, true, is_random));
         }
         rows
     }
 
     /// Lists the figures that differ in `other`.
-    pub fn differences(&self, other: &Outcome) -> Vec<Difference> {
-        self.beside(other).into_iter().filter(|row| row.differs).collect()
-    }
-
-    fn median_ns(&self, name: &str) -> Option<u64> {
-        let mut times = self.times_ns.get(name)?.clone();
-        times.sort_unstable();
-        times.get(times.len() / 2).copied()
+    pub fn differences(&self, other: &Outcome, is_random: bool) -> Vec<Difference> {
+        self.beside(other, is_random).into_iter().filter(|row| row.differs).collect()
     }
 }
 
-/// Any new value shifts the timing of a run, and with it the counts. So the sums must differ by a fifth, and no seed
-/// may go the other way.
-fn harms_differ(by_seed: &[BTreeMap<u64, u64>; 2]) -> bool {
-    let mut sides = by_seed.each_ref().map(|counts| (counts.values().sum::<u64>(), counts));
-    sides.sort_by_key(|(sum, _)| *sum);
-    let [(low, lower), (high, higher)] = sides;
+/// Compares the median runs of a time or a lag, unless neither has any.
+fn level(figure: &str, by_seed: [&BySeed; 2], is_time: bool, is_random: bool) -> Option<Difference> {
+    let medians = by_seed.map(median);
+    let least = if is_time { TIME_DIFFERENCE_MIN_NS } else { 1 };
+    let differs = match medians {
+        [Some(one), Some(other)] => {
+            is_apart([one, other], least)
+                && seeds_agree(by_seed, [one, other], is_random, |it| is_apart(it, least))
+        }
+        [one, other] => one != other,
+    };
 
-    let is_one_way = lower.iter().all(|(seed, count)| higher.get(seed) >= Some(count));
-    is_one_way && high - low >= (low / 5).max(1)
+    let in_words = |value: u64| if is_time { span(value) } else { count(value) };
+    medians.iter().any(|median| *median > Some(0)).then(|| Difference {
+        figure: figure.to_owned(),
+        values: medians.map(|median| median.map_or("none".to_owned(), in_words)),
+        is_time,
+        differs,
+    })
 }
 
-fn times_differ(times: [Option<u64>; 2]) -> bool {
-    let [Some(one), Some(other)] = times else { return times[0] != times[1] };
-    one.abs_diff(other) >= TIME_DIFFERENCE_MIN_NS.max(one.min(other) / 5)
+/// Returns true if one value exceeds the other by a fifth, and by `least`.
+fn is_apart([one, other]: [u64; 2], least: u64) -> bool {
+    one.abs_diff(other) >= least.max(one.min(other) / 5)
+}
+
+/// Returns true if the seeds whose two values `count` back up the difference of the `totals`.
+///
+/// Any change shifts the timing of a run, and with it the figures. With faults that the scenario places, it is enough
+/// that no seed goes the other way. Random faults hit or miss by a hair, so they need a sign test: a lead of more than
+/// two standard deviations, which takes at least five seeds.
+fn seeds_agree(
+    by_seed: [&BySeed; 2],
+    totals: [u64; 2],
+    is_random: bool,
+    count: impl Fn([u64; 2]) -> bool,
+) -> bool {
+    let seeds = BTreeSet::from_iter(by_seed.iter().flat_map(|it| it.keys()));
+    let pairs = seeds.into_iter().map(|seed| by_seed.map(|it| it.get(seed).copied().unwrap_or(0)));
+    let pairs = Vec::from_iter(pairs.filter(|pair| count(*pair)));
+    let against = pairs.iter().filter(|[one, other]| (one < other) != (totals[0] < totals[1])).count();
+
+    let lead = pairs.len().saturating_sub(2 * against);
+    lead * lead > 4 * pairs.len() || (against == 0 && !is_random)
+}
+
+fn sum(by_seed: &BySeed) -> u64 {
+    by_seed.values().sum()
+}
+
+fn median(by_seed: &BySeed) -> Option<u64> {
+    let mut values = Vec::from_iter(by_seed.values().copied());
+    values.sort_unstable();
+    values.get(values.len() / 2).copied()
+}
+
+fn as_sums<S: Serializer>(figures: &BTreeMap<String, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(figures.iter().map(|(name, by_seed)| (name, sum(by_seed))))
+}
+
+fn as_lists<S: Serializer>(figures: &BTreeMap<&str, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_map(figures.iter().map(|(name, by_seed)| (name, Vec::from_iter(by_seed.values()))))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn outcome(lost: &[u64], p99_ns: u64) -> Outcome {
+        Outcome {
+            harms: [("records lost".to_owned(), (1..).zip(lost.iter().copied()).collect())].into(),
+            times_ns: [("write, p99", [(1, p99_ns)].into())].into(),
+            ..Outcome::new(KafkaVersion::V4_4)
+        }
+    }
+
     #[test]
     fn a_figure_differs_by_a_fifth_and_only_if_no_seed_goes_the_other_way() {
-        let outcome = |lost: [u64; 2], p99_ns| Outcome {
-            harms: [("records lost".to_owned(), (1..).zip(lost).collect())].into(),
-            times_ns: [("write, p99", vec![p99_ns])].into(),
-            ..Outcome::new(KafkaVersion::V4_4)
-        };
         let differing = |other| {
-            Vec::from_iter(outcome([50, 50], 10_000_000).differences(&other).into_iter().map(|it| it.figure))
+            let rows = outcome(&[50, 50], 10_000_000).differences(&other, false);
+            Vec::from_iter(rows.into_iter().map(|it| it.figure))
         };
 
-        assert_eq!(differing(outcome([50, 70], 11_000_000)), ["records lost"]);
-        assert_eq!(differing(outcome([55, 55], 13_000_000)), ["write, p99"]);
-        assert!(differing(outcome([49, 500], 10_000_000)).is_empty());
+        assert_eq!(differing(outcome(&[50, 70], 11_000_000)), ["records lost"]);
+        assert_eq!(differing(outcome(&[55, 55], 13_000_000)), ["write, p99"]);
+        assert!(differing(outcome(&[49, 500], 10_000_000)).is_empty());
+    }
+
+    #[test]
+    fn random_faults_need_many_seeds_that_go_one_way_but_not_all() {
+        let differs =
+            |lost: &[u64]| !outcome(&vec![50; lost.len()], 1).differences(&outcome(lost, 1), true).is_empty();
+
+        assert!(!differs(&[50, 50, 2_000]) && !differs(&[90; 4]) && differs(&[90; 5]));
+        assert!(!differs(&[90, 90, 90, 90, 90, 10]));
+        assert!(differs(&[90, 90, 90, 90, 90, 90, 90, 90, 90, 10]));
     }
 }

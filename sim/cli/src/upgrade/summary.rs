@@ -2,7 +2,8 @@
 
 use trial_text::format::{count, counted};
 
-use super::{FaultChange, TriedDefault, Upgrade};
+use super::faults::{FaultChange, NewGroup};
+use super::{TriedDefault, Upgrade};
 use crate::out::say;
 
 pub(super) fn print(upgrade: &Upgrade) {
@@ -27,30 +28,51 @@ pub(super) fn print(upgrade: &Upgrade) {
     }
 }
 
-fn figures(Upgrade { scenario, first_seed, last_seed, from, to, .. }: &Upgrade) {
+fn figures(upgrade: &Upgrade) {
+    let Upgrade { scenario, first_seed, last_seed, from, to, .. } = upgrade;
     let head = format!("{scenario}, seeds {first_seed}-{last_seed}");
     let mut rows = vec![
-        (head, [from, to].map(|it| format!("Kafka {}", it.kafka))),
-        ("  records acknowledged".to_owned(), [from, to].map(|it| count(it.acked_records))),
+        (head, [from, to].map(|it| format!("Kafka {}", it.kafka)), false),
+        ("  records acknowledged".to_owned(), [from, to].map(|it| count(it.acked_records)), false),
     ];
-    rows.extend(from.beside(to).into_iter().map(|row| (format!("  {}", row.figure), row.values)));
+    rows.extend(upgrade.figures.iter().map(|row| {
+        (format!("  {}", row.figure), row.values.clone(), !row.differs && row.values[0] != row.values[1])
+    }));
 
-    let width = rows.iter().map(|(figure, _)| figure.chars().count()).max().unwrap_or(0);
-    for (figure, [old, new]) in rows {
-        say!("{figure:<width$}  {old:>11}  {new:>11}");
+    let width = rows.iter().map(|(figure, ..)| figure.chars().count()).max().unwrap_or(0);
+    for (figure, [old, new], is_unclear) in &rows {
+        say!("{figure:<width$}  {old:>11}  {new:>11}{}", if *is_unclear { "  ~" } else { "" });
+    }
+    if rows.iter().any(|(.., is_unclear)| *is_unclear) {
+        say!("  ~ Small, or possibly chance: these seeds do not show an effect of the version.");
     }
     if from.runs > 1 {
-        say!("  Counts are sums over the seeds; a time is that of the median run.");
+        say!("  Counts are sums over the seeds; a time or a lag is that of the median run.");
+    }
+    if let Some(kafka) = upgrade.faults_drawn_under {
+        say!("  All runs of a seed get the same faults at the same times, as drawn under {kafka}.");
+        say!("  One that was timed by a message may miss that moment under the other version, in its favor.");
+        say!(
+            "  Random faults can show a difference only with five seeds or more, and a rare one needs many."
+        );
     }
 }
 
 fn faults(head: &str, faults: &[FaultChange]) {
     say!("\n{head}{}", if faults.is_empty() { ": none" } else { "" });
-    let width = faults.iter().map(|fault| fault.name.len()).max().unwrap_or(0);
-    for FaultChange { name, title, runs } in faults {
+    let needing = |unused| faults.iter().filter(move |fault| fault.needs_unused == unused);
+    let width = needing(None).map(|fault| fault.name.len()).max().unwrap_or(0);
+    for FaultChange { name, title, runs, .. } in needing(None) {
         let struck =
             if *runs > 0 { format!(" It struck in {}.", counted(*runs, "run")) } else { String::new() };
         say!("  {name:<width$}  {title}{struck}");
+    }
+
+    for group in NewGroup::ALL {
+        let names = Vec::from_iter(needing(Some(group)).map(|fault| fault.name));
+        if !names.is_empty() {
+            say!("  Only with a {}, which this scenario lacks: {}", group.in_words(), names.join(", "));
+        }
     }
 }
 
@@ -64,7 +86,7 @@ fn defaults(Upgrade { defaults, to, .. }: &Upgrade) {
         let head = format!("  {name}: {from} -> {new}");
         match differences.as_deref() {
             None => say!("{head}: not tried, because {} does not take the old value", to.kafka),
-            Some([]) => say!("{head}: no difference in these runs"),
+            Some([]) => say!("{head}: no clear difference in these runs"),
             Some(differences) => {
                 say!("{head}: mattered; with --set {}", set.join(" --set "));
                 for row in differences {

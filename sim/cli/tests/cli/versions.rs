@@ -21,6 +21,14 @@ rate = "20/s"
 "#;
 const CONSUMER: &str = "[[workload]]\nkind = \"consume\"\ntopic = \"orders\"\ngroup = \"readers\"\n";
 const WORKER: &str = "[[workload]]\nkind = \"share\"\ntopic = \"orders\"\ngroup = \"workers\"\n";
+const QUERY: &str = r#"records = { fields = [{ name = "shop", choice = ["a", "b"] }] }
+[[query]]
+sql = """
+CREATE STREAM orders (shop STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
+CREATE TABLE n AS SELECT shop, COUNT(*) AS total FROM orders GROUP BY shop;
+SELECT * FROM n WHERE shop = 'a';
+"""
+"#;
 
 /// Creates a folder with `s.toml`: the orders, with more lines in `[cluster]` and at the end.
 fn scenario(test: &str, cluster: &str, end: &str) -> PathBuf {
@@ -84,7 +92,7 @@ fn an_upgrade_names_the_default_that_mattered_and_the_faults_that_come() {
     let named = |list: &str, name: &str| {
         upgrade[list].as_array().unwrap().iter().find(|it| it["name"] == name).cloned()
     };
-    let mattered = |name| named("defaults", name).unwrap()["differences"] != Value::Array(Vec::new());
+    let mattered = |name| !named("defaults", name).unwrap()["differences"].as_array().unwrap().is_empty();
 
     assert!(mattered("linger.ms"));
     assert!(!mattered("log.message.timestamp.after.max.ms"));
@@ -100,6 +108,90 @@ fn an_upgrade_counts_the_runs_of_a_fault_that_goes() {
 
     assert_eq!(gone.iter().find(|it| it["name"] == "late-marker").unwrap()["runs"], 1);
     assert_eq!(upgrade["to"]["faults"]["late-marker"], Value::Null);
+}
+
+#[test]
+fn both_versions_get_the_random_faults_that_the_older_drew() {
+    // No run can meet the bound, so each version names the command that repeats its run.
+    let folder = scenario("versions-random", "", "[nemesis]\n[expect]\nacked_min = 100000\n");
+    let upgrade = trial(&folder, "upgrade s.toml --from 4.3 --seeds 2-2 --json", 1).0;
+    let upgrade: Value = serde_json::from_str(&upgrade).unwrap();
+    let command = |side: &str| upgrade[side]["first_failure"].as_str().unwrap().split_once(' ').unwrap().1;
+    let [old, new] = ["from", "to"].map(|side| {
+        serde_json::from_str::<Value>(&trial(&folder, &format!("{} --json", command(side)), 1).0).unwrap()
+    });
+
+    assert_eq!(upgrade["faults_drawn_under"], "4.3");
+    assert!(command("to").contains("drawn-"), "{}", command("to"));
+    assert_eq!((&old["kafka"], &new["kafka"]), (&"4.3".into(), &"4.4".into()));
+    assert!(old["fault_plan"].as_str().unwrap().contains("[[fault]]"));
+    assert_eq!(old["fault_plan"], new["fault_plan"]);
+    assert_eq!(new["acked_records"], upgrade["to"]["acked_records"]);
+}
+
+#[test]
+fn an_upgrade_sets_apart_the_faults_of_unused_groups_and_has_rows_for_queries() {
+    let upgrade = |name, end| trial(&scenario(name, "", end), "upgrade s.toml --from 4.3 --seeds 1-1", 0).0;
+    let apart = "Only with a share group, which this scenario lacks: latest-reads-all";
+
+    assert!(!upgrade("versions-used", WORKER).contains(apart));
+    let of_query = upgrade("versions-unused", QUERY);
+    assert!(of_query.contains(apart) && of_query.contains("pull queries unanswered"), "{of_query}");
+}
+
+#[test]
+fn each_mistake_about_a_version_names_the_fix_that_works() {
+    let group = |config| format!("{WORKER}[[share_group]]\nname = 'workers'\nconfig = {{ '{config}' = 3 }}");
+    let streams = format!("{QUERY}config = {{ 'group.protocol' = 'streams' }}");
+    for (cluster, end, line, fix) in [
+        ("kafka = 4.10", "", "run s.toml", "cannot behave like Kafka 4.10"),
+        ("kafka = 4.4.0", "", "run s.toml", "needs quotes"),
+        ("", WORKER, "run s.toml", "set kafka = \"4.2\" or later under [cluster]"),
+        ("kafka = 4.4", WORKER, "run s.toml --kafka 4.1", "give 4.2 or later on the command line"),
+        ("kafka = 4.4", &streams, "upgrade s.toml --from 4.1", "give 4.2 or later on the command line"),
+        (
+            "kafka = 4.2",
+            &group("share.delivery.count.limit"),
+            "run s.toml",
+            "set group.share.delivery.count.limit",
+        ),
+        ("kafka = 4.4", &group("share.max.delivery.count"), "run s.toml", "mean share.delivery.count.limit?"),
+    ] {
+        let errors = trial(&scenario("versions-mistakes", cluster, end), line, 2).1;
+        assert!(errors.contains(fix), "{cluster}, {line}: {errors}");
+    }
+
+    let folder = folder("versions-misplaced");
+    std::fs::write(folder.join("s.toml"), format!("kafka = '4.4'{ORDERS}")).unwrap();
+    assert!(trial(&folder, "run s.toml", 2).1.contains("kafka belongs under [cluster]"));
+}
+
+#[test]
+fn a_note_goes_with_the_setting_that_caused_it() {
+    let config = "config = { 'group.protocol' = 'streams', 'num.standby.replicas' = 1 }";
+    let folder = scenario("versions-notes", "kafka = 4.4", &format!("{QUERY}{config}"));
+    // The notes come before this refusal, which saves the runs.
+    let has_note = |set| {
+        let line = format!("run s.toml --without-fault 1 --set {set}");
+        trial(&folder, &line, 2).1.contains("a streams group ignores")
+    };
+
+    assert!(has_note("cluster.nodes=4"));
+    assert!(!has_note("group.protocol=classic"));
+}
+
+#[test]
+fn the_prompt_refuses_a_streams_group_unless_its_version_has_them() {
+    let folder = folder("versions-prompt");
+    let script = "SET 'group.protocol'='streams';
+        CREATE STREAM s (n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1);
+        CREATE STREAM t AS SELECT * FROM s;
+        INSERT INTO s VALUES (4711);
+        SELECT * FROM t;";
+    std::fs::write(folder.join("q.sql"), script).unwrap();
+
+    assert!(trial(&folder, "sql q.sql", 2).1.contains("--kafka 4.2 or later"));
+    assert!(trial(&folder, "sql q.sql --kafka 4.4", 0).0.contains("4711"));
 }
 
 #[test]

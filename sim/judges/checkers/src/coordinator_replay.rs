@@ -1,6 +1,7 @@
 //! Checks that each coordinator's state matches a replay of its log.
 
 use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
 
 use trial_coordinator::group::{GroupConfig, GroupCoordinator};
 use trial_coordinator::share::{ShareCoordinator, ShareCoordinatorConfig};
@@ -40,6 +41,22 @@ struct Shadow {
 #[derive(Default)]
 pub(crate) struct CoordinatorReplay {
     shadows: BTreeMap<(NodeId, TopicIdPartition), Shadow>,
+    /// Buffers for the live state and the replayed one.
+    images: [Image; 2],
+}
+
+/// All the bytes of some entries. An entry is only lent for one call, and this compares exactly without formatting it.
+#[derive(Default)]
+struct Image(Vec<u8>);
+
+impl Hasher for Image {
+    fn write(&mut self, bytes: &[u8]) {
+        self.0.extend_from_slice(bytes);
+    }
+
+    fn finish(&self) -> u64 {
+        self.0.len() as u64
+    }
 }
 
 impl CoordinatorReplay {
@@ -89,12 +106,16 @@ impl CoordinatorReplay {
             shadow.read_to = to;
         }
 
-        let mut live = Vec::new();
-        broker.coordinator_entries(tp, &mut |entry| live.push(show(entry)));
-        let mut replayed = Vec::new();
-        shadow.fresh.entries(&mut |entry| replayed.push(show(entry)));
+        let [live, replayed] = &mut self.images;
+        live.0.clear();
+        replayed.0.clear();
+        broker.coordinator_entries(tp, &mut |entry| logged(entry).hash(live));
+        shadow.fresh.entries(&mut |entry| logged(entry).hash(replayed));
 
-        if live != replayed {
+        if live.0 != replayed.0 {
+            let (mut live, mut replayed) = (Vec::new(), Vec::new());
+            broker.coordinator_entries(tp, &mut |entry| live.push(show(entry)));
+            shadow.fresh.entries(&mut |entry| replayed.push(show(entry)));
             let only = |these: &[String], those: &[String]| {
                 let list: Vec<&str> =
                     these.iter().filter(|e| !those.contains(e)).map(String::as_str).take(3).collect();
@@ -199,10 +220,17 @@ fn read(coordinator: &mut impl Coordinator, record: LogRecordView<'_>) {
     }
 }
 
+/// Drops what a coordinator does not log: that a classic group is in a rebalance.
+fn logged(mut entry: CoordinatorEntry<'_>) -> CoordinatorEntry<'_> {
+    if let CoordinatorEntry::Group { classic: true, rebalancing, .. } = &mut entry {
+        *rebalancing = false;
+    }
+    entry
+}
+
 /// Formats an entry so that two states can be diffed as text.
 fn show(entry: CoordinatorEntry<'_>) -> String {
     match entry {
-        // Classic-protocol rebalances in progress are not logged.
         CoordinatorEntry::Group { group, classic: true, epoch, members, .. } => {
             format!("group {group} in generation {epoch} with {members} members")
         }

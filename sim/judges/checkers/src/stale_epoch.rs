@@ -274,22 +274,23 @@ impl Arrival<'_> {
         }
 
         let broker = self.broker;
-        broker.partitions(&mut |known| {
-            let Some(p) = asked.get(&known.id) else { return };
-            let part = || Part::ById(known.id);
-            let what = format!("a change of the ISR of {}-{}", known.topic.as_str(), known.id.partition);
+        for (id, p) in asked {
+            broker.partition(id, &mut |known| {
+                let part = || Part::ById(known.id);
+                let what = format!("a change of the ISR of {}-{}", known.topic.as_str(), known.id.partition);
 
-            self.compare(part(), p.leader_epoch, known.leader_epoch.0, || {
-                format!("{what} with leader epoch")
+                self.compare(part(), p.leader_epoch, known.leader_epoch.0, || {
+                    format!("{what} with leader epoch")
+                });
+                self.compare(part(), p.partition_epoch, known.partition_epoch, || {
+                    format!("{what} with partition epoch")
+                });
+                self.broker_epoch(part(), &what, *alter.broker_id, alter.broker_epoch);
+                for member in &p.new_isr_with_epochs {
+                    self.broker_epoch(part(), &what, *member.broker_id, member.broker_epoch);
+                }
             });
-            self.compare(part(), p.partition_epoch, known.partition_epoch, || {
-                format!("{what} with partition epoch")
-            });
-            self.broker_epoch(part(), &what, *alter.broker_id, alter.broker_epoch);
-            for member in &p.new_isr_with_epochs {
-                self.broker_epoch(part(), &what, *member.broker_id, member.broker_epoch);
-            }
-        });
+        }
     }
 
     /// Compares with a classic group's generation, or with the member's own epoch (KIP-848).
@@ -338,7 +339,7 @@ impl Arrival<'_> {
     ) {
         let mut found = None;
         for &tp in self.coordinators {
-            self.broker.coordinator_entries(tp, &mut |entry| {
+            self.broker.coordinator_members(tp, &mut |entry| {
                 let known = known_in(entry).map(|known| (tp, known));
                 found = known.into_iter().chain(found).min_by_key(|(_, known)| *known);
             });

@@ -46,7 +46,7 @@ impl Checkers {
                 stale_epochs.coordinator_changed(broker, tp);
             }
             if broker.coordinator(tp).is_some_and(|view| view.kind == CoordinatorKind::Group) {
-                broker.coordinator_entries(tp, &mut |entry| self.history.group_epochs.observe(at, entry));
+                broker.coordinator_members(tp, &mut |entry| self.history.group_epochs.observe(at, entry));
             }
         }
         if let Some(coordinators) = &mut self.coordinators {
@@ -112,7 +112,10 @@ impl Checkers {
         self.history.readers.offsets_retention = settings::offsets_retention(broker);
         self.share.iter_mut().for_each(|share| share.learn(broker));
         let mut topics = BTreeMap::new();
-        broker.partitions(&mut |p| topics.entry(p.topic.clone()).or_insert((p.id.topic_id, 0)).1 += 1);
+        broker.partitions(&mut |p| match topics.get_mut(p.topic) {
+            Some((_, count)) => *count += 1,
+            None => _ = topics.insert(p.topic.clone(), (p.id.topic_id, 1)),
+        });
         self.history.learn_topics(&topics);
         for topic in topics.into_keys() {
             self.learn_policy(broker, topic);

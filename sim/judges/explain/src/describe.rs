@@ -8,8 +8,8 @@ use trial_text::format::{counted, span};
 use trial_wire::{ApiKey, ErrorCode};
 
 use crate::{
-    Assignment, Event, Fact, HostIndex, Intent, Membership, Offsets, OutsideCall, Ownership, ProcessState,
-    RecordRange, RequestOutcome, Roster,
+    Acknowledgement, Assignment, Event, Fact, HostIndex, Intent, Membership, Offsets, OutsideCall, Ownership,
+    ProcessState, RecordRange, RequestOutcome, Roster, ShareDeed, SharedRecords,
 };
 
 impl Roster {
@@ -81,6 +81,7 @@ impl Roster {
             Fact::Transaction(it) => {
                 format!("transactional id {} is {} in epoch {}", it.id, it.state, it.producer.1)
             }
+            Fact::Shared(_, records) => shared(host, &tp, records),
             Fact::Outside(call) => self.outside_call(event.host, call),
             Fact::Member(member) => format!("{host} {}", self.membership(member)),
             Fact::Decided(partition, it) => {
@@ -135,11 +136,7 @@ impl Roster {
             Intent::End { id, commit: false } => format!("abort the transaction of {id}"),
         };
 
-        let outcome = match call.outcome {
-            RequestOutcome::Answered => "succeeded".to_owned(),
-            other => other.to_string(),
-        };
-        format!("{client} asked to {request}; the request {outcome}")
+        format!("{client} asked to {request}; the request {}", ending(call.outcome))
     }
 
     fn membership(&self, Membership { group, partitions, .. }: &Membership) -> String {
@@ -160,6 +157,34 @@ impl Roster {
 
     pub(crate) fn names(&self, hosts: &[HostIndex]) -> String {
         list(hosts.iter().map(|host| self.host(*host).to_owned()))
+    }
+}
+
+fn shared(host: &str, tp: &str, SharedRecords { group, offsets, deed }: &SharedRecords) -> String {
+    let records = format!("{tp} {offsets} in share group {group}");
+    match deed {
+        ShareDeed::Delivered(count) => format!("{host} got {records}, with delivery count {count}"),
+        ShareDeed::Acknowledged(answer, _, outcome) => {
+            let verb = match answer {
+                Acknowledgement::Accept => "accept",
+                Acknowledgement::Release => "release",
+                Acknowledgement::Reject => "reject",
+                Acknowledgement::Renew => "renew its lock on",
+            };
+            format!("{host} asked to {verb} {records}; the request {}", ending(*outcome))
+        }
+        ShareDeed::Expired => format!("the lock on {records} expired at {host}"),
+        ShareDeed::Exhausted => format!("{host} gave up on {records} at the delivery limit"),
+        ShareDeed::Skipped => format!("{host} skipped {records}, because the log's start had moved on"),
+        ShareDeed::DeadLetter(queue) => format!("{host} wrote {records} to the dead letter queue {queue}"),
+        ShareDeed::DeadLetterLost(why) => format!("{host} archived {records} without a dead letter: {why}"),
+    }
+}
+
+fn ending(outcome: RequestOutcome) -> String {
+    match outcome {
+        RequestOutcome::Answered => "succeeded".to_owned(),
+        other => other.to_string(),
     }
 }
 
@@ -192,6 +217,11 @@ impl Fact {
             Fact::Failed(..) => "failed",
             Fact::Copied(..) => "output",
             Fact::Read(..) => "read",
+            Fact::Shared(_, records) => match records.deed {
+                ShareDeed::Delivered(_) => "read",
+                ShareDeed::Acknowledged(..) => "acknowledge",
+                _ => "record-state",
+            },
             Fact::Outside(call) => match call.intent {
                 Intent::Write { .. } => "write",
                 Intent::Fetch { .. } => "read",

@@ -88,6 +88,51 @@ pub enum Fact {
     Violated(Option<PartitionIndex>, Option<Offset>, Box<TextFact>),
     /// A service's process got these tasks, in its own words, or lost all that it had.
     Tasks(Option<String>, Box<TextFact>),
+    /// A worker or a leader on the host did something with records of a share group.
+    Shared(PartitionIndex, Box<SharedRecords>),
+}
+
+/// Consecutive records of a share group, and what happened to them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SharedRecords {
+    /// The `group.id`.
+    pub group: String,
+    /// The records.
+    pub offsets: Offsets,
+    /// What happened.
+    pub deed: ShareDeed,
+}
+
+/// A step in the life of a share group's record.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ShareDeed {
+    /// It reached a worker, with this delivery count.
+    Delivered(i16),
+    /// A worker's request to acknowledge it, which was sent at this time, ended.
+    Acknowledged(Acknowledgement, Time, RequestOutcome),
+    /// Its lock expired at the leader.
+    Expired,
+    /// It reached the delivery limit.
+    Exhausted,
+    /// The log's start moved past it.
+    Skipped,
+    /// The leader wrote it to this dead letter queue.
+    DeadLetter(String),
+    /// The leader gave up on its dead letter, for this reason.
+    DeadLetterLost(String),
+}
+
+/// A worker's answer to a delivery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Acknowledgement {
+    /// The record was processed.
+    Accept,
+    /// It is to be delivered again.
+    Release,
+    /// It cannot be processed.
+    Reject,
+    /// Its lock is to start again.
+    Renew,
 }
 
 /// The state of a host's process.
@@ -369,19 +414,32 @@ pub enum Ownership {
     Lost,
 }
 
-/// A consumer group, as its coordinator has it.
+/// A group, as its coordinator has it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Group {
     /// The `group.id`.
     pub name: String,
-    /// True for the classic protocol.
-    pub classic: bool,
+    /// The protocol of its members.
+    pub protocol: Protocol,
     /// The generation or group epoch.
     pub epoch: i32,
     /// The number of members.
     pub members: usize,
     /// True during a rebalance.
     pub rebalancing: bool,
+}
+
+/// The kind of a [`Group`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Protocol {
+    /// JoinGroup and SyncGroup.
+    Classic,
+    /// KIP-848.
+    Consumer,
+    /// KIP-932.
+    Share,
+    /// KIP-1071.
+    Streams,
 }
 
 /// A transactional id, as its coordinator has it.
@@ -421,6 +479,7 @@ impl Fact {
             | Fact::Acked(partition, ..)
             | Fact::Copied(partition, ..)
             | Fact::Read(partition, ..)
+            | Fact::Shared(partition, ..)
             | Fact::Committed(partition, ..) => Some(*partition),
             Fact::Failed(partition, ..)
             | Fact::KafkaFault(partition, ..)
@@ -446,6 +505,7 @@ impl Fact {
                 | Fact::Failed(..)
                 | Fact::Copied(..)
                 | Fact::Read(..)
+                | Fact::Shared(..)
                 | Fact::Committed(..)
                 | Fact::Transaction(..)
                 | Fact::Outside(..)

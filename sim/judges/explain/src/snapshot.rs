@@ -9,9 +9,9 @@ use trial_node::{Span, Time};
 use trial_reports::Frame;
 use trial_text::format::exact_moment;
 
-use crate::describe::{api, printable};
+use crate::describe::{api, list, printable};
 use crate::state::until;
-use crate::{Fact, HostIndex, LookupError, PartitionIndex, ProcessState, Recording, Roster, State};
+use crate::{Fact, HostIndex, LookupError, PartitionIndex, ProcessState, Protocol, Recording, Roster, State};
 
 /// The most rows per table, unless the reader asks for all.
 const ROWS_MAX: usize = 24;
@@ -39,6 +39,8 @@ struct Table {
     columns: &'static [&'static str],
     rows: Vec<Vec<Value>>,
     is_cut: bool,
+    /// What the rows leave out.
+    caveat: Option<String>,
 }
 
 struct View<'a> {
@@ -113,6 +115,7 @@ impl View<'_> {
             columns,
             rows: rows.take(self.selection.rows_max).collect(),
             is_cut: rows.next().is_some(),
+            caveat: None,
         }
     }
 
@@ -180,7 +183,12 @@ impl View<'_> {
 
     fn groups(&self) -> Table {
         let mut rows = self.state.groups.values().map(|(host, group)| {
-            let protocol = if group.classic { "classic" } else { "consumer" };
+            let protocol = match group.protocol {
+                Protocol::Classic => "classic",
+                Protocol::Consumer => "consumer",
+                Protocol::Share => "share",
+                Protocol::Streams => "streams",
+            };
             let coordinator = self.roster.host(*host);
             let hosts = self.names(&self.outside_members(&group.name, None));
             row![&*group.name, group.state(), protocol, group.epoch, group.members, coordinator, hosts]
@@ -224,7 +232,27 @@ impl View<'_> {
             (committed.is_some() || !owners.is_empty())
                 .then(|| row![&**group, roster.partition(partition), committed, lag, self.names(&owners)])
         });
-        self.table("group_offsets", &["group", "partition", "committed", "lag", "owners"], &mut rows)
+        let table =
+            self.table("group_offsets", &["group", "partition", "committed", "lag", "owners"], &mut rows);
+        Table { caveat: self.unknown_owners(), ..table }
+    }
+
+    /// Names the groups whose members do not tell what they own: those of services, share groups and streams groups.
+    fn unknown_owners(&self) -> Option<String> {
+        let View { roster, state, .. } = self;
+        let is_known = |name: &String| {
+            state.members.contains_key(name)
+                || roster.hosts.iter().any(|host| host.group.as_ref() == Some(name))
+        };
+        // An external consumer tells of its partitions as soon as it has any.
+        let is_silent =
+            |protocol| matches!(protocol, Protocol::Share | Protocol::Streams) || !state.tasks.is_empty();
+
+        let groups = state.groups.values().map(|(_, group)| group);
+        let unknown = groups.filter(|it| it.members > 0 && is_silent(it.protocol) && !is_known(&it.name));
+        let names = list(unknown.map(|it| printable(&it.name).into_owned()));
+        (!roster.sampled && !names.is_empty())
+            .then(|| format!("the owners of partitions in {names} are not recorded"))
     }
 
     fn transactions(&self) -> Table {
@@ -263,7 +291,10 @@ impl View<'_> {
 impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "The cluster at {}", exact_moment(self.at.0))?;
-        self.tables.iter().try_for_each(|table| write!(f, "\n\n{table}"))
+        self.tables.iter().try_for_each(|table| {
+            write!(f, "\n\n{table}")?;
+            table.caveat.iter().try_for_each(|caveat| write!(f, "\n  ({caveat})"))
+        })
     }
 }
 

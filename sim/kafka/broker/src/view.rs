@@ -128,6 +128,10 @@ impl BrokerView for Broker {
         self.coordinators.entries(tp, each);
     }
 
+    fn coordinator_members(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
+        self.coordinators.members(tp, each);
+    }
+
     fn quorum_changed(&self) -> bool {
         self.quorum_changed
     }
@@ -172,6 +176,14 @@ impl BrokerView for Broker {
             for (&partition, state) in &topic.partitions {
                 each(partition_view(topic, partition, state));
             }
+        }
+    }
+
+    fn partition(&self, id: TopicIdPartition, each: &mut dyn FnMut(PartitionView<'_>)) {
+        if let Some(topic) = self.published.image.topic(id.topic_id)
+            && let Some(state) = topic.partitions.get(&id.partition)
+        {
+            each(partition_view(topic, id.partition, state));
         }
     }
 

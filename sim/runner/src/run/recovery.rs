@@ -156,6 +156,10 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         let mut pending = trial_checkers::pending(&state);
         pending.extend(unfinished);
+        // A service that has failed says why, and its group only waits for it.
+        if pending.iter().any(|it| matches!(it.symptom, Symptom::ServiceFailed)) {
+            pending.sort_by_key(|it| matches!(it.symptom, Symptom::GroupRebalancing));
+        }
         pending.extend(crate::share_groups::pending(run.world.now(), &workers, &self.watch.checkers));
         pending
     }

@@ -16,6 +16,7 @@ mod rest;
 mod schemas;
 mod services;
 mod share;
+mod share_why;
 mod small;
 mod supervisor;
 mod tables;

@@ -10,7 +10,7 @@ use trial_scenarios::Scenario;
 use crate::small::finish;
 
 /// Sends 100 jobs.
-const FILE: &str = r#"
+pub const FILE: &str = r#"
 duration = "15s"
 topic = [{ name = "jobs", partitions = 1, replication_factor = 3 }]
 

@@ -3,7 +3,7 @@
 use std::any::Any;
 use std::collections::BTreeMap;
 
-use trial_node::{Now, Time};
+use trial_node::{KafkaVersion, Now, Time};
 use trial_query::Instance;
 
 use crate::PromptError;
@@ -29,6 +29,11 @@ pub trait Backend: Any {
     /// Returns true if time passes only in [`Backend::step`].
     fn is_simulated(&self) -> bool {
         false
+    }
+
+    /// The cluster's version of Kafka, if it is known.
+    fn kafka(&self) -> Option<KafkaVersion> {
+        None
     }
 
     /// Returns true if only the session and the queries still write.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::config::Value;
-use trial_node::{Behavior, Endpoint, Span};
+use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
 use trial_workloads::Workload;
 
 use crate::{Deployment, ScenarioTopic, UserSchema};
@@ -21,6 +21,8 @@ pub trait ScenarioView {
     fn wall_start_ms(&self) -> i64;
     /// The behavior that Kafka's clients must have.
     fn behavior(&self) -> Behavior;
+    /// Tells the user how to get at least this version of Kafka.
+    fn version_fix(&self, since: KafkaVersion) -> String;
     /// Returns true if any `[[workload]]` runs.
     fn has_workloads(&self) -> bool;
     /// The workloads that run.

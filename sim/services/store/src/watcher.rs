@@ -186,7 +186,7 @@ impl Judge {
         ledger.forget_replica(broker.node_id());
 
         let mut exists = false;
-        broker.partitions(&mut |partition| exists |= partition.id == tp);
+        broker.partition(tp, &mut |_| exists = true);
         if !exists {
             self.ledgers.remove(&tp);
         }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_client::properties::invalid;
 use trial_client::share::{
-    AcknowledgeType, AcknowledgementMode, Delivery, ShareConsumer, ShareConsumerConfig,
+    AcknowledgeType, AcknowledgementMode, AcquireMode, Delivery, ShareConsumer, ShareConsumerConfig,
 };
 use trial_client::{errors, timeout};
 use trial_node::config::Value;
@@ -216,6 +216,7 @@ impl WorkloadConfig for ShareWorkload {
         config.network.set_behavior(process.behavior);
         let is_explicit = config.acknowledgement_mode == AcknowledgementMode::Explicit;
         let max_poll_records = config.max_poll_records;
+        let acquire_mode = config.acquire_mode;
         let client_id = StrBytes::from_string(format!("{}-worker-{number}", process.client_id.as_str()));
         let topics = std::slice::from_ref(&self.topic);
 
@@ -225,6 +226,7 @@ impl WorkloadConfig for ShareWorkload {
             number,
             is_explicit,
             max_poll_records,
+            acquire_mode,
             tasks: VecDeque::new(),
             renew_at: None,
             is_stopping: false,
@@ -240,6 +242,7 @@ struct Worker {
     number: u32,
     is_explicit: bool,
     max_poll_records: usize,
+    acquire_mode: AcquireMode,
     /// The records of the last poll that are not acknowledged.
     tasks: VecDeque<Task>,
     renew_at: Option<Time>,
@@ -332,6 +335,11 @@ impl Worker {
         if self.tasks.len() > 1 && done_at.since(now.mono) >= Decision::LONG_WAIT {
             let limit = Decision::allowed("max.poll.records", self.max_poll_records, now.mono);
             io.decided([limit.at_most((self.tasks.len() / 4).max(1))]);
+            // After a full poll, more records may wait in the consumer while their locks run.
+            if self.acquire_mode == AcquireMode::BatchOptimized && self.tasks.len() >= self.max_poll_records {
+                let mode = Decision::allowed("share.acquire.mode", "batch_optimized", now.mono);
+                io.decided([mode.instead("record_limit")]);
+            }
         }
         taken.expect("every record is acknowledged before the next poll") > 0
     }

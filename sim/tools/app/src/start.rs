@@ -78,6 +78,10 @@ fn wait_for_reading(rig: &mut Rig<'_>) -> Result<(), Halt> {
         Some((_, exit)) if *exit != Exit::Code(0) => {
             format!("the application {exit} before it read `{topic}`")
         }
+        // The hint itself follows every obstacle.
+        _ if !rig.version_hints().is_empty() => {
+            format!("the application does not read `{topic}`, and seems to need a later version of Kafka")
+        }
         _ if others.is_empty() => {
             format!("the application connected, but does not read `{topic}`; check --in")
         }

@@ -316,6 +316,10 @@ impl<'a> Menu<'a> {
             error(ApiKey::TxnOffsetCommit, "ILLEGAL_GENERATION")
                 .filter(|_| !self.conduct.has_unfenced_offsets),
             error(ApiKey::Produce, "INVALID_RECORD").filter(|_| is_transactional),
+            // A lock ends before a producer gives up on a retriable error, and a wrong acceptance is then refused. This
+            // error fails the write at once, and says nothing about the record that would justify a rejection.
+            error(ApiKey::Produce, "TOPIC_AUTHORIZATION_FAILED")
+                .filter(|_| self.share_group.is_some() && !is_transactional),
             error(
                 ApiKey::OffsetCommit,
                 if is_classic { "REBALANCE_IN_PROGRESS" } else { "COORDINATOR_NOT_AVAILABLE" },

@@ -80,6 +80,8 @@ impl<'a> Image<'a> {
                 release(tag).map(|(major, minor)| (major.saturating_sub(4), minor))
             }
             Maker::Apache | Maker::Bitnami => release(tag),
+            // The version of Scala comes first, as in 2.13-2.8.1. The oldest tags lack it.
+            Maker::Wurstmeister => release(tag.split_once('-').map_or(tag, |(_, kafka)| kafka)),
             _ => release(tag.split_once("-kafka-")?.1),
         }
     }

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Node, Now, Span, Time};
+use trial_node::{
+    CloseReason, ConnId, Effect, Endpoint, Input, Io, KafkaVersion, Message, Node, Now, Span, Time,
+};
 use trial_prompt::{Access, Backend, CLIENT_ID, Console, PromptError, PromptOptions, SqlSession};
 use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
@@ -238,6 +240,10 @@ impl Backend for Simulated {
 
     fn is_simulated(&self) -> bool {
         true
+    }
+
+    fn kafka(&self) -> Option<KafkaVersion> {
+        Some(self.run.scenario.behavior().kafka())
     }
 
     fn is_load_over(&self) -> bool {

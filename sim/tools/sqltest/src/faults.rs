@@ -1,6 +1,6 @@
 //! The faults that a test meets, and the cluster that they strike.
 
-use trial_node::{Now, Rng, Time};
+use trial_node::{KafkaVersion, Now, Rng, Time};
 use trial_prompt::{Backend, Console, PromptError};
 use trial_shell::Simulated;
 
@@ -138,6 +138,10 @@ impl Backend for Cluster {
 
     fn is_simulated(&self) -> bool {
         true
+    }
+
+    fn kafka(&self) -> Option<KafkaVersion> {
+        self.simulated.kafka()
     }
 
     fn is_load_over(&self) -> bool {

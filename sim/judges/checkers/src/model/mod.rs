@@ -4,7 +4,7 @@
 mod batches;
 mod quorum;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, TopicIdPartition, TopicPartition};
@@ -61,6 +61,14 @@ pub(crate) struct Replica {
     pub(crate) head: ReplicaState,
     pub(crate) isr: Vec<NodeId>,
     pub(crate) batches: Batches,
+    /// True once the replica is in [`ClusterModel::written`].
+    is_written: bool,
+}
+
+impl Replica {
+    fn awaits_followers(&self) -> bool {
+        self.head.leader && self.head.high_watermark < self.head.log_end_offset
+    }
 }
 
 /// A partition's committed prefix: everything below the highest high watermark any replica has reported.
@@ -112,6 +120,8 @@ pub(crate) struct ClusterModel {
     appended: Vec<BatchView>,
     /// The other results of that update.
     found: ReplicaUpdate,
+    /// The partitions in which each broker has at some time led with uncommitted records. An idle one is not looked at.
+    written: BTreeMap<NodeId, BTreeSet<Slot>>,
     /// The newest partition of each name.
     named: BTreeMap<TopicPartition, Slot>,
     /// Brokers started with logs that predate the run.
@@ -124,8 +134,10 @@ pub(crate) struct ClusterModel {
 }
 
 /// A partition's state according to the controller.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct ControllerState {
+    /// The offset of the newest metadata that has the partition.
+    seen_at: Offset,
     leader_epoch: LeaderEpoch,
     isr: Vec<NodeId>,
     elr: Vec<NodeId>,
@@ -436,6 +448,11 @@ impl ClusterModel {
             before_power_loss: before.before_power_loss.filter(|had| log_end_offset < *had),
         };
 
+        if !replica.is_written && replica.awaits_followers() {
+            replica.is_written = true;
+            self.written.entry(node).or_default().insert(slot);
+        }
+
         found.slot = slot;
         found.broker = node;
         found.place = place;
@@ -474,10 +491,9 @@ impl ClusterModel {
 
     /// Lists the partitions that a broker leads and has not committed to their end.
     pub(crate) fn awaiting_followers(&self, broker: NodeId) -> impl Iterator<Item = TopicIdPartition> {
-        let waits = |replica: &Replica| {
-            replica.head.leader && replica.head.high_watermark < replica.head.log_end_offset
-        };
-        self.partitions.iter().filter(move |p| p.replicas.get(broker).is_some_and(waits)).map(|p| p.id)
+        let written =
+            self.written.get(&broker).into_iter().flatten().map(|slot| &self.partitions[slot.0 as usize]);
+        written.filter(move |p| p.replicas.get(broker).is_some_and(Replica::awaits_followers)).map(|p| p.id)
     }
 
     fn slot_or_new(&mut self, tp: TopicIdPartition, topic: &TopicName) -> Slot {
@@ -592,18 +608,27 @@ impl ClusterModel {
         if view.offset <= known.offset || std::mem::replace(known, view).digest == view.digest {
             return None;
         }
-        let before = std::mem::take(decided);
+
         let mut admissions = Vec::new();
         broker.partitions(&mut |p| {
             let leader_epoch = p.leader_epoch;
-            if let Some((before, &slot)) = before.get(&p.id).zip(self.slots.get(&p.id)) {
-                let joined = p.isr.iter().filter(|id| **id != p.leader && !before.isr.contains(id));
-                admissions.extend(joined.map(|&replica| Admission { slot, replica, leader_epoch }));
+            let state = decided
+                .entry(p.id)
+                .or_insert_with(|| ControllerState { isr: p.isr.to_vec(), ..Default::default() });
+            if state.isr != p.isr {
+                if let Some(&slot) = self.slots.get(&p.id) {
+                    let joined = p.isr.iter().filter(|id| **id != p.leader && !state.isr.contains(id));
+                    admissions.extend(joined.map(|&replica| Admission { slot, replica, leader_epoch }));
+                }
+                state.isr = p.isr.to_vec();
             }
+
+            (state.leader_epoch, state.seen_at) = (leader_epoch, view.offset);
             // Kafka can list a former replica as eligible, but elects only current ones.
-            let elr = p.elr.iter().copied().filter(|id| p.replicas.contains(id)).collect();
-            decided.insert(p.id, ControllerState { leader_epoch, isr: p.isr.to_vec(), elr });
+            state.elr.clear();
+            state.elr.extend(p.elr.iter().filter(|id| p.replicas.contains(id)));
         });
+        decided.retain(|_, state| state.seen_at == view.offset);
         Some(admissions)
     }
 
@@ -642,7 +667,7 @@ impl ClusterModel {
         name: &TopicPartition,
         broker: NodeId,
     ) -> Option<(TopicIdPartition, &Replica, &Committed)> {
-        let partition = self.partitions.iter().rfind(|p| p.name == *name).filter(|p| !p.diverged)?;
+        let partition = Some(&self.partitions[self.named.get(name)?.0 as usize]).filter(|p| !p.diverged)?;
         let replica = partition.replicas.get(broker).filter(|replica| replica.head.up)?;
         Some((partition.id, replica, &partition.committed))
     }

@@ -19,6 +19,8 @@ pub(super) struct Group {
     pub resets_asked: u32,
     /// The fetches whose connections closed before they were answered. Each may have used up one delivery of a record.
     pub lost_fetches: u32,
+    /// The times until which the latest of them go on waiting for records.
+    pub lost_waits: Vec<Time>,
     /// The acknowledged records for which a broker answered that the member did not hold them.
     pub refused: u64,
     /// The deliveries of finished records by a leader that had been replaced.
@@ -46,6 +48,7 @@ impl Group {
             retired: Vec::new(),
             resets_asked: 0,
             lost_fetches: 0,
+            lost_waits: Vec::new(),
             refused: 0,
             by_deposed_leaders: 0,
             first_redelivery: None,
@@ -60,6 +63,12 @@ impl Group {
 
     pub fn ledger(&mut self, id: TopicIdPartition) -> &mut Ledger {
         self.ledgers.entry(id).or_default()
+    }
+
+    /// Counts the lost fetches that can acquire nothing from `at` on.
+    pub fn spent_fetches(&mut self, at: Time) -> u32 {
+        self.lost_waits.retain(|until| *until >= at);
+        self.lost_fetches - self.lost_waits.len() as u32
     }
 
     /// Returns the offset from which the group owes every record of a partition, once that is known.

@@ -1,8 +1,9 @@
 //! Everything that was said about each record of one partition in one share group.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use trial_node::{LeaderEpoch, Offset, Span, Time};
+use trial_wire::StrBytes;
 
 use super::group::SessionId;
 
@@ -20,9 +21,11 @@ pub(super) struct Ledger {
     /// The highest start offset that the share coordinator has stored.
     pub stored_start: Offset,
     pub is_loaded: bool,
-    /// A write was refused for its leader epoch, and the state has not been loaded since.
-    pub has_fenced_write: bool,
-    /// The time of the last load after such a refusal.
+    /// The client id of the broker that loaded the state last.
+    pub loader: Option<StrBytes>,
+    /// The brokers whose writes were refused for their leader epoch, and that have not loaded twice in a row since.
+    pub fenced: BTreeSet<StrBytes>,
+    /// The time of the last such second load.
     pub reloaded_at: Option<Time>,
     /// A client's reset has reached the share coordinator. It takes effect when a leader next loads the state.
     pub is_resetting: bool,
@@ -30,6 +33,8 @@ pub(super) struct Ledger {
     pub resets_used: u32,
     /// The group's lost fetches that went to brokers which did not lead this partition.
     pub lost_elsewhere: u32,
+    /// The partition's lost fetches that had ended before the records from each offset on could be acquired.
+    lost_before: Vec<(Offset, u32)>,
     pub waits: Waits,
 }
 
@@ -98,7 +103,22 @@ pub(super) enum Stored {
 impl Ledger {
     pub fn get(&self, offset: Offset) -> Record {
         let index = usize::try_from(offset - self.base).ok();
-        index.and_then(|index| self.records.get(index)).copied().unwrap_or_default()
+        index.and_then(|index| self.records.get(index)).copied().unwrap_or_else(|| self.blank(offset))
+    }
+
+    /// Notes that `spent` of the group's lost fetches cannot have acquired the records from `first` on.
+    pub fn rule_out(&mut self, first: Offset, spent: u32) {
+        let own = spent.saturating_sub(self.lost_elsewhere);
+        if self.lost_before.last().is_none_or(|(_, before)| own > *before) {
+            self.lost_before.retain(|(from, _)| *from < first);
+            self.lost_before.push((first, own));
+        }
+    }
+
+    /// Returns a record that no broker has named yet.
+    fn blank(&self, offset: Offset) -> Record {
+        let before = &self.lost_before[..self.lost_before.partition_point(|(from, _)| *from <= offset)];
+        Record { lost_fetches: before.last().map_or(0, |(_, lost)| *lost), ..Record::default() }
     }
 
     /// Lists the records from `first` to `last` that a broker has named before.
@@ -127,11 +147,12 @@ impl Ledger {
                 self.base = first;
             }
             while first < self.base {
-                self.records.push_front(Record::default());
                 self.base += -1;
+                self.records.push_front(self.blank(self.base));
             }
-            let len = self.records.len().max((last - self.base) as usize + 1);
-            self.records.resize(len, Record::default());
+            for index in self.records.len() as i64..=last - self.base {
+                self.records.push_back(self.blank(self.base + index));
+            }
         }
         self.known(first, last)
     }

@@ -84,8 +84,8 @@ pub(crate) struct ShareGroups {
 #[derive(Debug)]
 enum Unanswered {
     Session(SessionRequest),
-    /// A leader reads or writes a group's state.
-    State(Box<RequestKind>),
+    /// A leader with this client id reads or writes a group's state.
+    State(StrBytes, Box<RequestKind>),
     /// A client asks to move or delete the offsets of these groups.
     Reset(Vec<StrBytes>),
     DeadLetters(Vec<DeadLetter>),
@@ -125,7 +125,7 @@ impl ShareGroups {
                 self.downgrades += u32::from(downgrades);
                 downgrades.then_some(Unanswered::Downgrade)
             }
-            other => self.state_request(other),
+            other => self.state_request(&request.client_id, other),
         };
         self.unanswered
             .extend(unanswered.map(|it| ((scene.broker.node_id(), conn, request.correlation_id), it)));
@@ -135,7 +135,9 @@ impl ShareGroups {
         let key = (scene.broker.node_id(), conn, response.correlation_id);
         match (self.unanswered.remove(&key), &*response.body) {
             (Some(Unanswered::Session(request)), body) => self.session_response(scene, &request, body, out),
-            (Some(Unanswered::State(request)), body) => self.state_response(scene, &request, body),
+            (Some(Unanswered::State(leader, request)), body) => {
+                self.state_response(scene, &leader, &request, body)
+            }
             (Some(Unanswered::Reset(groups)), body) => self.reset_response(&groups, body),
             (Some(Unanswered::DeadLetters(letters)), ResponseKind::Produce(produce)) => {
                 self.dead_letters_answered(scene, &letters, produce);
@@ -153,10 +155,11 @@ impl ShareGroups {
         let is_lost = |node: NodeId, other: ConnId| node == broker && conn.is_none_or(|conn| conn == other);
         for (_, lost) in self.unanswered.extract_if(.., |(node, conn, _), _| is_lost(*node, *conn)) {
             if let Unanswered::Session(request) = lost
-                && request.is_fetch
+                && let Some(until) = request.waits_until
                 && let Some(group) = self.groups.get_mut(&request.group)
             {
                 group.lost_fetches += 1;
+                group.lost_waits.push(until);
                 request.not_led.iter().for_each(|id| group.ledger(*id).lost_elsewhere += 1);
             }
         }
@@ -174,7 +177,11 @@ impl ShareGroups {
         }
 
         let Some(end) = change.newly_committed() else { return };
-        for ledger in self.groups.values_mut().filter_map(|group| group.ledgers.get_mut(&id)) {
+        for group in self.groups.values_mut() {
+            let spent = group.spent_fetches(at);
+            let Some(ledger) = group.ledgers.get_mut(&id) else { continue };
+            ledger.rule_out(change.committed.end, spent);
+
             let data = change.now.batches.range(change.committed.end, end).filter(|batch| !batch.control);
             data.last().into_iter().for_each(|batch| ledger.waits.committed(at, batch.last_offset + 1));
         }
@@ -208,11 +215,12 @@ impl Checkers {
         self.share = Some(Box::new(ShareGroups { has_dead_letter_queues, ..ShareGroups::default() }));
     }
 
-    /// Returns true if a leader has given some share group a start offset in the partition.
+    /// Returns true if each share group that is loading the partition has had a start offset in it before.
     pub fn has_share_start(&self, tp: &TopicPartition) -> bool {
         let Some((share, id)) = self.share.as_ref().zip(self.model.id_of(tp)) else { return false };
-        let mut ledgers = share.groups.values().filter_map(|group| group.ledgers.get(&id));
-        ledgers.any(|ledger| ledger.given_start.is_some())
+        let groups = share.groups.values().filter(|group| !group.settings.starts_at_earliest);
+        let ledgers = groups.filter_map(|group| group.ledgers.get(&id));
+        ledgers.filter(|ledger| ledger.is_loaded).all(|ledger| ledger.given_start.is_some())
     }
 
     /// Sees a request just before the broker does, for the sake of share groups.

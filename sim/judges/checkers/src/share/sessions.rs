@@ -21,7 +21,8 @@ const RENEW: i8 = 4;
 #[derive(Debug)]
 pub(super) struct SessionRequest {
     pub group: StrBytes,
-    pub is_fetch: bool,
+    /// The end of a fetch's wait for records, which goes on if its connection closes. `None` for any other request.
+    pub waits_until: Option<Time>,
     /// The group's partitions that the broker did not lead when it arrived.
     pub not_led: Vec<TopicIdPartition>,
     reads_committed: bool,
@@ -125,15 +126,15 @@ impl ShareGroups {
                 (&$request.group_id.as_ref()?.0, $request.member_id.as_ref()?, $request.share_session_epoch)
             }};
         }
-        let ((id, member, epoch), is_fetch) = match &*request.body {
-            RequestKind::ShareFetch(fetch) => (read!(fetch), true),
-            RequestKind::ShareAcknowledge(acknowledge) => (read!(acknowledge), false),
+        let ((id, member, epoch), wait_ms) = match &*request.body {
+            RequestKind::ShareFetch(fetch) => (read!(fetch), Some(fetch.max_wait_ms.max(0).unsigned_abs())),
+            RequestKind::ShareAcknowledge(acknowledge) => (read!(acknowledge), None),
             _ => return None,
         };
 
         let Scene { at, broker, .. } = scene;
         let group = self.group(id, broker);
-        let opens = is_fetch && epoch == OPEN;
+        let opens = wait_ms.is_some() && epoch == OPEN;
         let session = group.members.enter(at, (member, &request.client_id), (broker.node_id(), conn), opens);
         let acknowledged =
             runs.iter().filter(|run| run.kind != RENEW).map(|run| group.ask(session, run)).sum();
@@ -147,7 +148,7 @@ impl ShareGroups {
         let is_led = |id: &TopicIdPartition| broker.replica(*id).is_some_and(|replica| replica.leader);
         Some(SessionRequest {
             group: id.clone(),
-            is_fetch,
+            waits_until: wait_ms.map(|ms| at + Span::from_millis(ms.into())),
             not_led: group.ledgers.keys().copied().filter(|id| !is_led(id)).collect(),
             reads_committed: group.settings.reads_committed && reads_committed(id, broker),
             lost_fetches: group.lost_fetches,
@@ -208,13 +209,10 @@ impl ShareGroups {
             for data in topic.partitions.iter().filter(|data| !data.acquired_records.is_empty()) {
                 let id = id(topic.topic_id, data.partition_index);
                 // A response can wait for the acknowledgements of its request, and outlive the locks that it brings.
+                let reloaded_at = group.ledgers.get(&id).and_then(|it| it.reloaded_at);
                 let is_current = until > scene.at
                     && group.members.session(request.session).is_open
-                    && group
-                        .ledgers
-                        .get(&id)
-                        .and_then(|it| it.reloaded_at)
-                        .is_none_or(|at| at < request.arrived)
+                    && (request.runs.is_empty() || reloaded_at.is_none_or(|at| at < request.arrived))
                     && self.epoch_changed_at.get(&(node, id)).is_none_or(|at| *at < request.arrived);
                 let replica = scene.broker.replica(id).filter(|replica| replica.leader && is_current);
                 let lock =

@@ -9,10 +9,10 @@ use super::ledger::{Ledger, Stored};
 use super::{Scene, ShareGroups, Unanswered, committed_end};
 
 impl ShareGroups {
-    pub(super) fn state_request(&mut self, request: &RequestKind) -> Option<Unanswered> {
+    pub(super) fn state_request(&mut self, sender: &StrBytes, request: &RequestKind) -> Option<Unanswered> {
         let asked = match request {
             RequestKind::ReadShareGroupState(_) | RequestKind::WriteShareGroupState(_) => {
-                return Some(Unanswered::State(Box::new(request.clone())));
+                return Some(Unanswered::State(sender.clone(), Box::new(request.clone())));
             }
             RequestKind::InitializeShareGroupState(it) => {
                 let ids = it
@@ -72,6 +72,7 @@ impl ShareGroups {
     pub(super) fn state_response(
         &mut self,
         scene: Scene<'_>,
+        leader: &StrBytes,
         request: &RequestKind,
         response: &ResponseKind,
     ) {
@@ -85,6 +86,7 @@ impl ShareGroups {
                     for state in topic.partitions.iter().filter(|state| state.error_code == 0) {
                         group.load(
                             scene,
+                            leader,
                             TopicIdPartition { topic_id: topic.topic_id, partition: state.partition },
                             state,
                         );
@@ -105,7 +107,7 @@ impl ShareGroups {
                         };
                         let id = TopicIdPartition { topic_id: topic.topic_id, partition: state.partition };
                         if code == ErrorCode::FencedLeaderEpoch.code() {
-                            group.ledger(id).has_fenced_write = true;
+                            group.ledger(id).fenced.insert(leader.clone());
                         }
                         if code != 0 {
                             continue;
@@ -144,7 +146,8 @@ impl Group {
     }
 
     /// Notes the state that a leader loads.
-    fn load(&mut self, scene: Scene<'_>, id: TopicIdPartition, state: &PartitionResult) {
+    fn load(&mut self, scene: Scene<'_>, leader: &StrBytes, id: TopicIdPartition, state: &PartitionResult) {
+        let spent = self.spent_fetches(scene.at);
         let ledger = self.ledgers.entry(id).or_default();
         if ledger.is_resetting {
             let old = std::mem::take(ledger);
@@ -153,7 +156,8 @@ impl Group {
         }
 
         // A write from a broker's earlier time as leader makes it drop its present locks too, as in Kafka.
-        if std::mem::take(&mut ledger.has_fenced_write) {
+        let is_reload = ledger.loader.replace(leader.clone()).as_ref() == Some(leader);
+        if is_reload && ledger.fenced.remove(leader) {
             ledger.reloaded_at = Some(scene.at);
             for (_, record) in ledger.known(Offset::ZERO, Offset(i64::MAX)) {
                 (record.lock, record.given_up) = (None, None);
@@ -162,8 +166,10 @@ impl Group {
 
         // The first state is an operator's, or that of an earlier run.
         let is_first = !std::mem::replace(&mut ledger.is_loaded, true);
-        if is_first && state.start_offset >= 0 {
-            ledger.given_start = Some(Offset(state.start_offset));
+        if is_first {
+            ledger.rule_out(Offset::ZERO, spent);
+            ledger.given_start =
+                (state.start_offset >= 0).then_some(Offset(state.start_offset)).or(ledger.given_start);
         }
         let batches = state.state_batches.iter();
         let batches =

@@ -111,13 +111,23 @@ impl Stage {
         let request = ShareFetchRequest::default()
             .with_group_id(Some(GroupId(group())))
             .with_member_id(Some(member.to_string().into()))
+            .with_max_wait_ms(500)
             .with_share_session_epoch(epoch);
         self.request(member, request);
     }
 
-    fn deliver(&mut self, member: u64, (first, last): (i64, i64), count: i16) {
-        use share_fetch_response::*;
+    fn lose_fetch(&mut self, member: u64) {
         self.fetch(member);
+        self.checkers.connection_closed(self.broker.now, NodeId(1), ConnId(member));
+    }
+
+    fn deliver(&mut self, member: u64, offsets: (i64, i64), count: i16) {
+        self.fetch(member);
+        self.answer_fetch(member, offsets, count);
+    }
+
+    fn answer_fetch(&mut self, member: u64, (first, last): (i64, i64), count: i16) {
+        use share_fetch_response::*;
         let range = AcquiredRecords::default()
             .with_first_offset(first)
             .with_last_offset(last)
@@ -161,6 +171,10 @@ impl Stage {
 
     /// Stores a start offset, and batches of offset, state and delivery count.
     fn store(&mut self, start: i64, batches: &[(i64, i8, i16)]) {
+        self.write_state(0, start, batches, None);
+    }
+
+    fn write_state(&mut self, leader: u64, start: i64, batches: &[(i64, i8, i16)], error: Option<ErrorCode>) {
         use write_share_group_state_request::*;
         use write_share_group_state_response::*;
         let batches = batches.iter().map(|&(offset, state, count)| {
@@ -173,14 +187,14 @@ impl Stage {
         let data = PartitionData::default().with_start_offset(start).with_state_batches(batches.collect());
         let topic = WriteStateData::default().with_topic_id(TP.topic_id).with_partitions(vec![data]);
         self.request(
-            0,
+            leader,
             WriteShareGroupStateRequest::default().with_group_id(group()).with_topics(vec![topic]),
         );
 
         let result = WriteStateResult::default()
             .with_topic_id(TP.topic_id)
-            .with_partitions(vec![PartitionResult::default()]);
-        self.respond(0, WriteShareGroupStateResponse::default().with_results(vec![result]));
+            .with_partitions(vec![PartitionResult::default().with_error_code(code(error))]);
+        self.respond(leader, WriteShareGroupStateResponse::default().with_results(vec![result]));
     }
 
     /// Asks to move the offsets to 0. Whatever the answer, the brokers then start over.
@@ -192,7 +206,6 @@ impl Stage {
 
     fn start_over(&mut self) {
         use initialize_share_group_state_request::*;
-        use read_share_group_state_response::*;
         let topic = InitializeStateData::default()
             .with_topic_id(TP.topic_id)
             .with_partitions(vec![PartitionData::default()]);
@@ -200,11 +213,16 @@ impl Stage {
             0,
             InitializeShareGroupStateRequest::default().with_group_id(group()).with_topics(vec![topic]),
         );
-        self.request(0, ReadShareGroupStateRequest::default().with_group_id(group()));
+        self.load(0);
+    }
+
+    fn load(&mut self, leader: u64) {
+        use read_share_group_state_response::*;
+        self.request(leader, ReadShareGroupStateRequest::default().with_group_id(group()));
         let result = ReadStateResult::default()
             .with_topic_id(TP.topic_id)
             .with_partitions(vec![PartitionResult::default()]);
-        self.respond(0, ReadShareGroupStateResponse::default().with_results(vec![result]));
+        self.respond(leader, ReadShareGroupStateResponse::default().with_results(vec![result]));
     }
 
     fn write_letter(&mut self, offset: &str, error: Option<ErrorCode>) {
@@ -329,20 +347,59 @@ fn exhaustion_needs_its_deliveries_or_lost_fetches() {
         stage.store(0, &[(0, ARCHIVED, 2)]);
         (stage.counts().exhausted, stage.finish())
     };
-    let loses_fetch = |stage: &mut Stage| {
-        stage.fetch(2);
-        stage.checkers.connection_closed(stage.broker.now, NodeId(1), ConnId(2));
-    };
 
     assert_eq!(after(&|_| {}), (0, vec![("share-outcome", 0)]), "the broker's count is no evidence");
     assert_eq!(after(&|stage| stage.deliver(2, (0, 0), 2)), (1, vec![]));
-    assert_eq!(after(&loses_fetch), (1, vec![]));
+    assert_eq!(after(&|stage| stage.lose_fetch(2)), (1, vec![]));
 
     let loses_fetch_at_follower = |stage: &mut Stage| {
         stage.broker.replicas.entry(TP).and_modify(|replica| replica.leader = false);
-        loses_fetch(stage);
+        stage.lose_fetch(2);
     };
     assert_eq!(after(&loses_fetch_at_follower), (0, vec![("share-outcome", 0)]));
+}
+
+#[test]
+fn a_lost_fetch_excuses_no_record_that_was_committed_after_its_wait() {
+    let after = |pause| {
+        let mut stage = Stage::new(&[]);
+        stage.deliver(1, (0, 9), 1);
+        stage.acknowledge(1, (0, 9), &[ACCEPT], None);
+        stage.lose_fetch(2);
+        stage.lose_fetch(3);
+        stage.pass(pause);
+        stage.append_transactions();
+        stage.store(0, &[(12, ARCHIVED, 2)]);
+        stage.finish()
+    };
+
+    assert_eq!(after(Span::from_millis(100)), []);
+    assert_eq!(after(Span::from_secs(1)), [("share-skip", 12)]);
+}
+
+#[test]
+fn a_fenced_write_ends_only_its_own_brokers_locks_and_no_confirmation() {
+    let after = |writer, offset| {
+        let mut stage = Stage::new(&[]);
+        stage.fetch(1);
+        stage.load(7);
+        stage.deliver(1, (0, 1), 1);
+        stage.acknowledge(1, (1, 1), &[ACCEPT], None);
+        stage.write_state(writer, 0, &[], Some(ErrorCode::FencedLeaderEpoch));
+
+        // The fetch that makes a leader load arrives before the load.
+        stage.fetch(2);
+        let fetch = stage.last_correlation_id;
+        stage.load(7);
+        stage.last_correlation_id = fetch;
+        stage.answer_fetch(2, (offset, offset), 1);
+        stage.finish()
+    };
+
+    assert_eq!(after(7, 0), []);
+    assert_eq!(after(8, 0), [("share-one-holder", 0)]);
+    assert_eq!(after(7, 1), [("share-redelivery", 1)]);
+    assert_eq!(after(8, 1), [("share-redelivery", 1)]);
 }
 
 #[test]

@@ -352,7 +352,7 @@ impl Checkers {
             self.each_owed((now, Offset::ZERO), group, (id, ledger), &mut |tp, Owed { offset, record, fate, .. }| {
                 if fate == Fate::Exhausted && counts.first_exhausted.as_ref().is_none_or(|(at, _)| record.delivered_at < *at) {
                     let limit = group.settings.delivery_limit;
-                    let what = format!("offset {offset} of {tp} had its last delivery of {limit}, and was not accepted in time");
+                    let what = format!("offset {offset} of {tp} had its last delivery of {limit}, and was not accepted");
                     counts.first_exhausted = Some((record.delivered_at, what));
                 }
                 match fate {

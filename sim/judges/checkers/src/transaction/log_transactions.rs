@@ -90,7 +90,7 @@ impl LogTransactions {
     /// Returns true if this log's partition is in the broker's metadata.
     pub(crate) fn exists(&self, broker: &dyn BrokerView) -> bool {
         let mut exists = false;
-        broker.partitions(&mut |p| exists |= self.name.as_ref().is_some_and(|(_, id)| *id == p.id));
+        self.name.iter().for_each(|(_, id)| broker.partition(*id, &mut |_| exists = true));
         exists
     }
 

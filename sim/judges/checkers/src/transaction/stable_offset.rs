@@ -103,16 +103,15 @@ pub(crate) fn check(
         );
     }
 
-    let mut open = BTreeMap::new();
-    broker.open_transactions(tp, &mut |t| {
-        open.insert(t.producer_id, t.first_offset);
-    });
-    let expected: BTreeMap<ProducerId, Offset> = fold
-        .all_open()
-        .iter()
-        .map(|(id, OpenTransaction { first_offset, .. })| (*id, *first_offset))
-        .collect();
-    if open != expected {
+    // Both lists are ordered by producer id.
+    let in_log = || fold.all_open().iter().map(|(id, open)| (*id, open.first_offset));
+    let (mut unmatched, mut is_same) = (in_log(), true);
+    broker
+        .open_transactions(tp, &mut |t| is_same &= unmatched.next() == Some((t.producer_id, t.first_offset)));
+    if !is_same || unmatched.next().is_some() {
+        let mut open = BTreeMap::new();
+        broker.open_transactions(tp, &mut |t| _ = open.insert(t.producer_id, t.first_offset));
+        let expected: BTreeMap<ProducerId, Offset> = in_log().collect();
         out.about(name, None).report(
             at,
             vec![format!(

@@ -9,8 +9,10 @@ use super::harm::Harm;
 use super::suspect::{Change, Standing, Suspect};
 
 /// The fields of a workload that describe what its application does, each with a harmless value and its meaning.
-const CONDUCT: [(&str, &str, &str); 6] = [
+const CONDUCT: [(&str, &str, &str); 8] = [
+    ("fail_percent", "0", "failed at its records"),
     ("key_skew", "51", "sent most records with a few hot keys"),
+    ("poison_percent", "0", "failed at some records every time"),
     ("processing_time", "0s", "took long over each record"),
     ("rebalance_listener", "true", "had no rebalance listener"),
     ("records.late.percent", "0%", "dated some records back"),

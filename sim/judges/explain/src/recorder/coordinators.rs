@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::{Fact, Group, HostIndex, PartitionIndex, Transaction};
+use crate::{Fact, Group, HostIndex, PartitionIndex, Protocol, Transaction};
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind};
 use trial_node::{LeaderEpoch, Offset, Time, TopicIdPartition};
 
@@ -37,15 +37,44 @@ impl Recorder {
         let has_replayed = std::mem::replace(known, now) != now;
         match view.kind {
             // A classic group starts to rebalance without writing a record.
-            CoordinatorKind::Group => {
-                broker.coordinator_entries(id, &mut |entry| self.group_entry(at, host, entry))
-            }
+            CoordinatorKind::Group => self.groups(at, host, broker, id),
             CoordinatorKind::Transaction if has_replayed => self.transactions(at, host, broker, id),
             CoordinatorKind::Transaction | CoordinatorKind::Share => {}
         }
     }
 
-    fn group_entry(&mut self, at: Time, host: HostIndex, entry: CoordinatorEntry<'_>) {
+    fn groups(&mut self, at: Time, host: HostIndex, broker: &dyn BrokerView, id: TopicIdPartition) {
+        // Only the entry after a group shows that it is a streams group.
+        let mut held: Option<Group> = None;
+        broker.coordinator_entries(id, &mut |entry| {
+            if let Some(mut group) = held.take() {
+                if matches!(entry, CoordinatorEntry::StreamsMember { .. }) {
+                    group.protocol = Protocol::Streams;
+                }
+                self.group(at, host, group);
+            }
+            held = self.group_entry(at, host, entry);
+        });
+        if let Some(group) = held {
+            self.group(at, host, group);
+        }
+    }
+
+    fn group(&mut self, at: Time, host: HostIndex, mut group: Group) {
+        let known = &mut self.coordinators.groups;
+        let was_streams = known.get(&group.name).is_some_and(|(_, it)| it.protocol == Protocol::Streams);
+        if was_streams && group.members == 0 && group.protocol == Protocol::Consumer {
+            group.protocol = Protocol::Streams;
+        }
+
+        let now = (host, group);
+        if is_news(known, &now.1.name, &now) {
+            self.push(at, host, Fact::Group(Box::new(now.1)));
+        }
+    }
+
+    /// Records an offset, or returns a group.
+    fn group_entry(&mut self, at: Time, host: HostIndex, entry: CoordinatorEntry<'_>) -> Option<Group> {
         match entry {
             CoordinatorEntry::Offset { group, topic, partition, offset, .. } => {
                 let partition = self.partition_of(topic, partition);
@@ -54,15 +83,17 @@ impl Recorder {
                     committed.entry(group.to_owned()).or_default().insert(partition, offset);
                     self.push(at, host, Fact::Committed(partition, group.to_owned(), offset));
                 }
+                None
             }
             CoordinatorEntry::Group { group, classic, epoch, members, rebalancing } => {
-                let now = (host, Group { name: group.to_owned(), classic, epoch, members, rebalancing });
-                if is_news(&mut self.coordinators.groups, group, &now) {
-                    let (_, group) = now;
-                    self.push(at, host, Fact::Group(Box::new(group)));
-                }
+                let protocol = if classic { Protocol::Classic } else { Protocol::Consumer };
+                Some(Group { name: group.to_owned(), protocol, epoch, members, rebalancing })
             }
-            _ => {}
+            CoordinatorEntry::ShareGroup { group, epoch, assignment_epoch, members } => {
+                let rebalancing = members > 0 && epoch > assignment_epoch;
+                Some(Group { name: group.to_owned(), protocol: Protocol::Share, epoch, members, rebalancing })
+            }
+            _ => None,
         }
     }
 

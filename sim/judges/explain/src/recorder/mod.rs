@@ -7,6 +7,7 @@ mod decisions;
 mod outside;
 mod requests;
 mod roster;
+mod share;
 
 use std::collections::BTreeMap;
 
@@ -123,6 +124,10 @@ impl Recorder {
             ),
         };
         self.push(at, HostIndex(host.0), fact);
+
+        if let TraceEvent::Share(event) = event {
+            self.share_event(at, HostIndex(host.0), event);
+        }
     }
 
     /// Records a change in a host's state.

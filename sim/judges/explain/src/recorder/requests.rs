@@ -10,6 +10,7 @@ use trial_wire::{Batch, RequestKind, ResponseKind, TopicName, Uuid};
 use trial_world::HostId;
 
 use super::outside::OutsideRequest;
+use super::share::ShareRequest;
 use super::{Recorder, slot};
 
 /// The requests that await a response.
@@ -33,6 +34,8 @@ struct Waiting {
     batches: Vec<(PartitionIndex, Attempt)>,
     /// Set for those requests of external clients that tell of their records.
     outside: Option<Box<OutsideRequest>>,
+    /// Set for ShareFetch and ShareAcknowledge.
+    share: Option<Box<ShareRequest>>,
 }
 
 impl Recorder {
@@ -56,6 +59,7 @@ impl Recorder {
             correlation_id: request.correlation_id,
             batches: self.batches(call, &request.body),
             outside: is_outside.then(|| self.outside_request(conn, call, request)).flatten(),
+            share: self.share_request(&request.body),
         };
 
         if matches!(&*request.body, RequestKind::Produce(produce) if produce.acks == 0) {
@@ -106,6 +110,9 @@ impl Recorder {
         if let Some(request) = &mut waiting.outside {
             self.outside_response(at, HostIndex(host.0), request, &response.body);
         }
+        if let Some(request) = &mut waiting.share {
+            self.share_response(request, &response.body);
+        }
         self.end(at, host, waiting, RequestOutcome::Answered);
     }
 
@@ -118,6 +125,9 @@ impl Recorder {
             self.push(at, HostIndex(host.0), Fact::Produced(*partition, *attempt));
         }
 
+        if let Some(request) = waiting.share {
+            self.share_ended(at, HostIndex(host.0), *request, waiting.call.sent, outcome);
+        }
         if let Some(request) = waiting.outside {
             self.outside_ended(at, HostIndex(host.0), *request, &waiting.batches, outcome);
         }

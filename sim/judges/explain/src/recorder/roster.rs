@@ -138,6 +138,11 @@ fn settings(workload: &Workload, kafka: trial_node::KafkaVersion) -> BTreeMap<St
             ("enable.auto.commit", (!is_manual).to_string()),
         ]);
     }
+    if let Workload::Share(it) = workload {
+        let failures = [("fail_percent", it.fail_percent), ("poison_percent", it.poison_percent)];
+        let set = failures.into_iter().filter(|(_, percent)| *percent > 0);
+        settings.extend(set.map(|(name, percent)| (name, percent.to_string())));
+    }
     settings.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
 }
 

@@ -28,7 +28,7 @@ impl<'a> Facts<'a> {
 
         chains.extend(self.read_again_chain());
 
-        let waits = [self.longest_stall(None).ok().flatten(), self.very_slow_write()];
+        let waits = [self.longest_stall(None).map(|(_, chain)| chain), self.very_slow_write()];
         chains.extend(waits.into_iter().flatten().filter(|chain| !self.is_part_of_outage(chain)));
         chains
     }
@@ -72,6 +72,23 @@ impl<'a> Facts<'a> {
     pub(super) fn read_again_chain(&'a self) -> Option<Chain> {
         let traced = self.groups().into_iter().find_map(|group| self.any_read_again(group));
         self.or_untraced(traced, Trouble::ReadAgain, self.record.read_again_records, "read again")
+    }
+
+    /// Explains the records that consumers read again, and those that share groups delivered again.
+    pub(super) fn repeats(&'a self) -> impl Iterator<Item = Chain> {
+        self.read_again_chain().into_iter().chain(self.mishandled(Mishandling::Repeated))
+    }
+
+    /// Says that no record was read again, as far as Trial has looked.
+    pub(super) fn no_repeats(&self) -> String {
+        let mut unseen = self.other_groups();
+        unseen.retain(|id| self.record.share_groups.iter().all(|it| it.group != *id));
+        match crate::list(unseen.into_iter().map(str::to_owned)) {
+            ids if ids.is_empty() => "no record was read again".to_owned(),
+            ids => format!(
+                "no record was read again by a consumer or worker; the reads of {ids} are not counted here"
+            ),
+        }
     }
 
     pub(super) fn duplicated(&'a self) -> Option<Chain> {

@@ -20,8 +20,10 @@ mod retry;
 mod search;
 mod service;
 mod session;
+mod share;
 mod slow;
 mod stall;
+mod standstill;
 #[cfg(test)]
 mod tests;
 mod transaction;
@@ -129,14 +131,12 @@ pub fn answer(
     };
 
     let chains = match question {
-        WhyQuestion::Stall(group) => or_else(
-            Vec::from_iter(facts.longest_stall(group.as_deref())?),
-            "there was no stall of more than a second",
+        WhyQuestion::Stall(group) => facts.stalls(group.as_deref())?,
+        WhyQuestion::Unread => or_else(
+            facts.unread().into_iter().chain(facts.skipped_by_share_group()).collect(),
+            "no record went unread",
         ),
-        WhyQuestion::Unread => or_else(Vec::from_iter(facts.unread()), "no record went unread"),
-        WhyQuestion::ReadAgain => {
-            or_else(Vec::from_iter(facts.read_again_chain()), "no record was read again")
-        }
+        WhyQuestion::ReadAgain => or_else(facts.repeats().collect(), &facts.no_repeats()),
         WhyQuestion::OutOfOrder => {
             or_else(Vec::from_iter(facts.reordered()), "no record was written out of order")
         }
@@ -146,7 +146,7 @@ pub fn answer(
         ),
         WhyQuestion::Duplicated => {
             let chains = facts.duplicated().into_iter().chain(facts.mishandled(Mishandling::Surplus));
-            or_else(chains.chain(facts.read_again_chain()).collect(), "no record was duplicated")
+            or_else(chains.chain(facts.repeats()).collect(), "no record was duplicated")
         }
         WhyQuestion::Mishandled(how) => or_else(facts.harmed(*how), harms::none_was(*how)),
         WhyQuestion::Violation(name) => {

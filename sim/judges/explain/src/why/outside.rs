@@ -44,7 +44,11 @@ impl<'a> Facts<'a> {
     pub(super) fn outside_story(&'a self, name: &str, place: &RecordPlace<'a>) -> Option<Chain> {
         let writes = self.writes_of(place);
         let fetches = self.fetches_of(place);
-        if writes.is_empty() && fetches.is_empty() {
+        let shared = self.share_steps(place);
+        if writes.is_empty()
+            && fetches.is_empty()
+            && !shared.iter().any(|(it, _)| self.roster.is_outside(it.host))
+        {
             return None;
         }
 
@@ -56,14 +60,24 @@ impl<'a> Facts<'a> {
         let transaction = self.transaction_of(place);
         told.extend(transaction.iter().flat_map(|it| inquiry.transaction_end(it)));
         told.extend(inquiry.tell_calls(&fetches, "response"));
+        told.extend(inquiry.tell_share_steps(&shared));
 
         let commits = self.commits_of(place);
         told.extend(inquiry.commits(&commits));
         inquiry.faults_around(&told);
 
         let origin = self.origin(place, &writes, transaction);
+        let mut sentences =
+            [vec![format!("{name} was written {origin}")], self.share_summary(&shared)].concat();
         let reads = self.readers(&fetches, transaction);
-        Some(inquiry.report(&format!("{name} was written {origin}. {reads}, and {}", passed(&commits))))
+        // A share group neither fetches like a consumer nor commits, so the lack of both says nothing about it.
+        sentences.extend(match (shared.is_empty(), fetches.is_empty(), commits.passed.is_empty()) {
+            (true, ..) | (false, false, false) => Some(format!("{reads}, and {}", passed(&commits))),
+            (false, false, true) => Some(reads),
+            (false, true, false) => Some(format!("Besides, {}", passed(&commits))),
+            (false, true, true) => None,
+        });
+        Some(inquiry.report(&sentences.join(". ")))
     }
 
     fn calls_on(&self, partition: PartitionIndex) -> impl Iterator<Item = Found<'a, OutsideCall>> {

@@ -86,6 +86,7 @@ impl<'a> Facts<'a> {
         if let Some(harm) =
             inquiry.mishap(partition, offset).or_else(|| inquiry.repeated_output(&record, &place))
         {
+            inquiry.tell_share_steps(&self.share_steps(&place));
             let chain = inquiry.conclude(&harm);
             let more = self.outside_story(&record, &place).into_iter().flat_map(|story| story.steps);
             let more = Vec::from_iter(more.filter(|step| !chain.steps.contains(step)));
@@ -99,7 +100,11 @@ impl<'a> Facts<'a> {
 
         inquiry.failed_attempts(partition, appended.1.batch);
         inquiry.journey(partition, appended, offset);
-        inquiry.report(&format!("{record} was written once, and no election lost it"))
+        let shared = self.share_steps(&place);
+        inquiry.tell_share_steps(&shared);
+
+        let written = format!("{record} was written once, and no election lost it");
+        inquiry.report(&[vec![written], self.share_summary(&shared)].concat().join(". "))
     }
 }
 

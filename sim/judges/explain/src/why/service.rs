@@ -2,7 +2,8 @@
 
 use trial_node::{Offset, Time};
 use trial_reports::{
-    Account, ClientPeriod, Mishandled, Mishandling, SuspectInput, SuspectRecord, Trouble, ViolationRecord,
+    Account, ClientPeriod, Mishandled, Mishandling, ShareGroupRecord, SuspectInput, SuspectRecord, Trouble,
+    ViolationRecord,
 };
 use trial_text::format::counted;
 
@@ -47,6 +48,11 @@ impl Inquiry<'_> {
         }
         if *how == Mishandling::Late && entry.input.is_none() {
             self.reason("records came further out of order than the grace period allows".to_owned());
+        }
+
+        let mut share_groups = self.facts.record.share_groups.iter();
+        if let Some(figures) = share_groups.find(|it| ShareGroupRecord::name_of(&it.group) == *by) {
+            return self.share_mishandling(figures, *how);
         }
 
         match how {

@@ -1,7 +1,7 @@
 //! Explains why a group read nothing although records were waiting.
 
-use trial_node::Time;
-use trial_reports::{Chain, GroupFigures, Outage, OutageKind, Trouble};
+use trial_node::{Span, Time};
+use trial_reports::{Chain, GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
 
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
@@ -12,24 +12,71 @@ use crate::{Fact, LookupError};
 const BUSY_MAX: usize = 2;
 
 impl<'a> Facts<'a> {
-    /// Explains the longest stall of any group, or of the one with this id or name.
-    pub(super) fn longest_stall(&'a self, name: Option<&str>) -> Result<Option<Chain>, LookupError> {
+    /// Explains the longest wait of any group, or of the one with this id or name.
+    pub(super) fn stalls(&'a self, name: Option<&str>) -> Result<Vec<Chain>, LookupError> {
         let all = &self.record.groups;
-        let is_meant =
-            |it: &&GroupFigures| name.is_none_or(|name| it.name == name || it.group.as_deref() == Some(name));
-        if let Some(name) = name.filter(|_| !all.iter().any(|group| is_meant(&group))) {
-            let known =
-                Vec::from_iter(all.iter().map(|it| it.group.clone().unwrap_or_else(|| it.name.clone())));
+        let mut others = self.other_groups();
+        let ids = all.iter().map(|it| it.group.as_deref().unwrap_or(&it.name)).chain(others.iter().copied());
+        let known = Vec::from_iter(ids.map(str::to_owned));
+
+        others.retain(|id| name.is_none_or(|name| name == *id || name == ShareGroupRecord::name_of(id)));
+        if let Some(name) = name.filter(|name| others.is_empty() && !all.iter().any(|it| is_meant(it, name)))
+        {
             return Err(LookupError::unknown("group", name, &known));
         }
 
-        let stalls =
-            all.iter().filter(is_meant).flat_map(|group| group.stalls.iter().map(move |it| (group, *it)));
-        let longest = stalls.max_by_key(|(_, (from, to))| to - from);
-        Ok(longest.and_then(|(group, (from, to))| {
-            self.chain(|it| Some(it.group_stall(group, Time(from), Time(to))))
-        }))
+        let stall = self.longest_stall(name);
+        let stall_ns = stall.as_ref().map_or(0, |(length_ns, _)| *length_ns);
+        let standstill = self.longest_standstill(&others).filter(|it| {
+            let explained: u64 =
+                self.share_outages(Some(it.group)).map(|outage| overlap(outage, it.from, it.to).0).sum();
+            it.length().0 > stall_ns && explained * 2 <= it.length().0
+        });
+
+        // The stall comes first, because only its causes can be proved.
+        let mut chains = Vec::from_iter(stall.map(|(_, chain)| chain));
+        chains.extend(standstill.map(|it| self.standstill_chain(it)));
+        if chains.is_empty() {
+            let scope = if others.is_empty() { "" } else { " after a partition's first delivery or commit" };
+            chains
+                .push(Inquiry::new(self).report(&format!("there was no stall of more than a second{scope}")));
+        }
+        Ok(chains)
     }
+
+    /// Explains the longest stall of consumers or outage of a share group. Also returns its length in ns.
+    pub(super) fn longest_stall(&'a self, name: Option<&str>) -> Option<(u64, Chain)> {
+        let groups = self.record.groups.iter().filter(|it| name.is_none_or(|name| is_meant(it, name)));
+        let stalls = groups.flat_map(|group| group.stalls.iter().map(move |it| (group, *it)));
+        let stall = stalls.max_by_key(|(_, (from, to))| to - from);
+        let stall_ns = stall.map_or(0, |(_, (from, to))| to - from);
+
+        let outages = self.share_outages(name).map(|it| (it.length_ns(self.record.simulated_ns), it));
+        if let Some((length_ns, outage)) = outages.filter(|(ns, _)| *ns > stall_ns).max_by_key(|(ns, _)| *ns)
+        {
+            return Some((length_ns, self.chain(|it| Some(it.outage(outage, None)))?));
+        }
+        let (group, (from, to)) = stall?;
+        Some((stall_ns, self.chain(|it| Some(it.group_stall(group, Time(from), Time(to))))?))
+    }
+
+    /// Lists the outages of all share groups, or of the one with this id or name.
+    fn share_outages(&self, name: Option<&str>) -> impl Iterator<Item = &'a Outage> {
+        let groups =
+            self.record.share_groups.iter().map(|it| (&it.group, ShareGroupRecord::name_of(&it.group)));
+        let meant = groups.filter(|(id, full)| name.is_none_or(|name| name == *id || name == full));
+        let names = Vec::from_iter(meant.map(|(_, full)| full));
+        self.record.outages.iter().filter(move |it| names.contains(&it.name))
+    }
+}
+
+fn is_meant(group: &GroupFigures, name: &str) -> bool {
+    group.name == name || group.group.as_deref() == Some(name)
+}
+
+/// Returns the time that an outage has in common with a period.
+fn overlap(outage: &Outage, from: Time, to: Time) -> Span {
+    outage.to_ns.map_or(to, Time).min(to).since(Time(outage.from_ns).max(from))
 }
 
 impl Inquiry<'_> {
@@ -38,7 +85,7 @@ impl Inquiry<'_> {
         self.is_about(Trouble::Stall { group: group.name.clone(), from_ns: from.0, to_ns: to.0 });
         self.began_by(from);
 
-        let shared = |it: &Outage| it.to_ns.map_or(to, Time).min(to).since(Time(it.from_ns).max(from));
+        let shared = |it: &Outage| overlap(it, from, to);
         let related = facts.record.noticed_outages().filter(|it| match it.kind {
             OutageKind::Group => it.name == group.name,
             OutageKind::Topic => it.partitions.iter().any(|partition| self.is_read_by(group, partition)),

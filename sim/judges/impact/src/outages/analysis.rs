@@ -93,7 +93,8 @@ impl<'a> Analysis<'a> {
         let has_other_clients = !record.services.0.is_empty() || record.outside.is_some();
 
         let stalls_workers = |tp: &TopicPartition, period: Period| {
-            let mut stalls = share_stalls.iter().filter(|it| it.tp == *tp);
+            let mut stalls =
+                share_stalls.iter().filter(|it| it.tp == *tp || self.awaited_queue(it).as_ref() == Some(tp));
             stalls.any(|it| Period::new(it.from, it.to).overlap(period).is_some())
         };
         let is_noticed = |tp: &_, period| {

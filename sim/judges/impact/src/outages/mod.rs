@@ -75,6 +75,10 @@ pub struct Impact {
     groups: Groups,
     /// The times at which locks of a share group expired in a partition.
     lock_expiries: BTreeMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
+    /// The times at which a leader finished or gave up writing the dead letters of a share group's partition.
+    dead_letter_ends: BTreeMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
+    /// The dead letter queue that the scenario gives each share group.
+    dead_letter_topics: BTreeMap<String, String>,
     /// True if two workloads have the same `transactional.id`.
     pub has_rival_producers: bool,
     /// Failed records, by the producer's error and the broker's.
@@ -96,8 +100,12 @@ impl Impact {
             is_operator: matches!(row.role, Role::Operator),
             ..Host::default()
         });
+        let dead_letter_topics = scenario.share_group_configs().into_iter().filter_map(|(group, config)| {
+            Some((group, config.get("errors.deadletterqueue.topic.name")?.clone()))
+        });
         Impact {
             hosts: hosts.collect(),
+            dead_letter_topics: dead_letter_topics.collect(),
             voters: servers.clone().filter(|(_, server)| server.is_voter).map(|(host, _)| host).collect(),
             servers: ServerHosts(servers.map(|(host, server)| (server.node, host)).collect()),
             load_begins: Time::ZERO + scenario.warmup,
@@ -233,10 +241,15 @@ impl Impact {
                     group.new_leader(at, tp, *log_end_offset);
                 }
             }
-            Effect::Trace(TraceEvent::Share(event))
-                if matches!(event.change, ShareChange::LocksExpired { .. }) =>
-            {
-                self.lock_expiries.entry((event.group.clone(), event.tp.clone())).or_default().push(at);
+            Effect::Trace(TraceEvent::Share(event)) => {
+                let times = match event.change {
+                    ShareChange::LocksExpired { .. } => &mut self.lock_expiries,
+                    ShareChange::DeadLettersWritten { .. } | ShareChange::DeadLettersLost { .. } => {
+                        &mut self.dead_letter_ends
+                    }
+                    _ => return,
+                };
+                times.entry((event.group.clone(), event.tp.clone())).or_default().push(at);
             }
             Effect::Trace(TraceEvent::TopicDeleted { topic }) => {
                 for group in &mut self.groups.all {

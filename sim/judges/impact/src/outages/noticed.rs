@@ -27,7 +27,15 @@ impl Analysis<'_> {
                     notes.groups.all.iter().filter(|it| coordinates(CONSUMER_OFFSETS, &it.record.group));
                 let mut outages =
                     own.flat_map(|group| groups.iter().filter(|it| it.name == group.record.name));
+                let workers = notes.hosts.iter().filter(|it| coordinates(CONSUMER_OFFSETS, &it.share_group));
+                let share_groups = workers.filter_map(|it| it.share_group.as_deref());
+                let names = Vec::from_iter(share_groups.map(trial_reports::ShareGroupRecord::name_of));
+                // Workers fetch without their coordinator, so its absence must be a reason for their wait.
+                let reasons = groups.iter().filter(|it| names.contains(&it.name)).flat_map(|it| &it.reasons);
+                let mut waits = reasons.filter(|it| it.kind == ReasonKind::NoCoordinator);
+
                 outages.any(|outage| !outage.unnoticed && touches(&period_of(outage)))
+                    || waits.any(|it| touches(&Period::new(Time(it.from_ns), Time(it.to_ns))))
             }
             TRANSACTION_STATE => {
                 notes.hosts.iter().any(|it| coordinates(TRANSACTION_STATE, &it.transactional_id))

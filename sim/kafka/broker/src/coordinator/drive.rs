@@ -154,6 +154,12 @@ impl Coordinators {
         self.shares.entries(tp, each);
     }
 
+    /// Like [`Coordinators::entries`], without the offsets of groups.
+    pub fn members(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
+        self.groups.loaded(tp).into_iter().for_each(|coordinator| coordinator.members(each));
+        self.transactions.entries(tp, each);
+    }
+
     /// The partitions that have a local coordinator of `kind`.
     pub fn partitions(&self, kind: CoordinatorKind) -> Vec<i32> {
         match kind {

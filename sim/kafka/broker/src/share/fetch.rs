@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bytes::Bytes;
-use trial_node::{ConnId, Decision, Io, Now, Offset, Time, TopicIdPartition};
+use trial_node::{ConnId, Decision, Io, KafkaFault, Now, Offset, Time, TopicIdPartition};
 use trial_wire::messages::ShareFetchRequest;
 use trial_wire::{Batches, ErrorCode, TopicName};
 
@@ -207,7 +207,14 @@ impl Broker {
             && hosted.limit_pace.is_due(now)
         {
             let decision = Decision::refused("group.share.partition.max.record.locks", locks_max, now);
-            io.decided([decision.instead(locks_max * 2).of(hosted.name())]);
+            let tp = hosted.name();
+            io.decided([decision.instead(locks_max * 2).of(tp.clone())]);
+
+            if self.shares.active(id).is_some_and(|partition| partition.is_stalled_by_window()) {
+                let what =
+                    format!("finished records of {tp} use up the {locks_max} locks, and nothing frees them");
+                io.trace(KafkaFault::FilledHoleStall.met(Some(tp), what));
+            }
         }
     }
 

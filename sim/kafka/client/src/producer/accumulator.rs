@@ -1,6 +1,7 @@
 //! Buffers outgoing records in one queue of batches per partition, limited by `buffer.memory`.
 
 mod fill;
+mod queues;
 
 use std::collections::VecDeque;
 
@@ -14,6 +15,7 @@ use super::config::{Partitioner, ProducerConfig};
 use super::idempotence::PartitionSequences;
 use super::partitioner::{RoundRobinPartitioner, StickyPartitioner, partition_for_key};
 use super::series::{TemplateId, Templates};
+use queues::Queues;
 
 /// A partition of a topic that the producer writes to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -39,7 +41,7 @@ pub(super) struct Queue {
 
 #[derive(Clone, Debug)]
 struct TopicQueues {
-    queues: Vec<Queue>,
+    queues: Queues,
     sticky: StickyPartitioner,
     ratio: CompressionRatio,
 }
@@ -223,7 +225,7 @@ impl Accumulator {
             return sticky.switch_uniformly(partitions, has_leader, rng);
         }
         // Kafka's producer compares queues only once it has written to every partition.
-        let adaptive = adaptive && queues[..partitions].iter().all(|queue| queue.used);
+        let adaptive = adaptive && (0..partitions).all(|partition| queues[partition].used);
         let queued = |partition: usize| {
             metadata.leader(topic, partition as i32)?;
             Some(if adaptive { queues[partition].waiting.len() } else { 0 })
@@ -261,15 +263,13 @@ impl Accumulator {
     fn topic_mut(&mut self, topic: TopicSlot, partitions: usize) -> &mut TopicQueues {
         while self.topics.len() <= topic.0 {
             self.topics.push(TopicQueues {
-                queues: Vec::new(),
+                queues: Queues::default(),
                 sticky: StickyPartitioner::default(),
                 ratio: CompressionRatio::of(self.config.compression.codec),
             });
         }
         let queues = &mut self.topics[topic.0];
-        if queues.queues.len() < partitions {
-            queues.queues.resize(partitions, Queue::default());
-        }
+        queues.queues.cover(partitions);
         queues
     }
 

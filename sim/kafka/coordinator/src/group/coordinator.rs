@@ -319,14 +319,7 @@ impl Coordinator for GroupCoordinator {
     }
 
     fn entries(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
-        for group in self.groups.values() {
-            match group {
-                Group::Classic(group) => group.entries(each),
-                Group::Consumer(group) => group.entries(each),
-                Group::Streams(group) => group.entries(each),
-                Group::Share(group) => group.entries(each),
-            }
-        }
+        self.members(each);
         self.offsets.entries(each);
     }
 }
@@ -372,6 +365,18 @@ impl GroupCoordinator {
         }
         if let Some(Group::Consumer(group)) = self.groups.get_mut(id.as_bytes()) {
             group.replay(part);
+        }
+    }
+
+    /// Calls `each` for the entries of the groups and their members, which are all but the offsets.
+    pub fn members(&self, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
+        for group in self.groups.values() {
+            match group {
+                Group::Classic(group) => group.entries(each),
+                Group::Consumer(group) => group.entries(each),
+                Group::Streams(group) => group.entries(each),
+                Group::Share(group) => group.entries(each),
+            }
         }
     }
 }

@@ -79,10 +79,12 @@ impl ConfigScope {
             key.check(value).map_err(|why| ConfigError::Refused { name: key.name, why })?;
         }
         let has_any = |parts: &[&str]| parts.iter().any(|part| name.contains(part));
-        let harmless = (has_any(HARMLESS) || (kafka < KafkaVersion::V4_2 && has_any(OF_NEW_GROUPS)))
-            && !SWITCHES.contains(&name);
+        let is_harmless = || {
+            (has_any(HARMLESS) || (kafka < KafkaVersion::V4_2 && has_any(OF_NEW_GROUPS)))
+                && !SWITCHES.contains(&name)
+        };
         let is_implemented = def.is_some() || READ_AS_TEXT.contains(&name);
-        if is_implemented || harmless || key.config_type.normalize(value).as_deref() == key.default {
+        if is_implemented || is_harmless() || key.config_type.normalize(value).as_deref() == key.default {
             Ok(key.name)
         } else {
             Err(ConfigError::Unsupported { name: key.name })

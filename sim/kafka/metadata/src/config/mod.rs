@@ -50,10 +50,12 @@ macro_rules! configs {
         impl $name {
             /// Parses every value; `value_of` gives the effective, validated text of each.
             pub fn from_values<'a>(value_of: impl Fn(&'static ConfigDef) -> &'a str) -> $name {
-                let text = |key| value_of(ConfigDef::find($table, key).expect("every field has a table entry"));
+                // The fields and the table are written in the same order.
+                let mut defs = $table.iter();
+                let mut text = || value_of(defs.next().expect("every field has a table entry"));
                 $name {
                     behavior: trial_node::Behavior::default(),
-                    $( $field: <$type as crate::config::parse::FromConfig>::from_config(text($key)), )*
+                    $( $field: <$type as crate::config::parse::FromConfig>::from_config(text()), )*
                 }
             }
         }

@@ -3,7 +3,7 @@
 use trial_client::properties::invalid;
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::{Behavior, OpenError};
-use trial_query::Settings;
+use trial_query::{Settings, VersionNeed};
 
 use super::SqlSession;
 use crate::{Access, PromptError};
@@ -45,7 +45,15 @@ pub fn query_settings(
 
 impl SqlSession {
     pub(super) fn settings(&self) -> Result<Settings, PromptError> {
-        Ok(query_settings(&self.link.cluster.console().access, self.catalog.properties().clone())?)
+        let settings =
+            query_settings(&self.link.cluster.console().access, self.catalog.properties().clone())?;
+        if let Some(VersionNeed { key, since, why }) =
+            self.link.cluster.kafka().and_then(|it| settings.unmet_in(it))
+        {
+            let fix = format!("start the prompt with --kafka {since} or later, or remove the setting");
+            return Err(invalid(key, format!("{why}; {fix}")).into());
+        }
+        Ok(settings)
     }
 
     /// Checks a setting that the catalog has taken.

@@ -42,6 +42,20 @@ pub struct QueryRecord {
     pub tasks: Vec<TaskRecord>,
     /// Its output at the end of the run.
     pub result: ResultSet,
+    /// The pull queries on its table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pulls: Vec<PullRecord>,
+}
+
+/// A pull query that was repeated during the run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PullRecord {
+    /// The times that it was asked.
+    pub asked: u64,
+    /// The times that it got all its partitions.
+    pub answered: u64,
+    /// The longest time without an answer, counted from the first.
+    pub longest_gap_ns: u64,
 }
 
 /// A source, processor or sink.
@@ -157,7 +171,8 @@ impl QueryRecord {
 }
 
 impl TaskRecord {
-    fn lag_max(&self) -> u64 {
+    /// Returns its highest lag, in offsets.
+    pub fn lag_max(&self) -> u64 {
         self.lag.iter().map(|(_, lag)| *lag).max().unwrap_or(0)
     }
 

@@ -1,12 +1,12 @@
 //! Checks `[[query]]` and its expectations. The SQL has been compiled by now.
 
+use trial_node::Span;
 use trial_node::config::Value;
-use trial_node::{KafkaVersion, Span};
 use trial_service::{Problem, ScenarioView};
 use trial_text::nearest;
 
 use super::{QueryDeployment, QueryEntry};
-use crate::Settings;
+use crate::{Settings, VersionNeed};
 
 const NAME_BYTES_MAX: usize = 60;
 
@@ -93,26 +93,9 @@ fn check_fields(query: &QueryEntry, scenario: &dyn ScenarioView, add: &mut dyn F
     }
 }
 
-fn check_streams_group(settings: &Settings, kafka: KafkaVersion, add: &mut dyn FnMut(&str, String)) {
-    let is_static = settings.consumer.group.as_ref().is_some_and(|group| group.instance_id.is_some());
-    let (key, feature, since) = match is_static && kafka >= KafkaVersion::V4_2 {
-        true => ("group.instance.id", "static members of streams groups", KafkaVersion::V4_4),
-        false => ("group.protocol", "streams groups", KafkaVersion::V4_2),
-    };
-    if kafka < since {
-        let fix = format!("set kafka = \"{since}\" under [cluster], or remove it");
-        add(
-            key,
-            format!(
-                "config {key}: {feature} need Kafka {since} or later, and this cluster has {kafka}; {fix}"
-            ),
-        );
-    }
-}
-
 fn check_settings(settings: &Settings, scenario: &dyn ScenarioView, add: &mut dyn FnMut(&str, String)) {
-    if settings.streams_group {
-        check_streams_group(settings, scenario.behavior().kafka(), add);
+    if let Some(VersionNeed { key, since, why }) = settings.unmet_in(scenario.behavior().kafka()) {
+        add(key, format!("config {key}: {why}; {}, or remove it", scenario.version_fix(since)));
     }
 
     let mut within = |key: &str, value: Option<u64>, least: u64, most: u64| {

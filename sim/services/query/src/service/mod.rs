@@ -84,6 +84,12 @@ pub fn catalogs(deployment: &dyn Deployment) -> Vec<&Catalog> {
     queries.into_iter().flat_map(QueryDeployment::entries).map(|query| &query.program.catalog).collect()
 }
 
+/// Returns true if `deployment` has a query with `group.protocol=streams`.
+pub fn has_streams_group(deployment: &dyn Deployment) -> bool {
+    let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>();
+    queries.into_iter().flat_map(QueryDeployment::applications).any(|it| it.settings.streams_group)
+}
+
 fn results(record: &ServiceRecord) -> Vec<(String, ResultSet)> {
     let queries: Vec<QueryRecord> = record.figures().unwrap_or_default();
     queries.into_iter().map(|query| (query.title(), query.result)).collect()

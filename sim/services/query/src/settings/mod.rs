@@ -1,5 +1,6 @@
 //! Kafka Streams' configuration.
 
+mod version;
 mod without_effect;
 
 use std::collections::BTreeMap;
@@ -12,6 +13,7 @@ use trial_node::config::plain_value;
 use trial_node::{OpenError, Span};
 use trial_streams::{COMPILER_SETTINGS, standard_setting_name};
 use trial_text::{folded, nearest};
+pub use version::VersionNeed;
 
 const NAMES: [&str; 17] = [
     "acceptable.recovery.lag",

@@ -8,8 +8,8 @@ use trial_streams::{NodeDescription, Plan};
 
 use super::QueryWatcher;
 use crate::audit::Outcome;
-use crate::report::{QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
-use crate::{InstanceView, TaskId, TaskRole};
+use crate::report::{PullRecord, QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
+use crate::{InstanceView, QueryEntry, TaskId, TaskRole};
 
 const SAMPLE_INTERVAL_MIN: Span = Span::from_millis(250);
 /// Samples thin out as a run gets long: each waits for this part of the time so far.
@@ -34,7 +34,7 @@ struct TaskSamples {
 }
 
 impl QueryWatcher {
-    pub(super) fn records(&self) -> Vec<QueryRecord> {
+    pub(super) fn records(&self, run: &dyn RunView) -> Vec<QueryRecord> {
         let QueryWatcher { queries, options, audit, figures } = self;
         let applications =
             queries.entries().flat_map(|entry| entry.program.applications.iter().map(move |it| (entry, it)));
@@ -54,9 +54,18 @@ impl QueryWatcher {
             topology: topology(&application.plan),
             tasks: figures.task_records(outcome),
             result: super::rows::result(application, queries, audit, options.all_rows),
+            pulls: pull_records(run, entry, &application.id),
         });
         records.collect()
     }
+}
+
+fn pull_records(run: &dyn RunView, entry: &QueryEntry, query_id: &str) -> Vec<PullRecord> {
+    let own = entry.pull_clients().filter(|(_, pull)| pull.query == query_id);
+    let stats = own.filter_map(|(host, _)| super::pull_stats(run, &host));
+    stats
+        .map(|it| PullRecord { asked: it.asked, answered: it.answered, longest_gap_ns: it.longest_gap.0 })
+        .collect()
 }
 
 impl QueryFigures {

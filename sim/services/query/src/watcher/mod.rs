@@ -97,7 +97,7 @@ impl Watcher for QueryWatcher {
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {
         self.figures.sample(run);
-        let records = QueryRecords(self.records());
+        let records = QueryRecords(self.records(run));
         Findings {
             expectations: self.expectations(run),
             remarks: self.remarks(run),

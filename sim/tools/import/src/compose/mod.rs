@@ -108,6 +108,12 @@ pub(crate) fn read(
         server.listed_topics(cluster);
         add_script(server, &other_hosts, cluster);
     }
+    if cluster.release.is_none() && !servers.is_empty() {
+        let kafka = trial_node::KafkaVersion::default();
+        cluster.notes.push(format!(
+            "assumed Kafka {kafka}, since the brokers' image shows no version; set kafka under [cluster] to yours"
+        ));
+    }
     for other in others.iter().filter(|other| may_set_up_kafka(other) && replicas(other) != Ok(0)) {
         add_script(other, &other_hosts, cluster);
     }

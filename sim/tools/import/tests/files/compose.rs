@@ -111,6 +111,19 @@ fn each_image_reads_its_own_prefix() {
 }
 
 #[test]
+fn an_image_gives_the_version_or_a_note() {
+    for (image, wanted) in [
+        ("wurstmeister/kafka:2.13-2.8.1", ["found Kafka 2.8;", "kafka = 3.9", "!assumed Kafka"]),
+        ("wurstmeister/kafka:1.1.0", ["found Kafka 1.1;", "kafka = 3.9", "!assumed Kafka"]),
+        ("apache/kafka:latest", ["!found Kafka", "!kafka =", "assumed Kafka 4.1"]),
+        ("apache/kafka:4.2.0", ["!found Kafka", "kafka = 4.2", "!assumed Kafka"]),
+    ] {
+        let compose = format!("services: {{ k: {{ image: '{image}', environment: [KAFKA_NODE_ID=1] }} }}");
+        assert_has(&outline(&[("c.yml", &compose)], &[]), &wanted);
+    }
+}
+
+#[test]
 fn mounted_properties_count_where_the_image_reads_them() {
     let top = "configs: { p: { content: \"log.retention.hours=${H:-9}\\nssl.key.password=hunter2\" } }";
     for (more, wanted) in [
@@ -177,6 +190,7 @@ kafka-configs.sh --alter --user ann --add-config 'SCRAM-SHA-256=[password=hunter
 "#;
     expect![[r#"
         # left out (services other than brokers and controllers): init
+        # assumed Kafka 4.1, since the brokers' image shows no version; set kafka under [cluster] to yours
         # init: topic unset: --partitions has no value, so the default applies
         # init: left out a kafka-topics --create, since --topic is filled in at run time
         # init: topic late: --partitions needs LATER, which is not set, so the default applies

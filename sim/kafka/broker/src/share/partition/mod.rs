@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use trial_node::trace::ShareChange;
-use trial_node::{Behavior, KnownBug, Offset, Span, Time};
+use trial_node::{Behavior, KafkaFault, KnownBug, Offset, Span, Time};
 use trial_wire::ErrorCode;
 
 pub(super) use acknowledge::{AcknowledgeError, Acknowledgement, DeadLetters, RENEW, StateWrite};
@@ -161,13 +161,28 @@ impl SharePartition {
 
     /// Returns the offset to read from, or `None` if the limit on locks allows no more records.
     pub fn fetch_offset(&mut self) -> Option<i64> {
-        // Kafka keeps the window open after its last hole is filled. The finished records in it then hold back the start
-        // offset, and if they use up the locks, nothing is ever delivered again.
+        if !self.rules.behavior.has(KafkaFault::FilledHoleStall) {
+            self.close_full_window();
+        }
+        (!self.is_full()).then(|| self.next_fetch_offset())
+    }
+
+    /// Returns true if the locks are used up only because the window of the loaded state is still open.
+    pub fn is_stalled_by_window(&mut self) -> bool {
+        self.first_gap().is_some() && self.is_full() && {
+            let mut closed = self.clone();
+            closed.close_full_window();
+            !closed.is_full()
+        }
+    }
+
+    /// Kafka keeps the window open after its last hole is filled. The finished records in it then hold back the start
+    /// offset, and if they use up the locks, nothing is ever delivered again.
+    fn close_full_window(&mut self) {
         if self.first_gap().is_some() && self.is_full() {
             self.gap_window = None;
             self.advance();
         }
-        (!self.is_full()).then(|| self.next_fetch_offset())
     }
 
     fn is_full(&mut self) -> bool {

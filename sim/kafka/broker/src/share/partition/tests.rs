@@ -202,11 +202,18 @@ fn a_new_leader_delivers_the_holes_in_the_stored_state() {
 }
 
 #[test]
-fn finished_records_behind_a_filled_hole_do_not_use_up_the_locks() {
-    let mut queue = Queue::loaded(rules(), 0, &[range(10, 59, RecordState::Acknowledged, 1)]);
-    assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
-    queue.acknowledge("a", 0, 9, &[ACCEPT]);
-    assert_eq!(queue.fetch("a", 10), [(60, 69, 1)]);
+fn finished_records_behind_a_filled_hole_use_up_the_locks_unless_that_is_mended() {
+    let mended = rules().behavior.mending([KafkaFault::FilledHoleStall]);
+    for (behavior, expected) in [(rules().behavior, vec![]), (mended, vec![(60, 69, 1)])] {
+        let stored = [range(10, 59, RecordState::Acknowledged, 1)];
+        let mut queue = Queue::loaded(Rules { behavior, ..rules() }, 0, &stored);
+        assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
+        assert!(!queue.partition.is_stalled_by_window(), "a member still holds the hole");
+
+        queue.acknowledge("a", 0, 9, &[ACCEPT]);
+        assert_eq!(queue.fetch("a", 10), expected);
+        assert_eq!(queue.partition.is_stalled_by_window(), expected.is_empty());
+    }
 }
 
 #[test]

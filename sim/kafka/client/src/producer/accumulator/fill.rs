@@ -66,7 +66,7 @@ impl Accumulator {
         end: u64,
     ) -> u64 {
         let Some(TopicQueues { queues, ratio, sticky }) = self.topics.get(topic.0) else { return first };
-        let queue = sticky.current().and_then(|partition| queues.get(partition));
+        let queue = sticky.current().map(|partition| &queues[partition]);
         let last = queue.and_then(|queue| self.batches.get(*queue.waiting.back()?));
         let Some(batch) = last.filter(|last| last.is_open()) else { return first };
         if first >= end {

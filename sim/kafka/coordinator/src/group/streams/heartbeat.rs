@@ -293,7 +293,10 @@ impl Heartbeat<'_, '_, '_> {
             return is_news || is_mistaken == Some(true);
         }
 
-        // A member that got the response may still be acting on it, so it has one interval to say so.
+        // A member that got the response may still be acting on it, so it has one interval to say so. An old epoch
+        // shows at once that it did not, which matters if the coordinator moves within that interval.
+        let missed_response = self.body.member_epoch < old.assignment.epoch;
+        let patience = if missed_response { Span::ZERO } else { self.config.heartbeat_interval };
         let now = self.ctx.now();
         let since = &mut group.memory.reports.entry(self.body.member_id.clone()).or_default().mistaken_since;
         match is_mistaken {
@@ -301,7 +304,7 @@ impl Heartbeat<'_, '_, '_> {
             Some(is_mistaken) => *since = is_mistaken.then_some(since.unwrap_or(now)),
             None => {}
         }
-        if since.take_if(|since| now.since(*since) >= self.config.heartbeat_interval).is_some() {
+        if since.take_if(|since| now.since(*since) >= patience).is_some() {
             let what = format!(
                 "{} runs other tasks than group {} assigned to it, and the coordinator does not repeat the assignment",
                 self.caller.client_id, group.id

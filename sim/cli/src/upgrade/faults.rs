@@ -1,0 +1,77 @@
+//! Finds the known faults that only one of two versions has.
+
+use serde::Serialize;
+use trial_node::{KafkaFault, KafkaVersion};
+use trial_scenarios::Scenario;
+
+use super::outcome::Outcome;
+
+#[derive(Debug, Serialize)]
+pub(super) struct FaultChange {
+    pub name: &'static str,
+    pub title: &'static str,
+    /// The runs in which it struck, under the version that has it.
+    pub runs: u64,
+    /// The kind of group that it needs, if the scenario has none.
+    pub needs_unused: Option<NewGroup>,
+}
+
+/// The kinds of group that an application meets only if it asks for them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum NewGroup {
+    ShareGroup,
+    StreamsGroup,
+}
+
+impl NewGroup {
+    pub const ALL: [NewGroup; 2] = [NewGroup::ShareGroup, NewGroup::StreamsGroup];
+
+    pub fn in_words(self) -> &'static str {
+        match self {
+            NewGroup::ShareGroup => "share group",
+            NewGroup::StreamsGroup => "streams group",
+        }
+    }
+
+    fn needed_by(fault: KafkaFault) -> Option<NewGroup> {
+        use KafkaFault::*;
+        match fault {
+            AbortedRecordsStall
+            | LatestNotStored
+            | ThrottledRecordsDropped
+            | LatestReadsAll
+            | FilledHoleStall => Some(NewGroup::ShareGroup),
+            LostTaskAssignment | EndpointHidesStatus => Some(NewGroup::StreamsGroup),
+            _ => None,
+        }
+    }
+
+    fn is_in(self, scenario: &Scenario) -> bool {
+        scenario.each_cluster().any(|cluster| match self {
+            NewGroup::ShareGroup => {
+                cluster.worker_groups().next().is_some() || !cluster.share_groups.is_empty()
+            }
+            NewGroup::StreamsGroup => {
+                cluster.services.iter().any(|service| trial_query::has_streams_group(&*service.deployment))
+            }
+        })
+    }
+}
+
+/// Lists the faults that a new cluster can meet in the version of `scenario`, but not in `other`.
+pub(super) fn only_in(scenario: &Scenario, other: KafkaVersion, outcome: &Outcome) -> Vec<FaultChange> {
+    let kafka = scenario.behavior().kafka();
+    let is_only_here =
+        |fault: &&KafkaFault| fault.presence(kafka).can_strike() && !fault.presence(other).can_strike();
+    let change = |fault: &KafkaFault| {
+        let runs = outcome.runs_that_met(fault.name());
+        FaultChange {
+            name: fault.name(),
+            title: fault.title(),
+            runs,
+            needs_unused: NewGroup::needed_by(*fault).filter(|group| runs == 0 && !group.is_in(scenario)),
+        }
+    };
+    KafkaFault::ALL.iter().filter(is_only_here).map(change).collect()
+}

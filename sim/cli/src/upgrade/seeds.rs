@@ -1,0 +1,101 @@
+//! Runs the seeds, with the same faults under both versions and with every default.
+//!
+//! A nemesis watches the cluster, so it draws other faults once any timing differs. It therefore runs only once for
+//! each seed, and the other runs repeat the scenario that it drew.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Result, bail};
+use trial_campaign::{Job, Pool};
+use trial_node::KafkaVersion;
+use trial_reports::Verdict;
+use trial_runner::RunSpec;
+use trial_runner::spec::{Changes, ScenarioSource};
+use trial_scenarios::RemovedFaults;
+use trial_scenarios::secret::Mask;
+
+use super::outcome::Outcome;
+use crate::flags::Range;
+use crate::out::repeat;
+
+/// Runs each seed on the workers.
+pub(super) struct SeedRunner {
+    pool: Pool,
+    seeds: Range,
+    mask: Mask,
+    /// The scenario that a nemesis drew, by seed.
+    drawn: BTreeMap<u64, String>,
+}
+
+impl SeedRunner {
+    pub fn new(pool: Pool, seeds: Range, mask: Mask) -> SeedRunner {
+        SeedRunner { pool, seeds, mask, drawn: BTreeMap::new() }
+    }
+
+    /// Returns true once a nemesis has run.
+    pub fn has_random_faults(&self) -> bool {
+        !self.drawn.is_empty()
+    }
+
+    /// Describes the run of one seed under `kafka`, which is the version of `template`.
+    pub fn spec(&self, template: &RunSpec, kafka: KafkaVersion, seed: u64) -> RunSpec {
+        let Some(text) = self.drawn.get(&seed) else { return RunSpec { seed, ..template.clone() } };
+
+        // The text has the template's changes already.
+        let source = ScenarioSource::Stored {
+            path: template.source.file_name(),
+            text: text.clone(),
+            removed_faults: RemovedFaults::default(),
+        };
+        let changes = Changes { kafka: Some(kafka), ..Changes::default() };
+        RunSpec { changes, variant: template.variant, ..RunSpec::new(source, seed) }
+    }
+
+    /// Runs `template`, after `amend` has had its say on the run of each seed.
+    pub fn run(
+        &mut self,
+        template: &RunSpec,
+        kafka: KafkaVersion,
+        amend: impl Fn(&SeedRunner, &mut RunSpec) -> Result<()>,
+    ) -> Result<Outcome> {
+        let spec_of = |runner: &SeedRunner, seed| {
+            let mut spec = runner.spec(template, kafka, seed);
+            amend(runner, &mut spec).map(|()| spec)
+        };
+        let seeds = self.seeds.first..=self.seeds.last;
+        let mut upcoming = seeds.clone();
+        let mut outcome = Outcome::new(kafka);
+
+        for seed in seeds {
+            while self.pool.has_room()
+                && let Some(seed) = upcoming.next()
+            {
+                let spec = spec_of(self, seed)?;
+                self.pool.submit(Job { detailed: true, ..Job::new(spec) });
+            }
+
+            let record = match self.pool.answer()? {
+                Ok(completed) => completed.record,
+                Err(breakdown) => bail!("{breakdown}\nrepeat: {}", self.command(spec_of(self, seed)?)),
+            };
+            if record.verdict == Verdict::Fail && outcome.first_failure.is_none() {
+                outcome.first_failure = Some(self.command(spec_of(self, seed)?));
+            }
+            outcome.add(&record);
+            self.drawn.extend(record.drawn_scenario.map(|text| (seed, text)));
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the command that repeats a run. No seed would draw its faults again, so they go into a file.
+    fn command(&self, mut spec: RunSpec) -> String {
+        if let ScenarioSource::Stored { path, text, .. } = &mut spec.source {
+            match repeat::keep_as(text.as_bytes(), Path::new("trial-report"), "drawn", "toml") {
+                Ok(file) => *path = file.display().to_string(),
+                Err(error) => return format!("none, since trial-report cannot take its faults: {error}"),
+            }
+        }
+        repeat::command(&spec, &self.mask, None)
+    }
+}
