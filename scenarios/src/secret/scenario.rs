@@ -27,7 +27,8 @@ impl Scenario {
         self.masked_file(mask).to_string()
     }
 
-    pub(crate) fn masked_file(&self, mask: &Mask) -> Table {
+    /// Like [`Scenario::masked_text`], as a table.
+    pub fn masked_file(&self, mask: &Mask) -> Table {
         let mut file = self.file();
         if let Some(about) = file.get_mut("about") {
             rewrite(about, |text| mask.text(text));

@@ -108,7 +108,7 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
     ensure!(from != to, "both versions are {to}; name another with --from or --to");
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
-    let mut runner = SeedRunner::new(pool, args.seeds, after.mask());
+    let mut runner = SeedRunner::new(pool, args.seeds, after.mask(), [&before, &after]);
     let mut run = |spec, kafka| runner.run(spec, kafka, |_, _| Ok(()));
     // The older version draws the faults, since the newer could draw settings that it lacks.
     let (under_old, under_new) = if from < to {
@@ -140,15 +140,19 @@ pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
         });
     }
 
+    let faults_that_go = faults::only_in(&before, to, &under_old);
+    let faults_that_come = faults::only_in(&after, from, &under_new);
+    let unshared = Vec::from_iter(faults_that_go.iter().chain(&faults_that_come).map(|fault| fault.name));
+
     let upgrade = Upgrade {
         schema: "trial.upgrade/1",
         scenario: after.name.clone(),
         first_seed: args.seeds.first,
         last_seed: args.seeds.last,
         faults_drawn_under: is_random.then(|| from.min(to).name()),
-        figures: under_old.beside(&under_new, is_random),
-        faults_that_go: faults::only_in(&before, to, &under_old),
-        faults_that_come: faults::only_in(&after, from, &under_new),
+        figures: under_old.beside(&under_new, is_random, &unshared),
+        faults_that_go,
+        faults_that_come,
         from: under_old,
         to: under_new,
         defaults,

@@ -130,8 +130,9 @@ impl Outcome {
     }
 
     /// Lists the figures of this outcome beside those of `other`: counts as sums, and the others as the median run.
-    /// `is_random` says that a nemesis drew the faults.
-    pub fn beside(&self, other: &Outcome, is_random: bool) -> Vec<Difference> {
+    /// `is_random` says that a nemesis drew the faults. Only one side can meet the `unshared` faults of Kafka, so
+    /// their counts are no chance.
+    pub fn beside(&self, other: &Outcome, is_random: bool, unshared: &[&str]) -> Vec<Difference> {
         let both = [self, other];
         let none = BySeed::new();
         let counts = |figure: String, by_seed: [Option<&BySeed>; 2]| {
@@ -146,7 +147,8 @@ impl Outcome {
             rows.push(counts(kind.clone(), both.map(|it| it.harms.get(kind))));
         }
         for name in BTreeSet::from_iter(both.iter().flat_map(|it| it.faults.keys())) {
-            rows.push(counts(format!("runs that met {name}"), both.map(|it| it.faults.get(name))));
+            let row = counts(format!("runs that met {name}"), both.map(|it| it.faults.get(name)));
+            rows.push(Difference { differs: row.differs || unshared.contains(&name.as_str()), ..row });
         }
 
         rows.extend(level("highest lag of a query", both.map(|it| &it.query_lag), false, is_random));
@@ -159,7 +161,7 @@ impl Outcome {
 
     /// Lists the figures that differ in `other`.
     pub fn differences(&self, other: &Outcome, is_random: bool) -> Vec<Difference> {
-        self.beside(other, is_random).into_iter().filter(|row| row.differs).collect()
+        self.beside(other, is_random, &[]).into_iter().filter(|row| row.differs).collect()
     }
 }
 

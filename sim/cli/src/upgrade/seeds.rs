@@ -7,13 +7,15 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
+use toml::Table;
 use trial_campaign::{Job, Pool};
 use trial_node::KafkaVersion;
 use trial_reports::Verdict;
 use trial_runner::RunSpec;
 use trial_runner::spec::{Changes, ScenarioSource};
-use trial_scenarios::RemovedFaults;
 use trial_scenarios::secret::Mask;
+use trial_scenarios::write::{tables, tables_mut};
+use trial_scenarios::{RemovedFaults, Scenario};
 
 use super::outcome::Outcome;
 use crate::flags::Range;
@@ -26,11 +28,14 @@ pub(super) struct SeedRunner {
     mask: Mask,
     /// The scenario that a nemesis drew, by seed.
     drawn: BTreeMap<u64, String>,
+    /// The scenario's file as each version reads it.
+    files: [(KafkaVersion, Table); 2],
 }
 
 impl SeedRunner {
-    pub fn new(pool: Pool, seeds: Range, mask: Mask) -> SeedRunner {
-        SeedRunner { pool, seeds, mask, drawn: BTreeMap::new() }
+    pub fn new(pool: Pool, seeds: Range, mask: Mask, scenarios: [&Scenario; 2]) -> SeedRunner {
+        let files = scenarios.map(|it| (it.behavior().kafka(), it.masked_file(&it.mask())));
+        SeedRunner { pool, seeds, mask, drawn: BTreeMap::new(), files }
     }
 
     /// Returns true once a nemesis has run.
@@ -43,9 +48,10 @@ impl SeedRunner {
         let Some(text) = self.drawn.get(&seed) else { return RunSpec { seed, ..template.clone() } };
 
         // The text has the template's changes already.
+        let own = self.files.iter().find(|(version, _)| *version == kafka);
         let source = ScenarioSource::Stored {
             path: template.source.file_name(),
-            text: text.clone(),
+            text: own.and_then(|(_, own)| with_properties_of(own, text)).unwrap_or_else(|| text.clone()),
             removed_faults: RemovedFaults::default(),
         };
         let changes = Changes { kafka: Some(kafka), ..Changes::default() };
@@ -97,5 +103,36 @@ impl SeedRunner {
             }
         }
         repeat::command(&spec, &self.mask, None)
+    }
+}
+
+/// Returns the `drawn` scenario with the `cluster.properties` of `own`, unless it has them. Each version keeps only
+/// the properties that it knows.
+fn with_properties_of(own: &Table, drawn: &str) -> Option<String> {
+    let mut file: Table = drawn.parse().ok()?;
+    let mut is_changed = false;
+    for (cluster, own) in tables_mut(&mut file, "cluster").zip(tables(own, "cluster")) {
+        let Some(properties) = own.get("properties") else { continue };
+        is_changed |= cluster.insert("properties".to_owned(), properties.clone()).as_ref() != Some(properties);
+    }
+    is_changed.then(|| file.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_drawn_scenario_gets_the_properties_that_only_the_other_version_knows() {
+        let read = |kafka| {
+            let text = "duration = '9s'\n[cluster]\nnodes = 3\nproperties = '''\n\ngroup.streams.max.size=7\n'''\n";
+            Scenario::from_toml_as(Some(kafka), "mine.toml", text).unwrap()
+        };
+        let drawn = read(KafkaVersion::V3_9).current_text();
+        assert!(!drawn.contains("group.streams.max.size"));
+
+        let text = with_properties_of(&read(KafkaVersion::V4_4).file(), &drawn).unwrap();
+        assert!(text.contains("group.streams.max.size=7"), "{text}");
+        assert_eq!(with_properties_of(&read(KafkaVersion::V3_9).file(), &drawn), None);
     }
 }

@@ -8,6 +8,10 @@ use trial_coordinator::REMOTE_LOG_METADATA;
 use trial_node::{CauseKind, KafkaFault, Offset, Property, Time, TopicPartition};
 use trial_wire::TopicName;
 
+/// The faults that stop a share group in one partition, and nothing else, until a leader loads its state again.
+const SHARE_STALLS: [CauseKind; 2] =
+    [CauseKind::Kafka(KafkaFault::AbortedRecordsStall), CauseKind::Kafka(KafkaFault::FilledHoleStall)];
+
 /// The occurrences of one kind of cause in one partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cause {
@@ -35,6 +39,8 @@ pub(crate) enum Scope<'a> {
     Missing(&'a TopicPartition, Offset),
     /// Clients' view of one partition, which also depends on the coordinators' topics.
     Clients(&'a TopicPartition),
+    /// Records of one partition that a share group has not finished. Whatever holds up its workers can explain that.
+    Backlog(&'a TopicPartition),
     /// Several partitions, or none.
     Cluster,
     /// Processes that are down, or the quorum. Only the loss of metadata affects these.
@@ -44,7 +50,7 @@ pub(crate) enum Scope<'a> {
 impl<'a> Scope<'a> {
     fn partition(self) -> Option<&'a TopicPartition> {
         match self {
-            Scope::Replicas(tp) | Scope::Missing(tp, _) | Scope::Clients(tp) => Some(tp),
+            Scope::Replicas(tp) | Scope::Missing(tp, _) | Scope::Clients(tp) | Scope::Backlog(tp) => Some(tp),
             Scope::Cluster | Scope::Processes => None,
         }
     }
@@ -53,7 +59,7 @@ impl<'a> Scope<'a> {
     fn is_reached_from(self, origin: Option<&TopicPartition>) -> bool {
         match (self, origin) {
             (Scope::Processes, _) => false,
-            (Scope::Cluster, _) | (_, None) => true,
+            (Scope::Cluster | Scope::Backlog(_), _) | (_, None) => true,
             (Scope::Replicas(tp) | Scope::Missing(tp, _), Some(origin)) => tp == origin,
             (Scope::Clients(tp), Some(origin)) => {
                 tp == origin || trial_coordinator::is_internal(origin.topic.as_str())
@@ -115,6 +121,12 @@ impl Causes {
         self.seen.entry((kind, None)).and_modify(|cause| cause.cured = true);
     }
 
+    pub(crate) fn share_state_loaded(&mut self, tp: &TopicPartition) {
+        for kind in SHARE_STALLS {
+            self.seen.entry((kind, Some(tp.clone()))).and_modify(|cause| cause.cured = true);
+        }
+    }
+
     /// Records that a new leader lacks the committed `offsets`, once the causes of that have been added. Those of
     /// the partition's earlier losses have done their harm, and explain nothing that follows.
     pub(crate) fn lost(&mut self, at: Time, tp: &TopicPartition, offsets: Range<Offset>) {
@@ -174,6 +186,9 @@ impl Causes {
             let is_down = property == Property::Liveness && matches!(scope, Scope::Processes);
             let took_metadata = *kind == CauseKind::DisksDestroyed && origin.is_none() && !is_down;
             let is_reached = match origin.as_ref().zip(scope.partition()) {
+                _ if SHARE_STALLS.contains(kind) => {
+                    matches!(scope, Scope::Backlog(tp) if origin.as_ref() == Some(tp))
+                }
                 // Remote segments whose records are lost there are lost too.
                 Some((origin, tp)) if origin != tp && origin.topic.as_str() == REMOTE_LOG_METADATA => {
                     relies_on_store
@@ -217,6 +232,23 @@ mod tests {
 
         assert_eq!(causes.blame(Property::Liveness, Scope::Replicas(&tp)), Some(kind));
         assert_eq!(causes.blame(Property::Liveness, Scope::Cluster), None);
+    }
+
+    #[test]
+    fn a_share_stall_explains_only_the_backlog_of_its_partition_until_the_next_load() {
+        let [stalled, other] = [0, 1].map(|index| TopicPartition::new(StrBytes::from_static_str("jobs"), index));
+        for kind in SHARE_STALLS {
+            let mut causes = Causes::default();
+            causes.add(Time::ZERO, kind, Some(&stalled), String::new());
+            causes.share_state_loaded(&other);
+
+            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled)), Some(kind));
+            for scope in [Scope::Backlog(&other), Scope::Replicas(&stalled), Scope::Cluster] {
+                assert_eq!(causes.blame(Property::Liveness, scope), None, "{scope:?}");
+            }
+            causes.share_state_loaded(&stalled);
+            assert_eq!(causes.blame(Property::Liveness, Scope::Backlog(&stalled)), None);
+        }
     }
 
     #[test]

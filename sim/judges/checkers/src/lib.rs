@@ -61,6 +61,7 @@ mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use trial_node::trace::ShareChange;
 use trial_node::{
     ClientEvent, ConnId, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Request, Span,
     Time, TopicIdPartition, TopicPartition, TraceEvent,
@@ -381,6 +382,9 @@ impl Checkers {
                     || self.history.readers.member_of(group).is_some() =>
             {
                 self.findings.causes.cure(CauseKind::Kafka(KafkaFault::EarlyUpgradeKillsConsumer));
+            }
+            TraceEvent::Share(event) if matches!(event.change, ShareChange::Loaded { .. }) => {
+                self.findings.causes.share_state_loaded(&event.tp);
             }
             TraceEvent::LogCompacted { tp, .. } if self.findings.wants(Property::SafeCompaction) => {
                 self.cleaned.push(tp.clone());

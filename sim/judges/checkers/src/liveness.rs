@@ -54,6 +54,7 @@ impl ClusterState<'_> {
 pub(crate) fn report(at: Time, pending: &Pending, last_heal: Option<Time>, out: &mut Findings) {
     let scope = match (pending.symptom, &pending.partition) {
         (Symptom::BrokerDown | Symptom::ClientDown | Symptom::NoQuorumLeader, _) => Scope::Processes,
+        (Symptom::ShareGroupBehind, Some(tp)) => Scope::Backlog(tp),
         (_, Some(tp)) => Scope::Replicas(tp),
         (_, None) => Scope::Cluster,
     };

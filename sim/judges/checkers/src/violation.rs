@@ -109,7 +109,7 @@ impl Findings {
         let (partition, offset) = match (subject, scope) {
             (Some((tp, offset)), _) => (Some(tp), offset),
             (None, Scope::Missing(tp, offset)) => (Some(tp.clone()), Some(offset)),
-            (None, Scope::Replicas(tp) | Scope::Clients(tp)) => (Some(tp.clone()), None),
+            (None, Scope::Replicas(tp) | Scope::Clients(tp) | Scope::Backlog(tp)) => (Some(tp.clone()), None),
             (None, Scope::Cluster | Scope::Processes) => (None, None),
         };
         let pending = pending.cloned();

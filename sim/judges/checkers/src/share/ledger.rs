@@ -1,6 +1,6 @@
 //! Everything that was said about each record of one partition in one share group.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use trial_node::{LeaderEpoch, Offset, Span, Time};
 use trial_wire::StrBytes;
@@ -23,8 +23,9 @@ pub(super) struct Ledger {
     pub is_loaded: bool,
     /// The client id of the broker that loaded the state last.
     pub loader: Option<StrBytes>,
-    /// The brokers whose writes were refused for their leader epoch, and that have not loaded twice in a row since.
-    pub fenced: BTreeSet<StrBytes>,
+    /// The brokers whose writes were refused for their leader epoch, and that have not loaded twice in a row since,
+    /// with the time of the refusal.
+    pub fenced: BTreeMap<StrBytes, Time>,
     /// The time of the last such second load.
     pub reloaded_at: Option<Time>,
     /// A client's reset has reached the share coordinator. It takes effect when a leader next loads the state.

@@ -215,12 +215,13 @@ impl Checkers {
         self.share = Some(Box::new(ShareGroups { has_dead_letter_queues, ..ShareGroups::default() }));
     }
 
-    /// Returns true if each share group that is loading the partition has had a start offset in it before.
+    /// Returns true if share groups have loaded the partition, and each has had a start offset in it before.
     pub fn has_share_start(&self, tp: &TopicPartition) -> bool {
         let Some((share, id)) = self.share.as_ref().zip(self.model.id_of(tp)) else { return false };
         let groups = share.groups.values().filter(|group| !group.settings.starts_at_earliest);
         let ledgers = groups.filter_map(|group| group.ledgers.get(&id));
-        ledgers.filter(|ledger| ledger.is_loaded).all(|ledger| ledger.given_start.is_some())
+        let mut loaded = ledgers.filter(|ledger| ledger.is_loaded).peekable();
+        loaded.peek().is_some() && loaded.all(|ledger| ledger.given_start.is_some())
     }
 
     /// Sees a request just before the broker does, for the sake of share groups.

@@ -1,12 +1,15 @@
 //! Follows what the share coordinator stores and returns, and the requests that reset a group's offsets.
 
-use trial_node::{Offset, TopicIdPartition};
+use trial_node::{Offset, Span, TopicIdPartition};
 use trial_wire::messages::read_share_group_state_response::PartitionResult;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use super::group::Group;
 use super::ledger::{Ledger, Stored};
 use super::{Scene, ShareGroups, Unanswered, committed_end};
+
+/// The longest that a refusal can take to reach a leader: twice the timeout of its request.
+const REFUSAL_IN_FLIGHT_MAX: Span = Span::from_secs(60);
 
 impl ShareGroups {
     pub(super) fn state_request(&mut self, sender: &StrBytes, request: &RequestKind) -> Option<Unanswered> {
@@ -107,7 +110,7 @@ impl ShareGroups {
                         };
                         let id = TopicIdPartition { topic_id: topic.topic_id, partition: state.partition };
                         if code == ErrorCode::FencedLeaderEpoch.code() {
-                            group.ledger(id).fenced.insert(leader.clone());
+                            group.ledger(id).fenced.insert(leader.clone(), scene.at);
                         }
                         if code != 0 {
                             continue;
@@ -157,7 +160,9 @@ impl Group {
 
         // A write from a broker's earlier time as leader makes it drop its present locks too, as in Kafka.
         let is_reload = ledger.loader.replace(leader.clone()).as_ref() == Some(leader);
-        if is_reload && ledger.fenced.remove(leader) {
+        if !is_reload {
+            ledger.fenced.retain(|_, refused| scene.at.since(*refused) <= REFUSAL_IN_FLIGHT_MAX);
+        } else if ledger.fenced.remove(leader).is_some() {
             ledger.reloaded_at = Some(scene.at);
             for (_, record) in ledger.known(Offset::ZERO, Offset(i64::MAX)) {
                 (record.lock, record.given_up) = (None, None);

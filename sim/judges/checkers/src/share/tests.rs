@@ -403,6 +403,37 @@ fn a_fenced_write_ends_only_its_own_brokers_locks_and_no_confirmation() {
 }
 
 #[test]
+fn a_write_that_was_fenced_long_before_a_brokers_term_ends_none_of_its_locks() {
+    let after = |pause| {
+        let mut stage = Stage::new(&[]);
+        stage.fetch(1);
+        stage.load(8);
+        stage.write_state(7, 0, &[], Some(ErrorCode::FencedLeaderEpoch));
+        stage.pass(pause);
+        stage.load(7);
+        stage.deliver(1, (0, 0), 1);
+
+        stage.fetch(2);
+        let fetch = stage.last_correlation_id;
+        stage.load(7);
+        stage.last_correlation_id = fetch;
+        stage.answer_fetch(2, (0, 0), 1);
+        stage.finish()
+    };
+
+    assert_eq!(after(Span::from_secs(5)), []);
+    assert_eq!(after(Span::from_secs(120)), [("share-one-holder", 0)]);
+}
+
+#[test]
+fn a_group_that_starts_at_the_earliest_record_has_no_start_to_forget() {
+    let mut stage = Stage::new(&[]);
+    stage.fetch(1);
+    stage.load(7);
+    assert!(!stage.checkers.has_share_start(&TopicPartition::new(StrBytes::from_static_str("orders"), 0)));
+}
+
+#[test]
 fn read_committed_excuses_only_aborted_records() {
     let skipped = |level| {
         let mut stage = Stage::new(&[("share.isolation.level", level)]);

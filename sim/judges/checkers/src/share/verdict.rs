@@ -398,7 +398,8 @@ impl Group {
 }
 
 fn behind(group: &str, tp: &TopicPartition) -> Pending {
-    Pending::new(Symptom::ShareGroupBehind, format!("share group {group} is behind in {tp}"))
+    let summary = format!("share group {group} is behind in {tp}");
+    Pending { partition: Some(tp.clone()), ..Pending::new(Symptom::ShareGroupBehind, summary) }
 }
 
 fn deliveries_in_words(deliveries: u16) -> String {

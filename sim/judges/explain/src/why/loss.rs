@@ -63,7 +63,7 @@ impl<'a> Facts<'a> {
     }
 
     /// The events of the partition as it existed at `at`, without those of a deleted or later one.
-    fn lifetime(&self, partition: PartitionIndex, at: Time) -> impl Iterator<Item = &'a Event> {
+    pub(super) fn lifetime(&self, partition: PartitionIndex, at: Time) -> impl Iterator<Item = &'a Event> {
         let deletions =
             || self.rare(Time::MAX).filter(move |it| it.fact == Fact::Deleted(partition)).map(|it| it.at);
         let from = deletions().rfind(|it| *it < at);

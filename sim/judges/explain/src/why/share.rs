@@ -22,7 +22,7 @@ impl<'a> Facts<'a> {
     /// Lists the deliveries and acknowledgements of a record, and what leaders reported about it.
     pub(super) fn share_steps(&self, place: &RecordPlace<'a>) -> Vec<Found<'a, SharedRecords>> {
         let (since, offset) = (place.appended.0.at, place.offset);
-        let later = self.of(place.partition, Time::MAX).filter(|event| event.at >= since);
+        let later = self.lifetime(place.partition, since).filter(|event| event.at >= since);
         pick!(later, Fact::Shared(_, it) if it.offsets.contains(offset) => &**it).collect()
     }
 

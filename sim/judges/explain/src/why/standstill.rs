@@ -33,6 +33,28 @@ struct Position {
     behind_since: Option<Time>,
 }
 
+/// The ends of the last records below the high watermark.
+#[derive(Default)]
+struct Available {
+    any: Offset,
+    outside_transactions: Offset,
+}
+
+impl Available {
+    fn add(&mut self, end: Offset, kind: BatchKind) {
+        match kind {
+            BatchKind::Plain => (self.any, self.outside_transactions) = (end, end),
+            BatchKind::Transactional => self.any = end,
+            BatchKind::Marker => {}
+        }
+    }
+
+    /// A consumer commits past aborted records. A share group may never get them, so they prove no wait.
+    fn end(&self, is_of_share_group: bool) -> Offset {
+        if is_of_share_group { self.outside_transactions } else { self.any }
+    }
+}
+
 impl Standstill<'_> {
     pub(super) fn length(&self) -> Span {
         self.to.since(self.from)
@@ -61,21 +83,21 @@ impl<'a> Facts<'a> {
         };
 
         let mut positions: BTreeMap<&'a str, Position> = BTreeMap::new();
-        // The ends of the batches above the high watermark, and of the last one below it. Markers are no records.
-        let mut uncommitted = VecDeque::new();
-        let mut available = Offset::ZERO;
+        // The ends and kinds of the batches above the high watermark.
+        let mut uncommitted: VecDeque<(Offset, BatchKind)> = VecDeque::new();
+        let mut available = Available::default();
         for event in self.of(partition, Time::MAX) {
             let (group, next, is_of_share_group) = match &event.fact {
                 Fact::Appended(_, append) => {
-                    uncommitted.truncate(uncommitted.partition_point(|end| *end <= append.offsets.first));
-                    uncommitted.extend((append.kind != BatchKind::Marker).then_some(append.offsets.end));
+                    uncommitted.truncate(uncommitted.partition_point(|(end, _)| *end <= append.offsets.first));
+                    uncommitted.push_back((append.offsets.end, append.kind));
                     continue;
                 }
                 Fact::Log(_, log) => {
-                    while let Some(end) = uncommitted.pop_front_if(|end| *end <= log.high_watermark) {
-                        available = end;
+                    while let Some((end, kind)) = uncommitted.pop_front_if(|(end, _)| *end <= log.high_watermark) {
+                        available.add(end, kind);
                     }
-                    for position in positions.values_mut().filter(|it| it.next < available) {
+                    for position in positions.values_mut().filter(|it| it.next < available.end(it.is_of_share_group)) {
                         position.behind_since.get_or_insert(event.at);
                     }
                     continue;
@@ -84,7 +106,7 @@ impl<'a> Facts<'a> {
                     std::mem::take(&mut positions)
                         .iter()
                         .for_each(|(group, it)| end_wait(*group, it, event.at));
-                    (uncommitted, available) = (VecDeque::new(), Offset::ZERO);
+                    (uncommitted, available) = (VecDeque::new(), Available::default());
                     continue;
                 }
                 Fact::Committed(_, group, next) => (group.as_str(), *next, false),
@@ -99,7 +121,7 @@ impl<'a> Facts<'a> {
                 let now = Position {
                     is_of_share_group,
                     next,
-                    behind_since: (next < available).then_some(event.at),
+                    behind_since: (next < available.end(is_of_share_group)).then_some(event.at),
                 };
                 if let Some(earlier) = positions.insert(group, now) {
                     end_wait(group, &earlier, event.at);

@@ -293,10 +293,12 @@ impl Heartbeat<'_, '_, '_> {
             return is_news || is_mistaken == Some(true);
         }
 
-        // A member that got the response may still be acting on it, so it has one interval to say so. An old epoch
-        // shows at once that it did not, which matters if the coordinator moves within that interval.
-        let missed_response = self.body.member_epoch < old.assignment.epoch;
-        let patience = if missed_response { Span::ZERO } else { self.config.heartbeat_interval };
+        // A member that got the response may still be acting on it, so it has one interval to say so. An epoch from
+        // before a task was assigned shows at once that it did not, which matters if the coordinator moves meanwhile.
+        let missed_task = old.assignment.assigned.active.iter().any(|(task, since)| {
+            *since > self.body.member_epoch && owned.is_some_and(|owned| !owned.active.contains(task))
+        });
+        let patience = if missed_task { Span::ZERO } else { self.config.heartbeat_interval };
         let now = self.ctx.now();
         let since = &mut group.memory.reports.entry(self.body.member_id.clone()).or_default().mistaken_since;
         match is_mistaken {
