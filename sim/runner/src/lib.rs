@@ -2,6 +2,7 @@
 //!
 //! - [`Run`] runs a scenario with one seed and produces a [`trial_reports::RunRecord`]. External clients can
 //!   take part, and further clusters can share its world.
+//! - [`Beginnings`] keeps copies of runs, from which others with the same beginning go on.
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 //!
 //! The runner knows no particular service, and judges nothing itself: it feeds each step to the judges of the
@@ -38,7 +39,7 @@ pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun};
 pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
-pub use run::{Finished, Run, RunError, RunOptions, unfinished_at, with_values};
+pub use run::{Beginnings, Finished, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_world::Wire;

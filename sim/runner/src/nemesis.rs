@@ -16,15 +16,16 @@ const STARTUP_MAX: Span = Span::from_secs(30);
 const STRAGGLER_DOWN: Span = Span::from_millis(1);
 
 /// A nemesis at work.
+#[derive(Clone)]
 pub(crate) struct Drawing {
     nemesis: Nemesis,
     /// The times from which it draws anew, with their seeds.
-    branches: VecDeque<(Time, u32)>,
+    pub(crate) branches: VecDeque<(Time, u32)>,
 }
 
 impl Drawing {
     /// The time of its next decision, or `None` once it has drawn its last fault.
-    fn due(&self) -> Option<Time> {
+    pub(crate) fn due(&self) -> Option<Time> {
         let due = self.nemesis.poll_timeout()?;
         Some(self.branches.front().map_or(due, |(at, _)| due.min(*at)))
     }
@@ -35,9 +36,13 @@ impl<E: Engine<Member>> Run<E> {
         let Some(mut config) = self.scenario.nemesis_config() else { return };
         config.attacks.retain(|attack| E::AIMS || !attack.is_aimed());
         let nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
+        self.drawing = Some(Box::new(Drawing { nemesis, branches: self.redraws().collect() }));
+    }
+
+    /// Lists the times from which the scenario has its nemesis draw anew, with their seeds.
+    pub(crate) fn redraws(&self) -> impl Iterator<Item = (Time, u32)> {
         let branches = self.scenario.nemesis.iter().flat_map(|entry| &entry.branches);
-        let branches = branches.map(|branch| (Time::ZERO + branch.at, branch.seed)).collect();
-        self.drawing = Some(Box::new(Drawing { nemesis, branches }));
+        branches.map(|branch| (Time::ZERO + branch.at, branch.seed))
     }
 
     /// The time at which the nemesis next acts, unless a cue comes first.
@@ -52,45 +57,57 @@ impl<E: Engine<Member>> Run<E> {
         until: Time,
         progress: &mut dyn FnMut(Time),
     ) -> Result<(), RunError> {
-        let Some(mut drawing) = self.drawing.take() else { return Ok(()) };
-        self.draw(&mut drawing, until, progress)?;
+        while self.draw_next(until, progress)? {}
 
-        if drawing.due().is_none() && self.stragglers_due() <= until {
+        let is_done = self.drawing.as_ref().is_some_and(|drawing| drawing.due().is_none());
+        if is_done && self.stragglers_due() <= until {
+            self.drawing = None;
             return self.restart_stragglers(progress);
         }
-        self.drawing = Some(drawing);
         Ok(())
     }
 
-    fn draw(
+    /// Runs up to the next fault or decision of the nemesis, and acts on it. Returns false if there is none
+    /// until `until`.
+    pub(crate) fn draw_next(
+        &mut self,
+        until: Time,
+        progress: &mut dyn FnMut(Time),
+    ) -> Result<bool, RunError> {
+        let Some(mut drawing) = self.drawing.take() else { return Ok(false) };
+        let has_acted = self.act_next(&mut drawing, until, progress)?;
+        self.drawing = Some(drawing);
+        Ok(has_acted)
+    }
+
+    fn act_next(
         &mut self,
         drawing: &mut Drawing,
         until: Time,
         progress: &mut dyn FnMut(Time),
-    ) -> Result<(), RunError> {
-        while let Some(due) = drawing.due() {
-            let Drawing { nemesis, branches } = drawing;
-            let next = self.moments.front().map_or(due, |moment| moment.at.min(due));
-            self.watch.cues = nemesis.cues().to_vec();
-            self.advance(next.min(until), progress)?;
-            self.watch.cues.clear();
-            for (host, api) in self.world.take_request_kinds() {
-                nemesis.note_request(self.world.name(host), api);
-            }
-
-            if let Some(host) = self.watch.cued.take() {
-                self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
-            } else if next > until {
-                break;
-            } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
-                self.pass(moment, progress)?;
-            } else if let Some((at, seed)) = branches.pop_front_if(|(at, _)| *at <= due) {
-                nemesis.branch(at, seed.into());
-            } else {
-                self.add_attack(nemesis.handle_timeout(due));
-            }
+    ) -> Result<bool, RunError> {
+        let Some(due) = drawing.due() else { return Ok(false) };
+        let Drawing { nemesis, branches } = drawing;
+        let next = self.moments.front().map_or(due, |moment| moment.at.min(due));
+        self.watch.cues = nemesis.cues().to_vec();
+        self.advance(next.min(until), progress)?;
+        self.watch.cues.clear();
+        for (host, api) in self.world.take_request_kinds() {
+            nemesis.note_request(self.world.name(host), api);
         }
-        Ok(())
+
+        if let Some(host) = self.watch.cued.take() {
+            self.add_attack(nemesis.handle_cue(self.world.now(), self.world.name(host)));
+        } else if next > until {
+            return Ok(false);
+        } else if let Some(moment) = self.moments.pop_front_if(|moment| moment.at <= due) {
+            self.pass(moment, progress)?;
+        } else if let Some((at, seed)) = branches.pop_front_if(|(at, _)| *at <= due) {
+            nemesis.branch(at, seed.into());
+        } else {
+            self.add_attack(nemesis.handle_timeout(due));
+        }
+        Ok(true)
     }
 
     /// Returns true if the nemesis drew this plan entry.

@@ -17,7 +17,7 @@ const SAMPLE_EVERY: Span = Span::from_secs(1);
 const NOTABLE: u64 = 10_000;
 
 /// The counts of one cluster's brokers.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ProducerIdSamples {
     due: Time,
     brokers: BTreeMap<HostId, ProducerIds>,

@@ -2,6 +2,7 @@
 
 mod aimed;
 mod audit;
+mod branch;
 mod destruction;
 mod faults;
 mod loss;
@@ -31,6 +32,7 @@ use crate::member::Member;
 use crate::nemesis::Drawing;
 use crate::observe::RunObserver;
 
+pub use branch::Beginnings;
 pub use recovery::unfinished_at;
 pub use setup::with_values;
 pub(crate) use supervisor::Supervision;
@@ -157,6 +159,7 @@ pub enum RunError {
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
 /// A scenario run in progress.
+#[derive(Clone)]
 pub struct Run<E = World<Member>> {
     /// The scenario, which describes the first cluster and the network. The judges have their own copy, so edit
     /// a scenario before a run is made of it.
@@ -206,6 +209,7 @@ pub struct Run<E = World<Member>> {
 }
 
 /// A fault that has been injected and not yet healed.
+#[derive(Clone)]
 pub struct Active {
     /// The schedule entry that injected the fault.
     pub(crate) moment: Moment,
@@ -262,10 +266,20 @@ impl<E: Engine<Member>> Run<E> {
     ///
     /// # Errors
     /// [`RunError`] if the run cannot complete. Neither a violation nor reaching the memory budget is an error.
-    pub(crate) fn run_to_end(mut self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
+    pub(crate) fn run_to_end(self, progress: &mut dyn FnMut(Time)) -> Result<Finished, RunError> {
+        self.run_to_end_pausing(progress, &mut |_| ())
+    }
+
+    /// Like [`Run::run_to_end`]. `pause` sees the run between any two moves while faults are to come. A clone
+    /// from there can itself be run to its end.
+    fn run_to_end_pausing(
+        mut self,
+        progress: &mut dyn FnMut(Time),
+        pause: &mut dyn FnMut(&Self),
+    ) -> Result<Finished, RunError> {
         self.watch.stops_at_budget = true;
         self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
-        match self.run_and_check(progress) {
+        match self.run_and_check(progress, pause) {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),
             Err(error) => Err(error),
@@ -273,12 +287,25 @@ impl<E: Engine<Member>> Run<E> {
     }
 
     /// Runs the load, the drain and the audit, and makes the checks at the end. Returns the metrics, if any.
-    fn run_and_check(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Option<Box<Monitor>>, RunError> {
+    fn run_and_check(
+        &mut self,
+        progress: &mut dyn FnMut(Time),
+        pause: &mut dyn FnMut(&Self),
+    ) -> Result<Option<Box<Monitor>>, RunError> {
         self.check_memory()?;
         self.begin();
+        while self.draw_next(Time::MAX, progress)? {
+            pause(self);
+        }
         self.run_nemesis(Time::MAX, progress)?;
-        while let Some(moment) = self.moments.pop_front() {
-            self.pass(moment, progress)?;
+        while let Some(moment) = self.moments.front().copied() {
+            if self.is_before(moment.at) {
+                self.stride(moment.at, progress)?;
+            } else {
+                self.moments.pop_front();
+                self.pass(moment, progress)?;
+            }
+            pause(self);
         }
 
         let pending = self.drain(progress)?;
@@ -354,11 +381,20 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Runs the engine up to `until`.
     pub fn advance(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
-        while self.world.now() < until && self.watch.cued.is_none() {
-            let next = (self.world.now() + PROGRESS_STEP).min(until).min(self.next_scrape());
-            self.advance_once(next, progress)?;
+        while self.is_before(until) {
+            self.stride(until, progress)?;
         }
         Ok(())
+    }
+
+    fn is_before(&self, until: Time) -> bool {
+        self.world.now() < until && self.watch.cued.is_none()
+    }
+
+    /// Runs the engine toward `until`, for at most the time between two progress updates.
+    fn stride(&mut self, until: Time, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
+        let next = (self.world.now() + PROGRESS_STEP).min(until).min(self.next_scrape());
+        self.advance_once(next, progress)
     }
 
     /// Runs the engine through the instant `until`, or an earlier one at which an aimed fault heals or a

@@ -113,7 +113,8 @@ fn with_properties_of(own: &Table, drawn: &str) -> Option<String> {
     let mut is_changed = false;
     for (cluster, own) in tables_mut(&mut file, "cluster").zip(tables(own, "cluster")) {
         let Some(properties) = own.get("properties") else { continue };
-        is_changed |= cluster.insert("properties".to_owned(), properties.clone()).as_ref() != Some(properties);
+        is_changed |=
+            cluster.insert("properties".to_owned(), properties.clone()).as_ref() != Some(properties);
     }
     is_changed.then(|| file.to_string())
 }
@@ -125,7 +126,8 @@ mod tests {
     #[test]
     fn a_drawn_scenario_gets_the_properties_that_only_the_other_version_knows() {
         let read = |kafka| {
-            let text = "duration = '9s'\n[cluster]\nnodes = 3\nproperties = '''\n\ngroup.streams.max.size=7\n'''\n";
+            let text =
+                "duration = '9s'\n[cluster]\nnodes = 3\nproperties = '''\n\ngroup.streams.max.size=7\n'''\n";
             Scenario::from_toml_as(Some(kafka), "mine.toml", text).unwrap()
         };
         let drawn = read(KafkaVersion::V3_9).current_text();

@@ -51,7 +51,9 @@ fn figures(upgrade: &Upgrade) {
     }
     if let Some(kafka) = upgrade.faults_drawn_under {
         say!("  All runs of a seed get the same faults at the same times, as drawn under {kafka}.");
-        say!("  One that was aimed at a leader or a message may miss it under the other version, in its favor.");
+        say!(
+            "  One that was aimed at a leader or a message may miss it under the other version, in its favor."
+        );
         say!(
             "  Random faults can show a difference only with five seeds or more, and a rare one needs many."
         );

@@ -5,6 +5,7 @@
 //!
 //! - [`admit`] refuses a load before it starts.
 //! - [`is_spent`] and [`spent`] tell a run to stop while there is still room for its report.
+//! - [`has_spare`] says whether there is room for a cache.
 //! - [`share`] and [`parallel_max`] divide the budget among child processes and threads.
 //!
 //! Without [`watch`], as in unit tests, memory is unlimited.
@@ -15,4 +16,4 @@ mod watch;
 
 pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 pub use system::limits_address_space;
-pub use watch::{WatchError, admit, budget, is_spent, parallel_max, push, share, spent, watch};
+pub use watch::{WatchError, admit, budget, has_spare, is_spent, parallel_max, push, share, spent, watch};

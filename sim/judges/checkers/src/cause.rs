@@ -236,7 +236,8 @@ mod tests {
 
     #[test]
     fn a_share_stall_explains_only_the_backlog_of_its_partition_until_the_next_load() {
-        let [stalled, other] = [0, 1].map(|index| TopicPartition::new(StrBytes::from_static_str("jobs"), index));
+        let [stalled, other] =
+            [0, 1].map(|index| TopicPartition::new(StrBytes::from_static_str("jobs"), index));
         for kind in SHARE_STALLS {
             let mut causes = Causes::default();
             causes.add(Time::ZERO, kind, Some(&stalled), String::new());

@@ -22,7 +22,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// A second coordinator, built only by replaying the log.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[allow(clippy::large_enum_variant, reason = "there are few, and they live as long as the run")]
 enum ReplayedCoordinator {
     Group(GroupCoordinator),
@@ -30,7 +30,7 @@ enum ReplayedCoordinator {
     Share(ShareCoordinator),
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Shadow {
     leader_epoch: LeaderEpoch,
     read_to: Offset,
@@ -38,7 +38,7 @@ struct Shadow {
 }
 
 /// Keeps a shadow copy of every coordinator by replaying its log.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct CoordinatorReplay {
     shadows: BTreeMap<(NodeId, TopicIdPartition), Shadow>,
     /// Buffers for the live state and the replayed one.
@@ -46,7 +46,7 @@ pub(crate) struct CoordinatorReplay {
 }
 
 /// All the bytes of some entries. An entry is only lent for one call, and this compares exactly without formatting it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Image(Vec<u8>);
 
 impl Hasher for Image {

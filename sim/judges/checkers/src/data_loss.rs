@@ -10,7 +10,7 @@ use crate::CauseKind;
 use crate::cause::Causes;
 use crate::model::{Change, PerSlot, QuorumChange, QuorumModel, Replicas, first_difference};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct DataLoss {
     /// The time of each replica's latest unclean election that it has not acted on yet, with the epoch.
     unclean: BTreeMap<(TopicPartition, NodeId), (LeaderEpoch, Time)>,

@@ -25,16 +25,17 @@ const LOOK_EVERY: Span = Span::from_millis(250);
 /// Room for slow clocks.
 const GRACE: Span = Span::from_millis(250);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Lagging(BTreeMap<NodeId, Leader>);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Leader {
     next_look: Time,
     waits: BTreeMap<TopicIdPartition, Wait>,
 }
 
 /// Records that a leader had at some time, and has not committed.
+#[derive(Clone)]
 struct Wait {
     since: Time,
     end: Offset,

@@ -9,12 +9,13 @@ use std::collections::BTreeMap;
 use trial_node::{ConnId, NodeId, Request};
 use trial_wire::RequestKind;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LateEndTxn {
     /// Each producer's latest addition to a transaction.
     added: BTreeMap<i64, Arrival>,
 }
 
+#[derive(Clone)]
 struct Arrival {
     broker: NodeId,
     epoch: i16,

@@ -61,6 +61,7 @@ mod violation;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use dyn_clone::DynClone;
 use trial_node::trace::ShareChange;
 use trial_node::{
     ClientEvent, ConnId, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Request, Span,
@@ -88,7 +89,7 @@ use transaction::TransactionChecks;
 use violation::Findings;
 
 /// A property of the clients' history.
-trait ClientProperty {
+trait ClientProperty: DynClone {
     /// The event kinds to receive. Filtering pays off because most properties need only a few.
     fn concerns(&self) -> EventKinds {
         EventKinds::ALL
@@ -100,7 +101,7 @@ trait ClientProperty {
 }
 
 /// A property of partition replicas.
-trait ClusterProperty {
+trait ClusterProperty: DynClone {
     /// The kinds of change to receive. Most changes are just appends or high watermark updates.
     fn concerns(&self) -> ReplicaChanges {
         ReplicaChanges::ALL
@@ -110,7 +111,7 @@ trait ClusterProperty {
 }
 
 /// A property of the metadata quorum.
-trait QuorumProperty {
+trait QuorumProperty: DynClone {
     /// Checks a change to one node's quorum state.
     fn changed(
         &mut self,
@@ -120,6 +121,10 @@ trait QuorumProperty {
         out: &mut Findings,
     );
 }
+
+dyn_clone::clone_trait_object!(ClientProperty);
+dyn_clone::clone_trait_object!(ClusterProperty);
+dyn_clone::clone_trait_object!(QuorumProperty);
 
 macro_rules! properties {
     ($($list:ident, $object:ident: [$($kind:ty => $info:expr),* $(,)?])*) => {
@@ -221,6 +226,7 @@ fn places(concerned: impl Iterator<Item = bool>) -> Vec<u8> {
 }
 
 /// The checkers of one run.
+#[derive(Clone)]
 pub struct Checkers {
     history: History,
     client: Vec<(Property, EventKinds, Box<dyn ClientProperty>)>,

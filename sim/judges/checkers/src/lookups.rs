@@ -36,6 +36,7 @@ enum Question {
 }
 
 /// A question with the replica's state at its arrival. The answer may reflect any state since.
+#[derive(Clone)]
 struct Lookup {
     tp: TopicPartition,
     id: TopicIdPartition,
@@ -49,7 +50,7 @@ struct Lookup {
 }
 
 /// The unanswered lookups, by broker, connection and correlation id.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Lookups(BTreeMap<(NodeId, ConnId, i32), Vec<Lookup>>);
 
 impl Lookups {

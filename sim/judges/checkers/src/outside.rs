@@ -21,7 +21,7 @@ use crate::model::{Change, ClusterModel, Slot};
 const BATCH_MAX: usize = 100 << 20;
 
 /// The batches that external clients have written.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct OutsideWrites {
     /// False if no workload produces. Every id is then a foreign one, and nothing needs tracking.
     has_workloads: bool,

@@ -25,10 +25,10 @@ const GRACE: Span = Span::from_millis(250);
 /// The smallest dedupe buffer holds more keys than this, so one cleaning covers them all.
 const KEYS_MAX: usize = 20_000;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Overdue(BTreeMap<NodeId, Looks>);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Looks {
     next: Time,
     /// The time at which each task was first seen due.

@@ -39,7 +39,7 @@ struct Stale {
     coordinator: Option<TopicIdPartition>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct StaleEpochs {
     /// The requests that must fail, by broker, connection and correlation id.
     unanswered: BTreeMap<(NodeId, ConnId, i32), Vec<Stale>>,

@@ -20,14 +20,14 @@ use crate::violation::Findings;
 /// A subtopology's id, and a partition.
 type Task = (StrBytes, i32);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct StreamsGroups {
     groups: BTreeMap<StrBytes, Group>,
     /// The requests to those groups, by broker, connection and correlation id.
     unanswered: BTreeMap<(NodeId, ConnId, i32), (StrBytes, Asked)>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Group {
     /// The subtopology that reads each topic.
     readers: BTreeMap<TopicName, StrBytes>,
@@ -44,6 +44,7 @@ struct Grant {
     is_held: bool,
 }
 
+#[derive(Clone)]
 enum Asked {
     /// `running` has the active tasks that it lists, if it does.
     Heartbeat { member: StrBytes, running: Option<BTreeSet<Task>> },

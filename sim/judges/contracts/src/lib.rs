@@ -13,6 +13,7 @@ mod partitions;
 mod tally;
 mod transactions;
 
+use dyn_clone::DynClone;
 use trial_broker::Broker;
 use trial_disk::SimDisk;
 use trial_node::{Effect, Input, NodeId, Now, Property, Time};
@@ -49,7 +50,7 @@ pub struct Step<'a> {
 type Breaches = Vec<String>;
 
 /// The rules of one area, for all nodes of a cluster.
-trait Contract: Send {
+trait Contract: Send + DynClone {
     /// Sees an input just before the broker does. [`Contract::after`] follows for the same broker.
     fn before(&mut self, moment: Moment, broker: &Broker, input: &Input);
 
@@ -60,7 +61,10 @@ trait Contract: Send {
     fn down(&mut self, node: NodeId, lost_power: bool);
 }
 
+dyn_clone::clone_trait_object!(Contract);
+
 /// The contracts of one cluster.
+#[derive(Clone)]
 pub struct Contracts {
     areas: Vec<(Property, Box<dyn Contract>)>,
     /// That of the input which is being handled.

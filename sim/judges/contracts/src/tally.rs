@@ -4,6 +4,7 @@ use trial_node::Property;
 use trial_text::format::counted;
 use trial_wire::{ApiKey, RequestKind, message};
 
+#[derive(Clone)]
 pub(super) struct Tally {
     /// The probe's `client.id`.
     probe: String,

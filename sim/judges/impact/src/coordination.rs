@@ -11,7 +11,7 @@ use trial_wire::RequestKind;
 const TIMEOUT_MAX: Span = Span::from_secs(3_600);
 
 /// Follows what external clients have going on at coordinators.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct OutsideCoordination {
     ids: BTreeMap<String, Progress>,
     longest_timeout: Span,
@@ -19,7 +19,7 @@ pub struct OutsideCoordination {
 }
 
 /// The transactions of one transactional id.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Progress {
     committed: u64,
     aborted: u64,

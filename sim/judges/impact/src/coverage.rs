@@ -21,6 +21,7 @@ pub struct Point {
 }
 
 /// A state machine: its states, each with the successors that count.
+#[derive(Clone)]
 struct Machine {
     name: &'static str,
     states: &'static [(&'static str, &'static [&'static str])],

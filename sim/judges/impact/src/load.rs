@@ -49,6 +49,7 @@ struct Silence {
 }
 
 /// Counts the scenario's records and their latencies during a run.
+#[derive(Clone)]
 pub struct LoadFigures {
     records: Vec<Vec<Sent>>,
     produce: Latency,
@@ -74,7 +75,7 @@ pub struct LoadFigures {
     pub read: u64,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Interval {
     sent: u64,
     acked: u64,
@@ -85,6 +86,7 @@ struct Interval {
 }
 
 /// A latency histogram with an exact minimum and maximum, which HDR would round to three digits.
+#[derive(Clone)]
 pub(crate) struct Latency {
     histogram: Histogram<u64>,
     min: u64,

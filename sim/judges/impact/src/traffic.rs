@@ -13,6 +13,7 @@ use crate::load::{Latency, distribution};
 use crate::seconds::Seconds;
 
 /// Totals for a whole run.
+#[derive(Clone)]
 pub struct Traffic {
     counts: OutsideTraffic,
     latency: Latency,
@@ -22,6 +23,7 @@ pub struct Traffic {
 }
 
 /// The parts of a request needed for statistics.
+#[derive(Clone)]
 pub struct RequestStats {
     produced: Option<Produced>,
     is_answered: bool,
@@ -46,6 +48,7 @@ impl RequestStats {
     }
 }
 
+#[derive(Clone)]
 struct Produced {
     correlation_id: i32,
     at: Time,
@@ -59,6 +62,7 @@ impl Produced {
 }
 
 /// One partition's data in a Produce request.
+#[derive(Clone)]
 struct Sent {
     /// The topic's name or, from version 13 on, its id; the other is empty.
     topic: (TopicName, Uuid),

@@ -10,6 +10,7 @@ use super::ClusterWatch;
 use crate::member::Member;
 
 /// The watchers that follow all clusters, and the connections between clusters.
+#[derive(Clone)]
 pub(super) struct Across {
     /// The name of each cluster, or an empty one.
     names: Vec<String>,

@@ -23,6 +23,7 @@ use crate::member::Member;
 use crate::{AppOrder, ProcessAction};
 
 /// The observer of a run.
+#[derive(Clone)]
 pub struct RunObserver {
     /// All hosts.
     pub hosts: HostTable,

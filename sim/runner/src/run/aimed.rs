@@ -12,6 +12,7 @@ use super::{Run, RunError};
 use crate::member::Member;
 
 /// The course of a plan entry that has a trigger.
+#[derive(Clone)]
 pub(crate) struct Aimed {
     /// The time at which it was armed.
     pub(crate) armed: Time,

@@ -18,7 +18,7 @@ use crate::view::ClusterView;
 const DRAIN_STEP: Span = Span::from_millis(250);
 /// Time allowed for every broker to apply a committed metadata record: two quorum fetches of up to 500 ms
 /// each.
-const METADATA_PROPAGATION: Span = Span::from_secs(1);
+pub(super) const METADATA_PROPAGATION: Span = Span::from_secs(1);
 
 /// Samples of the highest metadata offset that any broker of a cluster has applied, oldest first.
 pub(crate) struct MetadataSamples(VecDeque<(Time, Offset)>);

@@ -15,12 +15,13 @@ use crate::member::Member;
 const LOOP_EXITS: u64 = 3;
 
 /// The state of one cluster's supervisor.
+#[derive(Clone)]
 pub(crate) struct Supervision {
     policy: Supervisor,
     servers: BTreeMap<HostId, Server>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Server {
     /// The start time of the running process.
     started_at: Option<Time>,

@@ -194,6 +194,7 @@ impl Node for Client {
 
 // The watcher and its report
 
+#[derive(Clone)]
 struct CounterWatcher {
     deployment: Arc<CounterDeployment>,
     seen: BTreeSet<(String, u64)>,

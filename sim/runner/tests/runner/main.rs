@@ -1,6 +1,7 @@
 //! Tests of the runner's seams, without the binary.
 
 mod aimed;
+mod branch;
 mod clusters;
 mod connect_api;
 mod counter;

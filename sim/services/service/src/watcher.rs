@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
 use trial_reports::{Account, Expectation, Mishandled, ServiceRecord};
@@ -9,10 +10,11 @@ use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
 
-/// Follows a service through one run. Like every observer, it changes nothing.
+/// Follows a service through one run. Like every observer, it changes nothing. A run that branches clones it,
+/// so clones must share nothing that changes.
 ///
 /// The methods stand in the order in which a run calls them. Only [`Watcher::findings`] is required.
-pub trait Watcher: Send {
+pub trait Watcher: Send + DynClone {
     /// Sees one of the service's nodes after each of its steps.
     fn node_stepped(&mut self, _at: Time, _node: &ServiceNode) {}
 
@@ -76,6 +78,8 @@ pub trait Watcher: Send {
     /// Judges the scenario's expectations, and reports. A run that is cut short comes here without `violations`.
     fn findings(&mut self, run: &dyn RunView) -> Findings;
 }
+
+dyn_clone::clone_trait_object!(Watcher);
 
 /// The choices of a run that concern its watchers.
 #[derive(Clone, Copy, Debug, Default)]

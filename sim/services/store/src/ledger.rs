@@ -59,7 +59,7 @@ pub(crate) struct Print {
 pub(crate) type Copies = BTreeMap<Print, u32>;
 
 /// A tiered partition, according to the brokers' logs.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Ledger {
     /// The newest leader's epoch.
     pub epoch: LeaderEpoch,

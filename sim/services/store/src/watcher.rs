@@ -20,12 +20,13 @@ use crate::ledger::{Copies, LOCAL_DELETION, Ledger, Print, REMOTE_COPY, REMOTE_D
 use crate::node::{Event, Store};
 use crate::{ObjectStore, StoreDeployment, StoreRecord};
 
+#[derive(Clone)]
 pub(crate) struct StoreWatcher {
     deployment: Arc<StoreDeployment>,
     judge: Judge,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Judge {
     now: Time,
     /// The partitions that are tiered now, with their names.

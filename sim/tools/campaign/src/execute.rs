@@ -8,7 +8,7 @@ use std::time::Instant;
 use serde::Deserialize;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
-use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError};
+use trial_runner::{Beginnings, Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
     SessionOutcome, replay_excerpt,
@@ -23,6 +23,7 @@ use crate::job::{Breakdown, Job, JobOutput, TopicShape};
 pub(crate) fn execute(
     job: &Job,
     build: &Build,
+    mut beginnings: Option<&mut Beginnings>,
     progress: &mut dyn FnMut(),
     unexplained: &dyn Fn(JobOutput),
 ) -> Result<JobOutput, JobError> {
@@ -30,7 +31,8 @@ pub(crate) fn execute(
     let prepared = prepare(job)?;
     let repeat = job.explain.then(|| prepared.clone());
 
-    let (Finished { mut record, reached, .. }, topics) = run(job, prepared, build, progress)?;
+    let (Finished { mut record, reached, .. }, topics) =
+        run(job, prepared, build, beginnings.as_deref_mut(), progress)?;
     build.stamp(&mut record, began.elapsed());
     if !job.detailed {
         (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
@@ -44,7 +46,7 @@ pub(crate) fn execute(
         // No chain of causes needs the alerts, and evaluating them is slow.
         repeat.options.monitoring = None;
 
-        let (again, _) = run(job, repeat, build, progress)?;
+        let (again, _) = run(job, repeat, build, beginnings, progress)?;
         record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
         output.json = to_json(&record);
     }
@@ -100,10 +102,14 @@ fn run(
     job: &Job,
     prepared: PreparedRun,
     build: &Build,
+    beginnings: Option<&mut Beginnings>,
     progress: &mut dyn FnMut(),
 ) -> Result<(Finished, Vec<TopicShape>), JobError> {
     let (finished, topics) = match (&job.spec.session, &job.excerpt.record_to) {
-        (None, _) => (prepared.run(&mut |_, _| progress())?, Vec::new()),
+        (None, _) => match beginnings.filter(|_| job.family.is_some()) {
+            Some(beginnings) => (beginnings.run(prepared, progress)?, Vec::new()),
+            None => (prepared.run(&mut |_, _| progress())?, Vec::new()),
+        },
         (Some(session), None) => replay(job, SessionFile::open(session)?, prepared, progress)?,
         (Some(session), Some(file)) => {
             (record(job, SessionFile::open(session)?, prepared, build, file, progress)?, Vec::new())

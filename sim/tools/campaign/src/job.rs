@@ -1,5 +1,6 @@
 //! The messages between a pool and its workers.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -29,6 +30,9 @@ pub struct Job {
     pub all_rows: bool,
     /// True for the whole record, as `trial run` prints it. Otherwise only the verdict matters.
     pub detailed: bool,
+    /// Set if other jobs may begin as this one does. The worker then branches its runs, and the pool tries to give
+    /// the same worker all jobs with one number. A wrong number only costs time.
+    pub family: Option<u64>,
 }
 
 impl Job {
@@ -42,7 +46,14 @@ impl Job {
             explain: false,
             all_rows: false,
             detailed: false,
+            family: None,
         }
+    }
+
+    /// Returns the job in the family of all whose `setup` is equal.
+    #[must_use]
+    pub(crate) fn in_family(self, setup: impl Hash) -> Job {
+        Job { family: Some(BuildHasherDefault::<DefaultHasher>::new().hash_one(setup)), ..self }
     }
 }
 

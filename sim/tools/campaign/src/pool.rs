@@ -8,6 +8,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
+use trial_runner::Beginnings;
+
 use crate::CampaignError;
 use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
 
@@ -42,6 +44,8 @@ struct Worker {
     silence: Option<Duration>,
     /// True until it has answered a job, whose memory it may still hold.
     is_fresh: bool,
+    /// The [families](Job::family) of its latest jobs, whose beginnings it may still have.
+    families: VecDeque<u64>,
 }
 
 struct Task {
@@ -143,26 +147,40 @@ impl Pool {
     }
 
     fn dispatch(&mut self) -> io::Result<()> {
-        while let Some(index) = self.tasks.iter().position(|t| t.worker.is_none() && t.answer.is_none()) {
-            let can_grow = self.workers.len() < self.size;
-            match self.workers.iter_mut().find(|(_, worker)| worker.silence.is_none()) {
-                Some((id, worker)) => {
-                    let line = serde_json::to_string(&self.tasks[index].job)?;
-                    // If the worker has died, its reader reports that.
-                    writeln!(worker.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
-                    worker.silence = Some(Duration::ZERO);
-                    self.tasks[index].worker = Some(*id);
+        while let Some(oldest) = self.tasks.iter().position(Task::is_waiting) {
+            let idle = self.workers.iter().filter(|(_, worker)| worker.silence.is_none());
+            let Some(id) = idle.min_by_key(|(_, it)| !it.knows(&self.tasks[oldest].job)).map(|(id, _)| *id)
+            else {
+                if self.workers.len() >= self.size {
+                    break;
                 }
-                None if can_grow => self.start_worker()?,
-                None => break,
-            }
+                self.start_worker()?;
+                continue;
+            };
+
+            let index = self.task_for(id).unwrap_or(oldest);
+            self.workers.get_mut(&id).expect("it was just found").begin(&self.tasks[index].job)?;
+            self.tasks[index].worker = Some(id);
         }
         Ok(())
     }
 
+    /// Finds the oldest waiting task that no other worker is better prepared for.
+    fn task_for(&self, id: WorkerId) -> Option<usize> {
+        let is_known = |job| self.workers.values().any(|worker| worker.knows(job));
+        self.tasks
+            .iter()
+            .position(|it| it.is_waiting() && (self.workers[&id].knows(&it.job) || !is_known(&it.job)))
+    }
+
     fn start_worker(&mut self) -> io::Result<()> {
         trial_memory::share(&mut self.command, self.size);
-        let mut worker = Worker { process: self.command.spawn()?, silence: None, is_fresh: true };
+        let mut worker = Worker {
+            process: self.command.spawn()?,
+            silence: None,
+            is_fresh: true,
+            families: VecDeque::new(),
+        };
         let output = BufReader::new(worker.process.stdout.take().expect("it is piped"));
         self.started += 1;
         let id = self.started;
@@ -268,7 +286,31 @@ fn completed(output: JobOutput) -> JobResult {
     }
 }
 
+impl Task {
+    fn is_waiting(&self) -> bool {
+        self.worker.is_none() && self.answer.is_none()
+    }
+}
+
 impl Worker {
+    fn knows(&self, job: &Job) -> bool {
+        job.family.is_some_and(|family| self.families.contains(&family))
+    }
+
+    fn begin(&mut self, job: &Job) -> io::Result<()> {
+        let line = serde_json::to_string(job)?;
+        // If the worker has died, its reader reports that.
+        writeln!(self.process.stdin.as_mut().expect("it is piped"), "{line}").ok();
+        self.silence = Some(Duration::ZERO);
+
+        if let Some(family) = job.family {
+            self.families.retain(|other| *other != family);
+            self.families.push_front(family);
+            self.families.truncate(Beginnings::SETUPS_MAX);
+        }
+        Ok(())
+    }
+
     /// Turns the exit of a worker that ran out of memory into the answer that it could not give.
     fn explain_exit(&mut self, event: Event) -> Event {
         let Event::Gone = event else { return event };

@@ -84,7 +84,7 @@ impl Repeater for Workers<'_, '_> {
         let Prover { pool, stop, progress } = &mut *self.prover;
         for Repetition { seed, edit } in runs {
             let spec = RunSpec { seed: *seed, ..edited(&self.template.spec, edit) };
-            pool.submit(Job { spec, ..self.template.clone() });
+            pool.submit(Job { spec, ..self.template.clone() }.in_family((seed, &edit.set, &edit.mend)));
         }
 
         let mut records = Vec::new();

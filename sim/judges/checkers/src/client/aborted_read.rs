@@ -14,6 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// A read of a record whose transaction was not yet known to be committed. Checked at the end of the run.
+#[derive(Clone)]
 struct Read {
     at: Time,
     id: RecordId,
@@ -22,7 +23,7 @@ struct Read {
     offset: Offset,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct AbortedRead {
     doubtful: Vec<Read>,
 }

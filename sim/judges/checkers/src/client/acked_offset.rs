@@ -13,7 +13,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka protocol, Produce response; Jepsen's Kafka workload",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct AckedOffset;
 
 impl ClientProperty for AckedOffset {

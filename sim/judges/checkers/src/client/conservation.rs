@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's bank workload",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Conservation;
 
 impl ClientProperty for Conservation {

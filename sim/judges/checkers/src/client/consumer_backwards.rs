@@ -11,7 +11,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's Kafka workload: nonmonotonic poll",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ConsumerBackwards;
 
 impl ClientProperty for ConsumerBackwards {

@@ -24,7 +24,7 @@ struct Gap {
     to: Offset,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ConsumerSkip {
     gaps: Vec<Gap>,
 }

@@ -11,7 +11,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98, idempotent producer",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Duplicate;
 
 impl ClientProperty for Duplicate {

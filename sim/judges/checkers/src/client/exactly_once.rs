@@ -20,7 +20,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98; KIP-129; KIP-447",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ExactlyOnce;
 
 /// One record that a pipeline read or should have read.

@@ -29,12 +29,13 @@ struct Committed {
 }
 
 /// An offset commit in flight.
+#[derive(Clone)]
 struct PendingCommit {
     group: StrBytes,
     offsets: Vec<(TopicPartition, Offset)>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct GroupPosition {
     committed: BTreeMap<(StrBytes, TopicPartition), Committed>,
     /// Keyed by consumer and commit number.

@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Replication; Jepsen, Redpanda 21.10.1",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LostWrite;
 
 impl ClientProperty for LostWrite {

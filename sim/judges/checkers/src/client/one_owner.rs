@@ -17,7 +17,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Consumer groups; KIP-848; KIP-1071",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OneOwner {
     /// For each group and partition, the consumers that claim it.
     owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
@@ -27,6 +27,7 @@ pub(crate) struct OneOwner {
     earlier: BTreeMap<u32, Time>,
 }
 
+#[derive(Clone)]
 struct Claim {
     epoch: i32,
     since: Time,

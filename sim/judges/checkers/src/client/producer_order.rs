@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 type LastRead = Option<(u64, Offset)>;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ProducerOrder {
     /// The last sequence read and its offset, indexed by consumer, partition slot and process.
     last: Vec<Vec<Vec<LastRead>>>,
@@ -25,7 +25,7 @@ pub(crate) struct ProducerOrder {
     process_count: u32,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Processes {
     /// The first sequence and the number of each process that has sent a record, oldest first.
     starts: Vec<(u64, u32)>,

@@ -12,7 +12,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98; Jepsen's Kafka workload: precommitted read",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ReadBeforeCommit;
 
 impl ClientProperty for ReadBeforeCommit {

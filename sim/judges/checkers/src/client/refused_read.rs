@@ -11,7 +11,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's Kafka workload: aborted read",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct RefusedRead;
 
 impl ClientProperty for RefusedRead {

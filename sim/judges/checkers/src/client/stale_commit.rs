@@ -17,6 +17,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The member most recently assigned a partition.
+#[derive(Clone)]
 struct Owner {
     consumer: u32,
     since: Time,
@@ -28,6 +29,7 @@ struct Owner {
 }
 
 /// A commit sent after the partition was reassigned.
+#[derive(Clone)]
 struct Stale {
     tp: TopicPartition,
     epoch: i32,
@@ -36,7 +38,7 @@ struct Stale {
     owner_epoch: i32,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct StaleCommit {
     owners: BTreeMap<(StrBytes, TopicPartition), Owner>,
     /// The time of each consumer's latest assignment.

@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-98, atomic writes to several partitions",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TornTransaction;
 
 impl ClientProperty for TornTransaction {

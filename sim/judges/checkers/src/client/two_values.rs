@@ -11,7 +11,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's Kafka workload: inconsistent offsets",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TwoValues;
 
 impl ClientProperty for TwoValues {

@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Jepsen's Kafka workload: unseen",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Unseen;
 
 impl ClientProperty for Unseen {

@@ -16,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "Adya, G1c; Jepsen's Kafka workload",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct WriteReadCycle {
     /// For each transaction, the transactions that read its writes.
     readers: BTreeMap<u32, BTreeSet<u32>>,

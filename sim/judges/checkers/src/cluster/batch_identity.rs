@@ -16,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101; Raft (Ongaro 2014) §3.5, log matching",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct BatchIdentity {
     seen: PerSlot<BTreeMap<LeaderEpoch, Chunked<BatchView>>>,
 }

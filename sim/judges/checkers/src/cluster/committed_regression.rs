@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101; KAFKA-3428",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct CommittedRegression {
     newest: PerSlot<LeaderEpoch>,
 }

@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-966",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ElrCompleteness;
 
 impl ClusterProperty for ElrCompleteness {

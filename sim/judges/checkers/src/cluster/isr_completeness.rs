@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-497, KIP-841; Kafka documentation, Replication",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct IsrCompleteness;
 
 impl ClusterProperty for IsrCompleteness {

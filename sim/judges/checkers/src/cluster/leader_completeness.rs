@@ -13,7 +13,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101, KIP-279; Raft (Ongaro 2014) §3.6",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LeaderCompleteness;
 
 impl ClusterProperty for LeaderCompleteness {

@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101; KAFKA-1211",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LogMatching {
     /// The offset up to which each replica has been verified.
     matched: PerReplica<Offset>,

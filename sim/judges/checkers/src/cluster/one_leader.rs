@@ -14,7 +14,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-101; KIP-631",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OneLeader {
     leaders: BTreeMap<(Slot, LeaderEpoch), NodeId>,
 }

@@ -20,7 +20,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 /// The epoch, sequence and offset of each producer's last record.
 type LastSequences = BTreeMap<ProducerId, (ProducerEpoch, i32, Offset)>;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ProducerSequence {
     last: PerReplica<LastSequences>,
 }

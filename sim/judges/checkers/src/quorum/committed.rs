@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595; Raft (Ongaro 2014) §3.6",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct QuorumCommitted {
     matched: BTreeMap<NodeId, Offset>,
 }

@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595; Raft (Ongaro 2014) §3.8",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct QuorumDurable {
     /// The end of each voter's flushed log.
     flushed: BTreeMap<NodeId, Offset>,

@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// Remembers the first digest seen at each offset and the node that reported it.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct MetadataAgreement {
     digests: BTreeMap<Offset, (u128, NodeId)>,
 }

@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct QuorumMonotonic {
     epochs: BTreeMap<NodeId, LeaderEpoch>,
 }

@@ -15,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595; Raft (Ongaro 2014) §3.4",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OneQuorumLeader {
     leaders: BTreeMap<LeaderEpoch, NodeId>,
     votes: BTreeMap<(NodeId, LeaderEpoch), NodeId>,

@@ -12,7 +12,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-595; Raft (Ongaro 2014) §3.6.2",
 };
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct OwnEpoch;
 
 impl QuorumProperty for OwnEpoch {

@@ -18,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The epoch and time in which each follower's log last grew.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct PreVote(BTreeMap<NodeId, (LeaderEpoch, Time)>);
 
 impl PreVote {

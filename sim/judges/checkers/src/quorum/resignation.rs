@@ -22,12 +22,13 @@ const METADATA_TOPIC_ID: Uuid = Uuid::from_u128(1);
 /// Kafka waits for 1.5 timeouts; the rest is room for slow clocks.
 const TIMEOUTS_MAX: u64 = 2;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Resignation {
     replaced: BTreeMap<NodeId, Support>,
 }
 
 /// The fetches that a replaced leader has had since a write.
+#[derive(Clone)]
 struct Support {
     since: Time,
     fetchers: BTreeSet<NodeId>,

@@ -7,7 +7,7 @@ use trial_wire::{Batches, RecordRef, StrBytes, TopicName, Uuid};
 
 use super::{Scene, ShareGroups, committed_end};
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct DeadLetter {
     /// The partition that it is written to, as the request names it.
     target: (TopicName, Uuid, i32),

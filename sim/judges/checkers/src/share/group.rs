@@ -8,7 +8,7 @@ use trial_wire::StrBytes;
 
 use super::ledger::Ledger;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Group {
     pub settings: Settings,
     pub members: Members,
@@ -121,7 +121,7 @@ impl Settings {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct SessionId(u32);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Session {
     pub client_id: StrBytes,
     pub broker: NodeId,
@@ -131,7 +131,7 @@ pub(super) struct Session {
 }
 
 /// The members' sessions, and how busy the members were.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Members {
     sessions: Vec<Session>,
     /// The latest session of each member with each broker, until the connections that it used are closed.

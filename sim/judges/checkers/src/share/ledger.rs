@@ -10,7 +10,7 @@ use super::group::SessionId;
 /// A shorter wait for a delivery is no stall.
 const STALL_MIN: Span = Span::from_secs(1);
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     /// The offset of the first of `records`.
     base: Offset,
@@ -160,7 +160,7 @@ impl Ledger {
 }
 
 /// Finds the periods in which new records waited and none was delivered.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Waits {
     committed_end: Offset,
     delivered_end: Offset,

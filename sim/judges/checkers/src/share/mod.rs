@@ -68,7 +68,7 @@ pub fn is_about_share_groups(property: Property) -> bool {
 }
 
 /// All share groups of a cluster.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ShareGroups {
     groups: BTreeMap<StrBytes, Group>,
     /// The unanswered requests, by broker, connection and correlation id.
@@ -81,7 +81,7 @@ pub(crate) struct ShareGroups {
     downgrades: u32,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Unanswered {
     Session(SessionRequest),
     /// A leader with this client id reads or writes a group's state.

@@ -18,7 +18,7 @@ const CLOSE: i32 = -1;
 const RENEW: i8 = 4;
 
 /// An unanswered ShareFetch or ShareAcknowledge.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct SessionRequest {
     pub group: StrBytes,
     /// The end of a fetch's wait for records, which goes on if its connection closes. `None` for any other request.

@@ -349,24 +349,33 @@ impl Checkers {
         for (id, ledger) in group.all_ledgers() {
             let is_current =
                 group.ledgers.get(&id).is_some_and(|it| std::ptr::eq(it, ledger) && !it.is_resetting);
-            self.each_owed((now, Offset::ZERO), group, (id, ledger), &mut |tp, Owed { offset, record, fate, .. }| {
-                if fate == Fate::Exhausted && counts.first_exhausted.as_ref().is_none_or(|(at, _)| record.delivered_at < *at) {
-                    let limit = group.settings.delivery_limit;
-                    let what = format!("offset {offset} of {tp} had its last delivery of {limit}, and was not accepted");
-                    counts.first_exhausted = Some((record.delivered_at, what));
-                }
-                match fate {
-                    Fate::Accepted => counts.accepted += 1,
-                    Fate::Rejected => counts.rejected += 1,
-                    Fate::Exhausted => counts.exhausted += 1,
-                    Fate::Unfinished => counts.unfinished += u64::from(is_current),
-                    Fate::Dropped | Fate::NotOwed => {}
-                }
-                counts.redelivered += u64::from(record.deliveries.saturating_sub(1));
-                counts.dead_letters += u64::from(record.has_letter);
-                counts.dead_letters_lost += u64::from(record.is_letter_lost && !record.has_letter);
-                ControlFlow::Continue(())
-            });
+            self.each_owed(
+                (now, Offset::ZERO),
+                group,
+                (id, ledger),
+                &mut |tp, Owed { offset, record, fate, .. }| {
+                    if fate == Fate::Exhausted
+                        && counts.first_exhausted.as_ref().is_none_or(|(at, _)| record.delivered_at < *at)
+                    {
+                        let limit = group.settings.delivery_limit;
+                        let what = format!(
+                            "offset {offset} of {tp} had its last delivery of {limit}, and was not accepted"
+                        );
+                        counts.first_exhausted = Some((record.delivered_at, what));
+                    }
+                    match fate {
+                        Fate::Accepted => counts.accepted += 1,
+                        Fate::Rejected => counts.rejected += 1,
+                        Fate::Exhausted => counts.exhausted += 1,
+                        Fate::Unfinished => counts.unfinished += u64::from(is_current),
+                        Fate::Dropped | Fate::NotOwed => {}
+                    }
+                    counts.redelivered += u64::from(record.deliveries.saturating_sub(1));
+                    counts.dead_letters += u64::from(record.has_letter);
+                    counts.dead_letters_lost += u64::from(record.is_letter_lost && !record.has_letter);
+                    ControlFlow::Continue(())
+                },
+            );
         }
         counts
     }

@@ -24,6 +24,7 @@ use decisions::Decisions;
 use log_transactions::{LogTransactions, Marker};
 
 /// The broker-side transaction checkers.
+#[derive(Clone)]
 pub(crate) struct TransactionChecks {
     stable_offset: bool,
     registered: bool,

@@ -6,7 +6,7 @@ use trial_broker::CONTROLLER_PORT;
 use trial_node::{ConnId, Effect, Input, Message, Request, Response};
 use trial_wire::ResponseKind;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Calls {
     /// The number of unanswered requests on each connection.
     open: BTreeMap<ConnId, usize>,

@@ -20,14 +20,14 @@ use active::ControllerWatch;
 use calls::Calls;
 use quorum::QuorumWatch;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ControllerRules {
     nodes: BTreeMap<NodeId, Watched>,
     /// False if the input in hand cannot concern the quorum or the controller.
     is_relevant: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Watched {
     calls: Calls,
     quorum: QuorumWatch,

@@ -26,14 +26,14 @@ use model::Memory;
 use requests::Requests;
 use shard::{Occasion, Shard};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct GroupRules {
     brokers: BTreeMap<NodeId, Coordinators>,
     memory: Memory,
 }
 
 /// The group coordinators of one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Coordinators {
     requests: Requests,
     /// The loaded ones, by partition.

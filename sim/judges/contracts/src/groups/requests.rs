@@ -21,9 +21,10 @@ const TRANSACTIONAL_TOPIC_IDS: i16 = 6;
 pub(super) type Key = (ConnId, i32);
 
 /// The unanswered requests of one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Requests(BTreeMap<Key, Open>);
 
+#[derive(Clone)]
 struct Open {
     request: Request,
     /// One for each coordinator that the request has reached.
@@ -34,6 +35,7 @@ struct Open {
     has_seen_other_topics: bool,
 }
 
+#[derive(Clone)]
 struct Part {
     partition: i32,
     call: CoordinatorCallId,

@@ -19,7 +19,7 @@ use crate::Breaches;
 const WRITE_BYTES_MAX: usize = 500_000;
 
 /// A loaded coordinator.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Shard {
     facts: CoordinatorFacts,
     waiting: Waiting,

@@ -50,7 +50,7 @@ const LATE_INSPECTION_INTERVAL: Span = Span::from_secs(45);
 /// A rule's outcome: the error says what was found and what was due.
 type Verdict<T = ()> = Result<T, String>;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct LogRules {
     brokers: BTreeMap<NodeId, Logs>,
     /// The highest log start offset that any replica of a partition has had. A crash can take a start back, but not
@@ -61,7 +61,7 @@ pub(crate) struct LogRules {
 type DeletedTo = BTreeMap<TopicIdPartition, i64>;
 
 /// One broker's logs.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Logs {
     open: BTreeMap<TopicIdPartition, Replica>,
     /// The logs of an earlier process that this one has not opened yet.

@@ -17,6 +17,7 @@ use super::{Circumstances, Head, Verdict, audit, retention};
 const KEY_BYTES: u64 = 24;
 
 /// A log as it was last seen.
+#[derive(Clone)]
 pub(super) struct Replica {
     pub folder: String,
     pub head: Head,

@@ -10,9 +10,10 @@ use super::replicas::Replica;
 use super::scene::{Scene, spelled};
 use crate::Breaches;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Deletions(Vec<Pending>);
 
+#[derive(Clone)]
 struct Pending {
     call: Call,
     deadline: Time,

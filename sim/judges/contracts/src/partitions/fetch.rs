@@ -19,7 +19,7 @@ use crate::Breaches;
 /// The topic of the quorum's fetches.
 const METADATA_TOPIC_ID: u128 = 1;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Fetches {
     /// The sessions without a fetch in progress. One whose course was not seen is left out.
     idle: BTreeMap<i32, Session>,
@@ -32,6 +32,7 @@ pub(super) struct Fetches {
     unseen_until: Option<Time>,
 }
 
+#[derive(Clone)]
 struct Pending {
     call: Call,
     reader: Reader,
@@ -64,6 +65,7 @@ enum Stage {
 }
 
 /// A follower's fetch, as its leader should take it.
+#[derive(Clone)]
 pub(super) struct FollowerFetch {
     pub follower: NodeId,
     pub broker_epoch: i64,

@@ -16,7 +16,7 @@ use super::scene::Scene;
 use super::throttle::Meter;
 use crate::{Breaches, Step};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Fetchers {
     links: BTreeMap<NodeId, Link>,
     /// The partitions that are not being fetched.
@@ -31,7 +31,7 @@ pub(super) struct Fetchers {
 }
 
 /// The exchange with one leader.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Link {
     status: Option<FetcherStatus>,
     /// The content of the leader's session, as the requests have built it.

@@ -15,9 +15,10 @@ use super::throttle::lists;
 use crate::Breaches;
 
 /// The partition folders that a broker found at its start: the directory, the folder's name, and the topic id.
+#[derive(Clone)]
 pub(super) struct Folders(Vec<(usize, String, Option<Uuid>)>);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Hosting {
     /// The replicas whose directory the controller has yet to accept.
     unreported: BTreeSet<TopicIdPartition>,

@@ -14,7 +14,7 @@ use super::replicas::Replica;
 use super::scene::Scene;
 use crate::Breaches;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Proposals {
     /// The controller's answers in this step's input.
     answers: Vec<(TopicIdPartition, PartitionData)>,

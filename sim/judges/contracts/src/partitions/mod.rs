@@ -39,7 +39,7 @@ const SWEEP_EVERY: Span = Span::from_millis(400);
 /// A request's connection and correlation id.
 type Call = (ConnId, i32);
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct PartitionRules {
     /// The brokers that have loaded their replicas.
     running: BTreeMap<NodeId, Box<Watch>>,
@@ -48,7 +48,7 @@ pub(crate) struct PartitionRules {
 }
 
 /// The knowledge about one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Watch {
     replicas: Replicas,
     metadata_offset: Offset,
@@ -62,7 +62,7 @@ struct Watch {
 }
 
 /// The requests that a broker has not answered.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Requests {
     produces: produce::Produces,
     fetches: fetch::Fetches,

@@ -18,9 +18,10 @@ use crate::{Breaches, Step};
 const CURRENT_LEADER_VERSION: i16 = 10;
 const TOPIC_ID_VERSION: i16 = 13;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Produces(Vec<Pending>);
 
+#[derive(Clone)]
 struct Pending {
     call: Call,
     version: i16,
@@ -32,6 +33,7 @@ struct Pending {
 }
 
 /// The records for one partition.
+#[derive(Clone)]
 struct Part {
     tp: TopicIdPartition,
     due: Due,

@@ -11,7 +11,7 @@ use super::scene::Scene;
 use super::sessions::Wanted;
 use crate::Breaches;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Progress {
     /// The last time at which each follower may have fetched.
     heard: BTreeMap<NodeId, Time>,

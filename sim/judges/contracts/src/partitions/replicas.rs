@@ -20,7 +20,7 @@ pub(super) struct Replica {
     pub epoch_start: Offset,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Replicas {
     /// Ordered by partition.
     current: Vec<Replica>,

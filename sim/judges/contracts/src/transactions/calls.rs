@@ -18,12 +18,13 @@ use crate::Breaches;
 const BATCHED: i16 = 4;
 
 /// The unanswered requests of one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Calls(Vec<Call>);
 
 /// The transactional id to which each producer id of the cluster was given, if any.
 pub(super) type Issued = BTreeMap<i64, Option<StrBytes>>;
 
+#[derive(Clone)]
 struct Call {
     id: RequestId,
     version: i16,
@@ -41,6 +42,7 @@ enum Stage {
 }
 
 /// The share of one transactional id in a request.
+#[derive(Clone)]
 struct Part {
     id: Option<StrBytes>,
     asked: Asked,
@@ -48,6 +50,7 @@ struct Part {
     promise: Option<Promise>,
 }
 
+#[derive(Clone)]
 struct Promise {
     answer: Answer,
     /// The record that must be committed first.

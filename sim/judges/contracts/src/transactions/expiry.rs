@@ -8,7 +8,7 @@ use trial_storage::ProducerDescription;
 use crate::Breaches;
 
 /// The expiry checks of one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Expiry {
     /// The producers that the present step checks, each with the end of its log.
     checked: Vec<(TopicIdPartition, Offset, ProducerDescription)>,

@@ -23,6 +23,7 @@ const RETRY_WITHIN: Span = Span::from_millis(100);
 /// The ledgers of a broker's loaded coordinators. A coordinator whose log is unreadable has none.
 pub(super) type Ledgers = BTreeMap<TopicIdPartition, Ledger>;
 
+#[derive(Clone)]
 pub(super) struct Ledger {
     tp: TopicIdPartition,
     pub leader_epoch: LeaderEpoch,
@@ -36,7 +37,7 @@ pub(super) struct Ledger {
     pub is_waking: bool,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Tracked {
     pub logged: Option<IdState>,
     /// The state before the last change.

@@ -14,9 +14,10 @@ use super::sequence::{self, Marker};
 use crate::Breaches;
 
 /// The unanswered requests of one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct MarkerWrites(Vec<MarkerWrite>);
 
+#[derive(Clone)]
 struct MarkerWrite {
     id: RequestId,
     is_arriving: bool,
@@ -24,7 +25,7 @@ struct MarkerWrite {
     parts: Vec<Part>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Part {
     name: TopicPartition,
     producer_id: ProducerId,

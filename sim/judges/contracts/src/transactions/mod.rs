@@ -34,14 +34,14 @@ use lookup::{Fate, RequestId};
 use markers::MarkerWrites;
 use writes::Writes;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct TransactionRules {
     brokers: BTreeMap<NodeId, Watch>,
     issued: Issued,
 }
 
 /// All that is remembered about one broker's process.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Watch {
     /// The epoch in which each transaction coordinator was loaded.
     loaded: BTreeMap<TopicIdPartition, LeaderEpoch>,

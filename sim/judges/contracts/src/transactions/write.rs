@@ -14,7 +14,7 @@ use super::sequence::{self, Attempt, Verdict};
 /// The first Produce version that names topics by id.
 pub(super) const BY_TOPIC_ID: i16 = 13;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Write {
     pub id: RequestId,
     pub version: i16,
@@ -24,7 +24,7 @@ pub(super) struct Write {
     pub parts: Vec<Part>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Part {
     pub tp: TopicIdPartition,
     pub name: TopicPartition,

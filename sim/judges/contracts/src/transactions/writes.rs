@@ -14,7 +14,7 @@ use super::write::{BY_TOPIC_ID, Due, Part, Write, fits_commit, fits_produce, pas
 use crate::Breaches;
 
 /// The writes to one broker.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Writes {
     /// Those that the present step deals with.
     handled: Vec<(Write, Course)>,

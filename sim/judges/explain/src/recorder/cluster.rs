@@ -29,7 +29,7 @@ const SAMPLED_PARTITIONS_MAX: usize = 100;
 const SAMPLES_PER_RUN: u64 = 60;
 
 /// The state as last recorded, so that only changes become events.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Known {
     pub(super) ids: BTreeMap<TopicIdPartition, PartitionIndex>,
     metadata: MetadataView,
@@ -38,7 +38,7 @@ pub(super) struct Known {
     brokers: Vec<KnownBroker>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct KnownBroker {
     controls: Option<LeaderEpoch>,
     replicas: BTreeMap<TopicIdPartition, KnownReplica>,

@@ -11,7 +11,7 @@ use trial_node::{LeaderEpoch, Offset, Time, TopicIdPartition};
 use super::Recorder;
 
 /// The state as last recorded.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Known {
     /// The leader epoch of each partition's newest coordinator, and the offset that it has applied.
     progress: BTreeMap<TopicIdPartition, (LeaderEpoch, Offset)>,

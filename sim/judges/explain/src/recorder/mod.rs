@@ -35,7 +35,7 @@ pub enum Detail {
 }
 
 /// Turns what an observer sees into events.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Recorder {
     recording: Recording,
     /// The time of the latest event.

@@ -17,6 +17,7 @@ use crate::{
 pub(super) type FetchOffsets = BTreeMap<ConnId, BTreeMap<PartitionIndex, Offset>>;
 
 /// A request of an external client that awaits its response.
+#[derive(Clone)]
 pub(super) struct OutsideRequest {
     client: StrBytes,
     conn: ConnId,

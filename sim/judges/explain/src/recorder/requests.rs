@@ -14,7 +14,7 @@ use super::share::ShareRequest;
 use super::{Recorder, slot};
 
 /// The requests that await a response.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct InFlight {
     /// The connections that each host has opened.
     connections: Vec<BTreeMap<ConnId, Connection>>,
@@ -22,12 +22,14 @@ pub(super) struct InFlight {
     count: u32,
 }
 
+#[derive(Clone)]
 struct Connection {
     to: HostIndex,
     /// The requests, in the order in which Kafka answers them.
     waiting: VecDeque<Waiting>,
 }
 
+#[derive(Clone)]
 struct Waiting {
     call: SentRequest,
     correlation_id: i32,

@@ -11,6 +11,7 @@ use crate::{
 };
 
 /// A ShareFetch or ShareAcknowledge that awaits its response.
+#[derive(Clone)]
 pub(super) struct ShareRequest {
     group: StrBytes,
     /// Each with the outcome that the response gave it.

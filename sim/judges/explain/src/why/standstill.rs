@@ -89,15 +89,20 @@ impl<'a> Facts<'a> {
         for event in self.of(partition, Time::MAX) {
             let (group, next, is_of_share_group) = match &event.fact {
                 Fact::Appended(_, append) => {
-                    uncommitted.truncate(uncommitted.partition_point(|(end, _)| *end <= append.offsets.first));
+                    uncommitted
+                        .truncate(uncommitted.partition_point(|(end, _)| *end <= append.offsets.first));
                     uncommitted.push_back((append.offsets.end, append.kind));
                     continue;
                 }
                 Fact::Log(_, log) => {
-                    while let Some((end, kind)) = uncommitted.pop_front_if(|(end, _)| *end <= log.high_watermark) {
+                    while let Some((end, kind)) =
+                        uncommitted.pop_front_if(|(end, _)| *end <= log.high_watermark)
+                    {
                         available.add(end, kind);
                     }
-                    for position in positions.values_mut().filter(|it| it.next < available.end(it.is_of_share_group)) {
+                    for position in
+                        positions.values_mut().filter(|it| it.next < available.end(it.is_of_share_group))
+                    {
                         position.behind_since.get_or_insert(event.at);
                     }
                     continue;

@@ -164,6 +164,7 @@ impl Deployment for Connectors {
 }
 
 /// The watcher of a service on which the workers' watcher reports.
+#[derive(Clone)]
 pub(crate) struct Unwatched;
 
 impl Watcher for Unwatched {

@@ -13,6 +13,7 @@ use super::{Connect, ConnectDeployment};
 use crate::WorkersWatch;
 use crate::watch::{ConnectRecord, ConnectorRecord, LastingFailure};
 
+#[derive(Clone)]
 pub(super) struct ConnectWatcher {
     deployment: Arc<ConnectDeployment>,
     workers: WorkersWatch,

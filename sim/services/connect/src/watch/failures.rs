@@ -39,7 +39,7 @@ pub struct LastingFailure {
 }
 
 /// The last failure of a connector or task.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct LastFailure {
     pub error: String,
     at: Time,

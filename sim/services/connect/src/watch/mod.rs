@@ -20,7 +20,7 @@ use crate::store::{Job, State};
 use crate::{Herder, HerderEvent, Worker};
 
 /// The part of a watcher that knows workers. Its methods have the names of those that have to call them.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WorkersWatch {
     hosts: Vec<String>,
     connectors: BTreeMap<String, ConnectorRecord>,

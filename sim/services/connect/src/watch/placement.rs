@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use trial_node::{Span, Time};
 
 /// The workers that run one task, by their numbers.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Placement {
     hosts: BTreeSet<usize>,
     /// Those of them whose process is paused.

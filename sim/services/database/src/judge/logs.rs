@@ -12,7 +12,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 use crate::row::Revision;
 use crate::service::pipeline::Pipeline;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Logs {
     /// Every topic that was seen. Those that concern no table have no partitions.
     topics: BTreeMap<String, Topic>,
@@ -20,14 +20,14 @@ pub(super) struct Logs {
 }
 
 /// The content of Connect's own topics. It tells how far to judge, and never what was delivered.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ConnectState {
     offsets: BTreeMap<(String, SourcePartition), SourceOffset>,
     /// The state of each connector and task that has failed, or is paused or stopped, by the key of its status.
     halted: BTreeMap<String, String>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Topic {
     content: Content,
     partitions: BTreeMap<i32, PartitionLog>,
@@ -41,7 +41,7 @@ enum Content {
     Other,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct PartitionLog {
     /// The committed records, in the order of their commits.
     pub records: Vec<Noted>,
@@ -67,7 +67,7 @@ pub(super) struct Noted {
     pub is_tombstone: bool,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Uncommitted {
     Row(Noted),
     Offset((String, SourcePartition), Option<SourceOffset>),

@@ -67,6 +67,7 @@ pub(crate) const PROPERTIES: &[PropertyInfo] = &[
     },
 ];
 
+#[derive(Clone)]
 pub(crate) struct TableWatcher {
     deployment: Arc<TableDeployment>,
     databases: Vec<SeenDatabase>,

@@ -9,7 +9,7 @@ use crate::row::Row;
 use crate::server::{Attachment, Entry, Event, Server, Store};
 use crate::table::Catalog;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct SeenDatabase {
     pub store: Store,
     /// True once a disk fault has made its log differ from what it had committed.
@@ -22,7 +22,7 @@ pub(super) struct SeenDatabase {
     pub writes: BTreeMap<String, BTreeMap<Origin, u32>>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Polls {
     /// The cursor of the first query. Rows before it were not asked for.
     pub start: Cursor,
@@ -32,7 +32,7 @@ pub(super) struct Polls {
     pub position: u64,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Stream {
     pub attachments: Vec<Attachment>,
     /// The position after which it first followed the log.

@@ -138,6 +138,7 @@ impl Deployment for DirectoryDeployment {
     }
 }
 
+#[derive(Clone)]
 struct DirectoryWatcher {
     deployment: Arc<DirectoryDeployment>,
 }

@@ -15,7 +15,7 @@ pub(super) type RecordIndex = u32;
 pub(super) type LogIndex = u32;
 
 /// The facts of one run, for all clusters.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     /// In the order in which they were sent.
     pub records: Vec<Record>,
@@ -44,7 +44,7 @@ pub(super) struct Ack {
     pub log: LogIndex,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Producer {
     pub host: String,
     pub topic: String,
@@ -66,7 +66,7 @@ pub(super) struct Failure {
 }
 
 /// The committed records of a partition.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Log {
     pub cluster: usize,
     pub partition: TopicPartition,
@@ -91,7 +91,7 @@ pub(super) struct Stored {
 }
 
 /// Everything that the consumers with one group id did, in order of time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct GroupHistory {
     pub moves: Vec<Advance>,
     /// The host of each consumer.

@@ -27,6 +27,7 @@ use crate::table::Offsets;
 /// The longest time between two calls of [`Watcher::sample`].
 const SAMPLE_INTERVAL: Span = Span::from_secs(1);
 
+#[derive(Clone)]
 pub(crate) struct FailoverWatcher {
     deployment: Arc<FailoverDeployment>,
     ledger: Ledger,

@@ -26,7 +26,7 @@ pub(super) const PROPERTIES: &[PropertyInfo] = &[PropertyInfo {
     source: "ksqlDB documentation, Command Topic",
 }];
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct KsqlWatcher {
     /// The acknowledged commands, each with its time.
     promised: Vec<(Time, Command)>,

@@ -15,7 +15,7 @@ use crate::{Checkpoint, Flow, Side};
 
 type Logs<'a, 'b> = (&'a dyn BrokerView, &'b mut dyn Disk);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct FlowWatch {
     pub flow: Arc<Flow>,
     /// The part that each partition of the source and of the target plays, once it is known.
@@ -41,7 +41,7 @@ enum Role {
 }
 
 /// A partition of the source and its copy.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Pair {
     pub source: TopicPartition,
     pub copy: TopicPartition,
@@ -51,7 +51,7 @@ pub(super) struct Pair {
     waiting: u64,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct SeenCheckpoint {
     pub at: Time,
     pub checkpoint: Checkpoint,

@@ -44,7 +44,7 @@ pub(super) struct Incident {
     pub index: usize,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     /// True if the mirror leaves out aborted records.
     reads_committed: bool,

@@ -24,6 +24,7 @@ use self::flow::FlowWatch;
 use crate::connectors::CopyTask;
 use crate::{Flow, MirrorDeployment, MirrorRecords, Mirrors, Side};
 
+#[derive(Clone)]
 pub(crate) struct MirrorWatcher {
     deployment: Arc<MirrorDeployment>,
     now: Time,

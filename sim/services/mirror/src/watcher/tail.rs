@@ -4,7 +4,7 @@ use trial_node::view::{BrokerView, LogRecordView, ReplicaView};
 use trial_node::{Disk, LeaderEpoch, Offset, TopicIdPartition};
 use trial_wire::Uuid;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Tail {
     /// The ids that the topic has had, the present one last.
     topic_ids: Vec<Uuid>,

@@ -12,10 +12,10 @@ use crate::inputs::{Arena, PartitionRecord};
 use crate::journal::InputHeaders;
 
 /// The partitions of the watched topics.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Logs(pub BTreeMap<String, BTreeMap<i32, PartitionLog>>);
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct PartitionLog {
     topic_id: Option<Uuid>,
     pub recreated: bool,
@@ -26,7 +26,7 @@ pub(super) struct PartitionLog {
     arena: Arena,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Written {
     pub record: PartitionRecord,
     pub producer: ProducerId,

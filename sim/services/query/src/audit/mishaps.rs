@@ -78,11 +78,11 @@ pub struct Stop {
 }
 
 /// The times of a tenure's steps.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct StepTimes(Vec<StepRun>);
 
 /// Steps that were taken at about the same time.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct StepRun {
     first_step: usize,
     from: Time,

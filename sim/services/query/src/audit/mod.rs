@@ -133,7 +133,7 @@ pub struct Ending<'a> {
 }
 
 /// Watches the queries of one run.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Audit {
     logs: Logs,
     accounts: Vec<Account>,
@@ -141,7 +141,7 @@ pub struct Audit {
 }
 
 /// Everything that the instances of one application have reported.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Account {
     plan: Plan,
     settings: Settings,
@@ -150,7 +150,7 @@ struct Account {
     tenures: BTreeMap<TenureId, TenureAccount>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct TenureAccount {
     task: TaskId,
     since: Time,

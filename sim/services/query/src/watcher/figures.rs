@@ -16,7 +16,7 @@ const SAMPLE_INTERVAL_MIN: Span = Span::from_millis(250);
 const SAMPLE_FRACTION: u64 = 500;
 
 /// The samples of all tasks.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct QueryFigures {
     next_sample: Time,
     /// The high watermarks. That of a partition without a leader stays as it was.
@@ -25,7 +25,7 @@ pub(super) struct QueryFigures {
     tasks: BTreeMap<String, BTreeMap<TaskId, TaskSamples>>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct TaskSamples {
     /// The furthest that any instance has processed. They outlast it, so lag grows while a task has no instance.
     positions: BTreeMap<TopicPartition, Offset>,

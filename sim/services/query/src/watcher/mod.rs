@@ -24,6 +24,7 @@ use crate::service::{Queries, QueryDeployment};
 use crate::{Instance, PullStats, QueryNode, TaskRole, TaskView};
 use figures::QueryFigures;
 
+#[derive(Clone)]
 pub(crate) struct QueryWatcher {
     queries: Arc<QueryDeployment>,
     options: WatchOptions,

@@ -8,7 +8,7 @@ use trial_workloads::{SchemaEvent, SchemaLog};
 
 use super::record::{Refusal, RegistryRecord};
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ClientLogs {
     /// The events of all clients, oldest first.
     pub events: Vec<LoggedEvent>,
@@ -16,13 +16,14 @@ pub(super) struct ClientLogs {
     seen: BTreeMap<String, BTreeMap<Time, Seen>>,
 }
 
+#[derive(Clone)]
 pub(super) struct LoggedEvent {
     pub at: Time,
     pub host: String,
     pub event: SchemaEvent,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Seen {
     events: usize,
     encoded: u64,

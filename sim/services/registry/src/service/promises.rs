@@ -14,7 +14,7 @@ use crate::api::Registration;
 use crate::content::Content;
 use crate::node::Instance;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Promises {
     /// The acknowledged schemas that nobody has asked to remove, by context and id.
     promised: BTreeMap<(String, i32), Vec<Promise>>,
@@ -27,6 +27,7 @@ pub(super) struct Promises {
 }
 
 /// The first acknowledgement of a version.
+#[derive(Clone)]
 pub(super) struct Promise {
     pub registration: Registration,
     pub at: Time,
@@ -37,6 +38,7 @@ pub(super) struct Promise {
     host: String,
 }
 
+#[derive(Clone)]
 struct Election {
     at: Time,
     host: String,

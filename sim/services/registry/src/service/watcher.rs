@@ -20,6 +20,7 @@ use crate::subject::DEFAULT_CONTEXT;
 /// The time for which a real cluster's registry may deny an id before that counts as lost.
 const FOLLOWER_LAG_MAX: Span = Span::from_secs(30);
 
+#[derive(Clone)]
 pub(super) struct RegistryWatcher {
     deployment: Arc<RegistryDeployment>,
     promises: Promises,

@@ -14,7 +14,7 @@ use super::client::Place;
 use super::runs::Runs;
 use crate::node::Served;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Ledger {
     topic: String,
     /// True if the consumers may leave out the records of transactions.
@@ -24,7 +24,7 @@ pub(super) struct Ledger {
     positions: BTreeMap<String, BTreeMap<i32, i64>>,
 }
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct PartitionLedger {
     /// The offsets of the committed records, without markers.
     written: Runs,

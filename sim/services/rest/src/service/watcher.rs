@@ -30,6 +30,7 @@ pub(super) const PROPERTIES: &[PropertyInfo] = &[PropertyInfo {
     source: "Kafka documentation, Message Delivery Semantics",
 }];
 
+#[derive(Clone)]
 pub(super) struct RestWatcher {
     deployment: Arc<RestDeployment>,
     /// `None` if the scenario has no clients.
@@ -40,6 +41,7 @@ pub(super) struct RestWatcher {
 }
 
 /// A read as its client saw it.
+#[derive(Clone)]
 struct EndedRead {
     at: Time,
     host: String,

@@ -153,7 +153,8 @@ impl Campaign {
                 && let Some((seed, plan)) = self.next_plan(submitted.len(), last_seed)
             {
                 let spec = RunSpec { alerts: self.setup.alerts.clone(), ..self.planner.spec(&plan) };
-                pool.submit(Job { coverage: true, explain: true, ..Job::new(spec) });
+                let job = Job { coverage: true, explain: true, ..Job::new(spec) };
+                pool.submit(if plan.branches.is_empty() { job } else { job.in_family(plan.seed) });
                 submitted.push_back((seed, plan));
             }
 

@@ -30,7 +30,7 @@ const CHECKS_PER_SESSION: u64 = 8;
 /// Kafka's limit for one round of preferred elections.
 const ELECTIONS_PER_ROUND: usize = 1_000;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct ControllerWatch {
     /// The quorum epoch in which the node has the active controller.
     epoch: Option<LeaderEpoch>,
@@ -38,11 +38,13 @@ pub(super) struct ControllerWatch {
     unanswered: BTreeMap<ConnId, Decided>,
 }
 
+#[derive(Clone)]
 enum Occasion {
     Request(ConnId, Decided),
     Timeout(Elections),
 }
 
+#[derive(Clone)]
 struct Decided {
     request: Box<RequestKind>,
     answer: Result<Answer, ErrorCode>,

@@ -16,6 +16,7 @@ pub(super) const MIN_ISR: &str = "min.insync.replicas";
 pub(super) const UNCLEAN: &str = "unclean.leader.election.enable";
 
 /// Makes one decision.
+#[derive(Clone)]
 pub(super) struct Model {
     pub config: ControllerConfig,
     pub behavior: Behavior,

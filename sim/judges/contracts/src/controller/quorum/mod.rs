@@ -26,7 +26,7 @@ use log::Log;
 use messages::{Ask, Fetch, Reply};
 use model::Model;
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct QuorumWatch {
     /// The log as of the last step, if it could be read.
     log: Option<Log>,
@@ -35,6 +35,7 @@ pub(super) struct QuorumWatch {
 }
 
 /// A step that has begun.
+#[derive(Clone)]
 struct Begun {
     member: Member,
     /// The time at which the member wanted to wake up.
@@ -42,7 +43,7 @@ struct Begun {
     event: Event,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 enum Event {
     Request {
         conn: ConnId,

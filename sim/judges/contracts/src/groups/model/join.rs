@@ -19,6 +19,7 @@ const FIRST_SESSION: Span = Span::from_secs(300);
 const ID_SUFFIX_BYTES: usize = 37;
 
 /// The replacement of a static member in a stable group, which holds only if its record is committed.
+#[derive(Clone)]
 pub(super) struct Replacement {
     pub group: StrBytes,
     old_id: StrBytes,

@@ -48,7 +48,7 @@ pub(super) struct Surroundings<'a> {
 }
 
 /// Knowledge that outlasts a coordinator.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Memory {
     /// The generations that classic groups have written, as a load should find them.
     generations: BTreeMap<StrBytes, Vec<ClassicFacts>>,
@@ -57,14 +57,14 @@ pub(super) struct Memory {
 }
 
 /// The work that waits for a coordinator's log.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Waiting {
     writes: BTreeMap<Ticket, Then>,
     reads: BTreeMap<CoordinatorCallId, Vec<Item>>,
 }
 
 /// The sequel of a write.
-#[derive(Default)]
+#[derive(Clone, Default)]
 enum Then {
     #[default]
     Nothing,
