@@ -126,8 +126,9 @@ mod tests {
     #[test]
     fn a_drawn_scenario_gets_the_properties_that_only_the_other_version_knows() {
         let read = |kafka| {
-            let text =
-                "duration = '9s'\n[cluster]\nnodes = 3\nproperties = '''\n\ngroup.streams.max.size=7\n'''\n";
+            let text = "duration = '9s'\ntopic = [{ name = 'a', partitions = 1, replication_factor = 1 }]\n\
+                workload = [{ kind = 'produce', topic = 'a', rate = '1/s' }]\n\
+                [cluster]\nnodes = 3\nproperties = '''\n\ngroup.streams.max.size=7\n'''\n";
             Scenario::from_toml_as(Some(kafka), "mine.toml", text).unwrap()
         };
         let drawn = read(KafkaVersion::V3_9).current_text();
