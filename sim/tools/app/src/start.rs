@@ -71,6 +71,8 @@ fn wait_for_reading(rig: &mut Rig<'_>) -> Result<(), Halt> {
 
     let others = rig.conduct().named_topics.iter().filter(|name| *name != topic && !name.is_empty());
     let others = Vec::from_iter(others.map(|name| format!("`{name}`")));
+    // A consumer whose topic does not exist is as silent as one that lacks an API.
+    let wants_only_others = !others.is_empty() && !rig.conduct().named_topics.contains(topic);
     Err(Halt::because(match rig.seen.exits.last() {
         _ if read > 0 => format!(
             "the application reads only {read} of the {partitions} partitions of `{topic}`; set --partitions or --instances"
@@ -79,7 +81,7 @@ fn wait_for_reading(rig: &mut Rig<'_>) -> Result<(), Halt> {
             format!("the application {exit} before it read `{topic}`")
         }
         // The hint itself follows every obstacle.
-        _ if !rig.version_hints().is_empty() => {
+        _ if !wants_only_others && !rig.version_hints().is_empty() => {
             format!("the application does not read `{topic}`, and seems to need a later version of Kafka")
         }
         _ if others.is_empty() => {
