@@ -96,10 +96,6 @@ known_bugs! {
         /// A new leader never delivers the records that its predecessor had locked below finished ones.
         UnstoredRecordsSkipped = "unstored-records-skipped", "KAFKA-18494";
     }
-    "streams groups" {
-        /// A task's owner cannot commit if a heartbeat raises its epoch while the commit is on the way.
-        OwnerFenced = "owner-fenced", "KAFKA-19779";
-    }
     "cleaning" {
         /// The cleaner takes a marker for obsolete if its records are in an earlier segment.
         MarkerCleanedEarly = "marker-cleaned-early", "KAFKA-8351";

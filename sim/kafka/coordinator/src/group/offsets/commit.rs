@@ -128,12 +128,7 @@ fn validate(
         }
         Some(Group::Streams(group)) => {
             let partitions = partitions.filter(|partition| exists(ctx, *partition));
-            group.validate_offset_commit(
-                ctx.config.behavior,
-                (&body.member_id, epoch),
-                version >= MEMBER_EPOCH,
-                partitions,
-            )
+            group.validate_offset_commit((&body.member_id, epoch), version >= MEMBER_EPOCH, partitions)
         }
         Some(Group::Consumer(group)) => {
             group.validate_offset_commit(ctx, (&body.member_id, epoch), version >= MEMBER_EPOCH, partitions)
@@ -177,7 +172,7 @@ fn validate_in_transaction(
         // A producer may know only the group's id, as all did before KIP-447.
         Some(Group::Streams(_) | Group::Consumer(_)) if anonymous && !behavior.is_legacy() => Ok(()),
         Some(Group::Streams(group)) => {
-            group.validate_offset_commit(behavior, sender, true, partitions).map_err(for_old_producers)
+            group.validate_offset_commit(sender, true, partitions).map_err(for_old_producers)
         }
         Some(Group::Consumer(group)) => {
             group.validate_offset_commit(ctx, sender, true, partitions).map_err(for_old_producers)

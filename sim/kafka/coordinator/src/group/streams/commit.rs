@@ -1,6 +1,5 @@
 //! Decides who may commit and fetch the offsets of a streams group.
 
-use trial_node::{Behavior, KnownBug};
 use trial_wire::{ErrorCode, TopicName};
 
 use super::StreamsGroup;
@@ -16,7 +15,6 @@ impl StreamsGroup {
     /// UNKNOWN_MEMBER_ID, STALE_MEMBER_EPOCH, or UNSUPPORTED_VERSION if the request predates member epochs.
     pub(in crate::group) fn validate_offset_commit<'t>(
         &self,
-        behavior: Behavior,
         (member_id, epoch): (&str, i32),
         supports_member_epoch: bool,
         mut partitions: impl Iterator<Item = (&'t TopicName, i32)>,
@@ -32,8 +30,7 @@ impl StreamsGroup {
 
         let had_task =
             |(topic, partition)| self.held_since(assignment, topic, partition).is_some_and(|it| it <= epoch);
-        let may_lag = !behavior.has_bug(KnownBug::OwnerFenced);
-        if epoch == assignment.epoch || (epoch < assignment.epoch && may_lag && partitions.all(had_task)) {
+        if epoch == assignment.epoch || (epoch < assignment.epoch && partitions.all(had_task)) {
             Ok(())
         } else {
             Err(ErrorCode::StaleMemberEpoch)
