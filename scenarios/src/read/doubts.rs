@@ -35,16 +35,19 @@ impl Doubts {
 
     /// Looks at the numbers as they are written, because `10.000` and `10.0` are the same to TOML.
     fn numbers(&mut self, key: &str, at: usize, value: &DeValue<'_>) {
-        let name = folded(key);
+        let is_uncounted = || {
+            let name = folded(key);
+            is_secret(key) || NO_COUNTS.iter().any(|ending| name.ends_with(ending))
+        };
         match value {
-            _ if FREE_TABLES.contains(&name.as_str()) => {}
+            DeValue::Integer(_) | DeValue::Boolean(_) | DeValue::Datetime(_) => {}
+            DeValue::String(text) if !text.contains(['.', '%']) => {}
+            _ if FREE_TABLES.contains(&folded(key).as_str()) => {}
             DeValue::Table(table) => {
                 table.iter().for_each(|(key, it)| self.numbers(key.get_ref(), key.span().start, it.get_ref()))
             }
             DeValue::Array(items) => items.iter().for_each(|it| self.numbers(key, at, it.get_ref())),
-            DeValue::Integer(_) | DeValue::Boolean(_) | DeValue::Datetime(_) => {}
-            DeValue::String(text) if !text.contains(['.', '%']) => {}
-            _ if is_secret(key) || NO_COUNTS.iter().any(|ending| name.ends_with(ending)) => {}
+            _ if is_uncounted() => {}
             DeValue::Float(number) => self.number(key, at, number.as_str()),
             DeValue::String(text) => self.number(key, at, text.trim()),
         }

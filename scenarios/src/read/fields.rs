@@ -42,7 +42,8 @@ pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static 
     let find = |matches: &dyn Fn(&str) -> bool| known.iter().copied().find(|name| matches(name));
     // Nearly all comparisons fail, and the first letter shows that without an allocation.
     let initial = |name: &str| name.bytes().find(u8::is_ascii_alphanumeric).map(|it| it.to_ascii_lowercase());
-    let begins_alike = |name: &str| initial(name) == initial(written);
+    let own_initial = initial(written);
+    let begins_alike = |name: &str| initial(name) == own_initial;
     let is_alike = |name: &str| begins_alike(name) && singular(name) == singular(written);
     let is_synonym = |name: &str| {
         let mut words = SYNONYMS.iter().filter(|(of, _)| *of == name).flat_map(|(_, words)| words.split(' '));
