@@ -164,8 +164,12 @@ impl Family {
 
 impl Beginning {
     fn fits(&self, script: &[Line]) -> bool {
-        let rest = script.strip_prefix(&self.past[..]);
-        rest.is_some_and(|rest| rest.first().is_none_or(|next| next.at() > self.run.world.now()))
+        match script.strip_prefix(&self.past[..]) {
+            None => false,
+            Some([next, ..]) => next.at() > self.run.world.now(),
+            // Such a run plans its end right after its last line, without the aimed faults that have fired since.
+            Some([]) => self.run.drawing.is_some() || self.run.aimed.is_empty(),
+        }
     }
 
     /// Returns a clone that has the rest of the script of `fresh`, which has not begun.

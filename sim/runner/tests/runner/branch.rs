@@ -124,6 +124,16 @@ fn a_run_with_another_setup_starts_from_the_beginning() {
 }
 
 #[test]
+fn an_aimed_fault_that_outlasts_the_load_does_not_move_the_end_of_aiming() {
+    let aimed = "[[fault]]\nat = '6s'\nwhen = { before = 'Produce', nth = 150 }\npause = 'broker-2'\nfor = '20s'\n\
+        [[fault]]\nat = '7s'\nwhen = { before = 'EndTxn' }\nkill = 'broker-3'\nfor = '1s'\n";
+    let mut beginnings = Beginnings::default();
+    for late in ["[[fault]]\nat = '12s'\nkill = 'broker-1'\nfor = '1s'", ""] {
+        compare(&mut beginnings, prepared(&format!("{PIPELINE}\n{aimed}{late}"), 1, Detail::Off).unwrap());
+    }
+}
+
+#[test]
 #[ignore = "runs each scenario of the catalog seven times"]
 fn every_service_and_judge_of_the_catalog_survives_branching() {
     let runs = catalog::FILES.iter().filter(|(name, text)| {

@@ -379,6 +379,21 @@ mod tests {
     }
 
     #[test]
+    fn a_job_goes_to_the_worker_that_had_its_family() {
+        let mut command = Command::new("sh");
+        command.args(["-c", r#"while read -r job; do echo '{"Broke":{"Refused":"'$$'"}}'; done"#]);
+        let mut pool = Pool::new(command, NonZeroUsize::new(2).unwrap(), Duration::from_secs(600));
+        pool.submit(job("").in_family("a"));
+        pool.submit(job("").in_family("b"));
+        let workers = [(); 2].map(|()| pool.answer().unwrap().unwrap_err());
+        assert_ne!(workers[0], workers[1]);
+
+        for (family, worker) in [("b", &workers[1]), ("a", &workers[0])] {
+            assert_eq!(&pool.run(job("").in_family(family)).unwrap().unwrap_err(), worker);
+        }
+    }
+
+    #[test]
     fn a_run_that_is_short_of_memory_is_repeated_with_fewer_workers() {
         let folder = tempfile::tempdir().unwrap();
         let mut command = Command::new("sh");
