@@ -3,11 +3,8 @@
 use toml::Table;
 
 use super::set::entries;
-use crate::Scenario;
 use crate::tables::cluster::NODES_MAX;
-
-/// More partitions than this are refused later, and need no rows.
-const PARTITIONS_MAX: usize = 10_000;
+use crate::{Scenario, Topic};
 
 /// Fits the assignments that no setting has replaced. Each partition keeps its preferred leader. New replicas go
 /// to the brokers that follow its last one, and new partitions repeat the rows that there are.
@@ -22,7 +19,8 @@ pub(super) fn fit(before: &Scenario, file: &mut Table) {
         let size = count(entry, "partitions").zip(count(entry, "replication_factor"));
         let Some((partitions, factor)) = size.filter(|_| is_kept) else { continue };
 
-        let rows = rows.iter().cycle().take(partitions.min(PARTITIONS_MAX));
+        // More partitions are refused later, and need no rows.
+        let rows = rows.iter().cycle().take(partitions.min(Topic::PARTITIONS_MAX as usize));
         let fitted = Vec::from_iter(rows.map(|replicas| resized(replicas, factor, &brokers)));
         entry.insert("assignments".to_owned(), fitted.into());
     }

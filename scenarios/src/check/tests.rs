@@ -204,7 +204,14 @@ fn errors_name_the_line_and_the_fix() {
     refused(
         "partitions = 6",
         "partitions = 0",
-        expect![["s.toml:10: partitions = 0: must be from 1 to 10000"]],
+        expect![["s.toml:10: partitions = 0: must be from 1 to 200000"]],
+    );
+    refused(
+        "partitions = 6\nreplication_factor = 3",
+        "partitions = 10001\nreplication_factor = 3\n[[admin]]\nat = '5s'\ncreate_topics = ['orders']",
+        expect![[
+            "s.toml:10: partitions = 10001: a topic with assignments or in create_topics is made by one request, so it can have at most 10000"
+        ]],
     );
     refused(
         "replication_factor = 3",

@@ -28,10 +28,10 @@ const LINK_BYTES: f64 = 110.0;
 const PARTITION_BYTES: f64 = 5e3;
 /// An empty log.
 const REPLICA_BYTES: f64 = 5e3;
-/// A partition in one broker's metadata.
-const BROKER_PARTITION_BYTES: f64 = 350.0;
+/// A partition in one broker's metadata, which points to a state that all brokers share.
+const BROKER_PARTITION_BYTES: f64 = 30.0;
 /// A partition in the metadata of a client that uses its topic.
-const CLIENT_PARTITION_BYTES: f64 = 200.0;
+const CLIENT_PARTITION_BYTES: f64 = 80.0;
 /// A record in the checkers' history, which outlasts retention.
 const RECORD_BYTES: f64 = 125.0;
 /// A batch in the checkers' model of one replica.

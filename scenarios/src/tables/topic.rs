@@ -31,6 +31,13 @@ pub struct Topic {
     pub config: BTreeMap<String, Value>,
 }
 
+impl Topic {
+    /// Kafka's rule of thumb for a whole cluster.
+    pub(crate) const PARTITIONS_MAX: u32 = 200_000;
+    /// The most that a controller creates for one request.
+    const PARTITIONS_AT_ONCE: u32 = 10_000;
+}
+
 impl Scenario {
     pub(crate) fn check_topics(&self, problems: &mut Problems) {
         let mut seen = BTreeSet::new();
@@ -50,8 +57,20 @@ impl Scenario {
                 "up to 249 ASCII letters, digits, dots, dashes or underscores, and do not start with __";
             problems.add("name", format!("topic {:?}: use {what}", topic.name));
         }
-        if !(1..=10_000).contains(&topic.partitions) {
-            problems.add("partitions", format!("partitions = {}: must be from 1 to 10000", topic.partitions));
+        if !(1..=Topic::PARTITIONS_MAX).contains(&topic.partitions) {
+            let what =
+                format!("partitions = {}: must be from 1 to {}", topic.partitions, Topic::PARTITIONS_MAX);
+            problems.add("partitions", what);
+        }
+        let is_created_at_once = !topic.assignments.is_empty()
+            || self.admin_steps().any(|step| step.create_topics.contains(&topic.name));
+        if is_created_at_once && topic.partitions > Topic::PARTITIONS_AT_ONCE {
+            let what = format!(
+                "partitions = {}: a topic with assignments or in create_topics is made by one request, so it can have at most {}",
+                topic.partitions,
+                Topic::PARTITIONS_AT_ONCE
+            );
+            problems.add("partitions", what);
         }
         if self.cluster.nodes > 0 && !(1..=self.cluster.nodes).contains(&topic.replication_factor) {
             let what = format!(

@@ -134,6 +134,20 @@ pub trait BrokerView {
     /// Calls `each` for every partition in this broker's metadata.
     fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>));
 
+    /// Lists, in order, the partitions that were added or changed since the metadata had this digest. Returns `None` if
+    /// that is not known, or if a broker, a topic or a config has changed too.
+    fn partitions_changed_since(&self, _digest: u128) -> Option<&[TopicIdPartition]> {
+        None
+    }
+
+    /// Calls `each` for the `chosen` partitions, or else for all.
+    fn partitions_among(&self, chosen: Option<&[TopicIdPartition]>, each: &mut dyn FnMut(PartitionView<'_>)) {
+        match chosen {
+            Some(chosen) => chosen.iter().for_each(|id| self.partition(*id, each)),
+            None => self.partitions(each),
+        }
+    }
+
     /// Calls `each` for this partition, if it is in this broker's metadata.
     fn partition(&self, id: TopicIdPartition, each: &mut dyn FnMut(PartitionView<'_>)) {
         self.partitions(&mut |partition| {

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 
 use trial_reports::{BenchRecord, RunRecord, RunState, Verdict};
 
-use crate::harness::{binary, folder, text};
+use crate::harness::{binary, folder, text, trial_in};
 
 /// 57 GB of records.
 const LARGE: &str = r#"
@@ -118,4 +118,20 @@ fn unacknowledged_requests_end_a_benchmark_as_overloaded() {
     let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(record.runs[0].state, RunState::Overloaded);
     assert!(record.answer.contains("waiting for the brokers"), "{}", record.answer);
+}
+
+#[test]
+fn a_topic_too_large_for_two_requests_is_grown_in_steps() {
+    let scenario = r#"
+        duration = "4s"
+        cluster = { nodes = 1 }
+        topic = [{ name = "t", partitions = 20500, replication_factor = 1 }]
+        workload = [{ kind = "produce", topic = "t", rate = "500/s", keys = 100000 }]
+    "#;
+    let folder = with_scenario("memory-many-partitions", scenario);
+    let output = trial_in(&folder).args(["run", "s.toml", "--json"]).output().unwrap();
+
+    let record: RunRecord = serde_json::from_slice(&output.stdout).unwrap();
+    assert_eq!(record.verdict, Verdict::Pass);
+    assert!(record.acked_records > 0);
 }

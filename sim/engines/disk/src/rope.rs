@@ -44,6 +44,10 @@ impl Rope {
 
     pub(super) fn push(&mut self, bytes: Bytes) {
         if !bytes.is_empty() {
+            // Most files of a large cluster are written once.
+            if self.chunks.capacity() == 0 {
+                self.chunks.reserve_exact(1);
+            }
             self.chunks.push(Chunk { start: self.len, bytes });
             self.len = self.chunks.last().expect("just pushed").end();
         }

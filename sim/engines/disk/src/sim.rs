@@ -250,8 +250,8 @@ impl Folder {
     /// Makes the first `n` pending operations durable and returns the nodes that are no longer linked.
     fn commit(&mut self, n: usize) -> Vec<u32> {
         let mut unnamed = Vec::new();
-        let ops: Vec<NameOp> = self.pending.drain(..n).collect();
-        for op in &ops {
+        let later = self.pending.split_off(n);
+        for op in std::mem::replace(&mut self.pending, later) {
             if let Some(node) = op.apply(&mut self.durable) {
                 unnamed.push(node);
             }

@@ -10,7 +10,7 @@ use trial_wire::messages::AlterPartitionRequest;
 
 use crate::cluster::{fenced_replica, isr_admission};
 use crate::data_loss::{Election, new_quorum_leader};
-use crate::model::{Change, ReplicaChanges};
+use crate::model::{Change, Learned, ReplicaChanges};
 use crate::settings::{self, Cleanup};
 use crate::{Checkers, coordinator_replay, deletion, log_files, quorum};
 
@@ -101,16 +101,22 @@ impl Checkers {
     }
 
     fn learn_metadata(&mut self, at: Time, broker: &dyn BrokerView) {
-        let Some(admissions) = self.model.learn(broker) else { return };
+        let Some(Learned { admissions, only }) = self.model.learn(broker) else { return };
         self.findings.of(isr_admission::INFO.property);
         for admission in admissions {
             isr_admission::check(at, &self.model, admission, &mut self.findings);
         }
         self.findings.of(fenced_replica::INFO.property);
-        fenced_replica::check(at, broker, &mut self.findings);
+        fenced_replica::check(at, broker, only, &mut self.findings);
         self.findings.forgotten.expire_after(settings::producer_expiration(broker));
         self.history.readers.offsets_retention = settings::offsets_retention(broker);
         self.share.iter_mut().for_each(|share| share.learn(broker));
+        if only.is_none() {
+            self.learn_topics(broker);
+        }
+    }
+
+    fn learn_topics(&mut self, broker: &dyn BrokerView) {
         let mut topics = BTreeMap::new();
         broker.partitions(&mut |p| match topics.get_mut(p.topic) {
             Some((_, count)) => *count += 1,

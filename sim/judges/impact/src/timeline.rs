@@ -16,7 +16,7 @@ pub struct TimelineBuilder {
 }
 
 /// The numbers of partitions that a broker leads, and is in sync for.
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ReplicaCounts {
     pub leads: u32,
     pub in_isr: u32,

@@ -92,7 +92,7 @@ impl Node for Broker {
         let endpoint = config.broker_endpoint()?;
         let static_config = Arc::new(config.static_config()?);
         let features = config.bootstrap_features()?;
-        let published = PublishedMetadata::new(config.node_id, static_config.clone());
+        let published = PublishedMetadata::new(&config, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
 

@@ -54,8 +54,13 @@ impl Broker {
     /// Applies newly committed records.
     pub(crate) fn publish(&mut self, now: Now, io: &mut Io<'_>) {
         let mut delta = MetadataDelta::default();
+        let before = self.published.image.digest();
         let loaded = self.load(now, io, &mut delta);
         self.fail_on_error(loaded);
+
+        if self.published.image.digest() != before {
+            self.published.note_change(before, &delta);
+        }
         if !delta.is_empty() {
             self.publish_delta(now, io, &delta);
         }
@@ -101,7 +106,7 @@ impl Broker {
         delta: &mut MetadataDelta,
     ) -> Result<(), LoadError> {
         let content = self.quorum.raft.read_snapshot(io.disk, id)?;
-        let mut image = MetadataImage::default();
+        let mut image = MetadataImage::sharing(&self.config.partition_pool);
         let mut loaded = MetadataDelta::default();
         for batch in Batches::new(content) {
             replay(&batch?, &mut image, &mut loaded, &mut |_, _, _| {})?;
@@ -209,10 +214,11 @@ fn replay(
     if batch.header().is_control() {
         return Ok(());
     }
-    for record in batch.records(BATCH_BYTES_MAX)? {
+    for record in batch.open(BATCH_BYTES_MAX)?.iter() {
+        let record = record?;
         let offset = record.offset;
         let value = record.value.ok_or(LoadError::NoValue { offset })?;
-        let record = MetadataRecord::decode(&value).map_err(|source| LoadError::Record { offset, source })?;
+        let record = MetadataRecord::decode(value).map_err(|source| LoadError::Record { offset, source })?;
         observe(image, Offset(offset), &record);
         image.replay(&record, delta).map_err(|source| LoadError::Replay { offset, source })?;
     }

@@ -109,9 +109,10 @@ mod tests {
             users: BTreeMap::new(),
             acls: Vec::new(),
             features: BTreeMap::new(),
+            partition_pool: Default::default(),
         };
         let static_config = Arc::new(config.static_config().unwrap());
-        let published = PublishedMetadata::new(config.node_id, static_config.clone());
+        let published = PublishedMetadata::new(&config, static_config.clone());
         let effective =
             trial_metadata::BrokerConfig::resolve(&static_config, &published.image, config.node_id);
         // The file lost before the restart, and the expected epoch.

@@ -12,6 +12,7 @@ use trial_metadata::{
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
+use crate::BrokerConfig;
 use crate::replica::{MetadataCache, MetadataChanges, PartitionState, RegisteredBroker};
 
 /// The name of the listener that clients and brokers use.
@@ -23,6 +24,8 @@ pub(crate) struct PublishedMetadata {
     node_id: NodeId,
     pub static_config: Arc<StaticConfig>,
     pub image: MetadataImage,
+    /// The digest before the image last changed and the partitions that did, unless a broker, topic or config did too.
+    pub last_change: Option<(u128, Vec<TopicIdPartition>)>,
     /// The offset of the next record to apply.
     pub next_offset: Offset,
     /// The epoch of the last applied batch.
@@ -35,11 +38,12 @@ pub(crate) struct PublishedMetadata {
 }
 
 impl PublishedMetadata {
-    pub fn new(node_id: NodeId, static_config: Arc<StaticConfig>) -> PublishedMetadata {
+    pub fn new(config: &BrokerConfig, static_config: Arc<StaticConfig>) -> PublishedMetadata {
         PublishedMetadata {
-            node_id,
+            node_id: config.node_id,
             static_config,
-            image: MetadataImage::default(),
+            image: MetadataImage::sharing(&config.partition_pool),
+            last_change: None,
             next_offset: Offset::ZERO,
             last_epoch: LeaderEpoch(0),
             last_timestamp: None,
@@ -77,6 +81,16 @@ impl PublishedMetadata {
                 false => delta.configs.iter().filter_map(configured).collect(),
             },
         }
+    }
+
+    /// Notes for observers that `delta` led here from the image with the digest `before`.
+    pub fn note_change(&mut self, before: u128, delta: &MetadataDelta) {
+        let MetadataDelta { brokers, created_topics, deleted_topics, configs, partitions, .. } = delta;
+        let is_narrow = brokers.is_empty()
+            && created_topics.is_empty()
+            && deleted_topics.is_empty()
+            && configs.is_empty();
+        self.last_change = is_narrow.then(|| (before, partitions.iter().copied().collect()));
     }
 
     /// Reports every partition as new.

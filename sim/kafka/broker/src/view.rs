@@ -173,10 +173,15 @@ impl BrokerView for Broker {
 
     fn partitions(&self, each: &mut dyn FnMut(PartitionView<'_>)) {
         for topic in self.published.image.topics().values() {
-            for (&partition, state) in &topic.partitions {
+            for (&partition, state) in topic.partitions.iter() {
                 each(partition_view(topic, partition, state));
             }
         }
+    }
+
+    fn partitions_changed_since(&self, digest: u128) -> Option<&[TopicIdPartition]> {
+        let (before, changed) = self.published.last_change.as_ref()?;
+        (*before == digest).then_some(changed)
     }
 
     fn partition(&self, id: TopicIdPartition, each: &mut dyn FnMut(PartitionView<'_>)) {

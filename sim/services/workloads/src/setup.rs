@@ -16,7 +16,7 @@ use super::view::ClientView;
 const RECORDS_MAX: usize = 10_000;
 
 /// Waits for the brokers, creates topics, then waits until every partition has a leader. Existing topics are
-/// left unchanged, unless they need two requests to create. See [`crate::ClientNode::is_done`].
+/// left unchanged, unless they need several requests to create. See [`crate::ClientNode::is_done`].
 #[derive(Clone, Debug)]
 pub struct SetupWorkload {
     /// The number of brokers to wait for, at least 1.
@@ -67,6 +67,8 @@ pub(super) struct Setup {
     stage: SetupProgress,
     /// The number of topics that exist so far.
     created: usize,
+    /// The number of partitions that the last request for the next topic asked for.
+    asked: i32,
 }
 
 impl Setup {
@@ -75,7 +77,7 @@ impl Setup {
         let mut config = plan.admin_config()?;
         config.network.set_behavior(process.behavior);
         let admin = Admin::new(config, client_id, process.bootstrap.clone())?;
-        Ok(Setup { plan, admin, stage: SetupProgress::AwaitBrokers, created: 0 })
+        Ok(Setup { plan, admin, stage: SetupProgress::AwaitBrokers, created: 0, asked: 0 })
     }
 }
 
@@ -188,13 +190,16 @@ impl Setup {
                         let what = format!("cannot create topic {name}: {} {why}", errors::name(error));
                         io.halt(HaltReason::Fatal(what));
                     }
-                    None => self.grow(now, io),
+                    None => {
+                        self.asked = first_partitions(&self.batch()[0]);
+                        self.grow(now, io);
+                    }
                 }
             }
             Ok(ResponseKind::CreatePartitions(response)) => {
                 match response.results.iter().find_map(|topic| ErrorCode::try_from_code(topic.error_code)) {
                     // An earlier attempt may have added the partitions.
-                    None | Some(ErrorCode::InvalidPartitions) => self.batch_created(now, io),
+                    None | Some(ErrorCode::InvalidPartitions) => self.grow(now, io),
                     Some(error) => {
                         io.halt(HaltReason::Fatal(format!("cannot add partitions: {}", errors::name(error))))
                     }
@@ -235,11 +240,12 @@ impl Setup {
         &rest[..fitting.count().max(1)]
     }
 
-    /// Adds the partitions that did not fit in the request that created their topic.
+    /// Adds as many of the partitions that did not fit in earlier requests as fit in one.
     fn grow(&mut self, now: Now, io: &mut Io<'_>) {
         match self.batch() {
-            [topic] if first_partitions(topic) < topic.partitions => {
-                let total = (topic.name.clone(), topic.partitions);
+            [topic] if self.asked < topic.partitions => {
+                let total = (topic.name.clone(), topic.partitions.min(self.asked + RECORDS_MAX as i32));
+                self.asked = total.1;
                 self.admin.call(now, AdminCall::CreatePartitions(vec![total]));
                 self.admin.poll(now, io);
             }

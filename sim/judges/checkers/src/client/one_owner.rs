@@ -1,6 +1,6 @@
 //! Checks that a partition has at most one owner per group epoch.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
 use trial_wire::StrBytes;
@@ -21,6 +21,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 pub(crate) struct OneOwner {
     /// For each group and partition, the consumers that claim it.
     owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
+    /// The keys of `owners` that each consumer claims, so that its events need no look at the others.
+    claimed: BTreeMap<u32, BTreeSet<(StrBytes, TopicPartition)>>,
     /// The epoch and time of each consumer's latest assignment.
     epochs: BTreeMap<u32, (i32, Time)>,
     /// The time of each consumer's assignment before that. The latest may have been under way since then.
@@ -66,11 +68,8 @@ impl ClientProperty for OneOwner {
                 }
 
                 // The consumer keeps its existing partitions in the new epoch.
-                let of_consumer =
-                    |((of, tp), owners): (&(StrBytes, TopicPartition), &BTreeMap<u32, Claim>)| {
-                        (of == group && owners.contains_key(consumer)).then(|| tp.clone())
-                    };
-                let kept: Vec<TopicPartition> = self.owners.iter().filter_map(of_consumer).collect();
+                let claimed = self.claimed.get(consumer).into_iter().flatten();
+                let kept = Vec::from_iter(claimed.filter(|(of, _)| of == group).map(|(_, tp)| tp.clone()));
 
                 // A deleted topic and its successor have separate owners.
                 for tp in kept.iter().chain(partitions).filter(|tp| !history.was_deleted(&tp.topic)) {
@@ -97,16 +96,11 @@ impl ClientProperty for OneOwner {
             Event::Single(ClientEvent::Group(
                 GroupEvent::Revoked { consumer, partitions } | GroupEvent::Lost { consumer, partitions },
             )) => {
-                for ((_, tp), owners) in &mut self.owners {
-                    if partitions.contains(tp) {
-                        owners.remove(consumer);
-                    }
-                }
+                let gone = BTreeSet::from_iter(partitions);
+                self.release(*consumer, |tp| gone.contains(tp));
             }
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
-                for owners in self.owners.values_mut() {
-                    owners.retain(|consumer, _| !(*first..first + count).contains(consumer));
-                }
+                (*first..first + count).for_each(|consumer| self.release(consumer, |_| true));
             }
             _ => {}
         }
@@ -150,6 +144,16 @@ impl OneOwner {
         for claim in owners.values_mut() {
             claim.superseded |= claim.epoch < epoch;
         }
-        owners.insert(consumer, Claim { epoch, since: at, superseded: false });
+        if owners.insert(consumer, Claim { epoch, since: at, superseded: false }).is_none() {
+            self.claimed.entry(consumer).or_default().insert((group.clone(), tp.clone()));
+        }
+    }
+
+    /// Ends the consumer's claims to the partitions that are `gone`.
+    fn release(&mut self, consumer: u32, gone: impl Fn(&TopicPartition) -> bool) {
+        let Some(claimed) = self.claimed.get_mut(&consumer) else { return };
+        for key in claimed.extract_if(.., |(_, tp)| gone(tp)) {
+            self.owners.get_mut(&key).expect("a claim is in both maps").remove(&consumer);
+        }
     }
 }

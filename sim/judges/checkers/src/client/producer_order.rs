@@ -3,6 +3,7 @@
 use trial_node::{ClientEvent, Offset, RecordId};
 
 use crate::cause::Scope;
+use crate::client::position::PerReader;
 use crate::client::{Event, EventKinds, History, ObservedEvent};
 use crate::violation::Findings;
 use crate::{ClientProperty, Property, PropertyInfo};
@@ -17,8 +18,8 @@ type LastRead = Option<(u64, Offset)>;
 
 #[derive(Clone, Default)]
 pub(crate) struct ProducerOrder {
-    /// The last sequence read and its offset, indexed by consumer, partition slot and process.
-    last: Vec<Vec<Vec<LastRead>>>,
+    /// The last sequence read and its offset, indexed by process.
+    last: PerReader<Vec<LastRead>>,
     /// The processes of each producer. Kafka orders records only within one producer id, and a restart
     /// without a transactional id gets a new one.
     producers: Vec<Processes>,
@@ -61,8 +62,7 @@ impl ClientProperty for ProducerOrder {
                     return;
                 };
 
-                let of_consumer = get_or_grow(&mut self.last, consumer);
-                let last = get_or_grow(get_or_grow(of_consumer, slot), process);
+                let last = get_or_grow(self.last.entry(consumer, slot), process);
                 let before = last.replace((sequence, offset));
 
                 // A repeated record is left to the `duplicate` checker.
@@ -81,10 +81,10 @@ impl ClientProperty for ProducerOrder {
                 }
             }
             Event::Single(ClientEvent::PositionReset { consumer, .. }) => {
-                get_or_grow(get_or_grow(&mut self.last, *consumer), slot).clear();
+                self.last.forget(*consumer, slot);
             }
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {
-                self.last.iter_mut().skip(*first as usize).take(*count as usize).for_each(Vec::clear);
+                self.last.restarted(*first..first + count);
             }
             Event::Single(ClientEvent::ClientStarted { consumers: false, first, count }) => {
                 for producer in *first..first + count {

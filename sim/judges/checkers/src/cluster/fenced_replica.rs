@@ -1,7 +1,7 @@
 //! Checks that the controller does not rely on a broker that it has fenced.
 
 use trial_node::view::BrokerView;
-use trial_node::{NodeId, Time, TopicPartition};
+use trial_node::{NodeId, Time, TopicIdPartition, TopicPartition};
 
 use crate::cause::Scope;
 use crate::violation::Findings;
@@ -13,12 +13,18 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
     source: "KIP-631; KIP-841",
 };
 
-pub(crate) fn check(at: Time, broker: &dyn BrokerView, out: &mut Findings) {
+/// Checks all partitions, or `only` some.
+pub(crate) fn check(
+    at: Time,
+    broker: &dyn BrokerView,
+    only: Option<&[TopicIdPartition]>,
+    out: &mut Findings,
+) {
     let fenced = broker.fenced_brokers();
     if fenced.is_empty() {
         return;
     }
-    broker.partitions(&mut |p| {
+    broker.partitions_among(only, &mut |p| {
         if let Some(member) = p.isr.iter().find(|id| p.leader != NodeId::NONE && fenced.contains(id)) {
             let tp = TopicPartition { topic: p.topic.clone(), partition: p.id.partition };
             let what =

@@ -231,6 +231,13 @@ pub(crate) struct Admission {
     pub(crate) leader_epoch: LeaderEpoch,
 }
 
+/// The news in a broker's metadata.
+pub(crate) struct Learned<'a> {
+    pub admissions: Vec<Admission>,
+    /// The partitions that changed, if nothing else did.
+    pub only: Option<&'a [TopicIdPartition]>,
+}
+
 /// A value per replica of each partition.
 #[derive(Clone, Debug)]
 pub(crate) struct PerReplica<T>(PerSlot<Vec<T>>);
@@ -601,16 +608,18 @@ impl ClusterModel {
 
     /// Adopts the ISRs in a broker's metadata and returns the followers that joined one. Returns `None` unless
     /// the metadata is the newest seen so far and has changed.
-    pub(crate) fn learn(&mut self, broker: &dyn BrokerView) -> Option<Vec<Admission>> {
+    pub(crate) fn learn<'a>(&mut self, broker: &'a dyn BrokerView) -> Option<Learned<'a>> {
         self.committed_metadata = self.committed_metadata.max(broker.quorum().high_watermark);
         let view = broker.metadata();
         let (known, decided) = &mut self.decided;
-        if view.offset <= known.offset || std::mem::replace(known, view).digest == view.digest {
+        if view.offset <= known.offset {
             return None;
         }
+        let before = Some(std::mem::replace(known, view).digest).filter(|digest| *digest != view.digest)?;
 
+        let only = broker.partitions_changed_since(before);
         let mut admissions = Vec::new();
-        broker.partitions(&mut |p| {
+        broker.partitions_among(only, &mut |p| {
             let leader_epoch = p.leader_epoch;
             let state = decided
                 .entry(p.id)
@@ -628,8 +637,10 @@ impl ClusterModel {
             state.elr.clear();
             state.elr.extend(p.elr.iter().filter(|id| p.replicas.contains(id)));
         });
-        decided.retain(|_, state| state.seen_at == view.offset);
-        Some(admissions)
+        if only.is_none() {
+            decided.retain(|_, state| state.seen_at == view.offset);
+        }
+        Some(Learned { admissions, only })
     }
 
     /// Records that the last updated replica leads without all committed records.

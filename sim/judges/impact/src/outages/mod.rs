@@ -36,7 +36,7 @@ use trial_workloads::ClientNode;
 use trial_world::{ClusterId, HostId, HostTable, Lifecycle, Role, StepFacts, StepInput};
 
 use crate::load::LoadFigures;
-use crate::timeline::{ReplicaCounts, TimelineBuilder};
+use crate::timeline::TimelineBuilder;
 use analysis::Analysis;
 use blame::Faults;
 use connections::{Awaited, Connections};
@@ -125,8 +125,8 @@ impl Impact {
         for effect in step.effects {
             self.broker_effect(step.at, step.host, effect);
         }
-        if self.partitions.advance(broker.metadata()) {
-            self.metadata_changed(step.at, broker, timeline);
+        if let Some(before) = self.partitions.advance(broker.metadata()) {
+            self.metadata_changed(step.at, broker, before, timeline);
         }
     }
 
@@ -260,27 +260,22 @@ impl Impact {
         }
     }
 
-    fn metadata_changed(&mut self, at: Time, broker: &dyn BrokerView, timeline: &mut TimelineBuilder) {
-        let mut counts: Vec<ReplicaCounts> = Vec::new();
-        self.partitions.update(at, broker, &self.servers, &mut |view, switched| {
-            let leader = self.servers.host(view.leader);
-            if let Some(host) = leader {
-                grown(&mut counts, host.0 as usize).leads += 1;
-            }
-            for host in self.servers.hosts(view.isr) {
-                grown(&mut counts, host.0 as usize).in_isr += 1;
-            }
-
-            if switched {
-                let (kind, has) = match leader {
-                    None => ("partition-offline", "no leader"),
-                    Some(_) => ("partition-online", "a leader again"),
-                };
-                let what = format!("{kind} {}-{} has {has}", view.topic.as_str(), view.id.partition);
-                timeline.note(at, "", kind, what);
-            }
+    fn metadata_changed(
+        &mut self,
+        at: Time,
+        broker: &dyn BrokerView,
+        before: u128,
+        timeline: &mut TimelineBuilder,
+    ) {
+        self.partitions.update(at, broker, before, &self.servers, &mut |view| {
+            let (kind, has) = match self.servers.host(view.leader) {
+                None => ("partition-offline", "no leader"),
+                Some(_) => ("partition-online", "a leader again"),
+            };
+            let what = format!("{kind} {}-{} has {has}", view.topic.as_str(), view.id.partition);
+            timeline.note(at, "", kind, what);
         });
-        timeline.roles(at, &counts);
+        timeline.roles(at, self.partitions.counts());
     }
 
     fn client_effect(

@@ -10,6 +10,7 @@ use trial_wire::{ErrorCode, TopicName, Uuid};
 
 use super::period::Period;
 use super::{ServerHosts, grown};
+use crate::timeline::ReplicaCounts;
 use trial_world::HostId;
 
 /// Equal errors at most this far apart form one run. Producers back off for up to a second by default.
@@ -36,8 +37,8 @@ pub(super) struct Partition {
 #[derive(Clone, Debug, Default)]
 struct Topic {
     partitions: Vec<Partition>,
-    /// The last metadata that had the topic.
-    seen: MetadataView,
+    /// The number of partitions in the newest metadata. Any others were deleted.
+    count: usize,
     /// `min.insync.replicas` in that metadata, looked up on demand.
     min_isr: Option<usize>,
 }
@@ -48,12 +49,24 @@ pub(super) struct Partitions {
     by_name: BTreeMap<TopicName, usize>,
     by_id: BTreeMap<Uuid, usize>,
     newest: MetadataView,
+    counts: Vec<ReplicaCounts>,
 }
 
 impl State {
     /// Returns the replicas that are not in the ISR.
     pub fn out_of_sync(&self) -> impl Iterator<Item = HostId> {
         self.replicas.iter().copied().filter(|replica| !self.isr.contains(replica))
+    }
+
+    fn end(&mut self, at: Time, counts: &mut Vec<ReplicaCounts>) {
+        self.period.to = at;
+        self.count(counts, |count| *count -= 1);
+    }
+
+    /// Applies `change` to the count of each role in this state.
+    fn count(&self, counts: &mut Vec<ReplicaCounts>, change: impl Fn(&mut u32)) {
+        self.leader.iter().for_each(|host| change(&mut grown(counts, host.0 as usize).leads));
+        self.isr.iter().for_each(|host| change(&mut grown(counts, host.0 as usize).in_isr));
     }
 }
 
@@ -76,6 +89,7 @@ impl Partition {
         servers: &ServerHosts,
         view: &PartitionView<'_>,
         unmet_min_isr: Option<usize>,
+        counts: &mut Vec<ReplicaCounts>,
     ) -> bool {
         let leader = servers.host(view.leader);
         let mut was_offline = false;
@@ -86,7 +100,7 @@ impl Partition {
             {
                 return false;
             }
-            state.period.to = at;
+            state.end(at, counts);
             was_offline = state.leader.is_none();
         } else {
             // Most partitions of a large cluster never change.
@@ -95,34 +109,45 @@ impl Partition {
 
         let isr = servers.hosts(view.isr).collect();
         let replicas = servers.hosts(view.replicas).collect();
-        self.states.push(State { period: Period::new(at, Time::MAX), leader, isr, replicas, unmet_min_isr });
+        let state = State { period: Period::new(at, Time::MAX), leader, isr, replicas, unmet_min_isr };
+        state.count(counts, |count| *count += 1);
+        self.states.push(state);
         was_offline != leader.is_none()
     }
 }
 
 impl Partitions {
-    /// Takes `metadata` as the newest if it is. Returns true if it also differs from the one before.
-    pub fn advance(&mut self, metadata: MetadataView) -> bool {
-        metadata.offset > self.newest.offset
-            && std::mem::replace(&mut self.newest, metadata).digest != metadata.digest
+    /// Takes `metadata` as the newest if it is. If it also differs from the one before, returns that one's digest.
+    pub fn advance(&mut self, metadata: MetadataView) -> Option<u128> {
+        let before =
+            (metadata.offset > self.newest.offset).then(|| std::mem::replace(&mut self.newest, metadata))?;
+        (before.digest != metadata.digest).then_some(before.digest)
     }
 
-    /// Reads the newest metadata. `each` receives every partition, and whether it went offline or came back.
+    /// Reads the metadata that followed the one with the digest `before`. `switched` receives each partition that went
+    /// offline or came back.
     pub fn update(
         &mut self,
         at: Time,
         broker: &dyn BrokerView,
+        before: u128,
         servers: &ServerHosts,
-        each: &mut dyn FnMut(&PartitionView<'_>, bool),
+        switched: &mut dyn FnMut(&PartitionView<'_>),
     ) {
+        let only = broker.partitions_changed_since(before);
+        if only.is_none() {
+            self.topics.iter_mut().for_each(|topic| topic.count = 0);
+        }
+
         let mut topic_id = Uuid::nil();
         let mut topic_index = 0;
-        broker.partitions(&mut |view| {
+        broker.partitions_among(only, &mut |view| {
             if topic_id != view.id.topic_id {
                 topic_id = view.id.topic_id;
                 topic_index = self.enter(&view);
             }
             let topic = &mut self.topics[topic_index];
+            topic.count = topic.count.max(view.id.partition as usize + 1);
 
             let look_up = || broker.config(Some(view.topic), "min.insync.replicas")?.trim().parse().ok();
             // Kafka never asks for more replicas than the partition has.
@@ -133,21 +158,26 @@ impl Partitions {
                 .filter(|min| view.isr.len() < *min);
 
             let partition = grown(&mut topic.partitions, view.id.partition as usize);
-            each(&view, partition.update(at, servers, &view, unmet_min_isr));
+            if partition.update(at, servers, &view, unmet_min_isr, &mut self.counts) {
+                switched(&view);
+            }
         });
 
-        for topic in self.topics.iter_mut().filter(|topic| topic.seen != self.newest) {
-            topic.delete(at);
-        }
+        let deleted = self.topics.iter_mut().flat_map(|topic| &mut topic.partitions[topic.count..]);
+        deleted.filter_map(Partition::current).for_each(|state| state.end(at, &mut self.counts));
     }
 
-    /// Marks a topic as present and returns its index. A recreated topic continues the history of its name.
+    /// The roles of the brokers in the newest metadata, by host.
+    pub fn counts(&self) -> &[ReplicaCounts] {
+        &self.counts
+    }
+
+    /// Returns the index of a topic. A recreated topic continues the history of its name.
     fn enter(&mut self, view: &PartitionView<'_>) -> usize {
         let index = self.by_id.entry(view.id.topic_id);
         let index =
             *index.or_insert_with(|| *self.by_name.entry(view.topic.clone()).or_insert(self.topics.len()));
-        let topic = grown(&mut self.topics, index);
-        (topic.seen, topic.min_isr) = (self.newest, None);
+        grown(&mut self.topics, index).min_isr = None;
         index
     }
 
@@ -186,13 +216,5 @@ impl Partitions {
         let index = self.by_name.get(&TopicName(topic.into()))?;
         let count = i32::try_from(self.topics[*index].partitions.len()).ok()?;
         Some(TopicPartition::new(topic, trial_coordinator::partition_for(key, count)))
-    }
-}
-
-impl Topic {
-    fn delete(&mut self, at: Time) {
-        for state in self.partitions.iter_mut().filter_map(Partition::current) {
-            state.period.to = at;
-        }
     }
 }

@@ -39,7 +39,7 @@ fn share_groups(survey: &Survey<'_>, out: &mut Samples) {
 fn topic(survey: &Survey<'_>, topic: &TopicImage, out: &mut Samples) {
     let name = ("topic", Text(topic.name.as_str()));
     out.put(&[name], &[(Metric::TopicPartitions, topic.partitions.len() as f64)]);
-    for (&partition, state) in &topic.partitions {
+    for (&partition, state) in topic.partitions.iter() {
         let leader = survey.leader(topic, partition);
         out.put(
             &[name, ("partition", Number(partition))],

@@ -50,7 +50,7 @@ impl<'a> Survey<'a> {
     pub fn groups(&self) -> BTreeMap<String, Group> {
         let mut groups: BTreeMap<String, Group> = BTreeMap::new();
         let Some(offsets) = self.topic(CONSUMER_OFFSETS) else { return groups };
-        for (&partition, state) in &offsets.partitions {
+        for (&partition, state) in offsets.partitions.iter() {
             let Some(broker) = self.brokers.get(&state.leader) else { continue };
             let new = || Group { coordinator: state.leader, ..Group::default() };
             broker.coordinator_entries(TopicIdPartition { topic_id: offsets.id, partition }, &mut |entry| {
@@ -75,7 +75,7 @@ impl<'a> Survey<'a> {
     pub fn share_lags(&self) -> BTreeMap<(String, &'a str), BTreeMap<i32, i64>> {
         let mut lags: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
         let Some(states) = self.topic(SHARE_GROUP_STATE) else { return lags };
-        for (&partition, state) in &states.partitions {
+        for (&partition, state) in states.partitions.iter() {
             let Some(broker) = self.brokers.get(&state.leader) else { continue };
             broker.coordinator_entries(TopicIdPartition { topic_id: states.id, partition }, &mut |entry| {
                 if let CoordinatorEntry::ShareState {

@@ -83,11 +83,11 @@ fn describe(
             continue;
         };
 
-        let partitions: Vec<_> = topic.partitions.range(start..).take(left).collect();
+        let partitions: Vec<_> = topic.partitions.iter_from(start).take(left).collect();
         left -= partitions.len();
         let beyond = partitions.last().map_or(start, |(index, _)| **index + 1);
         response.topics.push(of_topic(published, topic, &partitions));
-        if topic.partitions.range(beyond..).next().is_some() {
+        if topic.partitions.iter_from(beyond).next().is_some() {
             response.next_cursor = next(beyond);
             break;
         }

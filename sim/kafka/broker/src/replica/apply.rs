@@ -1,6 +1,7 @@
 //! Applies metadata changes to local replicas: creates, deletes and reconfigures them, and makes them leaders
 //! or followers.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use trial_metadata::config::{BrokerConfig, TopicConfig};
@@ -38,10 +39,13 @@ impl ReplicaManager {
         }
 
         let outdated = self.raise_min_isr(ctx, changes);
-        for tp in &changes.partitions {
-            match ctx.metadata.partition(*tp) {
-                Some(state) if self.is_replica(state.replicas) => self.host(ctx, *tp, &state),
-                _ => self.delete(ctx, *tp),
+        for of_topic in changes.partitions.chunk_by(|one, next| one.topic_id == next.topic_id) {
+            let config = OnceCell::new();
+            for tp in of_topic {
+                match ctx.metadata.partition(*tp) {
+                    Some(state) if self.is_replica(state.replicas) => self.host(ctx, *tp, &state, &config),
+                    _ => self.delete(ctx, *tp),
+                }
             }
         }
 
@@ -76,8 +80,9 @@ impl ReplicaManager {
         changes: &MetadataChanges,
     ) -> Vec<(TopicIdPartition, usize, Offset)> {
         let mut outdated = Vec::new();
-        let undersized = changes.partitions.iter().filter(|tp| ctx.metadata.has_eligible_leaders(**tp));
-        for tp in undersized.filter(|tp| changes.configured_topics.contains(&tp.topic_id)) {
+        let configured =
+            changes.partitions.iter().filter(|tp| changes.configured_topics.contains(&tp.topic_id));
+        for tp in configured.filter(|tp| ctx.metadata.has_eligible_leaders(**tp)) {
             let Some(partition) = self.partitions.get_mut(tp) else { continue };
             let min_isr = ctx.metadata.topic_config(tp.topic_id).min_insync_replicas;
             if min_isr <= partition.min_insync_replicas {
@@ -125,7 +130,13 @@ impl ReplicaManager {
         self.remote_lookups = BTreeMap::new();
     }
 
-    fn host(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, state: &PartitionState<'_>) {
+    fn host(
+        &mut self,
+        ctx: &mut ReplicaContext<'_>,
+        tp: TopicIdPartition,
+        state: &PartitionState<'_>,
+        config: &OnceCell<TopicConfig>,
+    ) {
         if !self.partitions.contains_key(&tp) {
             if self.offline.contains(&tp) {
                 return;
@@ -136,8 +147,9 @@ impl ReplicaManager {
                 return;
             };
             self.note_directory(tp, state, self.directories[directory].id);
-            match self.open_log(ctx, tp, topic.clone(), directory) {
-                Ok(partition) => drop(self.partitions.insert(tp, partition)),
+            let config = config.get_or_init(|| ctx.metadata.topic_config(tp.topic_id));
+            match self.open_log(ctx, tp, topic.clone(), config, directory) {
+                Ok(partition) => drop(self.partitions.insert(tp, Box::new(partition))),
                 Err(error) => {
                     // Go offline immediately so that no other replica is opened in this directory.
                     self.take_offline(ctx, directory, as_disk_error(error));
@@ -247,6 +259,7 @@ impl ReplicaManager {
         ctx: &mut ReplicaContext<'_>,
         tp: TopicIdPartition,
         topic: TopicName,
+        topic_config: &TopicConfig,
         directory: usize,
     ) -> Result<Partition, OpenError> {
         let Directory { path, checkpoints, .. } = &mut self.directories[directory];
@@ -266,9 +279,8 @@ impl ReplicaManager {
         }
 
         let checkpointed = |file: &log_dir::OffsetCheckpoint| file.get(&key).copied().unwrap_or(Offset::ZERO);
-        let topic_config = ctx.metadata.topic_config(tp.topic_id);
         let options = LogOpen {
-            config: log_config(&self.config, &topic_config),
+            config: log_config(&self.config, topic_config),
             clean_shutdown: checkpoints.clean_shutdown
                 != self.config.behavior.has_bug(KnownBug::RecoveryReversed),
             recovery_point: checkpointed(&checkpoints.recovery_points),
@@ -294,7 +306,7 @@ impl ReplicaManager {
         log.assign_topic_id(ctx.disk, tp.topic_id)?;
 
         let mut partition = Partition::new(tp, topic, directory, log, topic_config.min_insync_replicas);
-        partition.throttled = throttled(&topic_config, tp, self.node_id);
+        partition.throttled = throttled(topic_config, tp, self.node_id);
         partition.forgotten_start = report.forgotten_start;
         Ok(partition)
     }

@@ -172,7 +172,7 @@ impl ReplicaManager {
 
     /// Looks up a local replica, or returns the error for operations waiting on it.
     pub(super) fn served(&self, tp: TopicIdPartition) -> Result<&Partition, ErrorCode> {
-        self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp))
+        self.partitions.get(&tp).map(Box::as_ref).ok_or_else(|| not_served(&self.offline, tp))
     }
 
     /// Chooses a replica's directory. Returns `None` if the replica may be in an offline directory.
@@ -298,7 +298,7 @@ impl ReplicaManager {
                 session.partitions[slot].watching = false;
             }
         }
-        Some(partition)
+        Some(*partition)
     }
 
     /// Returns true if `replicas` includes this broker.

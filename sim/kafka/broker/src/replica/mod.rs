@@ -235,7 +235,8 @@ pub struct ReplicaManager {
     node_id: NodeId,
     config: BrokerConfig,
     broker_epoch: i64,
-    partitions: BTreeMap<TopicIdPartition, Partition>,
+    /// Boxed because they are large, and the nodes of a tree that is filled in order stay half empty.
+    partitions: BTreeMap<TopicIdPartition, Box<Partition>>,
     sessions: FetchSessions,
     fetch_waits: Deadlines<FetchKey>,
     produces: Purgatory<TopicIdPartition, DelayedProduce>,
@@ -512,7 +513,7 @@ impl ReplicaManager {
 
     /// A replica as an observer sees it; `None` if this broker does not host it.
     pub fn replica(&self, tp: TopicIdPartition) -> Option<ReplicaView<'_>> {
-        self.partitions.get(&tp).map(Partition::view)
+        self.partitions.get(&tp).map(|it| it.view())
     }
 
     /// Every hosted replica, by id.
@@ -528,7 +529,10 @@ impl ReplicaManager {
 
     /// Looks up a hosted or just-lost replica for an observer.
     fn readable(&self, tp: TopicIdPartition) -> Option<&Partition> {
-        self.partitions.get(&tp).or_else(|| self.lost.iter().find(|partition| partition.id == tp))
+        self.partitions
+            .get(&tp)
+            .map(Box::as_ref)
+            .or_else(|| self.lost.iter().find(|partition| partition.id == tp))
     }
 
     /// Calls `each` for every batch that ends at or after `from`, in order.

@@ -347,8 +347,9 @@ impl ReplicaManager {
     /// Rechecks the Produce requests waiting on `tp`.
     pub(super) fn complete_produces(&mut self, ctx: &ReplicaContext<'_>, tp: TopicIdPartition) {
         // Look up lazily: this also runs for follower partitions, which have no waiters.
-        let partition =
-            LazyCell::new(|| self.partitions.get(&tp).ok_or_else(|| not_served(&self.offline, tp)));
+        let partition = LazyCell::new(|| {
+            self.partitions.get(&tp).map(Box::as_ref).ok_or_else(|| not_served(&self.offline, tp))
+        });
         let try_complete = |delayed: &mut DelayedProduce| {
             let mut at = 0;
             let mut waits = false;

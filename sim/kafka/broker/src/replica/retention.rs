@@ -94,7 +94,7 @@ impl ReplicaManager {
         directory: usize,
         selected: fn(&LogConfig) -> bool,
     ) -> Result<(), DiskError> {
-        let included = |p: &&mut Partition| p.directory == directory && selected(p.log.config());
+        let included = |p: &&mut Box<Partition>| p.directory == directory && selected(p.log.config());
         for partition in self.partitions.values_mut().filter(included) {
             let from = partition.log.earliest_offset();
             if partition.log.has_old_segments() {

@@ -4,7 +4,6 @@ mod inspect;
 
 use trial_node::{Decision, NodeId, Span, Time, TopicIdPartition};
 
-use super::partition::Partition;
 use super::verification::VerificationId;
 use super::{ReplicaContext, ReplicaManager};
 
@@ -109,7 +108,7 @@ impl ReplicaManager {
 
     /// Queues a partition for the next ISR check if one of its ISR members is behind.
     pub(super) fn watch_lag(&mut self, now: Time, tp: TopicIdPartition) {
-        if self.partitions.get_mut(&tp).is_some_and(Partition::begins_to_lag) {
+        if self.partitions.get_mut(&tp).is_some_and(|it| it.begins_to_lag()) {
             self.list_as_lagging(now, tp);
         }
     }

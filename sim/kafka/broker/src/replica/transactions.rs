@@ -104,7 +104,7 @@ impl ReplicaManager {
     ) -> Result<&Partition, ErrorCode> {
         let topic_id = ctx.metadata.topic_id(topic).ok_or(ErrorCode::UnknownTopicOrPartition)?;
         let tp = TopicIdPartition { topic_id, partition };
-        self.partitions.get(&tp).ok_or_else(|| self.not_hosted(ctx, tp))
+        self.partitions.get(&tp).map(Box::as_ref).ok_or_else(|| self.not_hosted(ctx, tp))
     }
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.

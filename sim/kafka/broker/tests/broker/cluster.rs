@@ -6,13 +6,14 @@ use crate::harness::{Cluster, Received};
 use trial_broker::{BROKER_PORT, CONTROLLER_PORT};
 use trial_node::view::BrokerView;
 use trial_node::{Disk as _, HaltReason, NodeId, Offset, Signal, Span, TopicIdPartition, TraceEvent};
+use trial_wire::messages::create_partitions_request::CreatePartitionsTopic;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::{
-    ApiVersionsRequest, CreateTopicsRequest, DescribeClusterRequest, FetchRequest, MetadataRequest,
-    MetadataResponse, ProduceRequest,
+    ApiVersionsRequest, CreatePartitionsRequest, CreateTopicsRequest, DescribeClusterRequest, FetchRequest,
+    MetadataRequest, MetadataResponse, ProduceRequest,
 };
 use trial_wire::{
     BatchBuilder, Batches, Compression, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid,
@@ -490,4 +491,35 @@ fn listeners_do_not_serve_each_others_apis() {
     cluster.send(conn, 12, RequestKind::Metadata(MetadataRequest::default()));
     cluster.run(Span::from_millis(1));
     assert!(matches!(cluster.inbox.pop(), Some((_, Received::Closed(_)))));
+}
+
+#[test]
+fn observers_learn_which_partitions_changed_unless_more_did() {
+    let mut cluster = Cluster::running(3, &[]);
+    let digest = |cluster: &Cluster| cluster.broker(0).metadata().digest;
+    let empty = digest(&cluster);
+    assert_eq!(create_topic(&mut cluster, 0, "grown", 2, 3), 0);
+    cluster.run_until("the topic exists", |cluster| digest(cluster) != empty);
+    assert_eq!(cluster.broker(0).partitions_changed_since(empty), None);
+    cluster.run(Span::from_secs(1));
+
+    let before = digest(&cluster);
+    let grown =
+        CreatePartitionsTopic::default().with_name(name("grown")).with_count(3).with_assignments(None);
+    cluster.ask(
+        0,
+        BROKER_PORT,
+        CreatePartitionsRequest::default().with_topics(vec![grown]).with_timeout_ms(10_000),
+    );
+    cluster.run_until("the partition is added", |cluster| digest(cluster) != before);
+
+    let added = TopicIdPartition { topic_id: topic_id(&cluster, "grown").unwrap(), partition: 2 };
+    assert_eq!(cluster.broker(0).partitions_changed_since(before), Some(&[added][..]));
+    assert_eq!(cluster.broker(0).partitions_changed_since(empty), None);
+
+    cluster.run(Span::from_secs(1));
+    let unfenced = digest(&cluster);
+    cluster.kill(2);
+    cluster.run_until("the broker is fenced", |cluster| !cluster.broker(0).fenced_brokers().is_empty());
+    assert_eq!(cluster.broker(0).partitions_changed_since(unfenced), None);
 }

@@ -127,7 +127,7 @@ impl QuorumController {
         let mut changes = Vec::new();
         'all: for topic in self.image.topics().values() {
             let mut rules = None;
-            for (partition, registration) in &topic.partitions {
+            for (partition, registration) in topic.partitions.iter() {
                 if registration.leader == registration.preferred_replica() {
                     continue;
                 }

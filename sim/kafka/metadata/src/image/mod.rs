@@ -2,6 +2,7 @@
 
 mod delta;
 mod digest;
+mod partitions;
 mod replay;
 #[cfg(test)]
 mod tests;
@@ -15,6 +16,7 @@ use trial_security::{ScramCredential, ScramMechanism};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 pub use delta::MetadataDelta;
+pub use partitions::{PartitionPool, TopicPartitions};
 
 use digest::Entity;
 
@@ -46,6 +48,7 @@ pub struct MetadataImage {
     acls: Arc<BTreeMap<Uuid, Acl>>,
     next_producer_id: ProducerId,
     digest: u128,
+    pool: Option<PartitionPool>,
 }
 
 /// A topic and its partitions.
@@ -56,7 +59,7 @@ pub struct TopicImage {
     /// The topic name.
     pub name: TopicName,
     /// The partitions, by index.
-    pub partitions: BTreeMap<i32, PartitionRegistration>,
+    pub partitions: TopicPartitions,
 }
 
 /// A record is inconsistent with the image. This indicates a corrupt log or a bug.
@@ -113,6 +116,11 @@ pub enum ImageReplayError {
 }
 
 impl MetadataImage {
+    /// Creates an empty image whose partitions are shared through `pool`.
+    pub fn sharing(pool: &PartitionPool) -> MetadataImage {
+        MetadataImage { pool: Some(pool.clone()), ..MetadataImage::default() }
+    }
+
     /// Returns snapshot records that rebuild this image when replayed onto an empty one.
     pub fn to_records(&self) -> Vec<MetadataRecord> {
         let mut records = Vec::new();
@@ -126,7 +134,7 @@ impl MetadataImage {
 
         for topic in self.topics.values() {
             push(Entity::Topic(topic));
-            for (partition, registration) in &topic.partitions {
+            for (partition, registration) in topic.partitions.iter() {
                 push(Entity::Partition(
                     TopicIdPartition { topic_id: topic.id, partition: *partition },
                     registration,

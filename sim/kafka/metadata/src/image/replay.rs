@@ -8,7 +8,8 @@ use trial_security::{ScramCredential, ScramMechanism};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::digest::{self, Entity};
-use super::{ImageReplayError, MetadataDelta, MetadataImage, TopicImage};
+use super::partitions::Registered;
+use super::{ImageReplayError, MetadataDelta, MetadataImage, TopicImage, TopicPartitions};
 use crate::record::{
     BrokerRegistration, BrokerRegistrationChange, ConfigResource, MetadataRecord, PartitionChange,
     PartitionRegistration, QuotaEntity, QuotaValue,
@@ -196,7 +197,7 @@ impl MetadataImage {
         if self.topic_ids.contains_key(name) || self.topics.contains_key(&topic_id) {
             return Err(ImageReplayError::DuplicateTopic { name: name.clone() });
         }
-        let topic = TopicImage { id: topic_id, name: name.clone(), partitions: BTreeMap::new() };
+        let topic = TopicImage { id: topic_id, name: name.clone(), partitions: TopicPartitions::default() };
         self.update_digest(None, Some(Entity::Topic(&topic)));
         Arc::make_mut(&mut self.topic_ids).insert(name.clone(), topic_id);
         Arc::make_mut(&mut self.topics).insert(topic_id, Arc::new(topic));
@@ -217,9 +218,13 @@ impl MetadataImage {
         registration: &PartitionRegistration,
         delta: &mut MetadataDelta,
     ) -> Result<(), ImageReplayError> {
-        let before = self.topic_mut(id.topic_id)?.partitions.insert(id.partition, registration.clone());
-        let before = before.as_ref().map(|before| Entity::Partition(id, before));
-        self.update_digest(before, Some(Entity::Partition(id, registration)));
+        let state = match &self.pool {
+            Some(pool) => pool.share(id, registration),
+            None => Registered::new(id, registration),
+        };
+        let after = state.digest;
+        let before = self.topic_mut(id.topic_id)?.partitions.insert(id.partition, state);
+        self.digest = self.digest.wrapping_sub(before.map_or(0, |it| it.digest)).wrapping_add(after);
         delta.partitions.insert(id);
         Ok(())
     }
@@ -230,20 +235,10 @@ impl MetadataImage {
         delta: &mut MetadataDelta,
     ) -> Result<(), ImageReplayError> {
         let id = change.id;
-        if !self.topics.contains_key(&id.topic_id) {
-            return Err(ImageReplayError::UnknownTopic { topic_id: id.topic_id });
-        }
-        let registration = self
-            .topic_mut(id.topic_id)?
-            .partitions
-            .get_mut(&id.partition)
-            .ok_or(ImageReplayError::UnknownPartition { id })?;
-        let before = digest::of(Entity::Partition(id, registration));
-        registration.apply(change);
-        let after = digest::of(Entity::Partition(id, registration));
-        self.digest = self.digest.wrapping_sub(before).wrapping_add(after);
-        delta.partitions.insert(id);
-        Ok(())
+        let topic =
+            self.topic(id.topic_id).ok_or(ImageReplayError::UnknownTopic { topic_id: id.topic_id })?;
+        let before = topic.partitions.get(&id.partition).ok_or(ImageReplayError::UnknownPartition { id })?;
+        self.replay_partition(id, &before.merge(change), delta)
     }
 
     fn replay_remove_topic(
@@ -257,7 +252,8 @@ impl MetadataImage {
         let topic = Arc::make_mut(&mut self.topics).remove(&topic_id).expect("key was just checked");
         Arc::make_mut(&mut self.topic_ids).remove(&topic.name);
         self.update_digest(Some(Entity::Topic(&topic)), None);
-        for (partition, registration) in &topic.partitions {
+        self.pool.iter().for_each(|pool| pool.forget(topic_id));
+        for (partition, registration) in topic.partitions.iter() {
             let id = TopicIdPartition { topic_id, partition: *partition };
             self.update_digest(Some(Entity::Partition(id, registration)), None);
             delta.partitions.remove(&id);

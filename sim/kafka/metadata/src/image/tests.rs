@@ -251,3 +251,29 @@ fn inconsistent_records_fail_and_change_nothing() {
         assert_eq!(image, before);
     }
 }
+
+#[test]
+fn images_share_equal_partitions_and_keep_their_own_history() {
+    let records = [topic(), partition(0), change(&[1], None), change(&[1, 2], Some(2))];
+    let pool = PartitionPool::default();
+    let [mut ahead, mut behind] = [(); 2].map(|()| MetadataImage::sharing(&pool));
+    for record in &records {
+        ahead.replay(record, &mut MetadataDelta::default()).unwrap();
+    }
+
+    for (index, record) in records.iter().enumerate() {
+        behind.replay(record, &mut MetadataDelta::default()).unwrap();
+        assert_eq!(behind, image(&records[..=index]));
+    }
+    assert_eq!(ahead, image(&records));
+    assert!(std::ptr::eq(ahead.partition(id(0)).unwrap(), behind.partition(id(0)).unwrap()));
+}
+
+#[test]
+fn partitions_with_gaps_are_found_and_listed_in_order() {
+    let image = image(&[topic(), partition(5), partition(0), partition(2)]);
+    let partitions = &image.topic(topic_id()).unwrap().partitions;
+
+    assert!((-1..7).filter(|number| partitions.get(number).is_some()).eq([0, 2, 5]));
+    assert!(partitions.iter_from(1).map(|(number, _)| *number).eq([2, 5]));
+}

@@ -110,7 +110,8 @@ impl UnifiedLog {
         }
         let created = segments.is_empty();
         if created {
-            segments.push(LogSegment::create(disk, folder, options.log_start_offset, now_ms)?);
+            // Most logs of a large cluster never get a second one.
+            segments = vec![LogSegment::create(disk, folder, options.log_start_offset, now_ms)?];
         }
         let log_start_offset = options.log_start_offset.max(segments[0].base_offset());
         let log_end_offset = segments.last().expect("just filled").next_offset();

@@ -232,7 +232,7 @@ impl ReplicaManager {
     }
 
     fn schedule(&mut self, tp: TopicIdPartition) {
-        if self.partitions.get(&tp).is_some_and(Partition::is_leader) || self.tier.purging.contains(&tp) {
+        if self.partitions.get(&tp).is_some_and(|it| it.is_leader()) || self.tier.purging.contains(&tp) {
             self.tier.uploads.submit(tp);
             self.tier.deletions.submit(tp);
             self.tier.is_woken = true;
