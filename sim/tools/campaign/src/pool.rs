@@ -358,6 +358,11 @@ mod tests {
         Job::new(RunSpec::new(ScenarioSource::generated(text.to_owned()), 1))
     }
 
+    fn output_with_seed_7() -> JobOutput {
+        let json = serde_json::to_string(&RunRecord { seed: 7, ..RunRecord::default() }).unwrap();
+        JobOutput { json, typed: Default::default(), reached: Default::default(), topics: Vec::new() }
+    }
+
     #[test]
     fn answers_keep_their_order_when_workers_hang_or_die() {
         let mut command = Command::new("sh");
@@ -381,15 +386,17 @@ mod tests {
     #[test]
     fn a_job_goes_to_the_worker_that_had_its_family() {
         let mut command = Command::new("sh");
-        command.args(["-c", r#"while read -r job; do echo '{"Broke":{"Refused":"'$$'"}}'; done"#]);
+        // Each worker gives its process id as the seed.
+        let script = r#"while read -r job; do printf '%s\n' "$0" | sed "s/:7,/:$$,/"; done"#;
+        command.args(["-c", script, &serde_json::to_string(&Reply::Done(output_with_seed_7())).unwrap()]);
         let mut pool = Pool::new(command, NonZeroUsize::new(2).unwrap(), Duration::from_secs(600));
         pool.submit(job("").in_family("a"));
         pool.submit(job("").in_family("b"));
-        let workers = [(); 2].map(|()| pool.answer().unwrap().unwrap_err());
+        let workers = [(); 2].map(|()| pool.answer().unwrap().unwrap().record.seed);
         assert_ne!(workers[0], workers[1]);
 
-        for (family, worker) in [("b", &workers[1]), ("a", &workers[0])] {
-            assert_eq!(&pool.run(job("").in_family(family)).unwrap().unwrap_err(), worker);
+        for (family, worker) in [("b", workers[1]), ("a", workers[0])] {
+            assert_eq!(pool.run(job("").in_family(family)).unwrap().unwrap().record.seed, worker);
         }
     }
 
@@ -408,13 +415,7 @@ mod tests {
 
     #[test]
     fn a_verdict_outlives_a_worker_that_fails_to_explain_it() {
-        let json = serde_json::to_string(&RunRecord { seed: 7, ..RunRecord::default() }).unwrap();
-        let reply = Reply::Unexplained(JobOutput {
-            json,
-            typed: Default::default(),
-            reached: Default::default(),
-            topics: Vec::new(),
-        });
+        let reply = Reply::Unexplained(output_with_seed_7());
         for end in ["exit 7", r#"echo '{"Broke":{"Refused":"no"}}'"#] {
             let mut command = Command::new("sh");
             let script = format!(r#"read -r job; printf '%s\n' "$0"; {end}"#);
