@@ -123,7 +123,7 @@ fn unacknowledged_requests_end_a_benchmark_as_overloaded() {
 #[test]
 fn a_topic_too_large_for_two_requests_is_grown_in_steps() {
     let scenario = r#"
-        duration = "4s"
+        duration = "8s"
         cluster = { nodes = 1 }
         topic = [{ name = "t", partitions = 20500, replication_factor = 1 }]
         workload = [{ kind = "produce", topic = "t", rate = "500/s", keys = 100000 }]
