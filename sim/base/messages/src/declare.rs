@@ -13,8 +13,7 @@ macro_rules! messages {
         #[doc = concat!("[`", stringify!($message), "`] and its parts.")]
         pub mod $module {
             #[allow(unused_imports, reason = "each message needs some of them")]
-            use {crate::names::*, uuid::Uuid};
-            use bytes::Bytes;
+            use {crate::names::*, bytes::Bytes, uuid::Uuid};
 
             structure!($message $fields);
             $(structure!($part $part_fields);)*
@@ -30,7 +29,7 @@ macro_rules! structure {
         #[allow(missing_docs, reason = "Kafka's protocol guide explains the fields")]
         pub struct $name {
             $(pub $field: $type,)*
-            pub unknown_tagged_fields: std::collections::BTreeMap<i32, Bytes>,
+            pub unknown_tagged_fields: crate::UnknownTags,
         }
 
         impl Default for $name {

@@ -1,10 +1,8 @@
 //! Reads messages. Any input is safe: time and memory are proportional to its size.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 
-use crate::{Field, Version};
+use crate::{Field, UnknownTags, Version};
 
 /// The most structures, strings and tagged fields in one message. Each can take one byte on the wire but
 /// hundreds in memory, so a frame of the largest size could otherwise allocate gigabytes. Arrays of numbers do
@@ -202,7 +200,7 @@ impl Decoder<'_> {
         value
     }
 
-    pub(crate) fn keep_unknown(&mut self, tag: Tag, unknown: &mut BTreeMap<i32, Bytes>) {
+    pub(crate) fn keep_unknown(&mut self, tag: Tag, unknown: &mut UnknownTags) {
         unknown.insert(tag.number.cast_signed(), self.bytes(tag.size));
     }
 }

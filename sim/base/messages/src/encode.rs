@@ -1,10 +1,8 @@
 //! Writes messages.
 
-use std::collections::BTreeMap;
+use bytes::{BufMut, BytesMut};
 
-use bytes::{BufMut, Bytes, BytesMut};
-
-use crate::{Field, Version};
+use crate::{Field, UnknownTags, Version};
 
 /// A message cannot be written in the chosen version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -74,7 +72,7 @@ impl Encoder<'_> {
 
     /// Starts the tagged fields of a structure, of which `known` follow through [`Encoder::tagged`].
     #[inline]
-    pub(crate) fn begin_tags(&mut self, known: usize, unknown: &BTreeMap<i32, Bytes>) {
+    pub(crate) fn begin_tags(&mut self, known: usize, unknown: &UnknownTags) {
         if self.version.flexible {
             self.uvarint(known + unknown.len());
         }
@@ -94,15 +92,15 @@ impl Encoder<'_> {
 
     /// Kafka numbers known tags from 0 without gaps, so unknown ones come last.
     #[inline]
-    pub(crate) fn end_tags(&mut self, unknown: &BTreeMap<i32, Bytes>) {
+    pub(crate) fn end_tags(&mut self, unknown: &UnknownTags) {
         if self.version.flexible && !unknown.is_empty() {
             self.unknown_tags(unknown);
         }
     }
 
     #[cold]
-    fn unknown_tags(&mut self, unknown: &BTreeMap<i32, Bytes>) {
-        for (tag, value) in unknown {
+    fn unknown_tags(&mut self, unknown: &UnknownTags) {
+        for (tag, value) in unknown.iter() {
             self.uvarint(tag.cast_unsigned() as usize);
             self.uvarint(value.len());
             self.bytes(value);

@@ -12,6 +12,7 @@ mod field;
 mod generated;
 mod names;
 mod shape;
+mod tags;
 
 pub use decode::{DecodeError, ELEMENTS_MAX, decode};
 pub use encode::{EncodeError, encode};
@@ -23,6 +24,7 @@ pub use generated::requests::*;
 pub use generated::responses::*;
 pub use names::{BrokerId, GroupId, ProducerId, StrBytes, TopicName, TransactionalId};
 pub use shape::{Place, Shape};
+pub use tags::UnknownTags;
 
 /// The versions from `min` to `max`, both included.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

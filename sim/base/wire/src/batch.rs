@@ -170,6 +170,7 @@ pub struct Batches {
 
 impl Header {
     /// Parses and validates the header at the start of `bytes`. `position` is only used in errors.
+    #[inline]
     fn read(bytes: &[u8], position: usize) -> Result<Header, BatchError> {
         let Some(raw) = bytes.first_chunk::<HEADER_LEN>() else {
             return Err(BatchError::Truncated { position, needed: HEADER_LEN, available: bytes.len() });
@@ -234,6 +235,7 @@ impl Header {
 
     /// Describes the first field that is invalid for any writer. Compaction can leave fewer records than
     /// offsets, or none, so that is allowed.
+    #[inline]
     fn invalid_field(&self) -> Option<&'static str> {
         if codec(self.attributes).is_none() {
             return Some("its codec is unknown");
@@ -296,6 +298,7 @@ impl Header {
     }
 
     /// The last record's sequence number (wraps from 2³¹ − 1 to 0); −1 if not idempotent.
+    #[inline]
     pub fn last_sequence(&self) -> i32 {
         sequence(self.base_sequence, self.last_offset_delta)
     }

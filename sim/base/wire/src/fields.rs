@@ -16,6 +16,7 @@ pub struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     /// Creates a writer that appends to `out`.
+    #[inline]
     pub fn new(out: &'a mut BytesMut) -> Fields<'a> {
         Fields { out, bytes: [0; ROOM], len: 0 }
     }
@@ -29,7 +30,7 @@ impl<'a> Fields<'a> {
     #[inline]
     pub fn put<const N: usize>(&mut self, value: [u8; N]) {
         const { assert!(N <= ROOM, "the value must fit in the staging buffer") };
-        if N > ROOM - self.len {
+        if self.len > ROOM - N {
             self.flush();
         }
         self.bytes[self.len..][..N].copy_from_slice(&value);
@@ -75,6 +76,11 @@ impl<'a> Fields<'a> {
     /// Appends the count of a compact array, or the length of compact bytes.
     #[inline]
     pub fn put_count(&mut self, count: usize) {
+        if count < 0x7f { self.put_u8(count as u8 + 1) } else { self.put_long_count(count) }
+    }
+
+    #[inline(never)]
+    fn put_long_count(&mut self, count: usize) {
         let mut rest = count + 1;
         while rest >= 0x80 {
             self.put_u8(rest as u8 | 0x80);
@@ -83,13 +89,28 @@ impl<'a> Fields<'a> {
         self.put_u8(rest as u8);
     }
 
+    /// Inlined so that the compiler knows the length afterwards, and drops the callers' bounds checks.
+    #[inline]
     fn flush(&mut self) {
-        self.out.extend_from_slice(&self.bytes[..self.len]);
+        self.copy_out();
         self.len = 0;
+    }
+
+    #[inline(never)]
+    fn copy_out(&mut self) {
+        self.out.extend_from_slice(&self.bytes[..self.len]);
+    }
+}
+
+impl std::fmt::Write for Fields<'_> {
+    fn write_str(&mut self, text: &str) -> std::fmt::Result {
+        self.put_slice(text.as_bytes());
+        Ok(())
     }
 }
 
 impl Drop for Fields<'_> {
+    #[inline]
     fn drop(&mut self) {
         self.flush();
     }

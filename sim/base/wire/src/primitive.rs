@@ -169,13 +169,22 @@ impl<'a> Reader<'a> {
         self.array().map(Uuid::from_bytes)
     }
 
-    #[inline]
+    #[inline(always)]
     fn variable(&mut self, bits: u32) -> Result<u64, ReadError> {
-        // Fast path: most lengths and deltas fit in one byte.
+        // Fast path: most lengths and deltas fit in one or two bytes.
         if let Some(&byte @ ..0x80) = self.bytes.get(self.position) {
             self.position += 1;
             return Ok(byte.into());
         }
+        if let Some(&[low, high @ ..0x80]) = self.bytes.get(self.position..self.position + 2) {
+            self.position += 2;
+            return Ok(u64::from(low & 0x7f) | u64::from(high) << 7);
+        }
+        self.long_variable(bits)
+    }
+
+    #[inline(never)]
+    fn long_variable(&mut self, bits: u32) -> Result<u64, ReadError> {
         let start = self.position;
         let mut value = 0u64;
         let mut shift = 0;
@@ -201,7 +210,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
-    #[inline]
+    #[inline(always)]
     pub fn uvarint(&mut self) -> Result<u32, ReadError> {
         Ok(u32::try_from(self.variable(32)?).expect("the value fits in 32 bits"))
     }
@@ -210,7 +219,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// [`ReadError::Truncated`], [`ReadError::Varint`].
-    #[inline]
+    #[inline(always)]
     pub fn varint(&mut self) -> Result<i32, ReadError> {
         let raw = self.uvarint()?;
         Ok((raw >> 1).cast_signed() ^ -(raw & 1).cast_signed())
@@ -230,7 +239,7 @@ impl<'a> Reader<'a> {
     ///
     /// # Errors
     /// See [`ReadError`].
-    #[inline]
+    #[inline(always)]
     pub fn varint_bytes(&mut self) -> Result<Option<&'a [u8]>, ReadError> {
         let position = self.position;
         let length = self.varint()?;

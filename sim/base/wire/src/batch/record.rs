@@ -85,6 +85,7 @@ impl Records {
     }
 
     /// Iterates over the records in order.
+    #[inline]
     pub fn iter(&self) -> RecordIter<'_> {
         RecordIter {
             header: &self.header,
@@ -120,6 +121,7 @@ impl Records {
 impl<'a> Iterator for RecordIter<'a> {
     type Item = Result<RecordRef<'a>, BatchError>;
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         if self.index >= self.count {
             return None;
@@ -189,6 +191,7 @@ impl<'a> Headers<'a> {
         if reader.is_empty() { Ok(headers) } else { Err("bytes follow the last") }
     }
 
+    #[inline]
     fn read_one(reader: &mut Reader<'a>) -> Result<(&'a [u8], Option<&'a [u8]>), &'static str> {
         let name = reader.varint_bytes().map_err(|_| "a name is cut off")?.ok_or("a name is null")?;
         let value = reader.varint_bytes().map_err(|_| "a value is cut off")?;
@@ -205,6 +208,7 @@ impl<'a> Headers<'a> {
 impl<'a> Iterator for Headers<'a> {
     type Item = (&'a [u8], Option<&'a [u8]>);
 
+    #[inline]
     fn next(&mut self) -> Option<Self::Item> {
         self.left = self.left.checked_sub(1)?;
         Some(Headers::read_one(&mut self.reader).expect("the headers were checked"))

@@ -3,7 +3,7 @@
 //! They handle only *plain* messages: flexible versions that use topic ids and have no unusual tagged fields.
 //! Everything else goes to the generated encoders. Both paths produce identical bytes.
 
-use bytes::{Bytes, BytesMut};
+use bytes::BytesMut;
 use trial_messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use trial_messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use trial_messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -25,7 +25,7 @@ pub(super) fn request(body: &RequestKind, version: i16, out: &mut BytesMut) -> b
         RequestKind::Fetch(request) if FETCH.contains(&version) && is_plain_fetch(request) => {
             fetch_request(request, &mut Fields::new(out));
         }
-        RequestKind::Produce(request) if PRODUCE.contains(&version) && is_plain_produce(request) => {
+        RequestKind::Produce(request) if PRODUCE.contains(&version) && has_no_tagged_fields(request) => {
             produce_request(request, &mut Fields::new(out));
         }
         _ => return false,
@@ -49,12 +49,13 @@ pub(super) fn response(body: &ResponseKind, version: i16, out: &mut BytesMut) ->
     true
 }
 
-fn put_records(out: &mut Fields<'_>, records: Option<&Bytes>) {
-    match records {
+#[inline]
+fn put_nullable(out: &mut Fields<'_>, bytes: Option<&[u8]>) {
+    match bytes {
         None => out.put_u8(0),
-        Some(records) => {
-            out.put_count(records.len());
-            out.put_slice(records);
+        Some(bytes) => {
+            out.put_count(bytes.len());
+            out.put_slice(bytes);
         }
     }
 }
@@ -154,16 +155,12 @@ fn fetch_response(response: &FetchResponse, out: &mut Fields<'_>) {
             out.put_i64(p.log_start_offset);
             out.put_u8(u8::from(p.aborted_transactions.is_some()));
             out.put_i32(p.preferred_read_replica.0);
-            put_records(out, p.records.as_ref());
+            put_nullable(out, p.records.as_deref());
             out.put_u8(0);
         }
         out.put_u8(0);
     }
     out.put_u8(0);
-}
-
-fn is_plain_produce(request: &ProduceRequest) -> bool {
-    request.transactional_id.is_none() && has_no_tagged_fields(request)
 }
 
 /// Returns true if the request has no tagged fields.
@@ -176,7 +173,7 @@ pub(super) fn has_no_tagged_fields(request: &ProduceRequest) -> bool {
 }
 
 fn produce_request(request: &ProduceRequest, out: &mut Fields<'_>) {
-    out.put_u8(0);
+    put_nullable(out, request.transactional_id.as_ref().map(|id| id.as_bytes()));
     out.put_i16(request.acks);
     out.put_i32(request.timeout_ms);
     out.put_count(request.topic_data.len());
@@ -185,7 +182,7 @@ fn produce_request(request: &ProduceRequest, out: &mut Fields<'_>) {
         out.put_count(partition_data.len());
         for PartitionProduceData { index, records, .. } in partition_data {
             out.put_i32(*index);
-            put_records(out, records.as_ref());
+            put_nullable(out, records.as_deref());
             out.put_u8(0);
         }
         out.put_u8(0);

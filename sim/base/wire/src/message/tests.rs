@@ -354,8 +354,10 @@ macro_rules! changes {
     };
 }
 
-fn tagged() -> std::collections::BTreeMap<i32, Bytes> {
-    [(9, Bytes::from_static(b"new"))].into()
+fn tagged() -> trial_messages::UnknownTags {
+    let mut tags = trial_messages::UnknownTags::default();
+    tags.insert(9, Bytes::from_static(b"new"));
+    tags
 }
 
 #[test]
@@ -455,9 +457,9 @@ fn plain_produces_are_encoded_as_the_generated_code_encodes_them() {
         plain: [
             |r: &mut ProduceRequest| r.topic_data.clear(),
             |r: &mut ProduceRequest| r.topic_data[0].partition_data[0].records = None,
+            |r: &mut ProduceRequest| r.transactional_id = Some(TransactionalId(StrBytes::from_static_str("t"))),
         ],
         other: [
-            |r: &mut ProduceRequest| r.transactional_id = Some(TransactionalId(StrBytes::from_static_str("t"))),
             |r: &mut ProduceRequest| r.unknown_tagged_fields = tagged(),
             |r: &mut ProduceRequest| r.topic_data[0].unknown_tagged_fields = tagged(),
             |r: &mut ProduceRequest| r.topic_data[0].partition_data[0].unknown_tagged_fields = tagged(),

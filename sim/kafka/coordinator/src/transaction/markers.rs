@@ -25,7 +25,7 @@ const TRANSACTION_VERSION_TAG: i32 = 1_228;
 /// Returns a marker's transaction version: 2 if its epoch is higher than that of all the transaction's
 /// records (KIP-890), otherwise 0.
 pub fn marker_transaction_version(marker: &WritableTxnMarker) -> i8 {
-    match marker.unknown_tagged_fields.get(&TRANSACTION_VERSION_TAG).map(|field| &field[..]) {
+    match marker.unknown_tagged_fields.get(TRANSACTION_VERSION_TAG).map(|field| &field[..]) {
         Some([version]) => version.cast_signed(),
         _ => marker.transaction_version,
     }
