@@ -117,9 +117,8 @@ pub struct TopicIdPartition {
 }
 
 impl Ord for TopicIdPartition {
-    /// Orders by topic id, then partition. Partition lookups dominate broker time and mostly stay within one
-    /// topic. Different ids are compared as integers, which is faster than comparing bytes and gives the same
-    /// order.
+    /// Orders by topic id, then partition. Different ids are compared as integers, which is faster than comparing
+    /// bytes and gives the same order.
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         if self.topic_id == other.topic_id {

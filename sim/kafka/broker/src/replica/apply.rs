@@ -28,11 +28,7 @@ impl ReplicaManager {
 
         // Deleted topics go first, because a new topic of the same name needs their folders.
         for topic_id in &changes.deleted_topics {
-            let first = TopicIdPartition { topic_id: *topic_id, partition: 0 };
-            let last = TopicIdPartition { topic_id: *topic_id, partition: i32::MAX };
-            let gone: Vec<TopicIdPartition> =
-                self.partitions.range(first..=last).map(|(tp, _)| *tp).collect();
-            for tp in gone {
+            for tp in self.partitions.keys_of(*topic_id) {
                 self.tier.purge(&self.partitions[&tp]);
                 self.delete(ctx, tp);
             }
@@ -315,10 +311,9 @@ impl ReplicaManager {
         let topic_config = ctx.metadata.topic_config(topic_id);
         let config = log_config(&self.config, &topic_config);
         let partition_ctx = self.partition_context(ctx);
-        let first = TopicIdPartition { topic_id, partition: 0 };
-        let last = TopicIdPartition { topic_id, partition: i32::MAX };
         let mut moved = false;
-        for partition in self.partitions.range_mut(first..=last).map(|(_, partition)| partition) {
+        for tp in self.partitions.keys_of(topic_id) {
+            let partition = self.partitions.get_mut(&tp).expect("it was just listed");
             if partition.log.config().tiering != config.tiering {
                 if config.tiering.is_none() {
                     self.tier.purge(partition);

@@ -262,8 +262,9 @@ impl ReplicaManager {
         self.write_high_watermarks(ctx.disk, directory)?;
         self.directories[directory].checkpoints.hasten_log_starts();
         self.checkpoint_log_starts(ctx, directory)?;
-        let there = self.partitions.extract_if(.., |_, partition| partition.directory == directory);
-        for (_, partition) in there {
+        let there = self.partitions.values().filter(|partition| partition.directory == directory);
+        for tp in Vec::from_iter(there.map(|partition| partition.id)) {
+            let partition = self.partitions.remove(&tp).expect("it was just listed");
             partition.log.close(ctx.disk)?;
         }
         log_dir::write_clean_shutdown(ctx.disk, &self.directories[directory].path, self.broker_epoch)

@@ -545,6 +545,7 @@ struct ReadOptions<'a> {
 }
 
 /// Reads one partition. The flag is true if the next fetch must read it again.
+#[inline]
 fn read_partition(
     ctx: &mut ReplicaContext<'_>,
     partition: &super::partition::Partition,

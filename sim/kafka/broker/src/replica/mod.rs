@@ -59,8 +59,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use trial_metadata::BrokerConfig;
 use trial_node::view::{BatchView, ReplicaView};
 use trial_node::{
-    Deadlines, Decision, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch,
-    ProducerId, Rng, Time, TopicIdPartition, TopicPartition, TraceEvent,
+    Deadlines, Decision, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, Offset, PartitionMap,
+    ProducerEpoch, ProducerId, Rng, Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
@@ -235,8 +235,8 @@ pub struct ReplicaManager {
     node_id: NodeId,
     config: BrokerConfig,
     broker_epoch: i64,
-    /// Boxed because they are large, and the nodes of a tree that is filled in order stay half empty.
-    partitions: BTreeMap<TopicIdPartition, Box<Partition>>,
+    /// Boxed because they are large, and the map keeps spare room.
+    partitions: PartitionMap<Box<Partition>>,
     sessions: FetchSessions,
     fetch_waits: Deadlines<FetchKey>,
     produces: Purgatory<TopicIdPartition, DelayedProduce>,
@@ -403,7 +403,7 @@ impl ReplicaManager {
             node_id,
             config,
             broker_epoch: -1,
-            partitions: BTreeMap::new(),
+            partitions: PartitionMap::default(),
             fetch_waits: Deadlines::default(),
             produces: Purgatory::new(),
             commits: Purgatory::new(),

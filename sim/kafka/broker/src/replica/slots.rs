@@ -1,19 +1,18 @@
 //! A partition map with stable slots, so that repeated access needs no lookup.
 
-use std::collections::BTreeMap;
 use std::ops::{Index, IndexMut};
 
-use trial_node::TopicIdPartition;
+use trial_node::{PartitionMap, TopicIdPartition};
 
 /// An index into [`PartitionSlots`], valid until the partition is removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Slot(usize);
 
-/// Per-partition state. A request touches each partition several times, and the lookup by id is the main
-/// cost, so callers look it up once and keep the slot.
+/// Per-partition state. A request touches each partition several times, so callers look it up once and keep
+/// the slot.
 #[derive(Clone, Debug)]
 pub(super) struct PartitionSlots<T> {
-    slots: BTreeMap<TopicIdPartition, Slot>,
+    slots: PartitionMap<Slot>,
     entries: Vec<T>,
     /// Unused slots.
     free: Vec<Slot>,
@@ -21,7 +20,7 @@ pub(super) struct PartitionSlots<T> {
 
 impl<T> Default for PartitionSlots<T> {
     fn default() -> PartitionSlots<T> {
-        PartitionSlots { slots: BTreeMap::new(), entries: Vec::new(), free: Vec::new() }
+        PartitionSlots { slots: PartitionMap::default(), entries: Vec::new(), free: Vec::new() }
     }
 }
 

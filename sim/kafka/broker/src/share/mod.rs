@@ -108,6 +108,10 @@ impl Broker {
         while let Some(conn) = self.connections.next_ended() {
             self.share_connection_ended(now, io, conn);
         }
+        if self.shares.is_idle() && !self.shares.dead_letters.has_queued() {
+            return;
+        }
+
         while let Some(id) = self.shares.woken.pop_front() {
             self.retry_share_fetches(now, io, id);
         }

@@ -568,7 +568,7 @@ fn check_watches(replicas: &ReplicaManager) {
         return;
     }
     let mut watches = 0;
-    for (tp, partition) in &replicas.partitions {
+    for (tp, partition) in replicas.partitions.iter() {
         for watcher in &partition.watchers {
             watches += 1;
             let session =

@@ -81,6 +81,11 @@ impl DeadLetterQueues {
         self.ready.is_empty()
     }
 
+    /// Returns true if records wait for their turn to be sent.
+    pub fn has_queued(&self) -> bool {
+        !self.queued.is_empty()
+    }
+
     fn job(&mut self, id: u64) -> &mut Job {
         self.jobs.get_mut(&id).expect("a job is kept until it ends")
     }
