@@ -111,6 +111,7 @@ impl Rope {
     }
 
     /// Like [`Rope::read_within`], but borrows the bytes instead of bumping a reference count.
+    #[inline]
     pub(super) fn peek_within(&self, cursor: &mut usize, position: u64, len: u64) -> Option<&[u8]> {
         let (chunk, range) = self.within(cursor, position, len)?;
         Some(&chunk[range])

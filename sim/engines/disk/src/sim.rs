@@ -466,6 +466,7 @@ impl SimDisk {
     }
 
     /// Returns the disk activity since the last call.
+    #[inline]
     pub fn take_usage(&mut self) -> DiskUsage {
         std::mem::take(&mut self.usage)
     }
@@ -503,7 +504,7 @@ impl SimDisk {
     }
 
     /// Bounds-checks a read and records its usage. Returns the file's content and the reader's cursor.
-    #[inline]
+    #[inline(always)]
     fn content_for(
         &mut self,
         file: FileId,

@@ -369,8 +369,9 @@ pub(crate) fn quantiles(values: &mut [u64]) -> [u64; 3] {
     if values.is_empty() {
         return [0; 3];
     }
-    values.sort_unstable();
-    let at = |per_mille: usize| values[(values.len() * per_mille).div_ceil(1000).max(1) - 1];
+    let count = values.len();
+    let mut at =
+        |per_mille: usize| *values.select_nth_unstable((count * per_mille).div_ceil(1000).max(1) - 1).1;
     [at(500), at(990), at(1000)]
 }
 

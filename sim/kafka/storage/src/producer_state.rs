@@ -409,6 +409,7 @@ impl ProducerStateManager {
 
     /// Returns the first offset of the earliest transaction that is open or whose marker is not replicated
     /// yet.
+    #[inline]
     pub(crate) fn first_unstable_offset(&self) -> Option<Offset> {
         let ongoing = self.ongoing_txns.first();
         let unreplicated = self.unreplicated_txns.first_key_value().map(|(first, _)| first);
@@ -577,9 +578,9 @@ impl ProducerStateManager {
 
 /// Decodes the batch's transaction marker, if it has one.
 fn end_txn(batch: &Batch) -> Option<EndTxn> {
-    let records = batch.records(CONTROL_BATCH_LIMIT).ok()?;
-    let record = records.first()?;
-    match ControlRecord::decode(record.key.as_deref()?, record.value.as_deref()).ok()? {
+    let records = batch.open(CONTROL_BATCH_LIMIT).ok()?;
+    let record = records.iter().next()?.ok()?;
+    match ControlRecord::decode(record.key?, record.value).ok()? {
         ControlRecord::Abort(marker) => {
             Some(EndTxn { coordinator_epoch: marker.coordinator_epoch, commit: false })
         }

@@ -215,6 +215,7 @@ impl LogSegment {
     }
 
     /// Reads the batch header at `position`. The rest of the batch may be missing.
+    #[inline]
     pub(crate) fn header_at(&self, disk: &mut dyn Disk, position: u32) -> Result<Header, LogReadError> {
         let mut bytes = [0; HEADER_LEN];
         disk.read_into(self.file, position.into(), &mut bytes)?;

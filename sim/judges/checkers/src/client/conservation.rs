@@ -28,14 +28,14 @@ impl ClientProperty for Conservation {
 
         // Retention or compaction may take one side of a transfer and leave the other.
         let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
-        let sent = transfers.clone().filter_map(|(id, _)| history.sent(*id));
+        let sent = transfers.clone().filter_map(|(id, _)| history.sent(id));
         let removed = sent.filter(|sent| sent.audited().is_none() && sent.acked().is_some_and(removable));
         let halved: BTreeSet<u32> = removed.filter_map(|sent| sent.transaction()).collect();
         let is_whole = |id: &RecordId| {
             history.sent(*id).and_then(|sent| sent.transaction()).is_none_or(|t| !halved.contains(&t))
         };
 
-        let topics = transfers.filter_map(|(id, _)| history.sent(*id)?.acked());
+        let topics = transfers.filter_map(|(id, _)| history.sent(id)?.acked());
         let topics: BTreeSet<&str> =
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use trial_node::{Content, Offset, Time, TopicPartition};
+use trial_node::{Content, Offset, Time};
 
 use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
@@ -46,22 +46,63 @@ impl Input {
     }
 }
 
-/// A pipeline's inputs, keyed by partition slot and offset.
-type Inputs = BTreeMap<(u32, Offset), Input>;
+/// A pipeline's inputs, by partition slot.
+type Inputs = BTreeMap<u32, PartitionInputs>;
+
+/// The inputs from one partition, by offset.
+#[derive(Default)]
+struct PartitionInputs {
+    /// Those that the audit found, in order. As a rule there are no others.
+    audited: Vec<(Offset, Input)>,
+    others: BTreeMap<Offset, Input>,
+}
+
+impl PartitionInputs {
+    /// Returns the input at `offset`, adding it if it is new.
+    fn at(&mut self, offset: Offset) -> &mut Input {
+        match self.audited.binary_search_by_key(&offset, |(offset, _)| *offset) {
+            Ok(place) => &mut self.audited[place].1,
+            Err(_) => self.others.entry(offset).or_default(),
+        }
+    }
+
+    fn in_order(mut self) -> Vec<(Offset, Input)> {
+        self.audited.extend(self.others);
+        self.audited.sort_by_key(|(offset, _)| *offset);
+        self.audited
+    }
+}
+
+/// Iterates over all inputs, each with its place and with the group's committed offset there, or zero.
+fn with_commits(
+    pipeline: &DeclaredPipeline,
+    history: &History,
+    inputs: Inputs,
+) -> impl Iterator<Item = ((u32, Offset), Input, Offset)> {
+    inputs.into_iter().flat_map(|(slot, inputs)| {
+        let (tp, _) = history.partition(slot);
+        let end = history.committed_offset(&pipeline.group, tp).unwrap_or(Offset::ZERO);
+        inputs.in_order().into_iter().map(move |(offset, input)| ((slot, offset), input, end))
+    })
+}
 
 fn inputs(pipeline: &DeclaredPipeline, history: &History) -> Inputs {
     let mut inputs = Inputs::new();
+    let existing = Input { exists: true, ..Input::default() };
     for (slot, _, known) in history.partitions_of(pipeline.from.as_str()) {
-        for (offset, _) in known.audited.iter() {
-            inputs.entry((slot, *offset)).or_default().exists = true;
-        }
+        inputs
+            .entry(slot)
+            .or_default()
+            .audited
+            .extend(known.audited.iter().map(|(offset, _)| (*offset, existing)));
     }
+
     // An output that appears twice in the log counts twice, whatever the cause.
     for (_, _, known) in history.partitions_of(pipeline.to.as_str()) {
         for id in known.audited.iter().filter_map(|(_, id)| *id) {
             let Some(Content::Copy { source, offset }) = history.contents().get(&id) else { continue };
             if let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from) {
-                inputs.entry((slot, *offset)).or_default().outputs += 1;
+                inputs.entry(slot).or_default().at(*offset).outputs += 1;
             }
         }
     }
@@ -75,9 +116,9 @@ fn note_removed(pipeline: &DeclaredPipeline, history: &History, inputs: &mut Inp
     let any_removed =
         history.partitions_of(pipeline.to.as_str()).any(|(.., known)| !known.removable.is_empty());
 
-    for (id, content) in history.contents() {
+    for (id, content) in history.contents().iter() {
         let Content::Copy { source, offset } = content else { continue };
-        let Some(sent) = history.sent(*id).filter(|sent| !sent.refused && sent.audited().is_none()) else {
+        let Some(sent) = history.sent(id).filter(|sent| !sent.refused && sent.audited().is_none()) else {
             continue;
         };
 
@@ -97,7 +138,7 @@ fn note_removed(pipeline: &DeclaredPipeline, history: &History, inputs: &mut Inp
             && (removed || unpromised || written)
             && let Some(slot) = history.slot(source).filter(|_| source.topic == pipeline.from)
         {
-            let input = inputs.entry((slot, *offset)).or_default();
+            let input = inputs.entry(slot).or_default().at(*offset);
             input.missing += u64::from(written && !removed);
             input.removed += u64::from(written && removed);
             input.perhaps_removed |= removed;
@@ -121,25 +162,20 @@ fn discount_retries(
                 && let Some((_, other)) = sent.audited().filter(|other| other.0 == slot && other.1 != copy)
                 && (!sent.idempotent || forgotten.has(tp, other.min(copy)))
                 && let Some(Content::Copy { source, offset }) = history.contents().get(&id)
-                && let Some(input) = history.slot(source).and_then(|slot| inputs.get_mut(&(slot, *offset)))
+                && let Some(inputs) = history.slot(source).and_then(|slot| inputs.get_mut(&slot))
             {
-                input.outputs -= 1;
+                inputs.at(*offset).outputs -= 1;
             }
         }
     }
 }
 
-/// Returns the group's committed offset for the partition, or zero if it has none.
-fn committed(pipeline: &DeclaredPipeline, history: &History, tp: &TopicPartition) -> Offset {
-    history.committed_offset(&pipeline.group, tp).unwrap_or(Offset::ZERO)
-}
-
 /// Counts a pipeline's inputs, outputs, losses and duplicates.
 pub(crate) fn count(pipeline: &DeclaredPipeline, history: &History) -> PipelineCounts {
     let mut counts = PipelineCounts::default();
-    for ((slot, offset), input) in inputs(pipeline, history) {
-        let (tp, partition) = history.partition(slot);
-        let below = offset < committed(pipeline, history, tp);
+    for ((slot, offset), input, end) in with_commits(pipeline, history, inputs(pipeline, history)) {
+        let (_, partition) = history.partition(slot);
+        let below = offset < end;
         let removable = partition.removable.has(offset);
         let written = input.outputs + input.removed;
         let existed = match written {
@@ -185,7 +221,7 @@ impl ClientProperty for ExactlyOnce {
             let member = history.readers.member_of(&pipeline.group);
             let mut inputs = inputs(pipeline, history);
             discount_retries(pipeline, history, &out.forgotten, &mut inputs);
-            for ((slot, offset), input) in inputs {
+            for ((slot, offset), input, end) in with_commits(pipeline, history, inputs) {
                 let jumped =
                     |kind| member.is_some_and(|member| readers.jumped(member, (slot, offset), &kind));
                 let expired =
@@ -197,7 +233,7 @@ impl ClientProperty for ExactlyOnce {
                 let may_have_existed = input.exists
                     || (partition.removable.has(offset)
                         && transaction().is_none_or(|t| t.state != State::Aborted));
-                let end = committed(pipeline, history, tp);
+
                 let abandoned =
                     || member.is_some_and(|member| readers.abandoned(member, (slot, offset), end));
                 let rewound = || {

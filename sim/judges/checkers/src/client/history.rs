@@ -1,5 +1,6 @@
 //! Builds the client history that the checkers query: which records were sent, acknowledged and read.
 
+mod contents;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -253,7 +254,7 @@ pub(crate) struct History {
     audited: BTreeSet<TopicPartition>,
     transactions: Transactions,
     /// The contents of all records other than `Content::Plain` ones.
-    contents: BTreeMap<RecordId, Content>,
+    contents: contents::Contents,
     load: DeclaredLoad,
     /// The groups' final committed offsets.
     committed_offsets: BTreeMap<(String, TopicPartition), Offset>,
@@ -333,7 +334,7 @@ impl History {
     }
 
     /// The contents of all records other than `Content::Plain` ones.
-    pub(crate) fn contents(&self) -> &BTreeMap<RecordId, Content> {
+    pub(crate) fn contents(&self) -> &contents::Contents {
         &self.contents
     }
 
@@ -515,7 +516,7 @@ impl History {
     /// Iterates over acknowledged records missing from fully audited partitions, with their acknowledged
     /// locations.
     pub(crate) fn lost(&self) -> impl Iterator<Item = (RecordId, &TopicPartition, Offset)> {
-        self.all_sent().filter_map(|(id, sent)| {
+        self.all_sent().filter(|(_, sent)| sent.audited().is_none()).filter_map(|(id, sent)| {
             let (slot, offset) = sent.acked()?;
             let is_there = self.transaction_of(sent).is_none_or(Transaction::is_committed);
             let (tp, known) = self.partition(slot);
@@ -525,7 +526,7 @@ impl History {
             } else {
                 known.removable.has(offset)
             };
-            let is_lost = is_there && sent.audited().is_none() && self.is_audited(tp) && !removed;
+            let is_lost = is_there && self.is_audited(tp) && !removed;
             is_lost.then_some((id, tp, offset))
         })
     }

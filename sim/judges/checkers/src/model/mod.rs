@@ -7,10 +7,11 @@ mod quorum;
 use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::view::{BatchView, BrokerView, MetadataView};
-use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, TopicIdPartition, TopicPartition};
+use trial_node::{
+    Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
+};
 use trial_wire::TopicName;
 
-use crate::slot_cache::SlotCache;
 pub(crate) use batches::{Batches, first_difference, first_from, same_batch, show};
 pub(crate) use quorum::{QuorumChange, QuorumModel};
 
@@ -112,9 +113,7 @@ impl Inherited {
 /// All replicas of all partitions. Replicas on stopped brokers keep their last known state.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterModel {
-    slots: BTreeMap<TopicIdPartition, Slot>,
-    /// Cache of recently used slots.
-    recent: SlotCache,
+    slots: PartitionMap<Slot>,
     partitions: Vec<Partition>,
     /// New batches found by the last [`ClusterModel::update`].
     appended: Vec<BatchView>,
@@ -127,7 +126,7 @@ pub(crate) struct ClusterModel {
     /// Brokers started with logs that predate the run.
     pub(crate) began_with_data: bool,
     /// The newest metadata any broker has applied: its offset, digest and partition states.
-    decided: (MetadataView, BTreeMap<TopicIdPartition, ControllerState>),
+    decided: (MetadataView, PartitionMap<ControllerState>),
     /// The quorum's highest high watermark. It is ahead of `decided` if a controller halted between answering
     /// and applying its decision.
     committed_metadata: Option<Offset>,
@@ -504,27 +503,24 @@ impl ClusterModel {
     }
 
     fn slot_or_new(&mut self, tp: TopicIdPartition, topic: &TopicName) -> Slot {
-        let recent = *self.recent.of(tp.partition);
-        if self.partitions.get(recent as usize).is_some_and(|partition| partition.id == tp) {
-            return Slot(recent);
+        if let Some(slot) = self.slots.get(&tp) {
+            return *slot;
         }
-        let partitions = &mut self.partitions;
-        let slot = *self.slots.entry(tp).or_insert_with(|| {
-            let slot = Slot(partitions.len() as u32);
-            let name = TopicPartition { topic: topic.clone(), partition: tp.partition };
-            self.named.insert(name.clone(), slot);
-            partitions.push(Partition {
-                id: tp,
-                name,
-                replicas: Replicas::default(),
-                committed: Committed::default(),
-                inherited: Inherited::default(),
-                compacted: false,
-                diverged: false,
-            });
-            slot
+
+        let slot = Slot(self.partitions.len() as u32);
+        self.slots.insert(tp, slot);
+        let name = TopicPartition { topic: topic.clone(), partition: tp.partition };
+        self.named.insert(name.clone(), slot);
+        self.partitions.push(Partition {
+            id: tp,
+            name,
+            replicas: Replicas::default(),
+            committed: Committed::default(),
+            inherited: Inherited::default(),
+            compacted: false,
+            diverged: false,
         });
-        *self.recent.of(tp.partition) = slot.0;
+
         slot
     }
 
@@ -621,9 +617,10 @@ impl ClusterModel {
         let mut admissions = Vec::new();
         broker.partitions_among(only, &mut |p| {
             let leader_epoch = p.leader_epoch;
-            let state = decided
-                .entry(p.id)
-                .or_insert_with(|| ControllerState { isr: p.isr.to_vec(), ..Default::default() });
+            if !decided.contains_key(&p.id) {
+                decided.insert(p.id, ControllerState { isr: p.isr.to_vec(), ..Default::default() });
+            }
+            let state = decided.get_mut(&p.id).expect("it was just added");
             if state.isr != p.isr {
                 if let Some(&slot) = self.slots.get(&p.id) {
                     let joined = p.isr.iter().filter(|id| **id != p.leader && !state.isr.contains(id));
@@ -638,7 +635,10 @@ impl ClusterModel {
             state.elr.extend(p.elr.iter().filter(|id| p.replicas.contains(id)));
         });
         if only.is_none() {
-            decided.retain(|_, state| state.seen_at == view.offset);
+            let deleted = decided.iter().filter(|(_, state)| state.seen_at != view.offset);
+            for tp in Vec::from_iter(deleted.map(|(tp, _)| *tp)) {
+                decided.remove(&tp);
+            }
         }
         Some(Learned { admissions, only })
     }

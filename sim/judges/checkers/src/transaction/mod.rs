@@ -17,7 +17,7 @@ use trial_node::{
     TopicPartition,
 };
 
-use crate::model::{Change, Slot};
+use crate::model::{Change, PerSlot, Slot};
 use crate::violation::Findings;
 
 use decisions::Decisions;
@@ -30,7 +30,9 @@ pub(crate) struct TransactionChecks {
     registered: bool,
     one_marker: bool,
     /// Transaction state of each replica's log.
-    replicas: BTreeMap<(Slot, NodeId), LogTransactions>,
+    replicas: PerSlot<BTreeMap<NodeId, LogTransactions>>,
+    /// True once any log has had a transaction.
+    has_transactions: bool,
     /// Transaction state of each partition's committed prefix.
     committed: BTreeMap<Slot, LogTransactions>,
     /// The coordinators' committed decisions.
@@ -43,7 +45,8 @@ impl TransactionChecks {
             stable_offset: wanted(stable_offset::INFO.property),
             registered: wanted(registered::INFO.property),
             one_marker: wanted(one_marker::INFO.property),
-            replicas: BTreeMap::new(),
+            replicas: PerSlot::default(),
+            has_transactions: false,
             committed: BTreeMap::new(),
             decisions: Decisions::default(),
         }
@@ -68,7 +71,7 @@ impl TransactionChecks {
     #[inline]
     pub(crate) fn concerns(&self, change: &Change<'_>) -> bool {
         change.inherited.end > change.inherited_before
-            || !self.replicas.is_empty()
+            || self.has_transactions
             || change.appended.iter().any(|batch| batch.transactional)
     }
 
@@ -91,14 +94,15 @@ impl TransactionChecks {
         if !self.stable_offset {
             return Ok(());
         }
-        let key = (change.slot, change.broker);
+        let folds = self.replicas.of(change.slot);
         let transactional = change.appended.iter().any(|batch| batch.transactional);
-        let is_new = !self.replicas.contains_key(&key);
+        let is_new = !folds.contains_key(&change.broker);
         if !transactional && is_new {
             return Ok(());
         }
 
-        let fold = self.replicas.entry(key).or_default();
+        self.has_transactions = true;
+        let fold = folds.entry(change.broker).or_default();
         let emptied = change.now.head.log_start_offset > change.before.log_end_offset;
         // A restarted broker falls back to its checkpointed high watermark, so transactions that ended above
         // it are unstable again.

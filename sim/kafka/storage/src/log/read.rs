@@ -204,16 +204,10 @@ impl UnifiedLog {
         if from >= self.log_end_offset {
             return Ok(());
         }
-        let walked = match self.tail_from(from) {
-            Some(first) => self.tail.range(first..).try_for_each(|batch| {
-                each(view(&self.active().header_at(disk, batch.position)?));
-                Ok(())
-            }),
-            None => self.for_each_header(disk, from, |header, _| {
-                each(view(header));
-                Ok(())
-            }),
-        };
+        let walked = self.for_each_recent_header(disk, from, |header, _| {
+            each(view(header));
+            Ok(())
+        });
         walked.map_err(|error| self.unreadable(error))
     }
 
@@ -232,6 +226,23 @@ impl UnifiedLog {
                 each(&header, &mut || segment.batch_at(disk, position, &header, Check::Headers))?;
                 position += header.size as u32;
             }
+        }
+        Ok(())
+    }
+
+    /// Like [`UnifiedLog::for_each_header`], but needs no index to find a recent batch. A node is charged for its
+    /// reads, so moving a caller from one to the other can change runs.
+    pub(super) fn for_each_recent_header(
+        &self,
+        disk: &mut dyn Disk,
+        from: Offset,
+        mut each: impl FnMut(&Header, &mut dyn FnMut() -> Result<Batch, LogReadError>) -> Result<(), LogReadError>,
+    ) -> Result<(), LogReadError> {
+        let Some(first) = self.tail_from(from) else { return self.for_each_header(disk, from, each) };
+        let segment = self.active();
+        for batch in self.tail.range(first..) {
+            let header = segment.header_at(disk, batch.position)?;
+            each(&header, &mut || segment.batch_at(disk, batch.position, &header, Check::Headers))?;
         }
         Ok(())
     }

@@ -97,7 +97,7 @@ impl UnifiedLog {
         if from >= self.log_end_offset {
             return Ok(());
         }
-        self.for_each_header(disk, from, |header, batch| {
+        self.for_each_recent_header(disk, from, |header, batch| {
             batch()?.for_each_record(DECOMPRESSED_BATCH_LIMIT, |record| {
                 if record.offset >= from.0 {
                     let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
