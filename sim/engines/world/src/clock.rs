@@ -21,6 +21,7 @@ impl WallClock {
         WallClock { start_ns: start_ms * 1_000_000, offset_ns: 0, ppm: 0, since: Time::ZERO, skews: 0 }
     }
 
+    #[inline]
     fn offset_at(&self, now: Time) -> i64 {
         if self.ppm == 0 {
             return self.offset_ns;

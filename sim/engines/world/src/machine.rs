@@ -145,11 +145,13 @@ impl Machine {
     }
 
     /// Returns true if the node can handle an input now.
+    #[inline]
     pub(crate) fn is_ready(&self) -> bool {
         self.core.state == HostState::Running && self.busy == Busy::No
     }
 
     /// Returns true if disk operations can take time.
+    #[inline]
     pub(crate) fn is_metered(&self) -> bool {
         self.profile.disk != DiskProfile::default() || self.core.holds.stalled > 0 || self.threads.is_some()
     }

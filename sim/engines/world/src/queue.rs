@@ -77,10 +77,19 @@ impl Ord for Scheduled {
     }
 }
 
+/// The most events that are kept sorted.
+const SOON_MAX: usize = 24;
+
 /// Pending events, earliest first.
+///
+/// Most new events are messages, which overtake all timers. In a heap, each would climb to the top and leave a hole
+/// that sinks to the bottom. So the next few events wait in a sorted list.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct EventQueue {
-    heap: BinaryHeap<Scheduled>,
+    /// The next events, with the earliest last. It is empty only if `later` is.
+    soon: Vec<Scheduled>,
+    /// The events that come after all of those.
+    later: BinaryHeap<Scheduled>,
     sequence: u64,
 }
 
@@ -88,20 +97,49 @@ impl EventQueue {
     #[inline]
     pub(crate) fn schedule(&mut self, at: Time, event: Event) {
         self.sequence += 1;
-        self.heap.push(Scheduled { at, sequence: self.sequence, event });
+        let new = Scheduled { at, sequence: self.sequence, event };
+        if self.later.peek().is_some_and(|first| first.at <= at) {
+            return self.later.push(new);
+        }
+
+        let mut place = self.soon.len();
+        self.soon.push(new);
+        let soon = &mut self.soon[..];
+        while place > 0 && soon[place - 1].at <= at {
+            soon[place] = soon[place - 1];
+            place -= 1;
+        }
+        soon[place] = new;
+
+        if soon.len() > SOON_MAX {
+            self.spill();
+        }
     }
 
     /// Time of the next event, even if it is stale.
     pub(crate) fn next_at(&self) -> Option<Time> {
-        self.heap.peek().map(|scheduled| scheduled.at)
+        self.soon.last().map(|scheduled| scheduled.at)
     }
 
     /// Pops the next event if it is due at or before `until`.
+    #[inline]
     pub(crate) fn pop_until(&mut self, until: Time) -> Option<(Time, Event)> {
-        if self.heap.peek()?.at > until {
-            return None;
+        let next = self.soon.pop_if(|next| next.at <= until)?;
+        if self.soon.is_empty() {
+            self.refill();
         }
-        self.heap.pop().map(|scheduled| (scheduled.at, scheduled.event))
+        Some((next.at, next.event))
+    }
+
+    #[inline(never)]
+    fn spill(&mut self) {
+        self.later.extend(self.soon.drain(..SOON_MAX / 4));
+    }
+
+    #[inline(never)]
+    fn refill(&mut self) {
+        self.soon.extend(std::iter::from_fn(|| self.later.pop()).take(SOON_MAX / 2));
+        self.soon.reverse();
     }
 }
 
@@ -118,5 +156,25 @@ mod tests {
         let order: Vec<_> = std::iter::from_fn(|| queue.pop_until(Time(5))).collect();
         let start = |at, host| (Time(at), Event::Start { host });
         assert_eq!(order, [start(3, 1), start(3, 3), start(5, 0), start(5, 2)]);
+    }
+
+    #[test]
+    fn the_order_holds_while_the_queue_grows_and_drains() {
+        let mut rng = trial_node::Rng::named(1, "queue");
+        let mut queue = EventQueue::default();
+        let mut expected = std::collections::BTreeSet::new();
+
+        for host in 0..5_000 {
+            let is_growing = host / 250 % 2 == 0;
+            if rng.chance(if is_growing { 3 } else { 1 }, 4) {
+                let at = Time(rng.below(20));
+                queue.schedule(at, Event::Start { host });
+                expected.insert((at, host));
+            } else {
+                let first = expected.pop_first().map(|(at, host)| (at, Event::Start { host }));
+                assert_eq!(queue.pop_until(Time::MAX), first);
+            }
+            assert_eq!(queue.next_at(), expected.first().map(|(at, _)| *at));
+        }
     }
 }

@@ -227,6 +227,7 @@ impl TraceHash {
     }
 
     /// Returns true if the latest event is in the recording range.
+    #[inline]
     pub fn records(&self) -> bool {
         self.record.is_some_and(|(first, last)| (first..=last).contains(&self.events))
     }
@@ -323,11 +324,11 @@ pub(crate) fn put_history(out: &mut BytesMut, event: &ClientEvent) {
         // These are rare enough to hash as `Debug` text.
         ClientEvent::Transaction(event) => {
             fields.put_u8(7);
-            fields.put_slice(format!("{event:?}").as_bytes());
+            write!(fields, "{event:?}").expect("writing to a buffer cannot fail");
         }
         ClientEvent::Group(event) => {
             fields.put_u8(8);
-            fields.put_slice(format!("{event:?}").as_bytes());
+            write!(fields, "{event:?}").expect("writing to a buffer cannot fail");
         }
     }
 }
