@@ -1,5 +1,7 @@
 //! Generates the built-in record values.
 
+use std::io::{self, Write};
+
 use bytes::Bytes;
 use trial_node::Rng;
 use trial_workloads::{Corpus, ValueSize};
@@ -28,7 +30,7 @@ pub fn generate(value_bytes: u32) -> Corpus {
     let mut text = Vec::new();
     let wanted = (value_bytes as usize).saturating_mul(512).min(8 << 20).max(value_bytes as usize);
     while text.len() < wanted {
-        order(&mut rng, &mut text);
+        order(&mut rng, &mut text).expect("writing to a buffer cannot fail");
     }
     let text = Bytes::from(text);
     let size = value_bytes as usize;
@@ -36,27 +38,28 @@ pub fn generate(value_bytes: u32) -> Corpus {
     Corpus::new((0..count).map(|i| text.slice(i * size..(i + 1) * size)).collect())
 }
 
-fn order(rng: &mut Rng, text: &mut Vec<u8>) {
+fn order(rng: &mut Rng, text: &mut Vec<u8>) -> io::Result<()> {
     let id = rng.next_u64();
     let lines = rng.between(1, 4);
-    let mut line = format!(
+    write!(
+        text,
         "{{\"order\":\"{id:016x}\",\"customer\":{},\"city\":\"{}\",\"state\":\"{}\",\"items\":[",
         rng.below(50_000),
         pick(rng, &CITIES),
-        pick(rng, &STATES),
-    );
+        pick(rng, &STATES)
+    )?;
     for i in 0..lines {
         let comma = if i == 0 { "" } else { "," };
-        line += &format!(
+        write!(
+            text,
             "{comma}{{\"sku\":\"{}-{}\",\"quantity\":{},\"cents\":{}}}",
             pick(rng, &GOODS),
             rng.below(900) + 100,
             rng.between(1, 5),
-            rng.between(99, 19_999),
-        );
+            rng.between(99, 19_999)
+        )?;
     }
-    line += &format!("],\"note\":\"{} {} {}\"}}\n", pick(rng, &WORDS), pick(rng, &WORDS), pick(rng, &WORDS));
-    text.extend_from_slice(line.as_bytes());
+    writeln!(text, "],\"note\":\"{} {} {}\"}}", pick(rng, &WORDS), pick(rng, &WORDS), pick(rng, &WORDS))
 }
 
 /// Picks an item, favouring the start of the list by taking the smaller of two draws.

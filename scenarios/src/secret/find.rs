@@ -1,44 +1,38 @@
 //! Finds the secrets in free text.
 
 use std::ops::Range;
-use std::sync::LazyLock;
+use std::sync::{LazyLock, OnceLock};
 
 use regex::Regex;
 
 use super::{HIDDEN, is_jaas, is_secret};
 
 /// The texts that a secret value follows. One with a `name` counts only if that name is secret.
-static LEADS: LazyLock<[Regex; 6]> = LazyLock::new(|| {
-    [
-        // A property, a JAAS option, a variable or a parameter of a URL.
-        r#"(?<name>[A-Za-z][A-Za-z0-9_.-]*)\\?["']?[ \t]*=[ \t]*"#,
-        // A flag.
-        r"--(?<name>[a-z][a-z.-]*) +",
-        // A field of JSON.
-        r#"["'](?<name>[A-Za-z][A-Za-z0-9_.-]*)\\?["'] *: *(?<quote>\\?["'])"#,
-        // A header of HTTP.
-        r#"["'](?<name>[A-Za-z-]+): *(?:[Bb]earer +|[Bb]asic +|[Tt]oken +)?"#,
-        // The user of curl.
-        r#" (?:-u|--user)[ =]*\\?["']?[^ \n:"']+:"#,
-        r"sshpass +-p *",
-    ]
-    .map(compiled)
-});
+static LEADS: [Pattern; 6] = [
+    // A property, a JAAS option, a variable or a parameter of a URL.
+    Pattern::new(&["="], r#"(?<name>[A-Za-z][A-Za-z0-9_.-]*)\\?["']?[ \t]*=[ \t]*"#),
+    // A flag.
+    Pattern::new(&["--"], r"--(?<name>[a-z][a-z.-]*) +"),
+    // A field of JSON.
+    Pattern::new(QUOTES, r#"["'](?<name>[A-Za-z][A-Za-z0-9_.-]*)\\?["'] *: *(?<quote>\\?["'])"#),
+    // A header of HTTP.
+    Pattern::new(QUOTES, r#"["'](?<name>[A-Za-z-]+): *(?:[Bb]earer +|[Bb]asic +|[Tt]oken +)?"#),
+    // The user of curl.
+    Pattern::new(&["-u"], r#" (?:-u|--user)[ =]*\\?["']?[^ \n:"']+:"#),
+    Pattern::new(&["sshpass"], r"sshpass +-p *"),
+];
 
 /// A name and a colon.
 static LABEL: LazyLock<Regex> =
     LazyLock::new(|| compiled(r#"(?<name>[A-Za-z][A-Za-z0-9_.-]*)["']?[ \t]*:[ \t]*"#));
 
 /// The secrets that their form gives away.
-static FORMS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
-    [
-        r#"://[^ \n/:@"']*:(?<secret>[^ \n"']+)@"#,
-        r#"(?:^|[ "'=,])[A-Za-z0-9_.%+-]+:(?<secret>[^ \n/@"']+)@[A-Za-z0-9\[]"#,
-        r#"jdbc:oracle:[a-z0-9]+:[^ \n/@]+/(?<secret>[^ \n]+)@"#,
-        r"(?<secret>eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*)",
-    ]
-    .map(compiled)
-});
+static FORMS: [Pattern; 4] = [
+    Pattern::new(&["@"], r#"://[^ \n/:@"']*:(?<secret>[^ \n"']+)@"#),
+    Pattern::new(&["@"], r#"(?:^|[ "'=,])[A-Za-z0-9_.%+-]+:(?<secret>[^ \n/@"']+)@[A-Za-z0-9\[]"#),
+    Pattern::new(&["@"], r#"jdbc:oracle:[a-z0-9]+:[^ \n/@]+/(?<secret>[^ \n]+)@"#),
+    Pattern::new(&["eyJ"], r"(?<secret>eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_-]*)"),
+];
 
 /// A PEM block. One that lacks its end takes the rest of the text.
 static PEM: LazyLock<Regex> =
@@ -58,6 +52,31 @@ pub(super) static SET: LazyLock<Regex> = LazyLock::new(|| {
 
 pub(super) static LITERAL_OR_COMMENT: LazyLock<Regex> =
     LazyLock::new(|| compiled(r"'[^']*'|--.*|/\*(?s:.*?)\*/"));
+
+const QUOTES: &[&str] = &["\"", "'"];
+
+/// A regular expression that is compiled only once a text could match it. Every run looks for secrets, and compiling
+/// all patterns takes as long as a thousand events.
+struct Pattern {
+    /// Each match contains one of these.
+    signs: &'static [&'static str],
+    source: &'static str,
+    regex: OnceLock<Regex>,
+}
+
+impl Pattern {
+    const fn new(signs: &'static [&'static str], source: &'static str) -> Pattern {
+        Pattern { signs, source, regex: OnceLock::new() }
+    }
+
+    fn captures_iter<'a>(&self, text: &'a str) -> impl Iterator<Item = regex::Captures<'a>> {
+        let could_match = self.signs.iter().any(|sign| text.contains(sign));
+        could_match
+            .then(|| self.regex.get_or_init(|| compiled(self.source)).captures_iter(text))
+            .into_iter()
+            .flatten()
+    }
+}
 
 fn compiled(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is valid")

@@ -125,7 +125,13 @@ impl Scenario {
             // A named machine stays as it is.
             *section(&mut file, "machine") = self.machine.given();
         }
-        match self.read_edited(&file.to_string(), false) {
+
+        // Many draws leave an aspect as it is, and reading costs more than some runs.
+        let text = file.to_string();
+        if text == self.source {
+            return self.clone();
+        }
+        match self.read_edited(&text, false) {
             Ok(edited) => Scenario { variant: self.variant, legacy: self.legacy, ..edited },
             Err(_) => self.clone(),
         }

@@ -99,7 +99,8 @@ impl ConfigScope {
 
     /// The configs that a version of Kafka has.
     pub(crate) fn keys(self, kafka: KafkaVersion) -> &'static Keys {
-        static KEYS: PerVersion<OnceLock<[Keys; 4]>> = [const { OnceLock::new() }; KafkaVersion::ALL.len()];
+        static KEYS: PerVersion<[OnceLock<Keys>; 4]> =
+            [const { [const { OnceLock::new() }; 4] }; KafkaVersion::ALL.len()];
         let of_scope = |scope: &str| {
             let rows = include_str!("schema.tsv").lines().filter_map(|line| line.strip_prefix(scope));
             let rows = rows.filter_map(|row| row.rsplit_once('\t'));
@@ -107,7 +108,7 @@ impl ConfigScope {
             rows.map(|(row, _)| ConfigKey::from_row(row)).map(|key| (key.name, key)).collect::<Keys>()
         };
         let scopes = ["broker\t", "topic\t", "group\t", "client-metrics\t"];
-        &KEYS[kafka as usize].get_or_init(|| scopes.map(of_scope))[self as usize]
+        KEYS[kafka as usize][self as usize].get_or_init(|| of_scope(scopes[self as usize]))
     }
 
     /// Returns true if a version of Kafka has the config.
