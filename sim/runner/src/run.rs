@@ -32,7 +32,7 @@ use crate::member::Member;
 use crate::nemesis::Drawing;
 use crate::observe::RunObserver;
 
-pub use branch::Beginnings;
+pub use branch::{Beginnings, Forks};
 pub use recovery::unfinished_at;
 pub use setup::with_values;
 pub(crate) use supervisor::Supervision;

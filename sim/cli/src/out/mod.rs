@@ -69,6 +69,11 @@ pub fn try_complaint(text: &str) {
 /// Escapes control characters other than newline and tab, so that users' names cannot steer the terminal. The
 /// notation is JSON's, so printed JSON keeps its meaning.
 fn visible(mut text: String) -> String {
+    // In UTF-8, a control character that is not ASCII begins with 0xc2.
+    if !text.bytes().any(|byte| matches!(byte, ..0x20 | 0x7f | 0xc2)) {
+        return text;
+    }
+
     let hidden: BTreeSet<_> = text.chars().filter(|c| c.is_control() && !matches!(c, '\n' | '\t')).collect();
     for character in hidden {
         text = text.replace(character, &format!("\\u{:04x}", u32::from(character)));

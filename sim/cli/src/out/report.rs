@@ -37,7 +37,7 @@ pub fn write(record: &RunRecord, folder: &Path) -> Result<PathBuf> {
 
 /// Prints a record as one line of JSON.
 pub fn print_json(record: &RunRecord) -> Result<()> {
-    say!("{}", serde_json::to_string(record).context("cannot serialize the results")?);
+    say!("{}", trial_runner::json_line(record));
     Ok(())
 }
 

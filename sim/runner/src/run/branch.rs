@@ -10,6 +10,7 @@
 use std::collections::VecDeque;
 
 use bytes::Bytes;
+use serde::{Deserialize, Serialize};
 use trial_explain::Detail;
 use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment};
 use trial_node::{Behavior, Time};
@@ -27,6 +28,18 @@ const CLONES_MAX: usize = 12;
 const SAVED_EVENTS_MIN: u64 = 1_000;
 /// A clone's cost grows with the events before it, so it must also save this part of those.
 const SAVED_PART_MIN: u64 = 8;
+
+/// The points at which a run leaves clones for later ones. A clone needs fresh memory, so those that nobody uses can
+/// eat up all that the others save.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Forks {
+    /// Before each fault, for runs that may change any of them.
+    Each,
+    /// Before the last fault, for runs that only add later ones.
+    Last,
+    /// Nowhere.
+    None,
+}
 
 /// Clones of recent runs, from just before their faults.
 #[derive(Default)]
@@ -77,13 +90,18 @@ enum Line {
 
 impl Beginnings {
     /// The number of setups for which clones are kept.
-    pub const SETUPS_MAX: usize = 40;
+    pub const SETUPS_MAX: usize = 128;
 
-    /// Like [`PreparedRun::run`], but starts from the latest clone that fits, and keeps new ones.
+    /// Like [`PreparedRun::run`], but starts from the latest clone that fits, and leaves new ones at `forks`.
     ///
     /// # Errors
     /// [`RunError`].
-    pub fn run(&mut self, prepared: PreparedRun, progress: &mut dyn FnMut()) -> Result<Finished, RunError> {
+    pub fn run(
+        &mut self,
+        prepared: PreparedRun,
+        forks: Forks,
+        progress: &mut dyn FnMut(),
+    ) -> Result<Finished, RunError> {
         if !can_branch(&prepared) {
             return prepared.run(&mut |_, _| progress());
         }
@@ -104,6 +122,14 @@ impl Beginnings {
                 return;
             }
             let Some(past) = run.past_at_fork(&script) else { return };
+            let is_wanted = match forks {
+                Forks::Each => true,
+                Forks::Last => script[past.len() + 1..].iter().all(Line::is_heal),
+                Forks::None => false,
+            };
+            if !is_wanted {
+                return;
+            }
 
             cloned_at = events;
             if trial_memory::has_spare() {
@@ -224,6 +250,10 @@ impl Setup {
 }
 
 impl Line {
+    fn is_heal(&self) -> bool {
+        matches!(self, Line::Fault { moment, .. } if moment.what == FaultAction::Heal)
+    }
+
     fn at(&self) -> Time {
         match self {
             Line::Fault { moment, .. } => moment.at,
@@ -260,9 +290,7 @@ impl Run {
         let (past, rest) = script.split_at(script.len() - lines_left);
 
         // Runs that differ in a fault's end differ in its entry, and so from its start.
-        let next = rest
-            .first()
-            .filter(|it| !matches!(it, Line::Fault { moment, .. } if moment.what == FaultAction::Heal))?;
+        let next = rest.first().filter(|it| !it.is_heal())?;
         // Other runs have no reason to pause at this one's next line. One without further faults pauses for its drain.
         let is_shared = now < next.at() && now + METADATA_PROPAGATION < Time::ZERO + self.scenario.duration;
         (is_shared && next.at() <= next_pause).then_some(past)

@@ -4,7 +4,7 @@ use trial_faults::{FaultEntry, FaultPlan};
 use trial_node::{Rng, Span};
 use trial_reports::RunRecord;
 use trial_runner::spec::ScenarioSource;
-use trial_runner::{Beginnings, Capture, Detail, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Beginnings, Capture, Detail, Forks, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::write::render;
 use trial_scenarios::{Scenario, catalog};
 
@@ -34,7 +34,7 @@ fn prepared(text: &str, seed: u64, detail: Detail) -> Option<PreparedRun> {
 fn compare(beginnings: &mut Beginnings, run: PreparedRun) -> (RunRecord, u64) {
     let text = run.scenario.current_text();
     let before = beginnings.saved_events();
-    let branched = beginnings.run(run.clone(), &mut || ()).unwrap();
+    let branched = beginnings.run(run.clone(), Forks::Each, &mut || ()).unwrap();
     let whole = run.run(&mut |_, _| ()).unwrap();
 
     assert_eq!(branched.record.trace_hash, whole.record.trace_hash, "{text}");
@@ -121,6 +121,28 @@ fn a_run_with_another_setup_starts_from_the_beginning() {
     assert_eq!(saved(1, &PIPELINE.replace("50/s", "51/s"), pause), 0);
     assert_eq!(saved(1, PIPELINE, "transfer_leadership = { partition = 'pay-0' }"), 0);
     assert_eq!(saved(1, PIPELINE, &format!("when = {{ before = 'Produce' }}\n{pause}")), 0);
+}
+
+#[test]
+fn a_run_leaves_clones_only_where_it_is_asked_to() {
+    let with_kills = |seconds: &[u32]| {
+        let faults =
+            seconds.iter().map(|at| format!("[[fault]]\nat = '{at}s'\nkill = 'broker-1'\nfor = '1s'\n"));
+        prepared(&format!("{PIPELINE}\n{}", String::from_iter(faults)), 1, Detail::Off).unwrap()
+    };
+
+    for (forks, expected) in
+        [(Forks::Each, [true, true]), (Forks::Last, [true, false]), (Forks::None, [false, false])]
+    {
+        let mut beginnings = Beginnings::default();
+        beginnings.run(with_kills(&[8, 12]), forks, &mut || ()).unwrap();
+        let has_branched = [&[8, 12, 14][..], &[9]].map(|seconds| {
+            let before = beginnings.saved_events();
+            beginnings.run(with_kills(seconds), Forks::None, &mut || ()).unwrap();
+            beginnings.saved_events() > before
+        });
+        assert_eq!(has_branched, expected, "{forks:?}");
+    }
 }
 
 #[test]

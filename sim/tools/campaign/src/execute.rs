@@ -8,7 +8,7 @@ use std::time::Instant;
 use serde::Deserialize;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::{Build, SpecError};
-use trial_runner::{Beginnings, Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError};
+use trial_runner::{Beginnings, Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, json_line};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionFile, SessionHeader, SessionOpenError,
     SessionOutcome, replay_excerpt,
@@ -38,7 +38,7 @@ pub(crate) fn execute(
         (record.series, record.unavailability, record.timeline.events, record.timeline.lanes) =
             Default::default();
     }
-    let mut output = JobOutput { json: to_json(&record), typed: record.typed_facts(), reached, topics };
+    let mut output = JobOutput { json: json_line(&record), typed: record.typed_facts(), reached, topics };
 
     if let Some(mut repeat) = repeat.filter(|_| record.verdict != Verdict::Pass) {
         unexplained(output.clone());
@@ -48,7 +48,7 @@ pub(crate) fn execute(
 
         let (again, _) = run(job, repeat, build, beginnings, progress)?;
         record.why = again.record.why.filter(|_| again.record.trace_hash == record.trace_hash);
-        output.json = to_json(&record);
+        output.json = json_line(&record);
     }
     Ok(output)
 }
@@ -107,7 +107,7 @@ fn run(
 ) -> Result<(Finished, Vec<TopicShape>), JobError> {
     let (finished, topics) = match (&job.spec.session, &job.excerpt.record_to) {
         (None, _) => match beginnings.filter(|_| job.family.is_some()) {
-            Some(beginnings) => (beginnings.run(prepared, progress)?, Vec::new()),
+            Some(beginnings) => (beginnings.run(prepared, job.forks, progress)?, Vec::new()),
             None => (prepared.run(&mut |_, _| progress())?, Vec::new()),
         },
         (Some(session), None) => replay(job, SessionFile::open(session)?, prepared, progress)?,
@@ -182,8 +182,4 @@ fn topics(run: &Run) -> Vec<TopicShape> {
         replicas: partitions.iter().map(|partition| partition.replicas.clone()).collect(),
     };
     partitions.chunk_by(|a, b| a.topic == b.topic).map(shape).collect()
-}
-
-fn to_json(record: &RunRecord) -> String {
-    serde_json::to_string(record).expect("a record is plain data")
 }

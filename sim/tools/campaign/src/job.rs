@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
 use trial_reports::{RunRecord, TypedFacts};
-use trial_runner::RunSpec;
+use trial_runner::{Forks, RunSpec};
 use trial_server::session::InputRef;
 
 /// The exit code of a worker that ran out of memory and could not reply (`EX_TEMPFAIL`).
@@ -33,6 +33,8 @@ pub struct Job {
     /// Set if other jobs may begin as this one does. The worker then branches its runs, and the pool tries to give
     /// the same worker all jobs with one number. A wrong number only costs time.
     pub family: Option<u64>,
+    /// The points from which later jobs of its family may go on.
+    pub forks: Forks,
 }
 
 impl Job {
@@ -47,6 +49,7 @@ impl Job {
             all_rows: false,
             detailed: false,
             family: None,
+            forks: Forks::Each,
         }
     }
 

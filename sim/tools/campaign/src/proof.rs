@@ -4,8 +4,8 @@ use std::sync::atomic::AtomicBool;
 
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::{RunEdit, RunRecord};
-use trial_runner::RunSpec;
 use trial_runner::spec::Changes;
+use trial_runner::{ProofForks, RunSpec};
 use trial_scenarios::Scenario;
 
 use crate::{CampaignError, Job, Pool};
@@ -49,7 +49,8 @@ impl Prover<'_> {
         let spec = job.spec.stored(&job.spec.source.file_name(), &scenario);
         let template = Job { spec, explain: false, detailed: true, ..job.clone() };
 
-        let mut workers = Workers { prover: self, template, made: 0, failure: None };
+        let mut workers =
+            Workers { prover: self, template, forks: ProofForks::default(), made: 0, failure: None };
         trial_explain::prove(record, &scenario, scope, &mut workers);
         workers.failure.map_or(Ok(()), Err)
     }
@@ -75,6 +76,7 @@ pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
 struct Workers<'a, 'p> {
     prover: &'a mut Prover<'p>,
     template: Job,
+    forks: ProofForks,
     made: u32,
     failure: Option<CampaignError>,
 }
@@ -82,9 +84,10 @@ struct Workers<'a, 'p> {
 impl Repeater for Workers<'_, '_> {
     fn repeat(&mut self, runs: &[Repetition]) -> Option<Vec<Option<RunRecord>>> {
         let Prover { pool, stop, progress } = &mut *self.prover;
-        for Repetition { seed, edit } in runs {
+        for run @ Repetition { seed, edit } in runs {
             let spec = RunSpec { seed: *seed, ..edited(&self.template.spec, edit) };
-            pool.submit(Job { spec, ..self.template.clone() }.in_family((seed, &edit.set, &edit.mend)));
+            let job = Job { spec, ..self.template.clone() }.in_family((seed, &edit.set, &edit.mend));
+            pool.submit(Job { forks: self.forks.next(run), ..job });
         }
 
         let mut records = Vec::new();

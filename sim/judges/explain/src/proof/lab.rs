@@ -10,6 +10,7 @@ use trial_text::quantity::format_span;
 
 /// The jitter that each retimed world has more than the one before it.
 const RETIMING_STEP: Span = Span::from_micros(170);
+const RETIMED_SETTING: &str = "network.jitter";
 
 /// A run to make: the scenario of the proof with a seed and a change.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -18,6 +19,14 @@ pub struct Repetition {
     pub seed: u64,
     /// The change.
     pub edit: RunEdit,
+}
+
+impl Repetition {
+    /// Returns true if it changes more than faults and luck.
+    pub fn changes_setup(&self) -> bool {
+        !self.edit.mend.is_empty()
+            || self.edit.set.iter().any(|setting| !setting.starts_with(RETIMED_SETTING))
+    }
 }
 
 /// Interface between a proof and whatever carries out runs.
@@ -95,7 +104,7 @@ impl<'a> Lab<'a> {
             }
             World::Retimed(number) => {
                 let jitter = self.scenario.network.jitter + RETIMING_STEP.times(number.into());
-                let retiming = RunEdit::setting("network.jitter", format_span(jitter));
+                let retiming = RunEdit::setting(RETIMED_SETTING, format_span(jitter));
                 Repetition { seed: self.seed, edit: retiming.and(edit) }
             }
         }
