@@ -106,6 +106,7 @@ fn embed_one(
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, String> {
+    crate::sealed::admit(path).map_err(|refusal| refusal.to_string())?;
     if path.metadata().is_ok_and(|file| !file.is_file() || file.len() > 1 << 20) {
         return Err("expected a file of at most 1 MiB; check the path".to_owned());
     }

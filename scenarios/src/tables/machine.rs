@@ -166,6 +166,9 @@ impl Machine {
             return stray
                 .map_or(Ok(()), |(key, _)| Err(invalid(&key, "needs a type, as in type = \"m6i.2xlarge\"")));
         }
+        if let Some(path) = &self.machines {
+            crate::sealed::admit(path).map_err(|refusal| invalid("machines", refusal.to_string()))?;
+        }
         if let (Some(path), Some(folder)) = (&mut self.machines, Path::new(file).parent()) {
             // Absolute, because drawn and shrunk scenarios are saved in other folders.
             let found = folder.join(&path);

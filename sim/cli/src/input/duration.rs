@@ -4,10 +4,6 @@ use trial_runner::spec::EngineKind;
 use trial_scenarios::Scenario;
 use trial_scenarios::footprint::Footprint;
 
-/// Rough wall time for one record from end to end, in ns.
-const RECORD_COST: u128 = 10_000;
-/// Rough wall time per idle simulated second, in ns.
-const IDLE_COST: u128 = 100_000;
 /// Warn about runs estimated to take at least this many ns.
 const LONG: u128 = 2 * MINUTE;
 const MINUTE: u128 = 60_000_000_000;
@@ -16,7 +12,7 @@ const MINUTE: u128 = 60_000_000_000;
 pub fn note_if_long(scenario: &Scenario, engine: &EngineKind) -> Option<String> {
     let end_ns = u128::from(scenario.planned_end().0);
     let load = scenario.planned_load();
-    let work_ns = load * RECORD_COST + end_ns / 1_000_000_000 * IDLE_COST;
+    let work_ns = scenario.planned_work_ns();
     let takes_ns = if *engine == EngineKind::Tcp { work_ns.max(end_ns) } else { work_ns };
     if takes_ns < LONG {
         return None;
