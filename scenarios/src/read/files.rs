@@ -61,6 +61,7 @@ fn is_within_reach(path: &Path, folder: &Path) -> bool {
 }
 
 pub(super) fn read(path: &Path) -> Result<String, ReadError> {
+    crate::sealed::admit(path).map_err(|refusal| ReadError::Invalid(refusal.to_string()))?;
     let invalid = |what: String| ReadError::Invalid(format!("{} {what}", path.display()));
     if path.metadata().is_ok_and(|file| !file.is_file() || file.len() > BYTES_MAX) {
         return Err(invalid(format!("is not a file of at most {} MiB", BYTES_MAX >> 20)));

@@ -71,6 +71,7 @@ fn gather(
 
 /// Finds the file in `folder` that defines a name. A URL is never fetched: only its last part counts.
 fn find(schema_type: SchemaType, name: &str, folder: &Path) -> Option<PathBuf> {
+    crate::sealed::admit(Path::new(name)).ok()?;
     let names = match schema_type {
         SchemaType::Avro => [name, name.rsplit('.').next()?].map(|name| format!("{name}.avsc")),
         SchemaType::Json | SchemaType::Protobuf => [name, name.rsplit('/').next()?].map(str::to_owned),
