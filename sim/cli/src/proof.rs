@@ -6,11 +6,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result};
 use signal_hook::consts::SIGINT;
-use trial_campaign::proof::{Prover, RERUNS_MIN, affordable_reruns, edited};
+use trial_campaign::proof::Prover;
 use trial_campaign::{Job, Pool};
 use trial_explain::ProofScope;
 use trial_reports::{CutShort, ProofEffort, RunEdit, RunRecord};
 use trial_runner::RunSpec;
+use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited};
 use trial_runner::spec::ScenarioSource;
 use trial_scenarios::Scenario;
 use trial_server::session::{SessionFile, list_inputs};
@@ -20,8 +21,7 @@ use crate::input;
 use crate::out::status::Status;
 use crate::out::{complain, repeat};
 
-/// The chains that are proved in a red run, and on request.
-const CHAINS_OF_RUN: usize = 2;
+/// The chains that are proved on request.
 const CHAINS_ASKED: usize = 4;
 
 /// A run whose causes are to be proved.

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+#[cfg(not(target_family = "wasm"))]
 use trial_net::engine::{Driver, Tcp, Turmoil};
 use trial_node::Time;
 use trial_scenarios::Scenario;
@@ -108,10 +109,14 @@ impl PreparedRun {
 
         match engine {
             EngineKind::World => finish(Run::new(scenario, options)?, progress),
+            #[cfg(target_family = "wasm")]
+            EngineKind::Turmoil | EngineKind::Tcp => Err(refused("a browser has no sockets".to_owned())),
+            #[cfg(not(target_family = "wasm"))]
             EngineKind::Turmoil => {
                 let run = Run::on(scenario, options, |config| Driver::new(&config, Turmoil::new(&config)))?;
                 finish(run, progress)
             }
+            #[cfg(not(target_family = "wasm"))]
             EngineKind::Tcp => {
                 let sockets =
                     Tcp::new().map_err(|error| refused(format!("cannot set up sockets: {error}")))?;

@@ -13,6 +13,9 @@ use trial_world::{Engine, HostId, HostState, Role};
 use crate::observe::ClusterWatch;
 use crate::run::{Active, Run};
 
+/// The time between the readings behind lag in seconds and other metrics that compare two moments.
+pub const LIVE_SAMPLING: Span = Span::from_secs(5);
+
 impl Run {
     /// Describes the run as it is now, without changing its course. Groups and the story require
     /// [`RunOptions::monitoring`](crate::RunOptions::monitoring).

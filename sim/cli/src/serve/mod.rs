@@ -10,10 +10,9 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, Result, ensure};
 use trial_monitoring::prometheus::Monitoring;
-use trial_node::Span;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{HttpService, RemovedFaults, Scenario};
@@ -28,8 +27,6 @@ use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
 
-/// The time between the readings behind lag in seconds and other metrics that compare two moments.
-const SAMPLING: Span = Span::from_secs(5);
 /// Time a panicking process waits for its recording to be written.
 const PANIC_FLUSH_DELAY: Duration = Duration::from_millis(200);
 
@@ -163,7 +160,7 @@ fn prepare(args: &ServeArgs, spec: &RunSpec) -> Result<PreparedRun> {
     let monitoring = labels.monitoring(&prepared.scenario, args.labels.exporter.clone())?;
     // The live page reads the metrics too.
     if args.metrics.is_some() || args.control().is_some() {
-        prepared.options.monitoring = Some(Monitoring { interval: Some(SAMPLING), ..monitoring });
+        prepared.options.monitoring = Some(Monitoring { interval: Some(LIVE_SAMPLING), ..monitoring });
     }
 
     Footprint::of(&prepared.scenario, None).admit()?;

@@ -26,15 +26,18 @@ pub enum BudgetSource {
     AddressSpace,
     /// `RLIMIT_DATA`.
     DataSegment,
+    /// The limit of the web page.
+    Browser,
 }
 
 impl BudgetSource {
-    pub(crate) const ALL: [BudgetSource; 5] = [
+    pub(crate) const ALL: [BudgetSource; 6] = [
         BudgetSource::Flag,
         BudgetSource::Machine,
         BudgetSource::Container,
         BudgetSource::AddressSpace,
         BudgetSource::DataSegment,
+        BudgetSource::Browser,
     ];
 
     fn name(self) -> &'static str {
@@ -44,6 +47,7 @@ impl BudgetSource {
             BudgetSource::Container => "available in this container",
             BudgetSource::AddressSpace => "ulimit -v",
             BudgetSource::DataSegment => "ulimit -d",
+            BudgetSource::Browser => "in a browser",
         }
     }
 
@@ -55,6 +59,7 @@ impl BudgetSource {
             BudgetSource::Container => "give the container more memory (--max-memory overrides the budget)",
             BudgetSource::AddressSpace => "raise ulimit -v",
             BudgetSource::DataSegment => "raise ulimit -d",
+            BudgetSource::Browser => "run it on your machine",
         }
     }
 }

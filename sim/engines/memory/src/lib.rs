@@ -8,12 +8,16 @@
 //! - [`has_spare`] says whether there is room for a cache.
 //! - [`share`] and [`parallel_max`] divide the budget among child processes and threads.
 //!
-//! Without [`watch`], as in unit tests, memory is unlimited.
+//! Without [`watch`] or [`limit_page`], as in unit tests, memory is unlimited.
 
 mod budget;
+#[cfg_attr(target_family = "wasm", path = "browser.rs")]
+mod process;
 mod system;
 mod watch;
 
 pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
-pub use system::limits_address_space;
-pub use watch::{WatchError, admit, budget, has_spare, is_spent, parallel_max, push, share, spent, watch};
+pub use watch::{
+    WatchError, admit, budget, has_spare, is_spent, limit_page, limits_address_space, parallel_max, poll,
+    push, share, spent, watch,
+};

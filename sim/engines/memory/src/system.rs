@@ -1,10 +1,7 @@
-//! Reads the operating system's limits, and what this process uses of them.
+//! Reads the memory that the machine or the container has left.
 
-use std::fs::{self, File};
-use std::os::unix::fs::FileExt;
+use std::fs;
 use std::path::Path;
-
-use rustix::process::{Resource, getrlimit};
 
 use crate::{BudgetSource, MemoryBudget};
 
@@ -20,46 +17,13 @@ impl Usage {
     /// Returns the figure to which a limit from `source` applies.
     pub fn against(self, source: BudgetSource) -> u64 {
         match source {
-            BudgetSource::Flag | BudgetSource::Machine | BudgetSource::Container => self.resident,
+            BudgetSource::Flag | BudgetSource::Machine | BudgetSource::Container | BudgetSource::Browser => {
+                self.resident
+            }
             BudgetSource::AddressSpace => self.address_space,
             BudgetSource::DataSegment => self.data_segment,
         }
     }
-}
-
-/// Linux's account of this process. It stays open, so that a reading needs neither memory nor a descriptor.
-#[derive(Debug)]
-pub(crate) struct Statm(File);
-
-impl Statm {
-    pub fn open() -> Option<Statm> {
-        File::open("/proc/self/statm").ok().map(Statm)
-    }
-
-    pub fn read(&self) -> Option<Usage> {
-        let mut buffer = [0; 160];
-        let len = self.0.read_at(&mut buffer, 0).ok()?;
-        let text = std::str::from_utf8(&buffer[..len]).ok()?;
-
-        let field = |index| {
-            let pages: u64 = text.split(' ').nth(index)?.parse().ok()?;
-            Some(pages * rustix::param::page_size() as u64)
-        };
-        Some(Usage { address_space: field(0)?, resident: field(1)?, data_segment: field(5)? })
-    }
-}
-
-/// Returns true under `ulimit -v` or `ulimit -d`, which count memory that is only reserved.
-pub fn limits_address_space() -> bool {
-    resource_limits().next().is_some()
-}
-
-/// Lists the limits that `ulimit` has set.
-pub(crate) fn resource_limits() -> impl Iterator<Item = MemoryBudget> {
-    let limits = [(Resource::As, BudgetSource::AddressSpace), (Resource::Data, BudgetSource::DataSegment)];
-    limits
-        .into_iter()
-        .filter_map(|(limit, source)| Some(MemoryBudget { bytes: getrlimit(limit).current?, source }))
 }
 
 /// Returns the memory that the machine or the container has left. `root` is the root of the file system.

@@ -7,7 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use std::{io, thread};
 
-use crate::system::{self, Statm, Usage};
+use crate::process::{Gauge, resource_limits};
+use crate::system::{self, Usage};
 use crate::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
 
 /// Tells a child process its part of the budget: its bytes, the budget's bytes and the budget's source.
@@ -47,7 +48,7 @@ pub enum WatchError {
 
 #[derive(Debug)]
 struct Watch {
-    statm: Statm,
+    gauge: Gauge,
     limits: Vec<Limit>,
 }
 
@@ -80,8 +81,8 @@ impl Limit {
             // Nobody kills the process at this limit, and a report is worth passing it for a moment.
             BudgetSource::Flag => self.bytes.saturating_add(self.bytes / 4),
             BudgetSource::Machine | BudgetSource::Container => self.bytes - self.bytes / 50,
-            // The kernel enforces these.
-            BudgetSource::AddressSpace | BudgetSource::DataSegment => u64::MAX,
+            // The kernel or the browser enforces these.
+            BudgetSource::Browser | BudgetSource::AddressSpace | BudgetSource::DataSegment => u64::MAX,
         }
     }
 
@@ -97,7 +98,7 @@ impl Limit {
 /// # Errors
 /// [`WatchError`].
 pub fn watch(flag: Option<u64>, give_up: fn(OutOfMemory) -> !) -> Result<(), WatchError> {
-    let Some(statm) = Statm::open() else {
+    let Some(gauge) = Gauge::open() else {
         return if flag.is_some() { Err(WatchError::Unsupported) } else { Ok(()) };
     };
 
@@ -106,14 +107,32 @@ pub fn watch(flag: Option<u64>, give_up: fn(OutOfMemory) -> !) -> Result<(), Wat
         flag.map(|bytes| Limit::whole(MemoryBudget { bytes, source: BudgetSource::Flag })).or_else(inherited);
     // A larger budget than the system shows is the user's decision: there may be swap space.
     let available = available.filter(|available| given.is_none_or(|given| given.bytes <= available.bytes));
-    let of_system = available.into_iter().chain(system::resource_limits()).map(Limit::whole);
+    let of_system = available.into_iter().chain(resource_limits()).map(Limit::whole);
 
-    let watch = WATCH.get_or_init(|| Watch { statm, limits: given.into_iter().chain(of_system).collect() });
+    let watch = WATCH.get_or_init(|| Watch { gauge, limits: given.into_iter().chain(of_system).collect() });
     thread::Builder::new()
         .name("memory".to_owned())
         .stack_size(256 << 10)
         .spawn(move || watch.run(give_up))?;
     Ok(())
+}
+
+/// Sets the budget of a web page. It has no threads, so whoever drives a run must [`poll`].
+pub fn limit_page(bytes: u64) {
+    let limits = vec![Limit::whole(MemoryBudget { bytes, source: BudgetSource::Browser })];
+    if let Some(gauge) = Gauge::open() {
+        WATCH.get_or_init(|| Watch { gauge, limits });
+    }
+}
+
+/// Compares the memory in use with the budget, and tells runs to stop if that is spent.
+pub fn poll() {
+    claim(0);
+}
+
+/// Returns true under `ulimit -v` or `ulimit -d`, which count memory that is only reserved.
+pub fn limits_address_space() -> bool {
+    resource_limits().next().is_some()
 }
 
 /// Reads the part of the budget that the parent process has given to this one.
@@ -148,7 +167,7 @@ impl Watch {
     }
 
     fn usage(&self) -> Usage {
-        self.statm.read().unwrap_or_default()
+        self.gauge.read().unwrap_or_default()
     }
 
     /// Returns the limit that allows the least resident memory, and that amount.

@@ -3,19 +3,12 @@
 use std::sync::atomic::AtomicBool;
 
 use trial_explain::{ProofScope, Repeater, Repetition};
-use trial_reports::{RunEdit, RunRecord};
+use trial_reports::RunRecord;
 use trial_runner::RunSpec;
-use trial_runner::spec::Changes;
+pub(crate) use trial_runner::proof::{RERUNS_MIN, affordable_reruns, edited};
 use trial_scenarios::Scenario;
 
 use crate::{CampaignError, Job, Pool};
-
-/// The most repetitions for one run, unless the user asks for more.
-pub const RERUNS_MAX: u32 = 400;
-/// The fewest repetitions with which a proof gets anywhere.
-pub const RERUNS_MIN: u32 = 60;
-/// The events that all repetitions of a run may add up to. Unlike a time, this is the same on every machine.
-const EVENTS_MAX: u64 = 60_000_000;
 
 /// The means for proving causes.
 pub struct Prover<'a> {
@@ -25,11 +18,6 @@ pub struct Prover<'a> {
     pub stop: &'a AtomicBool,
     /// Receives the number of repetitions after each.
     pub progress: &'a mut dyn FnMut(u32),
-}
-
-/// Returns the number of repetitions that a run of this size gets by default. It can be below [`RERUNS_MIN`].
-pub fn affordable_reruns(record: &RunRecord) -> u32 {
-    (EVENTS_MAX / record.events.max(1)).min(RERUNS_MAX.into()) as u32
 }
 
 impl Prover<'_> {
@@ -53,23 +41,6 @@ impl Prover<'_> {
         trial_explain::prove(record, &scenario, scope, &mut workers);
         workers.failure.map_or(Ok(()), Err)
     }
-}
-
-/// Returns `spec` with one more change.
-///
-/// # Panics
-/// If the edit has a malformed setting, which no proof proposes.
-pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
-    let mut spec = spec.clone();
-    let Changes { set, without_faults, mend, .. } = &mut spec.changes;
-    set.extend(
-        edit.set
-            .iter()
-            .map(|text| text.parse::<trial_scenarios::Setting>().expect("a proof writes KEY=VALUE")),
-    );
-    without_faults.extend(&edit.without_faults);
-    mend.extend(edit.mend.iter().cloned());
-    spec
 }
 
 struct Workers<'a, 'p> {

@@ -1,0 +1,36 @@
+//! The parts of a proof that do not depend on who repeats the runs: worker processes, or a web page.
+
+use trial_reports::{RunEdit, RunRecord};
+
+use crate::spec::{Changes, RunSpec};
+
+/// The chains that are proved unless the user asks for more.
+pub const CHAINS_OF_RUN: usize = 2;
+/// The most repetitions for one run, unless the user asks for more.
+pub const RERUNS_MAX: u32 = 400;
+/// The fewest repetitions with which a proof gets anywhere.
+pub const RERUNS_MIN: u32 = 60;
+/// The events that all repetitions of a run may add up to. Unlike a time, this is the same on every machine.
+const EVENTS_MAX: u64 = 60_000_000;
+
+/// Returns the number of repetitions that a run of this size gets by default. It can be below [`RERUNS_MIN`].
+pub fn affordable_reruns(record: &RunRecord) -> u32 {
+    (EVENTS_MAX / record.events.max(1)).min(RERUNS_MAX.into()) as u32
+}
+
+/// Returns `spec` with one more change.
+///
+/// # Panics
+/// If the edit has a malformed setting, which no proof proposes.
+pub fn edited(spec: &RunSpec, edit: &RunEdit) -> RunSpec {
+    let mut spec = spec.clone();
+    let Changes { set, without_faults, mend, .. } = &mut spec.changes;
+    set.extend(
+        edit.set
+            .iter()
+            .map(|text| text.parse::<trial_scenarios::Setting>().expect("a proof writes KEY=VALUE")),
+    );
+    without_faults.extend(&edit.without_faults);
+    mend.extend(edit.mend.iter().cloned());
+    spec
+}
