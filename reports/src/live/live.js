@@ -5,6 +5,10 @@ const REFRESH_MS = 1000;
 const LABELS_WIDTH = 130;
 const ENDED = "The cluster has stopped; this is its last state. The terminal shows where the report is.";
 
+// In Trial's web page the cluster runs in a worker, and the frame around this page answers in place of a server.
+const request = window.frameElement?.request ?? fetch;
+document.body.classList.toggle("framed", request !== fetch);
+
 const live = document.getElementById("live");
 const problem = document.getElementById("problem");
 let isOrdering = false;
@@ -58,7 +62,7 @@ function show(html) {
 }
 
 async function refresh() {
-  const html = await fetch("/live").then((response) => response.ok && response.text()).catch(() => false);
+  const html = await request("/live").then((response) => response.ok && response.text()).catch(() => false);
   if (!html) return complain(ENDED);
   if (problem.textContent === ENDED) complain("");
   show(html);
@@ -66,7 +70,7 @@ async function refresh() {
 
 async function order({ route, body }) {
   const [method, path] = route.split(" ");
-  const answer = await fetch(path, { method, body }).then((response) => response.json()).catch(() => ({ error: ENDED }));
+  const answer = await request(path, { method, body }).then((response) => response.json()).catch(() => ({ error: ENDED }));
   complain(answer.error ?? "");
   await refresh();
 }

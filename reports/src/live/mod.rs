@@ -1,4 +1,4 @@
-//! The live page of `trial serve`.
+//! The live page of `trial serve`, which the web page shows too.
 //!
 //! [`PAGE`], [`STYLE`] and [`SCRIPT`] never change. The script fetches [`Live::to_html`] every second and sends
 //! the orders that its buttons carry. All text is escaped here; the script builds no markup.

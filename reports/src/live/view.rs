@@ -57,7 +57,7 @@ impl Live {
             _ => None,
         };
         let mut out = load.map_or(String::new(), |load| {
-            format!(r#"<p class="notice">{load} Connect your own, or start a cluster with an hour of load: <code>trial serve demo --control 127.0.0.1:9021</code></p>"#)
+            format!(r#"<p class="notice">{load} <span class="served">Connect your own, or start a cluster with an hour of load: <code>trial serve demo --control 127.0.0.1:9021</code></span></p>"#)
         });
         if !self.violations.is_empty() {
             out += &format!(
