@@ -1,10 +1,9 @@
 //! A cluster as its source describes it, before anything is adapted to the simulator.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use trial_metadata::feature::features;
 use trial_node::{Behavior, KafkaVersion};
-use trial_remote::GroupInfo;
 use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::Configs;
 
@@ -40,7 +39,7 @@ pub(crate) struct Description {
     /// The feature levels that the source shows.
     pub features: BTreeMap<&'static str, i16>,
     pub topics: Vec<Topic>,
-    pub groups: Vec<GroupInfo>,
+    pub groups: Vec<Group>,
     /// Limits by client id, as `[[admin]]` takes them.
     pub quotas: BTreeMap<String, Configs>,
     pub machine: Option<Machine>,
@@ -81,6 +80,16 @@ pub(crate) struct Topic {
     /// The node ids of each partition's replicas, if they are known.
     pub assignments: Vec<Vec<i32>>,
     pub config: Configs,
+}
+
+/// A consumer group.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Group {
+    pub id: String,
+    pub members: u32,
+    /// True for `group.protocol=consumer`.
+    pub consumer_protocol: bool,
+    pub topics: BTreeSet<String>,
 }
 
 impl Description {

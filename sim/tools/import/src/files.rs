@@ -13,7 +13,7 @@ use walkdir::{DirEntry, WalkDir};
 use crate::connect::ConnectSetup;
 use crate::description::{Description, Node, listed};
 use crate::mirrors::{self, Mirroring};
-use crate::{ImportError, ImportOptions, compose, foreign, helm, kubernetes, properties, terraform};
+use crate::{ImportError, ImportOptions, compose, dropped, foreign, helm, kubernetes, properties, terraform};
 
 const FILE_MIB_MAX: u64 = 64;
 const EXPECTED: &str = "expected a broker's server.properties, a docker-compose file with a Kafka service, resources for \
@@ -356,8 +356,16 @@ fn unreadable(path: &Path, error: impl std::fmt::Display) -> ImportError {
     ImportError::new(shown(path), format!("cannot be read: {error}"))
 }
 
+pub(crate) fn exists(path: &Path) -> bool {
+    dropped::text(path).is_some() || path.is_file()
+}
+
 /// Reads a file or standard input in any of the usual encodings.
 pub(crate) fn read(path: &Path) -> Result<String, ImportError> {
+    if let Some(text) = dropped::text(path) {
+        return Ok(text);
+    }
+
     let source: Box<dyn Read> = match path == "-" {
         true => Box::new(std::io::stdin()),
         false => Box::new(File::open(path).map_err(|error| unreadable(path, error))?),

@@ -16,6 +16,7 @@
 mod compose;
 mod connect;
 mod description;
+mod dropped;
 mod fields;
 mod files;
 mod foreign;
@@ -23,6 +24,7 @@ mod helm;
 mod images;
 mod kubernetes;
 mod layout;
+#[cfg(not(target_family = "wasm"))]
 mod live;
 mod mirrors;
 mod options;
@@ -35,7 +37,6 @@ mod write;
 
 use std::path::PathBuf;
 
-use trial_remote::Survey;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::LeftOut;
 
@@ -44,6 +45,7 @@ use description::Description;
 use files::Sources;
 use layout::Layout;
 
+pub use dropped::from_contents;
 pub use options::{FailingPart, ImportOptions, PARTITIONS_DEFAULT};
 
 /// A scenario that has been checked.
@@ -104,7 +106,8 @@ pub fn from_files(paths: &[PathBuf], options: &ImportOptions) -> Result<Imported
 ///
 /// # Errors
 /// [`ImportError`].
-pub fn from_survey(survey: Survey, options: &ImportOptions) -> Result<Imported, ImportError> {
+#[cfg(not(target_family = "wasm"))]
+pub fn from_survey(survey: trial_remote::Survey, options: &ImportOptions) -> Result<Imported, ImportError> {
     convert(live::describe(survey), ConnectSetup::default(), options)
 }
 

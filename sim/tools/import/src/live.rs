@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use trial_remote::{ClusterError, QuotaInfo, Survey};
+use trial_remote::{ClusterError, GroupInfo, QuotaInfo, Survey};
 
-use crate::description::{Description, FEATURES, Node, Topic, counted, release};
+use crate::description::{Description, FEATURES, Group, Node, Topic, counted, release};
 use crate::properties::{self, QUORUM_LISTS};
 
 /// The internal topics, and the prefix of the broker configs that create them.
@@ -38,7 +38,14 @@ pub(crate) fn describe(mut survey: Survey) -> Description {
     add_quotas(&survey.quotas, &mut cluster);
     let never = ["records", "offsets", "users", "ACLs", "the placement of internal topics"];
     cluster.leave_out("never imported", &never.map(str::to_owned));
-    Description { groups: survey.groups, ..cluster }
+
+    let group = |GroupInfo { id, members, consumer_protocol, topics }| Group {
+        id,
+        members,
+        consumer_protocol,
+        topics,
+    };
+    Description { groups: survey.groups.into_iter().map(group).collect(), ..cluster }
 }
 
 fn unread(error: &ClusterError) -> String {

@@ -3,11 +3,10 @@
 use std::collections::BTreeSet;
 
 use trial_node::Span;
-use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, FaultTarget};
 
-use crate::description::{Description, Node, Topic, counted, listed, number};
+use crate::description::{Description, Group, Node, Topic, counted, listed, number};
 use crate::layout::Layout;
 use crate::topics::LOADED_MAX;
 use crate::{FailingPart, ImportError, ImportOptions, Imported};
@@ -176,10 +175,10 @@ pub(crate) fn workloads(
     for topic in loaded {
         tables.push(DraftSection::producer(&topic.name, RATE / loaded.len() as u32, KEYS));
 
-        let stand_in = GroupInfo { id: format!("{}-readers", topic.name), ..GroupInfo::default() };
+        let stand_in = Group { id: format!("{}-readers", topic.name), ..Group::default() };
         let readers =
             cluster.groups.iter().filter(|group| group.topics.contains(&topic.name) && !group.id.is_empty());
-        let mut readers: Vec<&GroupInfo> = readers.collect();
+        let mut readers: Vec<&Group> = readers.collect();
         readers.sort_by_key(|group| group.members == 0);
         readers.resize(readers.len().clamp(1, GROUPS_PER_TOPIC_MAX), &stand_in);
         used.extend(readers.iter().map(|group| group.id.clone()));
@@ -196,7 +195,7 @@ pub(crate) fn workloads(
     tables
 }
 
-fn consumers(topic: &Topic, group: &GroupInfo, brokers: &Configs, shared: &[(&str, &str)]) -> DraftSection {
+fn consumers(topic: &Topic, group: &Group, brokers: &Configs, shared: &[(&str, &str)]) -> DraftSection {
     let session_ms = SESSION_TIMEOUT_MS
         .max(number(brokers, "group.min.session.timeout.ms").unwrap_or(0))
         .min(number(brokers, "group.max.session.timeout.ms").unwrap_or(u32::MAX));

@@ -24,6 +24,25 @@ pub fn simulate(
     at: Option<Span>,
     options: PromptOptions,
 ) -> Result<SqlSession, PromptError> {
+    let catalog = catalog_of(&scenario);
+    let cluster = Simulated::start(scenario, options.seed)?;
+    SqlSession::after_scenario(Box::new(cluster), catalog, at, options)
+}
+
+/// Opens a session as soon as the cluster has formed. The run keeps its checkers, so it can end with a verdict.
+///
+/// # Errors
+/// If the scenario cannot run.
+pub fn simulate_judged(
+    scenario: Scenario,
+    run: RunOptions,
+    options: PromptOptions,
+) -> Result<SqlSession, PromptError> {
+    let catalog = catalog_of(&scenario);
+    Ok(SqlSession::new(Box::new(Simulated::start_with(scenario, run)?), catalog, options))
+}
+
+fn catalog_of(scenario: &Scenario) -> Catalog {
     let mut catalog = Catalog::default();
     for known in
         scenario.services.iter().flat_map(|service| trial_query::catalogs(&*service.deployment)).rev()
@@ -31,9 +50,7 @@ pub fn simulate(
         catalog.adopt(known);
     }
     catalog.set_service_id("prompt_");
-
-    let cluster = Simulated::start(scenario, options.seed)?;
-    SqlSession::after_scenario(Box::new(cluster), catalog, at, options)
+    catalog
 }
 
 fn failed(error: RunError) -> PromptError {
@@ -84,11 +101,16 @@ impl Simulated {
     /// # Errors
     /// If the scenario cannot run.
     pub fn start(mut scenario: Scenario, seed: u64) -> Result<Simulated, PromptError> {
+        // A session gives no verdict.
+        scenario.expect.checkers = CheckerSelection::Named(Vec::new());
+        Simulated::start_with(scenario, RunOptions { seed, detail: Detail::Off, ..RunOptions::default() })
+    }
+
+    fn start_with(scenario: Scenario, options: RunOptions) -> Result<Simulated, PromptError> {
         if scenario.nemesis.is_some() {
             return Err(PromptError::Nemesis);
         }
-        // A session gives no verdict. Like the operator, it uses the listener that needs no login.
-        scenario.expect.checkers = CheckerSelection::Named(Vec::new());
+        // Like the operator, a session uses the listener that needs no login.
         let bootstrap = plan::endpoints(&scenario, trial_broker::BROKER_PORT);
         let mut endpoints = scenario.registry_ports();
         let registry = endpoints.is_empty().then(|| {
@@ -97,9 +119,9 @@ impl Simulated {
             OwnRegistry { address, config, node: None, connections: BTreeSet::new() }
         });
 
+        let seed = options.seed;
         let wall_ms = WorldConfig::new(seed).wall_start_ms;
-        let options =
-            RunOptions { seed, outside: Some(wall_ms), detail: Detail::Off, ..RunOptions::default() };
+        let options = RunOptions { outside: Some(wall_ms), ..options };
         let mut run = Run::new(scenario, options).map_err(failed)?;
         run.run_until(run.warm()).map_err(failed)?;
         Ok(Simulated {
@@ -115,6 +137,15 @@ impl Simulated {
     /// Gives access to the run, for example to inject faults.
     pub fn run_mut(&mut self) -> &mut Run {
         &mut self.run
+    }
+
+    /// Returns a copy of the run in which the session has closed its connections.
+    pub fn run_without_session(&self) -> Run {
+        let mut run = self.run.clone();
+        for open in &self.connections {
+            run.close(open.in_run);
+        }
+        run
     }
 
     fn handle(&mut self, party: Party, input: Input) -> Result<(), PromptError> {

@@ -187,7 +187,7 @@ impl Container {
         let name = &self.service.name;
         let source = match self.mounts.find(path) {
             Some(Content::Text(text)) => return properties::embedded(&format!("{name}: {path}"), &text),
-            Some(Content::File(file)) if file.is_file() => {
+            Some(Content::File(file)) if files::exists(&file) => {
                 return files::configs(&file, &files::read(&file)?);
             }
             Some(Content::File(file)) => file.display().to_string(),

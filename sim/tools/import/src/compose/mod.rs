@@ -63,7 +63,8 @@ fn services(file: &Yaml) -> Yaml {
 
 /// The files that `docker compose` reads when it runs in `folder`.
 pub(crate) fn default_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathBuf>, ImportError> {
-    let first = |names: [&str; 4]| names.iter().map(|name| folder.join(name)).find(|path| path.is_file());
+    let first =
+        |names: [&str; 4]| names.iter().map(|name| folder.join(name)).find(|path| files::exists(path));
     let variables = project::variables(&options.variables, &[folder.join(".env")], &mut BTreeSet::new())?;
     if let Some(list) = variables.get("COMPOSE_FILE") {
         return Ok(list.split([':', ';']).map(|name| folder.join(name)).collect());
@@ -132,7 +133,7 @@ fn note_unnamed_override(files: &[Document], cluster: &mut Description) {
     if let [only] = files
         && USUAL_NAMES.iter().any(|name| only.path.ends_with(name))
     {
-        let found = OVERRIDE_NAMES.iter().map(|name| only.beside(name)).filter(|path| path.is_file());
+        let found = OVERRIDE_NAMES.iter().map(|name| only.beside(name)).filter(|path| files::exists(path));
         let found: Vec<String> = found.map(|path| files::shown(&path)).collect();
         cluster.leave_out("`docker compose up` would apply it; name it too, or the folder", &found);
     }

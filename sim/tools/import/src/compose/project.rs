@@ -46,7 +46,7 @@ pub(super) fn variables(
     unset: &mut BTreeSet<String>,
 ) -> Result<Configs, ImportError> {
     let mut variables = Configs::new();
-    for path in env_files.iter().filter(|path| path.is_file()) {
+    for path in env_files.iter().filter(|path| files::exists(path)) {
         Scope { layers: &[shell], unset }.read_file(path, &mut variables)?;
     }
 
@@ -113,7 +113,7 @@ impl Project {
         let folder =
             paths(&entry.at(&["project_directory"])).pop().unwrap_or_else(|| first.with_file_name(""));
         let mut env_files = paths(&entry.at(&["env_file"]));
-        let absent = files.iter().chain(&env_files).filter(|path| !path.is_file());
+        let absent = files.iter().chain(&env_files).filter(|path| !files::exists(path));
         self.missing.extend(absent.map(|path| files::without_login(&path.display().to_string())));
         if env_files.is_empty() {
             env_files.push(folder.join(".env"));
@@ -121,7 +121,7 @@ impl Project {
 
         let variables = Rc::new(variables(&context.variables, &env_files, &mut self.unset)?);
         let context = Context { folder, variables };
-        for path in files.iter().filter(|path| path.is_file()) {
+        for path in files.iter().filter(|path| files::exists(path)) {
             for document in files::documents(path, &files::read(path)?)? {
                 self.add(&document, &context, depth + 1)?;
             }
@@ -167,7 +167,7 @@ impl Mounts {
     /// The text of a mounted file.
     pub fn read(&self, path: &str) -> Option<String> {
         match self.find(path)? {
-            Content::File(path) if path.is_file() => files::read(&path).ok(),
+            Content::File(path) if files::exists(&path) => files::read(&path).ok(),
             Content::Text(text) => Some(text),
             _ => None,
         }
@@ -202,7 +202,7 @@ fn apply(
         _ if depth == CHAIN_MAX => {
             return Err(ImportError::new(file.place(&extends), "`extends` goes in a circle; remove one"));
         }
-        (Some(_), Some(path)) if !path.is_file() => {
+        (Some(_), Some(path)) if !files::exists(&path) => {
             service.missing.push(files::without_login(&path.display().to_string()))
         }
         (Some(base), path) => {

@@ -8,8 +8,8 @@ use trial_scenarios::server_properties::Configs;
 use trial_text::yaml::Yaml;
 
 use super::variables::Scope;
-use crate::ImportError;
 use crate::fields::scalar;
+use crate::{ImportError, files};
 
 /// The surroundings of a definition.
 #[derive(Clone)]
@@ -169,7 +169,7 @@ impl Service {
             .collect();
         let mut all = Configs::new();
         for file in &self.env_files {
-            if file.path.is_file() {
+            if files::exists(&file.path) {
                 Scope { layers: &[&file.variables, &own], unset: &mut self.unset }
                     .read_file(&file.path, &mut all)?;
             } else if file.is_required {

@@ -3,13 +3,12 @@
 use trial_connector::Settings;
 use trial_mirror::FlowSettings;
 use trial_node::Span;
-use trial_remote::GroupInfo;
 use trial_scenarios::server_properties::LeftOut;
 use trial_scenarios::write::{DraftSection, FaultTarget};
 
 use super::{Flow, Mirroring, clusters, examples};
 use crate::connect::ConnectSetup;
-use crate::description::{Description, Topic, counted, listed};
+use crate::description::{Description, Group, Topic, counted, listed};
 use crate::files::Sources;
 use crate::layout::Layout;
 use crate::write::{self, Outline};
@@ -139,7 +138,7 @@ fn add_examples(
     }
     let read = names.into_iter().zip(&cluster.topics);
     let groups =
-        read.map(|(id, topic)| GroupInfo { id, topics: [topic.name.clone()].into(), ..GroupInfo::default() });
+        read.map(|(id, topic)| Group { id, topics: [topic.name.clone()].into(), ..Group::default() });
     cluster.groups = groups.collect();
     Ok(())
 }
