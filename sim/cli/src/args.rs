@@ -90,7 +90,7 @@ impl Command {
     /// Runs the command. Returns true if all that it checked held.
     pub fn execute(self) -> anyhow::Result<bool> {
         match self {
-            Command::Run(args) => run::run(&args),
+            Command::Run(args) => run::run(args),
             Command::Test(args) => test::test(&args),
             Command::Campaign(args) => campaign::campaign(&args),
             Command::Upgrade(args) => upgrade::upgrade(&args),

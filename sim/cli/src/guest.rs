@@ -71,7 +71,7 @@ pub fn execute(
         existing: run.guest.topic.iter().cloned().collect(),
         // Zero means unmarked.
         mark: RunMark(RandomState::new().build_hasher().finish().max(1)),
-        seed: run.seed,
+        seed: run.seed(),
         corpus,
         history: run.history.is_some(),
     };

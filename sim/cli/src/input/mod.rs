@@ -61,6 +61,10 @@ pub fn has_app(named: &str, kafka: Option<KafkaVersion>) -> bool {
 
 fn load(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<(ScenarioSource, Scenario)> {
     ensure!(
+        !is_link(named),
+        "only `trial run` takes a link; its `repeat` line names a scenario for other commands"
+    );
+    ensure!(
         past_run::report_folder(Path::new(named)).is_none(),
         "{named} is a report; give its scenario instead, as the report's `repeat` command does"
     );
@@ -154,9 +158,14 @@ fn read(path: &Path, mib_max: u64) -> Result<Bytes> {
     let bytes = if is_stdin { all(&mut std::io::stdin()) } else { all(&mut std::fs::File::open(path)?) }?;
     let is_descriptor = ["/dev/stdin", "/dev/fd", "/proc/self"].iter().any(|start| path.starts_with(start));
     if is_stdin || is_descriptor || !path.is_file() {
-        PIPED.lock().expect("no holder panics").insert(path.to_owned(), bytes.clone());
+        hold(path, bytes.clone());
     }
     Ok(bytes)
+}
+
+/// Makes `bytes` the contents of `path` for this process, as if they had been piped in there.
+pub fn hold(path: &Path, bytes: Bytes) {
+    PIPED.lock().expect("no holder panics").insert(path.to_owned(), bytes);
 }
 
 /// Returns what was read from `path`, if another process could not read it there again.
@@ -168,6 +177,11 @@ pub fn piped(path: &Path) -> Option<Bytes> {
 pub fn is_file(named: &str) -> bool {
     let looks_like_one = named == STDIN || named.contains(['.', std::path::MAIN_SEPARATOR]);
     looks_like_one || (!is_built_in(named) && Path::new(named).is_file())
+}
+
+/// Returns true if `named` is a link to Trial's web page, and no file.
+pub fn is_link(named: &str) -> bool {
+    trial_link::is_link(named) && !Path::new(named).exists()
 }
 
 fn is_built_in(named: &str) -> bool {

@@ -20,16 +20,17 @@ Examples:
   trial run leader-crash --seed 7 --json         one JSON object on standard output (schema trial.run/1)
   trial run leader-crash --seeds 1-50            run fifty seeds; stop at the first failure
   trial run leader-crash --seeds 1-50 --junit out.xml   the same, for a CI server
+  trial run mine.toml --link                     also print a link; run it with: trial run 'LINK'
   trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
   trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
 
 Exit codes: 0 passed, 1 an invariant or expectation failed, 2 bad input.")]
 pub struct RunArgs {
-    /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
+    /// The name of a built-in scenario (see `trial list`), the path to a .toml scenario file, or a link.
     pub scenario: String,
-    /// Seed for all randomness in the run.
-    #[arg(long, default_value_t = 1, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
-    pub seed: u64,
+    /// Seed for all randomness in the run. [default: 1, or the link's]
+    #[arg(long, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
+    pub seed: Option<u64>,
     /// Run seeds A to B and stop at the first failure. Prints one line per seed and writes no reports.
     #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with_all = ["seed", "report"])]
     pub seeds: Option<Range>,
@@ -85,6 +86,8 @@ pub struct RunArgs {
     /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    pub link: super::link::LinkArgs,
     /// Take record values from this text file instead of the built-in text.
     #[arg(long, value_name = "FILE")]
     pub corpus: Option<PathBuf>,
@@ -99,6 +102,11 @@ pub struct RunArgs {
 }
 
 impl RunArgs {
+    /// The seed of a single run.
+    pub fn seed(&self) -> u64 {
+        self.seed.unwrap_or(1)
+    }
+
     /// Reads the scenario and describes the run. With `--seeds`, the runs differ from it in seed and variant.
     pub(super) fn spec(&self) -> Result<RunSpec> {
         self.refuse_contradictions()?;
@@ -110,7 +118,7 @@ impl RunArgs {
                 nemesis: self.nemesis,
                 ..self.causes.changes()
             }),
-            seed: self.seed,
+            seed: self.seed(),
             variant: self.variant.variant(),
             engine: self.real_cluster().map_or_else(|| self.engine.clone(), EngineKind::Real),
             wire: self.wire,
@@ -148,11 +156,12 @@ impl RunArgs {
             ("--alerts and its options", self.alerts.is_given()),
             ("--corpus", self.corpus.is_some()),
             ("a real cluster", self.guest.is_real() || !self.guest.topic.is_empty()),
+            ("--link", self.link.is_wanted()),
             ("--events", self.events.is_some()),
         ])?;
 
         Ok(TestArgs {
-            seed: Some(self.seed),
+            seed: Some(self.seed()),
             seeds: self.seeds,
             jobs: self.jobs,
             variant: self.variant,

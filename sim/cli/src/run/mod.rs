@@ -2,6 +2,7 @@
 
 mod args;
 mod junit;
+mod link;
 mod metrics;
 mod one;
 mod seeds;
@@ -18,8 +19,10 @@ use crate::out::report::{self, HistoryFile};
 use crate::out::{complain, stale};
 
 /// Runs the scenario. Returns true if every run passed.
-pub fn run(args: &RunArgs) -> Result<bool> {
-    if args.allow_apps && input::has_app(&args.scenario, args.variant.kafka) {
+pub fn run(mut args: RunArgs) -> Result<bool> {
+    let opened = link::open(&mut args);
+    let args = &args;
+    if opened.is_ok() && args.allow_apps && input::has_app(&args.scenario, args.variant.kafka) {
         return crate::test::test_for(args.as_test(), args.junit.as_deref());
     }
 
@@ -27,7 +30,7 @@ pub fn run(args: &RunArgs) -> Result<bool> {
         stale::remove_report(folder, report::RECORD);
     }
     let mut suites = Suites::create(args)?;
-    let error = match run_scenario(args, &mut suites) {
+    let error = match opened.and_then(|()| run_scenario(args, &mut suites)) {
         Ok(passed) => return suites.finish().map(|()| passed),
         Err(error) => error,
     };

@@ -29,6 +29,7 @@ pub fn run(
     history: Option<HistoryFile<'_>>,
     suites: &mut Suites<'_>,
 ) -> Result<bool> {
+    let link = args.link.prepare(spec)?;
     let scenario = prepared.scenario.clone();
     let prints_summary = !args.json && args.events.is_none();
     let folder =
@@ -82,6 +83,11 @@ pub fn run(
             say!("  metrics       {exported}");
         }
         say!("  repeat        {}", repeat());
+    }
+
+    args.link.note_if_other_run(spec, &record);
+    if let Some(link) = link {
+        link.print(&record, prints_summary)?;
     }
     passed
 }

@@ -15,6 +15,7 @@ mod harness;
 mod import;
 mod input;
 mod known_bugs;
+mod links;
 mod machines;
 mod memory;
 mod monitoring;
