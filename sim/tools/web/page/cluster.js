@@ -37,11 +37,16 @@ export async function serve(form) {
     return complain(error, form);
   }
 
+  const page = frame("Live cluster", "live.html");
   /** @param {string} path @param {{body?: string}} options */
-  const request = (path, { body = "" } = {}) =>
-    answer(engine, path, body).catch((error) => failed(engine, path, error));
+  const request = async (path, { body = "" } = {}) => {
+    // The live page asks once more after its last order, when the report has taken its place.
+    if (!page.isConnected) return Response.error();
+    return answer(engine, path, body).catch((error) => failed(engine, path, error));
+  };
+
   viewedAt = performance.now();
-  show("This cluster runs in your tab, in real time.", Object.assign(frame("Live cluster", "live.html"), { request }));
+  show("This cluster runs in your tab, in real time.", Object.assign(page, { request }));
   prompt.hidden = false;
 }
 
@@ -81,7 +86,6 @@ function failed(engine, path, error) {
 /** @param {Engine} engine */
 async function finish(engine) {
   show("");
-  find("button", "restart").focus();
   const report = await follow(engine, "Finishing the scenario", engine.call("finish"));
   engine.stop();
   show("Faults by hand are not recorded here, so this run has no link.", reportFrame(report));

@@ -81,7 +81,7 @@ export function changesInWords({ kafka, variant, set = [], mend = [], allow = []
     variant?.transaction_version && `transaction.version=${variant.transaction_version}`,
     nemesis && "random faults",
     ...set,
-    ...mend.map((name) => `Kafka with ${name} mended`),
+    ...mend.map((name) => `${name} mended`),
     ...allow.map((name) => `${name} allowed`),
     ...without_faults.map((number) => `no fault ${number}`),
   ];

@@ -1,0 +1,118 @@
+"""Turns docs/ into the sources of an mdBook, with a link to the web page wherever a built-in scenario is named.
+
+Usage: python3 scripts/site/manual.py FOLDER      scripts/site/build calls it
+"""
+
+import html
+import os
+import re
+import shutil
+import sys
+import tomllib
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+DOCS = ROOT / "docs"
+VERSION = tomllib.loads((ROOT / "Cargo.toml").read_text("utf-8"))["workspace"]["package"]["version"]
+CATALOG = {file.stem: file for file in sorted((ROOT / "scenarios/catalog").glob("*.toml"))}
+# Each file, and its place in the book.
+PLACES = {file: file.relative_to(DOCS) for file in sorted(DOCS.rglob("*")) if file.is_file()} | {
+    DOCS / "README.md": Path("index.md"),
+    ROOT / "README.md": Path("overview.md"),
+    ROOT / "CHANGELOG.md": Path("changelog.md"),
+    ROOT / "ARCHITECTURE.md": Path("dev/architecture.md"),
+    ROOT / "scripts/README.md": Path("dev/scripts.md"),
+}
+PARTS = {"tutorials": "Tutorials", "how-to": "How to", "reference": "Reference", "": "About Trial", "dev": "Working on Trial"}
+
+FENCE = r"^```.*?^```"
+LINK = r"\[(?P<label>(?:`[^`\n]*`|[^\[\]`])*)\]\((?P<target>[^)#\s]*)(?P<anchor>#[^)\s]*)?\)"
+CODE = r"`(?P<code>[^`]+)`"
+HEADING = r"^\#[^\n]*"
+SCENARIO = re.compile(r"(?:trial\s+run\s+)?(?P<name>[\w-]+)(?:\s+--seed\s+(?P<seed>\d+))?")
+BOOK = """[book]
+title = "Trial"
+
+[build]
+create-missing = false
+
+[output.html]
+no-section-label = true
+smart-punctuation = false
+input-404 = ""
+print.enable = false
+# Its button would send Rust examples to another site.
+playground.runnable = false
+"""
+
+
+def page_address(place: Path) -> str:
+    return "../" * len(place.parts)
+
+
+def run_link(place: Path, name: str, seed: str = "1") -> str:
+    return f"[run&nbsp;it]({page_address(place)}#{name}/seed-{seed}/v{VERSION})"
+
+
+def moved_link(file: Path, link: re.Match[str]) -> str:
+    target = (file.parent / link["target"]).resolve()
+    anchor = link["anchor"] or ""
+    if target in PLACES:
+        return f"[{link['label']}]({os.path.relpath(PLACES[target], PLACES[file].parent)}{anchor})"
+
+    sources = os.environ.get("SOURCE_URL")
+    return f"[{link['label']}]({sources}/{target.relative_to(ROOT)}{anchor})" if sources else link["label"]
+
+
+def chapter(file: Path) -> str:
+    def rewrite(found: re.Match[str]) -> str:
+        if found["target"] and ":" not in found["target"]:
+            return moved_link(file, found)
+
+        named = SCENARIO.fullmatch(found["code"] or "")
+        if named and named["name"] in CATALOG:
+            return f"{found[0]} ({run_link(PLACES[file], named['name'], named['seed'] or '1')})"
+        return found[0]
+
+    return re.sub(f"(?ms){FENCE}|{HEADING}|{LINK}|{CODE}", rewrite, file.read_text("utf-8"))
+
+
+def catalog_chapter(place: Path) -> str:
+    lines = ["# Run a scenario", "", f"Each link opens [the web page]({page_address(place)}), which runs in your browser.", ""]
+    for name, file in CATALOG.items():
+        about = re.search(r'(?ms)^about = (""".*?"""|[^\n]*)', file.read_text("utf-8"))
+        assert about, f"{file} has no `about`"
+        words = " ".join(tomllib.loads(about[0])["about"].split())
+        lines.append(f"- `{name}` ({run_link(place, name)}): {html.escape(words)}")
+    return "\n".join(lines) + "\n"
+
+
+def summary() -> str:
+    """Lists the chapters in the order of the manual's first page."""
+    index = (DOCS / "README.md").read_text("utf-8")
+    files = [file for file in PLACES if file.suffix == ".md" and file != DOCS / "README.md"]
+    files.sort(key=lambda file: len(index.partition(f"({os.path.relpath(file, DOCS)})")[0]))
+
+    lines = ["# Summary", "", "[The manual](index.md)", "[Run a scenario](catalog.md)"]
+    for folder, part in PARTS.items():
+        lines += ["", f"# {part}", ""]
+        for file in (file for file in files if PLACES[file].parent.name == folder):
+            title = file.read_text("utf-8").splitlines()[0].removeprefix("# ")
+            lines.append(f"- [{title}]({PLACES[file]})")
+    return "\n".join(lines) + "\n"
+
+
+def main(book: Path) -> None:
+    sources = book / "src"
+    shutil.rmtree(sources, ignore_errors=True)
+    for file, place in PLACES.items():
+        (sources / place).parent.mkdir(parents=True, exist_ok=True)
+        (sources / place).write_bytes(chapter(file).encode() if file.suffix == ".md" else file.read_bytes())
+
+    (sources / "catalog.md").write_text(catalog_chapter(Path("catalog.md")), "utf-8")
+    (sources / "SUMMARY.md").write_text(summary(), "utf-8")
+    (book / "book.toml").write_text(BOOK, "utf-8")
+
+
+if __name__ == "__main__":
+    main(Path(sys.argv[1]))
