@@ -35,6 +35,8 @@ const SAVED_PART_MIN: u64 = 8;
 pub enum Forks {
     /// Before each fault, for runs that may change any of them.
     Each,
+    /// Likewise, unless its setup has clones. That is for runs that all vary the first one.
+    EachIfFirst,
     /// Before the last fault, for runs that only add later ones.
     Last,
     /// Nowhere.
@@ -108,6 +110,7 @@ impl Beginnings {
         let fresh = Run::new(prepared.scenario, prepared.options.clone())?;
         let script = fresh.script();
         let mut family = self.take_family(Setup::of(&fresh, prepared.options));
+        let is_first = family.clones.is_empty();
 
         let run = match family.latest_for(&script) {
             Some(beginning) => beginning.continued_as(fresh),
@@ -124,6 +127,7 @@ impl Beginnings {
             let Some(past) = run.past_at_fork(&script) else { return };
             let is_wanted = match forks {
                 Forks::Each => true,
+                Forks::EachIfFirst => is_first,
                 Forks::Last => script[past.len() + 1..].iter().all(Line::is_heal),
                 Forks::None => false,
             };

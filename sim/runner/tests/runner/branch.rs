@@ -131,9 +131,12 @@ fn a_run_leaves_clones_only_where_it_is_asked_to() {
         prepared(&format!("{PIPELINE}\n{}", String::from_iter(faults)), 1, Detail::Off).unwrap()
     };
 
-    for (forks, expected) in
-        [(Forks::Each, [true, true]), (Forks::Last, [true, false]), (Forks::None, [false, false])]
-    {
+    for (forks, expected) in [
+        (Forks::Each, [true, true]),
+        (Forks::EachIfFirst, [true, true]),
+        (Forks::Last, [true, false]),
+        (Forks::None, [false, false]),
+    ] {
         let mut beginnings = Beginnings::default();
         beginnings.run(with_kills(&[8, 12]), forks, &mut || ()).unwrap();
         let has_branched = [&[8, 12, 14][..], &[9]].map(|seconds| {

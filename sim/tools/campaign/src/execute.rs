@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use serde::Deserialize;
-use trial_reports::{RunRecord, Verdict};
+use trial_reports::Verdict;
 use trial_runner::spec::{Build, SpecError};
 use trial_runner::{Beginnings, Capture, Detail, Finished, Preloaded, PreparedRun, Run, RunError, json_line};
 use trial_server::session::{

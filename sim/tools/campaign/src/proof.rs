@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicBool;
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::RunRecord;
 use trial_runner::RunSpec;
-use trial_runner::proof::ProofForks;
+use trial_runner::proof::forks;
 pub(crate) use trial_runner::proof::{RERUNS_MIN, affordable_reruns, edited};
 use trial_scenarios::Scenario;
 
@@ -38,8 +38,7 @@ impl Prover<'_> {
         let spec = job.spec.stored(&job.spec.source.file_name(), &scenario);
         let template = Job { spec, explain: false, detailed: true, ..job.clone() };
 
-        let mut workers =
-            Workers { prover: self, template, forks: ProofForks::default(), made: 0, failure: None };
+        let mut workers = Workers { prover: self, template, made: 0, failure: None };
         trial_explain::prove(record, &scenario, scope, &mut workers);
         workers.failure.map_or(Ok(()), Err)
     }
@@ -48,7 +47,7 @@ impl Prover<'_> {
 struct Workers<'a, 'p> {
     prover: &'a mut Prover<'p>,
     template: Job,
-    forks: ProofForks,
+
     made: u32,
     failure: Option<CampaignError>,
 }
@@ -59,7 +58,7 @@ impl Repeater for Workers<'_, '_> {
         for run @ Repetition { seed, edit } in runs {
             let spec = RunSpec { seed: *seed, ..edited(&self.template.spec, edit) };
             let job = Job { spec, ..self.template.clone() }.in_family((seed, &edit.set, &edit.mend));
-            pool.submit(Job { forks: self.forks.next(run), ..job });
+            pool.submit(Job { forks: forks(run), ..job });
         }
 
         let mut records = Vec::new();

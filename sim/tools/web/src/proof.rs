@@ -2,7 +2,7 @@
 
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::RunRecord;
-use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited};
+use trial_runner::proof::{CHAINS_OF_RUN, RERUNS_MIN, affordable_reruns, edited, forks};
 use trial_runner::{Beginnings, Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::Scenario;
 
@@ -28,10 +28,10 @@ struct InTurn {
 }
 
 impl InTurn {
-    fn run(&mut self, Repetition { seed, edit }: &Repetition) -> Option<RunRecord> {
+    fn run(&mut self, run @ Repetition { seed, edit }: &Repetition) -> Option<RunRecord> {
         let spec = RunSpec { seed: *seed, ..edited(&self.template, edit) };
         let prepared = PreparedRun::new(&spec, Preloaded::default(), Capture::default()).ok()?;
-        Some(self.beginnings.run(prepared, &mut trial_memory::poll).ok()?.record)
+        Some(self.beginnings.run(prepared, forks(run), &mut trial_memory::poll).ok()?.record)
     }
 }
 
