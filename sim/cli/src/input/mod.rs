@@ -75,9 +75,18 @@ fn load(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<(Sc
         None if is_built_in(named) => ScenarioSource::Catalog(named.to_owned()),
         None => return unknown(named),
     };
+    let scenario = parse_with_notes(&source, kafka, set)?;
+    Ok((source, scenario))
+}
 
+/// Parses a scenario, and prints the notes on a user's own that still hold once `set` is applied.
+pub fn parse_with_notes(
+    source: &ScenarioSource,
+    kafka: Option<KafkaVersion>,
+    set: &[Setting],
+) -> Result<Scenario> {
     let scenario = source.parse(kafka, false)?;
-    if is_file(named) {
+    if !matches!(source, ScenarioSource::Catalog(_)) {
         // A setting that does not fit is reported when it is applied, and so are the notes that it brings.
         let changed = (!set.is_empty()).then(|| scenario.with_settings(set).ok()).flatten();
         let lasting = changed.map(|changed| changed.notes());
@@ -86,7 +95,7 @@ fn load(named: &str, kafka: Option<KafkaVersion>, set: &[Setting]) -> Result<(Sc
             complain!("note: {}: {note}", source.file_name());
         }
     }
-    Ok((source, scenario))
+    Ok(scenario)
 }
 
 /// Prints a scenario's notes to standard error.

@@ -111,8 +111,15 @@ impl RunArgs {
     pub(super) fn spec(&self) -> Result<RunSpec> {
         self.refuse_contradictions()?;
 
+        let source = match self.link.source.as_deref() {
+            Some(checked) => {
+                input::parse_with_notes(checked, self.variant.kafka, &self.changes.set)?;
+                checked.clone()
+            }
+            None => input::source_to_change(&self.scenario, self.variant.kafka, &self.changes.set)?,
+        };
         let mut spec = RunSpec {
-            source: input::source_to_change(&self.scenario, self.variant.kafka, &self.changes.set)?,
+            source,
             changes: self.changes.added_to(Changes {
                 kafka: self.variant.kafka,
                 nemesis: self.nemesis,

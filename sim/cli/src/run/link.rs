@@ -28,6 +28,9 @@ pub struct LinkArgs {
     /// The link that was given in place of a scenario.
     #[arg(skip)]
     opened: Option<Box<Link>>,
+    /// Its scenario, which must run as it was checked: neither decoded again nor taken for a file to import.
+    #[arg(skip)]
+    pub(super) source: Option<Box<ScenarioSource>>,
 }
 
 /// A link that only lacks its run's trace hash.
@@ -53,6 +56,7 @@ pub fn open(args: &mut RunArgs) -> Result<()> {
     }
 
     let RunSpec { source, changes, seed, variant, .. } = link.spec()?;
+    args.link.source = Some(Box::new(source.clone()));
     args.scenario = match source {
         ScenarioSource::Catalog(name) => name,
         ScenarioSource::File { path, text } | ScenarioSource::Stored { path, text, .. } => {

@@ -4,6 +4,7 @@ use std::fmt::Display;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
+use trial_faults::Fault;
 use trial_runner::RunSpec;
 use trial_runner::spec::{Changes, ScenarioSource, SpecError};
 use trial_scenarios::{Scenario, Variant, without_files};
@@ -73,6 +74,10 @@ impl Choices {
 
         // Whoever reads the text again as a file must see what was checked here.
         let text = text.map(|text| text.replace("\r\n", "\n").replace('\r', "\n"));
+        if text.as_deref().is_some_and(is_changed_by_decoding) {
+            return Err(LinkError::HiddenCharacter);
+        }
+
         let source = match text {
             Some(text) => ScenarioSource::File { path: format!("link/{name}.toml"), text },
             None => ScenarioSource::Catalog(name.to_owned()),
@@ -83,11 +88,19 @@ impl Choices {
         let spec = RunSpec { changes, variant, ..RunSpec::new(source, seed) };
 
         let (scenario, wanted) = without_files(|| read_every_way(&spec));
-        if scenario?.app().is_some() {
+        let scenario = scenario?;
+        if scenario.app().is_some() {
             return Err(LinkError::App);
+        }
+        if scenario.plan().entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_))) {
+            return Err(LinkError::Exec);
         }
         wanted.map_or(Ok(spec), |file| Err(file.into()))
     }
+}
+
+fn is_changed_by_decoding(text: &str) -> bool {
+    trial_text::decode_text(text.as_bytes()) != text
 }
 
 /// Reads the scenario as a run would. The notes on settings also read it with only some of them.

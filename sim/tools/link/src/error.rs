@@ -34,6 +34,14 @@ pub enum LinkError {
         "the scenario has an [[app]], and a link or a web page never starts a program; use its file with `trial test`"
     )]
     App,
+    /// The scenario has an `exec` fault.
+    #[error(
+        "the scenario has an exec fault, and a link or a web page never starts a program; remove that fault"
+    )]
+    Exec,
+    /// The text would mean something else once it is saved and read again.
+    #[error("the scenario has a byte order mark or a NUL character; remove it")]
+    HiddenCharacter,
     /// The run depends on more than its scenario.
     #[error("a link cannot hold {0}; leave that out")]
     Unportable(&'static str),

@@ -110,6 +110,15 @@ fn a_link_reads_no_file_and_starts_no_program() {
     let app = format!("{SMALL}[[app]]\ncommand = 'true'\nin = 'in'\nout = 'out'");
     let refused = open(&forged(&serde_json::json!({ "text": app })));
     assert!(matches!(refused, Err(LinkError::App)), "{refused:?}");
+
+    let exec = format!("{SMALL}[[fault]]\nat = '6s'\nexec = 'true'");
+    let refused = open(&forged(&serde_json::json!({ "text": exec })));
+    assert!(matches!(refused, Err(LinkError::Exec)), "{refused:?}");
+
+    // Without the mark, the backslash swallows both line breaks, and what is left is a path.
+    let hidden = format!("{SMALL}properties = \"\"\"\\\n\u{feff}\n{file}\"\"\"");
+    let refused = open(&forged(&serde_json::json!({ "text": hidden })));
+    assert!(matches!(refused, Err(LinkError::HiddenCharacter)), "{refused:?}");
 }
 
 #[test]
@@ -132,6 +141,7 @@ fn a_link_holds_no_secret() {
         let link: Link = address(&spec).parse().unwrap();
         assert!(!format!("{link:?}").contains("hunter2"));
         let users = link.spec().unwrap().scenario().unwrap().cluster.users;
+        assert!(!users.is_empty());
         assert!(users.values().all(|password| password.starts_with("stand-in-")));
         assert_eq!(link.trace, None);
     }

@@ -68,7 +68,8 @@ async function answer(engine, path, body) {
   if (path === "/fault") await engine.call("inject", body);
   else if (path === "/heal") await engine.call("heal");
   else if (path === "/stop") await finish(engine);
-  else await engine.call("heal", Number(path.replace("/fault/", "")));
+  else if (path.startsWith("/fault/")) await engine.call("heal", Number(path.replace("/fault/", "")));
+  else throw new Error(`the live page asked for the unknown route ${path}`);
   return new Response("{}");
 }
 
