@@ -25,7 +25,7 @@ impl Repetition {
     /// Returns true if it changes more than faults and luck.
     pub fn changes_setup(&self) -> bool {
         !self.edit.mend.is_empty()
-            || self.edit.set.iter().any(|setting| !setting.starts_with(RETIMED_SETTING))
+            || self.edit.set.iter().any(|setting| setting.split('=').next() != Some(RETIMED_SETTING))
     }
 }
 
