@@ -20,6 +20,8 @@ let scenarios = [];
 let others = {};
 /** The user's last own text, which picking another scenario must not lose. */
 let ownText = "";
+/** The texts that a file or a link holds. The page stores none, since one may have secrets. @type {Set<string>} */
+const keptTexts = new Set();
 let timer = 0;
 
 /** Fills the lists. @param {Catalog} catalog @param {string} first the scenario for newcomers */
@@ -39,8 +41,16 @@ export function setUp(catalog, first) {
   };
   for (const field of [seed, kafka, settings, text]) field.oninput = changed;
   text.onscroll = () => lines.scrollTo(0, text.scrollTop);
-  find("button", "save").onclick = () => save("scenario.toml", text.value);
+  find("button", "save").onclick = () => {
+    save("scenario.toml", text.value);
+    noteKept(text.value);
+  };
   fill(plain(first));
+  // Anything typed earlier would just have been overwritten.
+  text.readOnly = settings.readOnly = false;
+  addEventListener("beforeunload", (event) => {
+    if (ownText && !keptTexts.has(ownText)) event.preventDefault();
+  });
 }
 
 /** Describes a scenario's first seed, without changes. @param {string} text @returns {Form} */
@@ -67,6 +77,11 @@ export function fill(form) {
   // A value from the command line may have several lines.
   settings.value = (form.choices.set ?? []).map((setting) => setting.replaceAll("\n", "↵")).join("\n");
   changed();
+}
+
+/** Lets the user leave without a warning about this text. @param {string} kept */
+export function noteKept(kept) {
+  keptTexts.add(kept);
 }
 
 export function unfold() {

@@ -48,6 +48,7 @@ async function openLink() {
 
   const { form, notes } = await sharedEngine().call("openLink", opened);
   editor.fill(form);
+  editor.noteKept(form.choices.text);
   await runs.run(form, { opened, notes });
 }
 

@@ -2,7 +2,7 @@
 
 import { compare } from "./comparison.js";
 import { button, copyButton, find, make, reportFrame, save } from "./dom.js";
-import { changesInWords, fill } from "./editor.js";
+import { changesInWords, fill, noteKept } from "./editor.js";
 import { BASE, Engine } from "./engine.js";
 import { complain, follow, paragraphs, tell } from "./status.js";
 
@@ -24,6 +24,7 @@ export async function run(form, { beside = panes.at(-1), opened, notes = [] } = 
     const outcome = await engine.call("outcome", BASE, opened);
     outcome.notes.unshift(...notes);
     tell([]);
+    if (outcome.link) noteKept(form.choices.text);
 
     const before = panes.filter((pane) => pane === beside && pane.outcome.name === outcome.name);
     const isEdited = before.some((pane) => pane.form.choices.text !== form.choices.text);
@@ -68,7 +69,7 @@ async function withEngine(form, afterwards) {
 
 /** @param {Engine} engine @param {Pane} pane */
 async function prove(engine, pane) {
-  offer(pane, ["Looking for the cause and a cure, by running again with one thing changed…"]);
+  offer(pane, ["Looking for causes and cures of any failure or outage, by running again with one thing changed…"]);
   try {
     await follow(engine, "Recording the run", engine.call("explain"));
     await follow(engine, "Proving causes", engine.call("prove"), (done, total) => `${done} of at most ${total} runs`);
@@ -94,8 +95,9 @@ async function prove(engine, pane) {
 
 /** @param {Pane} pane */
 function offerProof(pane) {
+  const isHarmed = pane.outcome.figures.some((figure) => figure.is_harm);
   offer(pane, [
-    "One run proves no cause.",
+    isHarmed ? "One run proves no cause." : "Any outage in this run can be explained too.",
     button("Look for causes and cures", () => withEngine(pane.form, (engine) => prove(engine, pane))),
   ]);
 }
