@@ -35,8 +35,13 @@ class Page(Chromium):
         self.folder = Path(folder)
         self.base = base
 
-    def open(self, address: str = "") -> None:
+    def leave(self) -> None:
+        """Leaves without the warning about unsaved edits, which would wait for an answer."""
+        self.evaluate("addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true), true")
         self.call("Page.navigate", url="about:blank")
+
+    def open(self, address: str = "") -> None:
+        self.leave()
         self.call("Page.navigate", url=address or self.base)
         self.wait_for("#version", ".")
 
