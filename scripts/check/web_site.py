@@ -18,6 +18,8 @@ from chromium import PATIENCE_S, Chromium
 ROOT = Path(__file__).resolve().parents[2]
 SITE = ROOT / "target/site"
 TRIAL = Path(os.environ.get("TRIAL", ROOT / "target/release/trial")).resolve()
+# The id of an answer to a dialog, which goes out while another call waits.
+DIALOG_CALL = 2
 # The paths that the browser has asked for.
 REQUESTED: list[str] = []
 
@@ -34,11 +36,21 @@ class Page(Chromium):
         super().__init__(f"{folder}/profile")
         self.folder = Path(folder)
         self.base = base
+        self.call("Page.enable")
+
+    def receive(self) -> Any:
+        """Also accepts the warning about unsaved edits, which would hold up a navigation."""
+        message = super().receive()
+        if message.get("method") == "Page.javascriptDialogOpening":
+            assert message["params"]["type"] == "beforeunload", message
+            answer = {"id": DIALOG_CALL, "method": "Page.handleJavaScriptDialog", "params": {"accept": True}, **self.session}
+            self.pipe.sendall(json.dumps(answer).encode() + b"\0")
+        return self.receive() if message.get("id") == DIALOG_CALL else message
 
     def leave(self) -> None:
-        """Leaves without the warning about unsaved edits, which would wait for an answer."""
-        self.evaluate("addEventListener('beforeunload', (event) => event.stopImmediatePropagation(), true), true")
         self.call("Page.navigate", url="about:blank")
+        # A second navigation can hang while the page is still unloading.
+        self.until("location.href === 'about:blank' && document.readyState === 'complete'")
 
     def open(self, address: str = "") -> None:
         self.leave()
