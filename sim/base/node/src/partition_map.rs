@@ -20,7 +20,7 @@ pub struct PartitionMap<T> {
     /// In no particular order.
     entries: Vec<(TopicIdPartition, T)>,
     places: BTreeMap<TopicIdPartition, u32>,
-    /// Places by hash, which may be outdated. The length is zero or a power of two.
+    /// Places by hash, which may be outdated.
     hints: Vec<u32>,
 }
 
@@ -135,12 +135,12 @@ impl<T> PartitionMap<T> {
         self.hints[hash] = place as u32;
     }
 
-    /// Topic ids are random already. Multiplying spreads the partitions of one topic.
+    /// Topic ids are random already. Multiplying spreads the partitions of one topic, but only in the top bits.
     #[inline]
     fn hash(&self, tp: &TopicIdPartition) -> usize {
         let topic = u128::from_le_bytes(*tp.topic_id.as_bytes()) as u64;
         let mixed = (topic ^ tp.partition as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        (mixed >> 32) as usize & self.hints.len().wrapping_sub(1)
+        (((mixed >> 32) * self.hints.len() as u64) >> 32) as usize
     }
 }
 
@@ -178,6 +178,23 @@ mod tests {
             assert!(map.iter().eq(&tree));
             assert!(map.values_mut().eq(tree.values_mut()));
             assert!(map.keys_of(topic_id).iter().eq(tree.keys().filter(|tp| tp.topic_id == topic_id)));
+        }
+    }
+
+    #[test]
+    fn most_partitions_keep_their_hints() {
+        for (topics, partitions) in [(1, 16_384), (64, 64), (1_024, 1)] {
+            let mut rng = Rng::named(1, "topic ids");
+            let mut map = PartitionMap::default();
+            for _ in 0..topics {
+                let topic_id = Uuid::from_u64_pair(rng.next_u64(), rng.next_u64());
+                for partition in 0..partitions {
+                    map.insert(TopicIdPartition { topic_id, partition }, ());
+                }
+            }
+
+            let hinted = map.places.iter().filter(|(tp, place)| map.hints[map.hash(tp)] == **place).count();
+            assert!(hinted * 5 >= map.len() * 4, "{hinted} of {topics} x {partitions}");
         }
     }
 }

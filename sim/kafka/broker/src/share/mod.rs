@@ -89,7 +89,7 @@ impl Shares {
         self.timers.next().unwrap_or(Time::MAX).min(self.persister.deadline())
     }
 
-    /// Returns true if [`Broker::drive_shares`] has nothing to do.
+    /// Returns true if no work is ready. Dead letters may still be queued behind a request in flight.
     pub fn is_idle(&self) -> bool {
         self.woken.is_empty() && self.persister.is_idle() && self.dead_letters.is_idle()
     }

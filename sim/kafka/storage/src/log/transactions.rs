@@ -84,7 +84,7 @@ impl UnifiedLog {
         }
     }
 
-    /// Calls `each` in order for every record at or after `from`, including control records.
+    /// Calls `each` in order for every record at or after `from`, including control records. For observers.
     ///
     /// # Errors
     /// Fails on a disk error, or with [`DiskError::Corrupt`] if a batch cannot be decoded.
