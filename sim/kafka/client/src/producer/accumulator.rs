@@ -1,5 +1,6 @@
 //! Buffers outgoing records in one queue of batches per partition, limited by `buffer.memory`.
 
+mod batches;
 mod fill;
 mod queues;
 
@@ -10,11 +11,13 @@ use trial_wire::batch::HEADER_LEN;
 
 use crate::network::{Metadata, TopicSlot};
 
-use super::batch::{BatchId, CompressionRatio, ProducerBatch, ProducerRecord};
+use super::batch::{CompressionRatio, ProducerBatch, ProducerRecord};
 use super::config::{Partitioner, ProducerConfig};
 use super::idempotence::PartitionSequences;
 use super::partitioner::{RoundRobinPartitioner, StickyPartitioner, partition_for_key};
 use super::series::{TemplateId, Templates};
+pub(super) use batches::BatchId;
+use batches::Batches;
 use queues::Queues;
 
 /// A partition of a topic that the producer writes to.
@@ -50,44 +53,6 @@ struct TopicQueues {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct BufferFull;
 
-/// Batches in creation order. There are few, and most complete in that order.
-#[derive(Clone, Debug)]
-struct Batches(VecDeque<(BatchId, ProducerBatch)>);
-
-impl Batches {
-    fn find(&self, id: BatchId) -> Option<usize> {
-        // The id gives the index directly, unless batches completed out of order.
-        let (first, _) = self.0.front()?;
-        let place = id.0.checked_sub(first.0)? as usize;
-        match self.0.get(place) {
-            Some((there, _)) if *there == id => Some(place),
-            _ => self.0.binary_search_by_key(&id, |(id, _)| *id).ok(),
-        }
-    }
-
-    fn get(&self, id: BatchId) -> Option<&ProducerBatch> {
-        self.find(id).map(|at| &self.0[at].1)
-    }
-
-    fn get_mut(&mut self, id: BatchId) -> Option<&mut ProducerBatch> {
-        self.find(id).map(|at| &mut self.0[at].1)
-    }
-
-    /// Appends a newly created batch.
-    fn push(&mut self, id: BatchId, batch: ProducerBatch) {
-        debug_assert!(self.0.back().is_none_or(|(last, _)| *last < id), "batch ids must increase");
-        self.0.push_back((id, batch));
-    }
-
-    fn last_mut(&mut self) -> &mut ProducerBatch {
-        &mut self.0.back_mut().expect("a batch was just pushed").1
-    }
-
-    fn remove(&mut self, id: BatchId) -> Option<ProducerBatch> {
-        self.0.remove(self.find(id)?).map(|(_, batch)| batch)
-    }
-}
-
 /// Appends a record to a batch whose estimated size is `before`.
 fn put(
     batch: &mut ProducerBatch,
@@ -118,7 +83,6 @@ pub(super) struct Accumulator {
     /// All batches, ordered by delivery deadline.
     expiry: Deadlines<BatchId>,
     free: usize,
-    last_id: u64,
     /// Ignore `linger.ms`, because the application is waiting for a flush or for memory.
     skip_linger: bool,
 }
@@ -131,11 +95,10 @@ impl Accumulator {
             templates: Templates::new(config.compression, config.buffer_memory),
             spares: Vec::new(),
             config,
-            batches: Batches(VecDeque::new()),
+            batches: Batches::default(),
             topics: Vec::new(),
             due: Deadlines::default(),
             expiry: Deadlines::default(),
-            last_id: 0,
             skip_linger: false,
         }
     }
@@ -157,12 +120,12 @@ impl Accumulator {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.batches.0.is_empty()
+        self.batches.is_empty()
     }
 
     /// Returns all queued and in-flight batches in creation order.
     pub fn batch_ids(&self) -> Vec<BatchId> {
-        self.batches.0.iter().map(|(id, _)| *id).collect()
+        self.batches.ids()
     }
 
     /// Picks the partition for `record`.
@@ -294,12 +257,13 @@ impl Accumulator {
             }
             batch.close();
         }
-        if let Err(full) = self.begin(slot, now, bound, None) {
+        let Ok(id) = self.begin(slot, now, bound, None) else {
             self.reschedule(slot);
-            return Err(full);
-        }
+            return Err(BufferFull);
+        };
         let TopicQueues { ratio, sticky, .. } = &mut self.topics[slot.topic.0];
-        put(self.batches.last_mut(), record, 0, batch_size, ratio, sticky);
+        let batch = self.batches.get_mut(id).expect("it was just begun");
+        put(batch, record, 0, batch_size, ratio, sticky);
         Ok(self.reschedule(slot))
     }
 
@@ -311,15 +275,13 @@ impl Accumulator {
         now: Time,
         bound: usize,
         template: Option<TemplateId>,
-    ) -> Result<(), BufferFull> {
+    ) -> Result<BatchId, BufferFull> {
         let charge = self.config.batch_size.max(HEADER_LEN + bound);
         if charge > self.free {
             return Err(BufferFull);
         }
         self.free -= charge;
 
-        self.last_id += 1;
-        let id = BatchId(self.last_id);
         let mut batch = ProducerBatch::new(slot, now, self.config.compression, charge);
         if self.config.transactional_id.is_some() {
             batch.transactional();
@@ -333,12 +295,11 @@ impl Accumulator {
             }
         }
 
+        let id = self.take_in(batch);
         let queue = self.queue_mut(slot);
         queue.waiting.push_back(id);
         queue.used = true;
-        self.expiry.set(now + self.config.delivery_timeout, id);
-        self.batches.push(id, batch);
-        Ok(())
+        Ok(id)
     }
 
     /// Recomputes a queue's due time after the queue or its first batch has changed. Returns the new time if
@@ -453,13 +414,10 @@ impl Accumulator {
 
     /// Queues the parts of a split batch in its place, with fresh attempt counts.
     pub fn enqueue_parts(&mut self, parts: Vec<ProducerBatch>) -> Vec<BatchId> {
-        let ids: Vec<BatchId> = (1..=parts.len() as u64).map(|i| BatchId(self.last_id + i)).collect();
-        self.last_id += parts.len() as u64;
-        for (id, part) in ids.iter().zip(parts) {
+        for part in &parts {
             self.topics[part.slot.topic.0].ratio.reset();
-            self.expiry.set(part.created + self.config.delivery_timeout, *id);
-            self.batches.push(*id, part);
         }
+        let ids: Vec<BatchId> = parts.into_iter().map(|part| self.take_in(part)).collect();
         for id in ids.iter().rev() {
             self.reenqueue(*id);
         }
@@ -478,6 +436,13 @@ impl Accumulator {
         let mut batch = self.take_out(id)?;
         batch.recycle(&mut self.templates, &mut self.spares);
         Some(batch)
+    }
+
+    fn take_in(&mut self, batch: ProducerBatch) -> BatchId {
+        let deadline = batch.created + self.config.delivery_timeout;
+        let id = self.batches.insert(batch);
+        self.expiry.set(deadline, id);
+        id
     }
 
     fn take_out(&mut self, id: BatchId) -> Option<ProducerBatch> {

@@ -16,10 +16,6 @@ pub(super) use fill::{AppendError, Limits, bound};
 /// The most buffers kept for reuse.
 const SPARES_MAX: usize = 8;
 
-/// Identifies a batch within a producer. Ids increase in creation order.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct BatchId(pub u64);
-
 /// A batch's producer id, epoch and base sequence (KIP-98).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sequence {

@@ -4,8 +4,7 @@ use trial_node::{Decision, DecisionEffect, DecisionPace, Io, Now, TopicPartition
 use trial_wire::ErrorCode;
 
 use super::Producer;
-use super::accumulator::Slot;
-use super::batch::BatchId;
+use super::accumulator::{BatchId, Slot};
 
 /// The paces of the notes that every record or batch could bring.
 #[derive(Clone, Debug, Default)]

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use trial_node::{Behavior, KafkaFault, Offset, ProducerEpoch, ProducerId, Time};
 use trial_wire::{ErrorCode, Uuid};
 
-use super::accumulator::{Accumulator, Slot};
-use super::batch::{BatchId, ProducerBatch, Sequence, add_to_sequence, sequence_precedes};
+use super::accumulator::{Accumulator, BatchId, Slot};
+use super::batch::{ProducerBatch, Sequence, add_to_sequence, sequence_precedes};
 use super::transaction::is_retriable;
 
 /// The number of a producer's last batches whose retries a broker recognizes.

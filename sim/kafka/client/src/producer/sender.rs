@@ -12,8 +12,8 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 use crate::errors::{is_invalid_metadata, is_rejection_before_append};
 use crate::network::{Completion, LeaderHint, NetworkFailure, Outgoing, TopicSlot};
 
-use super::accumulator::Slot;
-use super::batch::{BatchId, ProducerBatch, Sequence};
+use super::accumulator::{BatchId, Slot};
+use super::batch::{ProducerBatch, Sequence};
 use super::idempotence::InitProducerId;
 use super::transaction::TxnRequest;
 use super::{DeliveryError, DeliveryReport, Producer};
