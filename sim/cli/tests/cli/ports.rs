@@ -26,13 +26,6 @@ fn a_killed_broker_refuses_and_an_unreachable_one_is_silent() {
     let cluster = Cluster::serve(&folder("ports-faults"), &["--control", "127.0.0.1:0"]);
     let (control, ports) = (cluster.control.as_deref().unwrap(), ports(&cluster));
     let failure = |port| TcpStream::connect_timeout(port, PATIENCE).err().map(|error| error.kind());
-    // A port has a task of its own, which on a busy machine may run only after the control API has answered.
-    let settles_on = |expected| {
-        (0..40).any(|_| {
-            std::thread::park_timeout(PATIENCE / 10);
-            failure(&ports[0]) == expected
-        })
-    };
 
     for (fault, expected) in [
         (r#"{"kill": "broker-1"}"#, Some(ErrorKind::ConnectionRefused)),
@@ -41,10 +34,9 @@ fn a_killed_broker_refuses_and_an_unreachable_one_is_silent() {
         (r#"{"pause": "broker-1"}"#, None),
     ] {
         post(control, "/fault", fault);
-        assert!(settles_on(expected), "{fault}");
         assert_eq!((failure(&ports[0]), failure(&ports[1])), (expected, None), "{fault}");
         post(control, "/heal", "");
-        assert!(settles_on(None), "after {fault}");
+        assert_eq!(failure(&ports[0]), None, "after {fault}");
     }
 }
 

@@ -25,6 +25,7 @@ use trial_reports::live;
 
 use crate::command::{ControlCommand, FaultId};
 use crate::http::{self, Answer, READ_TIMEOUT, respond};
+use crate::listener::PortChanged;
 use crate::origin;
 use crate::socket::Event;
 
@@ -43,6 +44,13 @@ pub(crate) async fn serve(listener: TcpListener, events: Sender<Event>) {
         async move { Ok(answer(request, &events).await) }
     })
     .await;
+}
+
+/// The cluster thread's answer to a command, which the real ports may still have to follow.
+#[derive(Debug)]
+pub(crate) struct Executed {
+    pub result: Result<String, String>,
+    pub ports: Vec<PortChanged>,
 }
 
 /// A parsed control API request.
@@ -81,7 +89,12 @@ async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Opt
         ControlRequest::ControlCommand(order) => {
             let (answer, done) = oneshot::channel();
             events.send(Event::ControlCommand { order, answer }).ok()?;
-            match done.await.ok()? {
+            let Executed { result, ports } = done.await.ok()?;
+            // The caller may probe a port as soon as it has the answer.
+            for mut port in ports {
+                port.changed().await.ok();
+            }
+            match result {
                 Ok(body) => json(StatusCode::OK, body),
                 Err(why) => json(StatusCode::BAD_REQUEST, error(&why)),
             }
@@ -171,4 +184,33 @@ fn json(status: StatusCode, body: String) -> Answer {
 
 fn error(message: &str) -> String {
     json!({ "error": message }).to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::pin::pin;
+    use std::task::{Context, Poll, Waker};
+
+    use super::*;
+
+    #[test]
+    fn a_command_is_answered_once_the_ports_have_followed() {
+        let (events, received) = std::sync::mpsc::channel();
+        let mut request = pin!(execute(ControlRequest::ControlCommand(ControlCommand::HealAll), &events));
+        let mut status = || {
+            request
+                .as_mut()
+                .poll(&mut Context::from_waker(Waker::noop()))
+                .map(|answer| answer.unwrap().status())
+        };
+        assert_eq!(status(), Poll::Pending);
+
+        let Ok(Event::ControlCommand { answer, .. }) = received.try_recv() else { panic!("no command came") };
+        let (done, changed) = tokio::sync::watch::channel(());
+        answer.send(Executed { result: Ok("{}".to_owned()), ports: vec![changed] }).unwrap();
+        assert_eq!(status(), Poll::Pending);
+
+        drop(done);
+        assert_eq!(status(), Poll::Ready(StatusCode::OK));
+    }
 }

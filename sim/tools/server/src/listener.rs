@@ -1,5 +1,6 @@
 //! Makes the real port of a broker or service behave like its simulated one: it accepts, refuses or stays silent.
 
+use std::convert::Infallible;
 use std::future::{pending, poll_fn};
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -10,6 +11,8 @@ use std::sync::mpsc::Sender;
 use std::task::Poll;
 
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::runtime::Runtime;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use trial_node::Endpoint;
@@ -40,6 +43,38 @@ pub(crate) enum Behind {
     Service { from: OutsideHost, to: Endpoint },
 }
 
+/// Closes once a port is in the state that it was told, or has failed to get there.
+pub(crate) type PortChanged = watch::Receiver<()>;
+
+struct PortChange {
+    state: ListenerState,
+    done: watch::Sender<()>,
+}
+
+/// The cluster thread's handle to a port. Dropping it closes the port.
+#[derive(Debug)]
+pub(crate) struct PortHandle {
+    state: ListenerState,
+    changes: UnboundedSender<PortChange>,
+    /// Belongs to the latest change.
+    pub changed: PortChanged,
+}
+
+impl PortHandle {
+    /// Tells the port its state, unless it has that already.
+    pub fn set(&mut self, state: ListenerState) {
+        if self.state == state {
+            return;
+        }
+        self.state = state.clone();
+
+        let (done, changed) = watch::channel(());
+        self.changed = changed;
+        // The task ends only with the runtime.
+        drop(self.changes.send(PortChange { state, done }));
+    }
+}
+
 /// The task that owns one port.
 pub(crate) struct Listener {
     pub behind: Behind,
@@ -52,30 +87,43 @@ pub(crate) struct Listener {
 }
 
 impl Listener {
-    /// Follows `states` until their sender is dropped.
-    pub async fn run(mut self, mut states: watch::Receiver<ListenerState>) {
-        loop {
-            let state = states.borrow_and_update().clone();
-            let mut changed = pin!(states.changed());
-            let mut held = pin!(async {
-                if let Err(error) = self.hold(&state).await {
-                    let why = format!("cannot listen on {}: {error}", self.address);
-                    notify(&self.events, Event::Refused { why });
-                    sleep(ACCEPT_BACKOFF).await;
-                }
-            });
-            let ended = poll_fn(|context| match changed.as_mut().poll(context) {
-                Poll::Pending => held.as_mut().poll(context).map(Ok),
+    pub fn spawn(self, runtime: &Runtime, state: ListenerState) -> PortHandle {
+        let (changes, received) = unbounded_channel();
+        let (done, changed) = watch::channel(());
+        runtime.spawn(self.run(PortChange { state: state.clone(), done }, received));
+        PortHandle { state, changes, changed }
+    }
+
+    /// Follows `changes` until their sender is dropped.
+    async fn run(mut self, first: PortChange, mut changes: UnboundedReceiver<PortChange>) {
+        let mut next = Some(first);
+        while let Some(PortChange { state, done }) = next {
+            let mut held = pin!(self.keep_holding(&state));
+
+            // On Linux, the first poll makes all the system calls that change the port.
+            let Poll::Pending = poll_fn(|context| Poll::Ready(held.as_mut().poll(context))).await;
+            drop(done);
+
+            // Changes go first, so that a flood of connections cannot hold them up.
+            next = poll_fn(|context| match changes.poll_recv(context) {
+                Poll::Pending => held.as_mut().poll(context).map(|never| match never {}),
                 ready => ready,
-            });
-            if ended.await.is_err() {
-                return;
-            }
+            })
+            .await;
         }
     }
 
-    /// Keeps the port in `state`. Returns only on an error.
-    async fn hold(&mut self, state: &ListenerState) -> io::Result<()> {
+    async fn keep_holding(&mut self, state: &ListenerState) -> Infallible {
+        loop {
+            let Err(error) = self.hold(state).await;
+            let why = format!("cannot listen on {}: {error}", self.address);
+            notify(&self.events, Event::Refused { why });
+            sleep(ACCEPT_BACKOFF).await;
+        }
+    }
+
+    /// Keeps the port in `state`.
+    async fn hold(&mut self, state: &ListenerState) -> io::Result<Infallible> {
         let ListenerState::Accepting(limits) = state else {
             self.socket = None;
             // A socket that is bound but does not listen refuses, and keeps the system from handing the port out.
@@ -132,7 +180,7 @@ fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
 
 /// Fills the port's backlog with connections of our own, so that the kernel ignores further attempts. A packet
 /// filter would need privileges.
-async fn stay_silent(socket: TcpSocket) -> io::Result<()> {
+async fn stay_silent(socket: TcpSocket) -> io::Result<Infallible> {
     // Other systems take 0 for their default.
     let listener = socket.listen(if cfg!(target_os = "linux") { 0 } else { 1 })?;
     let mut address = listener.local_addr()?;

@@ -3,14 +3,14 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use bytes::{Bytes, BytesMut};
-use tokio::sync::watch;
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_runner::OutsideHost;
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::ServedCluster;
+use crate::control::Executed;
 use crate::files::FileServer;
-use crate::listener::ListenerState;
+use crate::listener::PortHandle;
 use crate::service_port::HttpPeers;
 use crate::socket::{Event, PeerId, Queued, SocketHandle};
 use crate::stats::ServerStats;
@@ -73,8 +73,8 @@ pub(crate) struct Peers {
     queued: Vec<Queued>,
     http: HttpPeers,
     pub(crate) files: Option<FileServer>,
-    /// The state of each port for each host, for the task that owns it.
-    pub(crate) ports: Vec<(OutsideHost, Endpoint, watch::Sender<ListenerState>)>,
+    /// Each port for each host.
+    pub(crate) ports: Vec<(OutsideHost, Endpoint, PortHandle)>,
     pub(crate) tally: ServerStats,
 }
 
@@ -135,10 +135,10 @@ impl Peers {
             Event::GetLive { answer } => drop(answer.send(cluster.live())),
             Event::Scrape { target, answer } => drop(answer.send(cluster.scrape(target))),
             Event::ControlCommand { order, answer } => {
-                let done = cluster.execute(&order);
-                // The caller may probe a port as soon as it has the answer.
+                let result = cluster.execute(&order);
                 self.update_ports(cluster);
-                drop(answer.send(done));
+                let ports = self.ports.iter().map(|(_, _, port)| port.changed.clone()).collect();
+                drop(answer.send(Executed { result, ports }));
             }
             Event::Stop => return false,
         }
@@ -150,12 +150,9 @@ impl Peers {
     }
 
     /// Tells the listeners whose process has changed.
-    pub(crate) fn update_ports(&self, cluster: &impl ServedCluster) {
-        for (from, to, port) in &self.ports {
-            let state = cluster.listener(*from, to);
-            if *port.borrow() != state {
-                port.send_replace(state);
-            }
+    pub(crate) fn update_ports(&mut self, cluster: &impl ServedCluster) {
+        for (from, to, port) in &mut self.ports {
+            port.set(cluster.listener(*from, to));
         }
     }
 

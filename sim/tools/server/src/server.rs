@@ -10,7 +10,6 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpListener;
 use tokio::runtime::{Builder, Runtime};
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::watch;
 use trial_node::Endpoint;
 use trial_runner::OutsideHost;
 
@@ -381,7 +380,7 @@ impl Server {
         }
     }
 
-    /// Starts to accept clients. Each listener has a task, which ends when the sender of its state is dropped.
+    /// Starts to accept clients. Each listener has a task, which ends when its handle is dropped.
     pub fn accept(&mut self, cluster: &impl ServedCluster) {
         let queue = queue();
         let mut ports = Vec::new();
@@ -413,9 +412,8 @@ impl Server {
                 last_peer: last_peer.clone(),
                 events: self.to_owner.clone(),
             };
-            let (state, states) = watch::channel(cluster.listener(from, &to));
-            self.runtime.spawn(listener.run(states));
-            self.peers.ports.push((from, to, state));
+            let port = listener.spawn(&self.runtime, cluster.listener(from, &to));
+            self.peers.ports.push((from, to, port));
         }
     }
 }

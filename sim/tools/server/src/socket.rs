@@ -20,6 +20,7 @@ use trial_wire::{ApiKey, RequestKind, ResponseKind};
 
 use crate::advertised::Advertised;
 use crate::command::ControlCommand;
+use crate::control::Executed;
 use crate::limits::ConnectionPermit;
 use crate::metrics::Scrape;
 use crate::outgoing::Outgoing;
@@ -82,7 +83,7 @@ pub(crate) enum Event {
     /// Prometheus asked for a target's metrics.
     Scrape { target: usize, answer: oneshot::Sender<Scrape> },
     /// The control API sent a command.
-    ControlCommand { order: ControlCommand, answer: oneshot::Sender<Result<String, String>> },
+    ControlCommand { order: ControlCommand, answer: oneshot::Sender<Executed> },
     /// The server should stop.
     Stop,
 }
