@@ -1,13 +1,13 @@
 //! Generates load with librdkafka and prints one measurement.
 //!
 //! Arguments: bootstrap servers, topic, and one of
-//! `produce SIZE RECORDS` (MB/s, acks=all), `consume SIZE RECORDS` (MB/s), `sync SIZE RECORDS` (median round trip in µs,
+//! `produce SIZE RECORDS` (MB/s once connected, acks=all), `consume SIZE RECORDS` (MB/s), `sync SIZE RECORDS` (median round trip in µs,
 //! sending one record at a time with acks=all), `paced SIZE RATE` (median µs from the intended send time to the
-//! acknowledgement, at RATE records per second on an existing topic).
+//! acknowledgement, at RATE records per second on an existing topic), `delete` (removes the topic).
 
 use std::collections::BTreeSet;
 use std::error::Error;
-use std::sync::Mutex;
+use std::sync::{Mutex, OnceLock};
 use std::time::{Duration, Instant};
 
 use rdkafka::admin::{AdminClient, AdminOptions, NewTopic, TopicReplication};
@@ -17,8 +17,7 @@ use rdkafka::consumer::{BaseConsumer, Consumer};
 use rdkafka::error::{KafkaError, RDKafkaErrorCode};
 use rdkafka::message::Message;
 use rdkafka::producer::{
-    BaseRecord, DefaultProducerContext, DeliveryResult, FutureProducer, FutureRecord, Producer,
-    ProducerContext, ThreadedProducer,
+    BaseRecord, DeliveryResult, FutureProducer, FutureRecord, Producer, ProducerContext, ThreadedProducer,
 };
 use rdkafka::{ClientContext, Offset, TopicPartitionList};
 
@@ -26,8 +25,16 @@ const PARTITIONS: i32 = 6;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let args: Vec<String> = std::env::args().skip(1).collect();
+    if let [servers, topic, what] = args.as_slice()
+        && what == "delete"
+    {
+        return delete(servers, topic);
+    }
     let [servers, topic, what, size, records] = args.as_slice() else {
-        return Err("arguments: SERVERS TOPIC produce|consume|sync|paced SIZE RECORDS".into());
+        return Err(
+            "arguments: SERVERS TOPIC produce|consume|sync|paced SIZE RECORDS, or SERVERS TOPIC delete"
+                .into(),
+        );
     };
     let (size, records): (usize, usize) = (size.parse()?, records.parse()?);
     let mut config = ClientConfig::new();
@@ -38,10 +45,12 @@ fn main() -> Result<(), Box<dyn Error>> {
             create(&config, topic)?;
             config.set("linger.ms", "10").set("batch.size", "1000000").set("batch.num.messages", "10000");
             config.set("queue.buffering.max.kbytes", "262144").set("enable.idempotence", "true");
-            let producer: ThreadedProducer<DefaultProducerContext> = config.create()?;
+            let producer: ThreadedProducer<FirstFailure> =
+                config.create_with_context(FirstFailure::default())?;
+            warm_up(&producer, topic)?;
             began = Instant::now();
             send(&producer, topic, size, records)?;
-            producer.flush(Duration::from_secs(120))?;
+            drain(&producer)?;
         }
         "consume" => {
             config.set("group.id", "load").set("fetch.message.max.bytes", "4194304");
@@ -124,8 +133,40 @@ impl ProducerContext for Latencies {
     }
 }
 
+/// Keeps the first error of a delivery.
+#[derive(Default)]
+struct FirstFailure(OnceLock<KafkaError>);
+
+impl ClientContext for FirstFailure {}
+
+impl ProducerContext for FirstFailure {
+    type DeliveryOpaque = ();
+
+    fn delivery(&self, result: &DeliveryResult<'_>, (): ()) {
+        if let Err((error, _)) = result {
+            self.0.get_or_init(|| error.clone());
+        }
+    }
+}
+
+/// Writes an empty record to each partition, because the client idles for a second before its first one.
+fn warm_up(producer: &ThreadedProducer<FirstFailure>, topic: &str) -> Result<(), KafkaError> {
+    for partition in 0..PARTITIONS {
+        producer.send(BaseRecord::<(), ()>::to(topic).partition(partition)).map_err(|(error, _)| error)?;
+    }
+    drain(producer)
+}
+
+/// Waits until each record is acknowledged or has timed out. `flush` would wait in steps of 100 ms.
+fn drain(producer: &ThreadedProducer<FirstFailure>) -> Result<(), KafkaError> {
+    while producer.in_flight_count() > 0 {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    producer.context().0.get().cloned().map_or(Ok(()), Err)
+}
+
 fn send(
-    producer: &ThreadedProducer<DefaultProducerContext>,
+    producer: &ThreadedProducer<FirstFailure>,
     topic: &str,
     size: usize,
     records: usize,
@@ -152,5 +193,15 @@ fn create(config: &ClientConfig, topic: &str) -> Result<(), Box<dyn Error>> {
         made.map_err(|(_, code)| KafkaError::AdminOp(code))?;
     }
     std::thread::sleep(Duration::from_secs(1));
+    Ok(())
+}
+
+fn delete(servers: &str, topic: &str) -> Result<(), Box<dyn Error>> {
+    let admin: AdminClient<DefaultClientContext> =
+        ClientConfig::new().set("bootstrap.servers", servers).create()?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    for deleted in runtime.block_on(admin.delete_topics(&[topic], &AdminOptions::new()))? {
+        deleted.map_err(|(_, code)| KafkaError::AdminOp(code))?;
+    }
     Ok(())
 }
