@@ -66,14 +66,22 @@ pub fn span(text: &str) -> Result<Span, String> {
     let unit = if text.contains(char::is_alphabetic) { "" } else { "s" };
     match parse_span(&format!("{text}{unit}")) {
         Ok(span) if span > SPAN_MAX => Err("the limit is 365d".to_owned()),
-        Ok(span) if span > Span::ZERO => Ok(span),
-        _ => Err(wrong(text, SPAN)),
+        Ok(Span::ZERO) => Err("it must be longer than zero".to_owned()),
+        Ok(span) => Ok(span),
+        Err(_) => Err(wrong(text, SPAN)),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_span_of_zero_is_too_short_and_not_misspelt() {
+        for text in ["0", "0s", "0ms"] {
+            assert_eq!(span(text).unwrap_err(), "it must be longer than zero", "{text}");
+        }
+    }
 
     #[test]
     fn parses_rates() {
@@ -139,7 +147,7 @@ mod tests {
         for text in ["90s", "1m30s", "1m 30s", "1.5 min", "90", "90000ms", "90 Seconds"] {
             assert_eq!(span(text), Ok(Span::from_secs(90)), "{text}");
         }
-        for text in ["", "0s", "soon", "1m30x", "1m30", "5 5"] {
+        for text in ["", "soon", "1m30x", "1m30", "5 5"] {
             assert!(span(text).is_err(), "{text}");
         }
     }
