@@ -257,11 +257,12 @@ impl Folder {
             }
         }
         self.aged = self.aged.saturating_sub(n);
-        unnamed.retain(|node| {
+        // There are no hard links. Searching for one would cost each checkpoint a visit to every partition's name.
+        debug_assert!(unnamed.iter().all(|node| {
             let named = |names: &BTreeMap<String, u32>| names.values().any(|other| other == node);
             let awaited = self.pending.iter().any(|op| matches!(op, NameOp::Set(_, other) if other == node));
             !(named(&self.durable) || named(&self.names) || awaited)
-        });
+        }));
         unnamed
     }
 }
@@ -440,8 +441,9 @@ impl SimDisk {
                 }
                 Kind::Folder(folder) => {
                     let folder = Arc::make_mut(folder);
-                    let unnamed =
-                        if folder.unsynced_by_device { Vec::new() } else { folder.commit(folder.aged) };
+                    // A lost file takes its pending operation with it.
+                    let aged = folder.aged.min(folder.pending.len());
+                    let unnamed = if folder.unsynced_by_device { Vec::new() } else { folder.commit(aged) };
                     folder.aged = folder.pending.len();
                     (!folder.pending.is_empty(), unnamed)
                 }

@@ -383,3 +383,15 @@ fn a_rewritten_mirror_matches_the_disk() {
     }
     assert!((1..20).contains(&renamed));
 }
+
+#[test]
+fn the_flusher_passes_over_a_lost_file_whose_name_was_not_durable() {
+    let mut disk = SimDisk::new();
+    disk.open("a/lost", true).unwrap();
+    disk.write_back();
+
+    disk.lose_file("a/lost");
+    disk.write_back();
+
+    assert_eq!(disk.list("a").unwrap(), Vec::<String>::new());
+}
