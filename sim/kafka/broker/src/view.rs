@@ -26,7 +26,7 @@ impl Broker {
 
     /// Kafka's `ProducerIdCount` (KIP-847). A producer counts once for each replica that remembers it.
     pub fn producer_id_count(&self) -> usize {
-        self.logs().map(UnifiedLog::producer_id_count).sum()
+        self.replicas.producer_id_count()
     }
 }
 

@@ -10,6 +10,7 @@ use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, Offset, OpenError};
 use trial_wire::Uuid;
 
+pub use crate::checkpoint::CheckpointText;
 use crate::segment::{Check, LogSegment};
 use crate::{checkpoint, uuid_text, whole_file};
 
@@ -154,9 +155,7 @@ pub fn write_checkpoint<'a>(
     file: CheckpointFile,
     entries: impl Iterator<Item = (&'a str, i32, Offset)>,
 ) -> Result<(), DiskError> {
-    let text =
-        checkpoint::encode(entries.map(|(topic, partition, offset)| format!("{topic} {partition} {offset}")));
-    whole_file::replace(disk, &path_in(dir, file.name()), Bytes::from(text))
+    CheckpointText::new(entries).write(disk, dir, file)
 }
 
 /// Clears the recovery point of the partition that contains `path`, so that the next start verifies its whole

@@ -145,7 +145,7 @@ impl ReplicaManager {
             self.note_directory(tp, state, self.directories[directory].id);
             let config = config.get_or_init(|| ctx.metadata.topic_config(tp.topic_id));
             match self.open_log(ctx, tp, topic.clone(), config, directory) {
-                Ok(partition) => drop(self.partitions.insert(tp, Box::new(partition))),
+                Ok(partition) => self.insert_partition(partition),
                 Err(error) => {
                     // Go offline immediately so that no other replica is opened in this directory.
                     self.take_offline(ctx, directory, as_disk_error(error));

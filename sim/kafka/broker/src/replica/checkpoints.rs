@@ -215,7 +215,7 @@ impl ReplicaManager {
     pub(super) fn checkpoint_high_watermarks(&mut self, ctx: &mut ReplicaContext<'_>) {
         self.checkpoints_due.high_watermarks = false;
         for directory in self.online() {
-            let written = self.write_high_watermarks(ctx.disk, directory);
+            let written = self.write_high_watermarks_from_text(ctx.disk, directory);
             self.fail_on_error(directory, written);
         }
     }
@@ -229,8 +229,12 @@ impl ReplicaManager {
     }
 
     fn flush_rolled(&mut self, ctx: &mut ReplicaContext<'_>, directory: usize) -> Result<(), DiskError> {
+        self.update_activity();
         let mut any = false;
-        for partition in self.partitions.values_mut().filter(|p| p.directory == directory) {
+        for tp in &self.activity.written {
+            let Some(partition) = self.partitions.get_mut(tp).filter(|p| p.directory == directory) else {
+                continue;
+            };
             any |= partition.log.flush_rolled(ctx.disk)?;
             // Appends (`flush.messages`) and the cleaner move the recovery point too.
             let point = partition.log.recovery_point();
@@ -264,10 +268,26 @@ impl ReplicaManager {
         self.checkpoint_log_starts(ctx, directory)?;
         let there = self.partitions.values().filter(|partition| partition.directory == directory);
         for tp in Vec::from_iter(there.map(|partition| partition.id)) {
-            let partition = self.partitions.remove(&tp).expect("it was just listed");
+            let partition = self.remove_partition(tp).expect("it was just listed");
             partition.log.close(ctx.disk)?;
         }
         log_dir::write_clean_shutdown(ctx.disk, &self.directories[directory].path, self.broker_epoch)
+    }
+
+    /// Writes the same file as [`Self::write_high_watermarks`], but visits only the replicas that were touched.
+    fn write_high_watermarks_from_text(
+        &mut self,
+        disk: &mut dyn Disk,
+        directory: usize,
+    ) -> Result<(), DiskError> {
+        let Directory { path, checkpoints, .. } = &self.directories[directory];
+        if !checkpoints.folders.is_empty() {
+            // The file must also keep the entries of these unclaimed folders.
+            return self.write_high_watermarks(disk, directory);
+        }
+
+        let path = path.clone();
+        self.high_watermark_text(directory).write(disk, &path, CheckpointFile::HighWatermark)
     }
 
     fn write_high_watermarks(&self, disk: &mut dyn Disk, directory: usize) -> Result<(), DiskError> {

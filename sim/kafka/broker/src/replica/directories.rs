@@ -282,7 +282,7 @@ impl ReplicaManager {
     }
 
     fn take_partition(&mut self, tp: TopicIdPartition) -> Option<Partition> {
-        let mut partition = self.partitions.remove(&tp)?;
+        let mut partition = self.remove_partition(tp)?;
         self.stop_fetching(partition.leader, tp);
         if partition.is_leader() {
             self.leadership_changed(tp, None);

@@ -19,6 +19,7 @@
 //! - [`ReplicaManager::poll_output`] after any of the above, until it returns `None`.
 //! - [`ReplicaManager::shutdown`] once the broker has given up leadership and is about to stop.
 
+mod activity;
 mod alter_partition;
 mod apply;
 mod assignments;
@@ -237,6 +238,7 @@ pub struct ReplicaManager {
     broker_epoch: i64,
     /// Boxed because they are large, and the map keeps spare room.
     partitions: PartitionMap<Box<Partition>>,
+    activity: activity::Activity,
     sessions: FetchSessions,
     fetch_waits: Deadlines<FetchKey>,
     produces: Purgatory<TopicIdPartition, DelayedProduce>,
@@ -302,6 +304,8 @@ struct PendingWork {
     changed: Vec<TopicIdPartition>,
     /// Incremented whenever `changed` is cleared. Replicas in the list are stamped with this value.
     generation: u64,
+    /// Replicas that changed since the last periodic task. Unlike the other lists, it outlasts the step.
+    touched: BTreeSet<TopicIdPartition>,
     /// Partitions whose delayed produces, commit waits and deletions need rechecking.
     acknowledged: Vec<TopicIdPartition>,
     /// Delayed fetches that may now complete.
@@ -330,6 +334,7 @@ struct ChangeFlags {
 impl PendingWork {
     /// Notifies observers, purgatories and fetch sessions that a replica changed.
     fn note(&mut self, partition: &mut Partition, sessions: &mut FetchSessions, flags: ChangeFlags) {
+        self.touch(partition);
         if partition.changed_in != self.generation {
             partition.changed_in = self.generation;
             self.changed.push(partition.id);
@@ -404,6 +409,7 @@ impl ReplicaManager {
             config,
             broker_epoch: -1,
             partitions: PartitionMap::default(),
+            activity: activity::Activity::default(),
             fetch_waits: Deadlines::default(),
             produces: Purgatory::new(),
             commits: Purgatory::new(),

@@ -106,6 +106,10 @@ pub(super) struct Partition {
     pub wakes_shares: bool,
     /// The generation of the last change list that included this replica.
     pub changed_in: u64,
+    /// True while the replica is listed as touched.
+    pub is_touched: bool,
+    /// The log's producer ids when the replica was last taken off that list.
+    pub counted_producer_ids: usize,
     /// The last stable offset when watchers were last notified.
     pub noted_last_stable_offset: Offset,
     /// The recovery point at the last periodic checkpoint.
@@ -142,6 +146,8 @@ impl Partition {
             throttled: Throttled::default(),
             watchers: Vec::new(),
             wakes_shares: false,
+            is_touched: false,
+            counted_producer_ids: 0,
             changed_in: u64::MAX,
             noted_last_stable_offset: Offset::UNKNOWN,
         }

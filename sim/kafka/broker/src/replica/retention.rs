@@ -29,7 +29,9 @@ impl ReplicaManager {
     /// compacted logs.
     pub(super) fn clean_logs(&mut self, ctx: &mut ReplicaContext<'_>) {
         let mut cleaned = BTreeSet::new();
-        for partition in self.partitions.values_mut() {
+        self.update_activity();
+        for tp in &self.activity.written {
+            let Some(partition) = self.partitions.get_mut(tp) else { continue };
             if !partition.log.is_cleaning_due(ctx.now.wall_ms) {
                 continue;
             }
@@ -94,8 +96,10 @@ impl ReplicaManager {
         directory: usize,
         selected: fn(&LogConfig) -> bool,
     ) -> Result<(), DiskError> {
+        self.update_activity();
         let included = |p: &&mut Box<Partition>| p.directory == directory && selected(p.log.config());
-        for partition in self.partitions.values_mut().filter(included) {
+        for tp in &self.activity.written {
+            let Some(partition) = self.partitions.get_mut(tp).filter(included) else { continue };
             let from = partition.log.earliest_offset();
             if partition.log.has_old_segments() {
                 self.directories[directory].checkpoints.hasten_log_starts();
@@ -142,7 +146,8 @@ impl ReplicaManager {
         }
 
         self.checkpoint_log_starts(ctx, directory)?;
-        for partition in self.partitions.values_mut().filter(included) {
+        for tp in &self.activity.written {
+            let Some(partition) = self.partitions.get_mut(tp).filter(included) else { continue };
             partition.log.delete_old_segments(ctx.disk, ctx.now.wall_ms)?;
         }
         Ok(())

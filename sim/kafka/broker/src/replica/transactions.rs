@@ -109,8 +109,11 @@ impl ReplicaManager {
 
     /// Removes producers that have been idle for `producer.id.expiration.ms`.
     pub(super) fn expire_producers(&mut self, ctx: &ReplicaContext<'_>) {
-        for partition in self.partitions.values_mut() {
+        self.update_activity();
+        for tp in &self.activity.written {
+            let Some(partition) = self.partitions.get_mut(tp) else { continue };
             if partition.log.remove_expired_producers(ctx.now) {
+                self.after.touch(partition);
                 let expiration = self.config.producer_id_expiration;
                 self.after.decided(
                     partition,

@@ -21,6 +21,29 @@ fn the_high_watermark_is_checkpointed_only_when_it_has_moved() {
 }
 
 #[test]
+fn periodic_tasks_leave_a_replica_out_only_until_it_is_written() {
+    let mut cluster = Cluster::new(&[]);
+    let mut write_and_wait = |tp, producer| {
+        cluster.produce(A, ALL, &[(tp, idempotent(producer, 0, 0))]);
+        cluster.advance(Span::from_secs(6));
+        cluster.with(A, |replicas, ctx| {
+            let file = trial_storage::log_dir::CheckpointFile::HighWatermark;
+            let checkpoint = trial_storage::log_dir::read_checkpoint(ctx.disk, "", file).unwrap();
+            let moved = Vec::from_iter(checkpoint.values().map(|offset| offset.0 > 0));
+            (moved, replicas.activity.written.len(), replicas.producer_id_count())
+        })
+    };
+
+    assert_eq!(write_and_wait(P0, 7), (vec![true, false], 1, 1));
+    assert_eq!(write_and_wait(P1, 7), (vec![true, true], 2, 2));
+    assert_eq!(write_and_wait(P1, 8), (vec![true, true], 2, 3));
+
+    let changes = MetadataChanges { deleted_topics: vec![TOPIC], ..MetadataChanges::default() };
+    cluster.with(A, |replicas, ctx| replicas.apply(ctx, &changes));
+    assert_eq!(cluster.with(A, |replicas, _| replicas.producer_id_count()), 0);
+}
+
+#[test]
 fn a_follower_that_was_killed_catches_up() {
     let mut cluster = Cluster::new(&[]);
     cluster.produce(A, ALL, &[(P0, batch("a", 3))]);
