@@ -66,7 +66,7 @@ pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
     let voters: BTreeMap<_, _> =
         cluster.voters().map(|server| (cluster.node_id(server), host(server))).collect();
     let properties = broker_properties(scenario);
-    let partition_pool = trial_metadata::PartitionPool::default();
+    let metadata_pool = trial_broker::MetadataPool::default();
 
     let plan = |index| {
         let node = cluster.node_id(index);
@@ -87,7 +87,7 @@ pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
             users: cluster.users.clone(),
             acls: scenario.all_acls(),
             features: features(scenario),
-            partition_pool: partition_pool.clone(),
+            metadata_pool: metadata_pool.clone(),
         };
 
         HostPlan {

@@ -13,7 +13,7 @@ macro_rules! messages {
         #[doc = concat!("[`", stringify!($message), "`] and its parts.")]
         pub mod $module {
             #[allow(unused_imports, reason = "each message needs some of them")]
-            use {crate::names::*, bytes::Bytes, uuid::Uuid};
+            use {crate::SharedList, crate::names::*, bytes::Bytes, uuid::Uuid};
 
             structure!($message $fields);
             $(structure!($part $part_fields);)*

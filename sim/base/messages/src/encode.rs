@@ -52,6 +52,17 @@ impl Encoder<'_> {
         self.out.extend_from_slice(bytes);
     }
 
+    pub(crate) fn version(&self) -> i16 {
+        self.version.number
+    }
+
+    /// Writes `value`, and returns its bytes unless the message has failed.
+    pub(crate) fn put_and_read_back(&mut self, value: &impl Field) -> Option<&[u8]> {
+        let start = self.out.len();
+        value.put(self);
+        self.error.is_none().then(|| &self.out[start..])
+    }
+
     fn uvarint(&mut self, mut value: usize) {
         while value >= 0x80 {
             self.bytes(&[value as u8 | 0x80]);

@@ -12,6 +12,7 @@ mod field;
 mod generated;
 mod names;
 mod shape;
+mod shared_list;
 mod tags;
 
 pub use decode::{DecodeError, ELEMENTS_MAX, decode};
@@ -24,6 +25,7 @@ pub use generated::requests::*;
 pub use generated::responses::*;
 pub use names::{BrokerId, GroupId, ProducerId, StrBytes, TopicName, TransactionalId};
 pub use shape::{Place, Shape};
+pub use shared_list::SharedList;
 pub use tags::UnknownTags;
 
 /// The versions from `min` to `max`, both included.

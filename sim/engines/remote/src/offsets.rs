@@ -67,7 +67,7 @@ impl Connections {
                 return Err(self.refused(what, topic.error_code, None));
             }
             let name = topic.name.unwrap_or_default();
-            for partition in topic.partitions {
+            for partition in &topic.partitions {
                 let asked = ListOffsetsPartition::default()
                     .with_partition_index(partition.partition_index)
                     .with_current_leader_epoch(-1)

@@ -113,9 +113,10 @@ impl Connections {
     async fn assignments(&mut self) -> Result<BTreeMap<String, Vec<Vec<i32>>>, ClusterError> {
         let request = MetadataRequest::default().with_topics(None).into();
         let answer = answer!(self.ask(self.controller, "list replicas", &request).await?, Metadata);
-        let topics = answer.topics.into_iter().map(|mut topic| {
-            topic.partitions.sort_by_key(|partition| partition.partition_index);
-            let replicas = topic.partitions.iter().map(|p| p.replica_nodes.iter().map(|id| id.0).collect());
+        let topics = answer.topics.into_iter().map(|topic| {
+            let mut sorted = topic.partitions.to_vec();
+            sorted.sort_by_key(|partition| partition.partition_index);
+            let replicas = sorted.iter().map(|p| p.replica_nodes.iter().map(|id| id.0).collect());
             (text(topic.name.as_deref()), replicas.collect())
         });
         Ok(topics.collect())

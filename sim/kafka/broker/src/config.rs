@@ -50,8 +50,8 @@ pub struct BrokerConfig {
     /// The initial feature levels of a new cluster, by name (`kafka-storage format --feature`). Unset
     /// features use the latest level.
     pub features: BTreeMap<String, i16>,
-    /// Saves memory if the servers of a cluster run in one process, and all get clones of one pool.
-    pub partition_pool: trial_metadata::PartitionPool,
+    /// Saves time and memory if the servers of a cluster run in one process, and all get clones of one pool.
+    pub metadata_pool: crate::MetadataPool,
 }
 
 impl BrokerConfig {

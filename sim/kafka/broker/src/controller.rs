@@ -270,7 +270,7 @@ mod tests {
             users: BTreeMap::new(),
             acls: Vec::new(),
             features: BTreeMap::new(),
-            partition_pool: Default::default(),
+            metadata_pool: Default::default(),
         };
         let (broker, _) = test_io.call(|io| {
             let mut broker = Broker::open(config, io, at(0)).expect("the broker starts");

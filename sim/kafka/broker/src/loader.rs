@@ -106,7 +106,7 @@ impl Broker {
         delta: &mut MetadataDelta,
     ) -> Result<(), LoadError> {
         let content = self.quorum.raft.read_snapshot(io.disk, id)?;
-        let mut image = MetadataImage::sharing(&self.config.partition_pool);
+        let mut image = MetadataImage::sharing(&self.config.metadata_pool.partitions);
         let mut loaded = MetadataDelta::default();
         for batch in Batches::new(content) {
             replay(&batch?, &mut image, &mut loaded, &mut |_, _, _| {})?;
@@ -189,8 +189,11 @@ impl Broker {
             return;
         }
         let id = OffsetAndEpoch::new(self.published.next_offset, self.published.last_epoch);
-        let records = self.published.image.to_records();
-        let content = snapshot(&records, id.epoch, last_timestamp);
+        let image = &self.published.image;
+        let encode = || snapshot(&image.to_records(), id.epoch, last_timestamp);
+        let content = self.config.metadata_pool.snapshot(image.digest(), id.epoch, last_timestamp, encode);
+        debug_assert_eq!(content, encode());
+
         let raft = &mut self.quorum.raft;
         let done = match raft.create_snapshot(io.disk, id, content) {
             // After a crash the log can fall behind the latest snapshot, which makes this one stale.

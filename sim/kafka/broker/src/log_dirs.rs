@@ -109,7 +109,7 @@ mod tests {
             users: BTreeMap::new(),
             acls: Vec::new(),
             features: BTreeMap::new(),
-            partition_pool: Default::default(),
+            metadata_pool: Default::default(),
         };
         let static_config = Arc::new(config.static_config().unwrap());
         let published = PublishedMetadata::new(&config, static_config.clone());

@@ -42,7 +42,7 @@ impl PublishedMetadata {
         PublishedMetadata {
             node_id: config.node_id,
             static_config,
-            image: MetadataImage::sharing(&config.partition_pool),
+            image: MetadataImage::sharing(&config.metadata_pool.partitions),
             last_change: None,
             next_offset: Offset::ZERO,
             last_epoch: LeaderEpoch(0),

@@ -124,7 +124,7 @@ messages! {
             name with_name: Option<TopicName> = Some(Default::default()), field(0, 13);
             topic_id with_topic_id: Uuid, ignorable(10, 13);
             is_internal with_is_internal: bool, ignorable(1, 13);
-            partitions with_partitions: Vec<MetadataResponsePartition>, field(0, 13);
+            partitions with_partitions: SharedList<MetadataResponsePartition>, field(0, 13);
             topic_authorized_operations with_topic_authorized_operations: i32 = -2147483648, field(8, 13);
         }
         MetadataResponsePartition {

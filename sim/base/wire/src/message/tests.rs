@@ -195,8 +195,9 @@ fn metadata_response(version: i16) -> ResponseKind {
     if version >= 7 {
         partition = partition.with_leader_epoch(6);
     }
-    let mut topic =
-        MetadataResponseTopic::default().with_name(Some(name("orders"))).with_partitions(vec![partition]);
+    let mut topic = MetadataResponseTopic::default()
+        .with_name(Some(name("orders")))
+        .with_partitions(vec![partition].into());
     if version >= 10 {
         topic = topic.with_topic_id(TOPIC);
     }
@@ -574,4 +575,19 @@ fn inflated_counts_are_rejected() {
     // A known tag with the wrong size.
     let heartbeat = [&[0; 4 + 8 + 8 + 1 + 1][..], &[1, 0, 1, 0xff, 0xff, 0xff, 0xff, 0x0f]].concat();
     assert!(decode_request(ApiKey::BrokerHeartbeat, 1, Bytes::from(heartbeat)).is_err());
+}
+
+#[test]
+fn a_shared_list_is_written_like_a_plain_one_in_every_version() {
+    fn written(list: &impl Field, number: i16) -> BytesMut {
+        let mut out = BytesMut::from("before");
+        trial_messages::encode(list, Version { number, flexible: number >= 9 }, &mut out).unwrap();
+        out
+    }
+    let plain = vec![MetadataResponsePartition::default().with_leader_epoch(4); 2];
+    let shared = SharedList::from(plain.clone());
+
+    for version in [12, 12, 7, 0, 12] {
+        assert_eq!(written(&shared, version), written(&plain, version), "version {version}");
+    }
 }

@@ -118,7 +118,7 @@ pub(super) fn spoil(response: &mut ResponseKind, error: ErrorCode, topics: Topic
             for topic in &mut it.topics {
                 if topics.admits(topic.name.as_ref().map_or("", |name| name), topic.topic_id) {
                     topic.error_code = code;
-                    topic.partitions.clear();
+                    topic.partitions = Default::default();
                 }
             }
         }

@@ -12,7 +12,7 @@ use trial_wire::{ErrorCode, ResponseKind, TopicName, Uuid};
 
 use super::Caller;
 use crate::Broker;
-use crate::published::PublishedMetadata;
+use crate::published::{LISTENER, PublishedMetadata};
 
 /// The first version that serves topics by id. The two before it only have the field.
 const TOPIC_ID_VERSION: i16 = 12;
@@ -29,7 +29,7 @@ pub(super) fn serve(
         return broker.connections.respond(io, caller.token, refusal.into());
     }
 
-    let (mut topics, missing) = topics(&broker.published, version, &request);
+    let (mut topics, missing) = topics(broker, version, &request);
     let may_create = broker.effective.auto_create_topics_enable && request.allow_auto_topic_creation;
     if request.allow_auto_topic_creation && !missing.is_empty() {
         let note = if may_create { Decision::allowed } else { Decision::refused };
@@ -82,17 +82,17 @@ fn refuse_early_ids(version: i16, request: &MetadataRequest) -> Option<MetadataR
 /// Returns the response entries for existing topics and unknown ids, and the names of missing topics.
 /// Duplicates are dropped.
 fn topics(
-    published: &PublishedMetadata,
+    broker: &Broker,
     version: i16,
     request: &MetadataRequest,
 ) -> (Vec<MetadataResponseTopic>, Vec<TopicName>) {
-    let image = &published.image;
+    let image = &broker.published.image;
     let asked = match &request.topics {
         // In version 0, an empty list means all topics.
         Some(asked) if !(version == 0 && asked.is_empty()) => asked,
         _ => {
             let named = image.topic_ids().values().filter_map(|id| image.topic(*id));
-            return (named.map(|topic| of_topic(published, version, topic)).collect(), Vec::new());
+            return (named.map(|topic| of_topic(broker, version, topic)).collect(), Vec::new());
         }
     };
 
@@ -107,12 +107,12 @@ fn topics(
         }
         match name {
             Some(name) => match image.topic_named(name) {
-                Some(known) => found.push(of_topic(published, version, known)),
+                Some(known) => found.push(of_topic(broker, version, known)),
                 None => missing.push(name.clone()),
             },
             None if topic.topic_id.is_nil() => {}
             None => found.push(match image.topic(topic.topic_id) {
-                Some(known) => of_topic(published, version, known),
+                Some(known) => of_topic(broker, version, known),
                 None => unknown_id(topic.topic_id),
             }),
         }
@@ -128,15 +128,23 @@ fn unknown_id(topic_id: Uuid) -> MetadataResponseTopic {
         .with_error_code(ErrorCode::UnknownTopicId.code())
 }
 
-fn of_topic(published: &PublishedMetadata, version: i16, topic: &TopicImage) -> MetadataResponseTopic {
-    let partitions = topic.partitions.iter();
+fn of_topic(broker: &Broker, version: i16, topic: &TopicImage) -> MetadataResponseTopic {
+    let published = &broker.published;
+    let list = || {
+        topic
+            .partitions
+            .iter()
+            .map(|(index, state)| of_partition(published, version, *index, state))
+            .collect()
+    };
+    let partitions = broker.config.metadata_pool.listing(published.image.digest(), topic.id, version, list);
+    debug_assert_eq!(partitions, list());
+
     MetadataResponseTopic::default()
         .with_name(Some(topic.name.clone()))
         .with_topic_id(topic.id)
         .with_is_internal(trial_coordinator::is_internal(topic.name.as_str()))
-        .with_partitions(
-            partitions.map(|(index, state)| of_partition(published, version, *index, state)).collect(),
-        )
+        .with_partitions(partitions)
 }
 
 fn of_partition(
@@ -154,7 +162,8 @@ fn of_partition(
     let replicas = shown(&state.replicas);
     let isr = shown(&state.isr);
 
-    let leader = published.endpoint(state.leader).map(|_| state.leader);
+    let leader =
+        published.image.broker(state.leader).and_then(|it| it.end_point(LISTENER)).map(|_| state.leader);
     let error = match leader {
         None if version < 6 || published.image.broker(state.leader).is_none() => {
             Some(ErrorCode::LeaderNotAvailable)

@@ -84,7 +84,7 @@ impl Cluster {
                 users: BTreeMap::new(),
                 acls: Vec::new(),
                 features: BTreeMap::new(),
-                partition_pool: Default::default(),
+                metadata_pool: Default::default(),
             },
             broker: None,
             halted: None,

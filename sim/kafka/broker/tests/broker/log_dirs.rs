@@ -48,7 +48,7 @@ fn metadata(cluster: &mut Cluster, to: usize) -> (Uuid, Vec<MetadataResponsePart
     let request = MetadataRequest::default().with_topics(Some(vec![topic]));
     let ResponseKind::Metadata(response) = cluster.ask(to, BROKER_PORT, request) else { panic!() };
     let topic = &response.topics[0];
-    (topic.topic_id, topic.partitions.clone())
+    (topic.topic_id, topic.partitions.to_vec())
 }
 
 /// Produces one record to each partition's leader and returns the error codes.

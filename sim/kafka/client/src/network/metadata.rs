@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Rng, Span, Time};
 use trial_wire::messages::MetadataRequest;
 use trial_wire::messages::metadata_request::MetadataRequestTopic;
-use trial_wire::messages::metadata_response::{
-    MetadataResponse, MetadataResponsePartition, MetadataResponseTopic,
-};
+use trial_wire::messages::metadata_response::{MetadataResponse, MetadataResponseTopic};
 use trial_wire::{ErrorCode, TopicName, Uuid};
 
 use crate::errors::is_invalid_metadata;
 
 use super::backoff::ExponentialBackoff;
+use super::leaders::{CachedPartition, Leaders};
 
 /// A topic's index in the client's metadata cache, in order of first use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,19 +27,10 @@ pub struct CachedTopic {
     /// The topic's error in the last response, if any.
     pub error: Option<ErrorCode>,
     /// The partitions, by index; empty until known.
-    pub partitions: Vec<CachedPartition>,
+    pub partitions: Leaders,
     /// True if the last response listed the partitions. Otherwise, old entries are kept only for their leader
     /// epochs.
     pub known: bool,
-}
-
-/// A partition's leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CachedPartition {
-    /// The leader; [`NodeId::NONE`] if there is none.
-    pub leader: NodeId,
-    /// The newest epoch seen (KIP-320); older answers are ignored.
-    pub leader_epoch: LeaderEpoch,
 }
 
 /// The current leader, as reported with an error in a Produce or Fetch response (KIP-951).
@@ -145,7 +135,7 @@ impl Metadata {
             name: name.clone(),
             id: Uuid::nil(),
             error: None,
-            partitions: Vec::new(),
+            partitions: Leaders::default(),
             known: false,
         });
         self.refresh.topics_added = true;
@@ -189,7 +179,7 @@ impl Metadata {
             .then_some((partition.leader, partition.leader_epoch))
     }
 
-    fn partition(&self, slot: TopicSlot, partition: i32) -> Option<&CachedPartition> {
+    fn partition(&self, slot: TopicSlot, partition: i32) -> Option<CachedPartition> {
         self.topic(slot).partitions.get(usize::try_from(partition).ok()?)
     }
 
@@ -310,15 +300,11 @@ impl Metadata {
             self.slots_by_id.remove(&topic.id);
             self.slots_by_id.insert(response.topic_id, slot);
             topic.id = response.topic_id;
-            topic.partitions.clear();
+            topic.partitions = Leaders::default();
         }
-        let mut progress = recreated;
-        for partition in response.partitions {
-            let error = ErrorCode::try_from_code(partition.error_code);
-            self.refresh.requested |= error.is_some_and(is_invalid_metadata);
-            progress |= update_partition(&mut topic.partitions, &partition);
-        }
-        progress
+        let has_news = topic.partitions.update(&response.partitions);
+        self.refresh.requested |= topic.partitions.needs_refresh();
+        recreated || has_news
     }
 
     /// Applies a leader hint (KIP-951). Returns true if it replaced the cached leader.
@@ -332,30 +318,11 @@ impl Metadata {
         } else if !self.nodes.contains_key(&hint.leader) {
             return false;
         }
-        self.topics[slot.0].partitions[partition as usize] =
-            CachedPartition { leader: hint.leader, leader_epoch: hint.leader_epoch };
+        self.topics[slot.0].partitions.set(
+            partition as usize,
+            CachedPartition { leader: hint.leader, leader_epoch: hint.leader_epoch },
+        );
         self.version += 1;
         true
     }
-}
-
-/// Returns whether the epoch is new.
-fn update_partition(partitions: &mut Vec<CachedPartition>, response: &MetadataResponsePartition) -> bool {
-    const MAX_PARTITIONS: usize = 1 << 20;
-    let Ok(index) = usize::try_from(response.partition_index) else { return false };
-    if index >= MAX_PARTITIONS {
-        return false;
-    }
-    if index >= partitions.len() {
-        partitions
-            .resize(index + 1, CachedPartition { leader: NodeId::NONE, leader_epoch: LeaderEpoch::NONE });
-    }
-    let known = &mut partitions[index];
-    let leader_epoch = LeaderEpoch(response.leader_epoch);
-    if leader_epoch < known.leader_epoch {
-        return false;
-    }
-    let progress = leader_epoch > known.leader_epoch;
-    *known = CachedPartition { leader: NodeId(response.leader_id.0), leader_epoch };
-    progress
 }

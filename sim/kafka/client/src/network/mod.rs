@@ -5,6 +5,7 @@ mod client;
 mod config;
 mod connection;
 mod holdup;
+mod leaders;
 mod metadata;
 mod sasl;
 
@@ -12,7 +13,8 @@ pub use backoff::ExponentialBackoff;
 pub use client::{Completion, NetworkClient, NetworkFailure, Outgoing};
 pub use config::NetworkConfig;
 pub use holdup::Holdup;
-pub use metadata::{CachedPartition, CachedTopic, LeaderHint, Metadata, TopicSlot};
+pub use leaders::{CachedPartition, Leaders};
+pub use metadata::{CachedTopic, LeaderHint, Metadata, TopicSlot};
 pub use sasl::SaslLogin;
 
 #[cfg(test)]

@@ -147,15 +147,6 @@ impl PartitionPool {
     }
 }
 
-/// A pool is a cache, and so no part of the value that holds it.
-impl PartialEq for PartitionPool {
-    fn eq(&self, _: &PartitionPool) -> bool {
-        true
-    }
-}
-
-impl Eq for PartitionPool {}
-
 impl fmt::Debug for PartitionPool {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str("PartitionPool")

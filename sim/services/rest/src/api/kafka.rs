@@ -86,13 +86,10 @@ pub(super) struct Topic {
 }
 
 impl Topic {
-    fn read(mut topic: MetadataResponseTopic) -> Topic {
-        topic.partitions.sort_by_key(|partition| partition.partition_index);
-        Topic {
-            name: topic.name.unwrap_or_default(),
-            is_internal: topic.is_internal,
-            partitions: topic.partitions,
-        }
+    fn read(topic: MetadataResponseTopic) -> Topic {
+        let mut partitions = topic.partitions.to_vec();
+        partitions.sort_by_key(|partition| partition.partition_index);
+        Topic { name: topic.name.unwrap_or_default(), is_internal: topic.is_internal, partitions }
     }
 
     pub fn partition(&self, request: &Request, index: i32) -> Result<&MetadataResponsePartition, ApiError> {

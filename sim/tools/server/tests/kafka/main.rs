@@ -68,7 +68,7 @@ impl TestCluster {
                 users: map(users),
                 acls: Default::default(),
                 features: Default::default(),
-                partition_pool: Default::default(),
+                metadata_pool: Default::default(),
             };
             let (ports, profile) = (vec![9092, 9093, 9094, 9095], MachineProfile::default());
             world.add_host(HostSpec { name: name(id).to_string(), ports, profile, config });
