@@ -14,6 +14,7 @@ use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use crate::apis::delete_topics::MeantTopics;
+use crate::background::Background;
 use crate::channel::{ChannelCompletion, ChannelError, ChannelId, ChannelPurpose, Channels};
 use crate::connections::{CONTROLLER_PORT, Connections};
 use crate::controller::ActiveController;
@@ -46,7 +47,7 @@ enum Forwarded {
 
 /// A Kafka server: a broker, a controller, or both in one process.
 ///
-/// Each call to [`Node::handle`] processes one input, then polls the components until all are idle.
+/// Each call to [`Node::handle`] processes one input, then polls the components that it may concern until all are idle.
 #[derive(Clone, Debug)]
 pub struct Broker {
     pub(crate) config: BrokerConfig,
@@ -81,6 +82,7 @@ pub struct Broker {
     forwarding: ToController<Forwarded>,
     pub(crate) auto_creating: BTreeSet<TopicName>,
     pub(crate) phase: Phase,
+    pub(crate) background: Background,
     /// A fatal error that halts the node at the end of this step.
     pub(crate) fatal: Option<String>,
 }
@@ -159,6 +161,7 @@ impl Node for Broker {
             forwarding: ToController::new(ChannelPurpose::Forwarding, FORWARDING_TIMEOUT),
             auto_creating: BTreeSet::new(),
             phase: Phase::Running,
+            background: Background::Awake,
             fatal: None,
         };
 
@@ -178,6 +181,13 @@ impl Node for Broker {
         self.quorum_changed = false;
         if self.phase == Phase::Halted {
             return;
+        }
+
+        match input {
+            Input::Timeout | Input::Request { .. } | Input::Response { .. } => {
+                self.background.wake_if_due(now.mono)
+            }
+            _ => self.background.wake(),
         }
 
         match input {
@@ -217,23 +227,13 @@ impl Node for Broker {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let leader_known = self.quorum.leader().is_some();
-        let deadline = [
-            self.quorum.raft.poll_timeout().unwrap_or(Time::MAX),
-            self.replicas.poll_timeout().unwrap_or(Time::MAX),
-            self.coordinators.deadline(),
-            self.shares.deadline(),
-            self.channels.deadline(),
-            self.store.deadline(),
-            self.connections.deadline(),
-            self.lifecycle.deadline(),
-            self.lifecycle_requests.deadline(leader_known),
-            self.replication_requests.deadline(leader_known),
-            self.forwarding.deadline(leader_known),
-            self.controller.as_ref().map_or(Time::MAX, ActiveController::deadline),
-            self.phase.deadline(),
-        ];
-        let deadline = deadline.into_iter().min().expect("the list is not empty");
+        let background = match self.background {
+            Background::Asleep { until } => until,
+            Background::Awake => self.background_deadline(),
+        };
+        let replicas = self.replicas.poll_timeout().unwrap_or(Time::MAX);
+        let deadline =
+            background.min(replicas).min(self.channels.deadline()).min(self.connections.deadline());
         (self.phase != Phase::Halted && deadline != Time::MAX).then_some(deadline)
     }
 }
@@ -362,37 +362,108 @@ impl Broker {
                 break;
             }
         }
-        self.quorum_changed |= self.quorum.raft.take_changed();
-        self.coordinators.note_changed();
+        self.settle_background();
         if let Some(what) = self.fatal.take() {
             self.halt(io, HaltReason::Fatal(what));
         }
     }
 
+    /// Collects the background's changes for observers, and puts it to sleep.
+    fn settle_background(&mut self) {
+        if !self.background.is_awake() && !cfg!(debug_assertions) {
+            return;
+        }
+
+        self.quorum_changed |= self.quorum.raft.take_changed();
+        self.coordinators.note_changed();
+
+        // Queued dead letters have no deadline: each round tries them.
+        let next = match self.is_background_idle() && !self.shares.has_queued_dead_letters() {
+            true => Background::Asleep { until: self.background_deadline() },
+            false => Background::Awake,
+        };
+        debug_assert!(
+            self.background.is_awake()
+                || (next == self.background && !self.quorum_changed && self.coordinators.changed.is_empty()),
+            "the background changed in its sleep"
+        );
+        self.background = next;
+    }
+
+    fn background_deadline(&self) -> Time {
+        let leader_known = self.quorum.leader().is_some();
+        let deadlines = [
+            self.quorum.raft.poll_timeout().unwrap_or(Time::MAX),
+            self.coordinators.deadline(),
+            self.shares.deadline(),
+            self.store.deadline(),
+            self.lifecycle.deadline(),
+            self.lifecycle_requests.deadline(leader_known),
+            self.replication_requests.deadline(leader_known),
+            self.forwarding.deadline(leader_known),
+            self.controller.as_ref().map_or(Time::MAX, ActiveController::deadline),
+            self.phase.deadline(),
+        ];
+        deadlines.into_iter().fold(Time::MAX, Time::min)
+    }
+
     fn is_idle(&self) -> bool {
         self.connections.is_idle()
-            && !self.quorum.raft.has_outputs()
             && !self.replicas.has_outputs()
-            && !self.coordinators.have_outputs()
-            && self.shares.is_idle()
             && !self.channels.have_completions()
+            && (!self.background.is_awake() || self.is_background_idle())
+    }
+
+    fn is_background_idle(&self) -> bool {
+        !self.quorum.raft.has_outputs() && !self.coordinators.have_outputs() && self.shares.is_idle()
     }
 
     /// Drains each component once, in a fixed order.
     fn round(&mut self, now: Now, io: &mut Io<'_>) {
         while let Some(call) = self.connections.next_call() {
+            if call.port == CONTROLLER_PORT
+                || !matches!(*call.body, RequestKind::Produce(_) | RequestKind::Fetch(_))
+            {
+                self.background.wake();
+            }
             apis::serve(self, now, io, call);
         }
-        while let Some(output) = self.quorum.raft.poll_output() {
+        while self.background.is_awake()
+            && let Some(output) = self.quorum.raft.poll_output()
+        {
             self.raft_output(now, io, output);
         }
         while let Some(output) = self.replicas.poll_output() {
+            if !matches!(
+                output,
+                ReplicaOutput::Respond { .. }
+                    | ReplicaOutput::NoResponse { .. }
+                    | ReplicaOutput::ToBroker { .. }
+            ) {
+                self.background.wake();
+            }
             self.replica_output(now, io, output);
         }
-        self.coordinator_outputs(now, io);
+        if self.background.is_awake() {
+            self.coordinator_outputs(now, io);
+        }
         while let Some(completion) = self.channels.take_completion() {
+            if completion.channel.purpose != ChannelPurpose::Fetcher {
+                self.background.wake();
+            }
             self.completed(now, io, completion);
         }
+
+        // A connection may have ended, and with it a share session.
+        if self.connections.has_ended() {
+            self.background.wake();
+        }
+        if self.background.is_awake() {
+            self.drive_background(now, io);
+        }
+    }
+
+    fn drive_background(&mut self, now: Now, io: &mut Io<'_>) {
         self.expire(now, io);
         self.drive_shares(now, io);
 

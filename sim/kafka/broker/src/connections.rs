@@ -197,6 +197,11 @@ impl Connections {
         }
     }
 
+    /// Returns true if the end of a connection is to be reported.
+    pub fn has_ended(&self) -> bool {
+        !self.ended.is_empty()
+    }
+
     /// Returns true if no request is ready to be served, and no end is to be reported.
     pub fn is_idle(&self) -> bool {
         self.ready.is_empty() && self.ended.is_empty()

@@ -295,6 +295,7 @@ mod tests {
         let next = |broker: &Broker| broker.controller.as_ref().expect("it is active").next_offset;
         let before = next(&broker);
         let append = |broker: &mut Broker, test_io: &mut TestIo, is_atomic| {
+            broker.background.wake();
             test_io.call(|io| broker.append_records(at(200), io, &records, is_atomic)).0
         };
         assert!(!append(&mut broker, &mut test_io, true));
@@ -307,5 +308,18 @@ mod tests {
             broker.published.image.config(&ConfigResource::Broker(NodeId(19))).map(|c| c.len()),
             Some(1)
         );
+    }
+
+    #[test]
+    fn an_idle_controller_sleeps_until_its_next_timer() {
+        let mut test_io = TestIo::new();
+        let mut broker = only_node(&mut test_io);
+        let next = |broker: &Broker| broker.controller.as_ref().expect("it is active").next_offset;
+        let before = next(&broker);
+        assert!(!broker.background.is_awake());
+
+        test_io.call(|io| broker.handle(at(1000), Input::Timeout, io));
+
+        assert!(next(&broker) > before, "it writes a record when the log is idle");
     }
 }

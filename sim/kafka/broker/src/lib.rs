@@ -6,6 +6,7 @@
 //! - [`replica`] stores and replicates partitions.
 
 mod apis;
+mod background;
 mod broker;
 pub mod channel;
 mod config;

@@ -89,6 +89,10 @@ impl Shares {
         self.timers.next().unwrap_or(Time::MAX).min(self.persister.deadline())
     }
 
+    pub fn has_queued_dead_letters(&self) -> bool {
+        self.dead_letters.has_queued()
+    }
+
     /// Returns true if no work is ready. Dead letters may still be queued behind a request in flight.
     pub fn is_idle(&self) -> bool {
         self.woken.is_empty() && self.persister.is_idle() && self.dead_letters.is_idle()
@@ -108,7 +112,7 @@ impl Broker {
         while let Some(conn) = self.connections.next_ended() {
             self.share_connection_ended(now, io, conn);
         }
-        if self.shares.is_idle() && !self.shares.dead_letters.has_queued() {
+        if self.shares.is_idle() && !self.shares.has_queued_dead_letters() {
             return;
         }
 
