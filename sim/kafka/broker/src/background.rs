@@ -7,7 +7,7 @@
 
 use trial_node::Time;
 
-/// Whether the current step must poll the background.
+/// The state of the background. A step polls it only while it is awake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Background {
     Awake,

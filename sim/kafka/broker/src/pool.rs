@@ -1,4 +1,4 @@
-//! What the servers of one process would each derive from the same metadata, kept once.
+//! Keeps one copy of the values that the servers of a process derive from the same metadata.
 //!
 //! Architecture invariant: a value's key holds all that the value depends on, so no server can tell who made it.
 
