@@ -35,8 +35,9 @@ pub struct Scenario {
     /// Time for the cluster to form and create topics before the load starts. Defaults to 5 s.
     #[serde(default = "five_seconds", with = "quantity::span")]
     pub warmup: Span,
-    /// Time allowed for recovery after `duration` and the last fault. By default it is 3 minutes more than
-    /// the longest timeout of a client or a mirror, which counts as at least 305 s (a lost JoinGroup) and at most an hour.
+    /// Time allowed for recovery after `duration` and the last fault, and once more for the audit. By default it is
+    /// 3 minutes more than the longest timeout of a client or a mirror, which counts as at least 305 s (a lost JoinGroup)
+    /// and at most an hour.
     #[serde(default, with = "quantity::span::option")]
     pub settle: Option<Span>,
     /// The brokers. Write `[[cluster]]` for each of several.
