@@ -183,12 +183,7 @@ impl Node for Broker {
             return;
         }
 
-        match input {
-            Input::Timeout | Input::Request { .. } | Input::Response { .. } => {
-                self.background.wake_if_due(now.mono)
-            }
-            _ => self.background.wake(),
-        }
+        self.background.wake_for_input(&input, now.mono);
 
         match input {
             Input::Timeout => self.timeout(now, io),
@@ -421,11 +416,7 @@ impl Broker {
     /// Drains each component once, in a fixed order.
     fn round(&mut self, now: Now, io: &mut Io<'_>) {
         while let Some(call) = self.connections.next_call() {
-            if call.port == CONTROLLER_PORT
-                || !matches!(*call.body, RequestKind::Produce(_) | RequestKind::Fetch(_))
-            {
-                self.background.wake();
-            }
+            self.background.wake_for_request(&call);
             apis::serve(self, now, io, call);
         }
         while self.background.is_awake()
@@ -434,23 +425,14 @@ impl Broker {
             self.raft_output(now, io, output);
         }
         while let Some(output) = self.replicas.poll_output() {
-            if !matches!(
-                output,
-                ReplicaOutput::Respond { .. }
-                    | ReplicaOutput::NoResponse { .. }
-                    | ReplicaOutput::ToBroker { .. }
-            ) {
-                self.background.wake();
-            }
+            self.background.wake_for_replica_output(&output);
             self.replica_output(now, io, output);
         }
         if self.background.is_awake() {
             self.coordinator_outputs(now, io);
         }
         while let Some(completion) = self.channels.take_completion() {
-            if completion.channel.purpose != ChannelPurpose::Fetcher {
-                self.background.wake();
-            }
+            self.background.wake_for_completion(&completion);
             self.completed(now, io, completion);
         }
 
