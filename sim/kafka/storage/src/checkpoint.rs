@@ -2,11 +2,7 @@
 
 use std::fmt::Write;
 
-use bytes::Bytes;
-use trial_node::{Disk, DiskError, Offset, path_in};
-
-use crate::log_dir::CheckpointFile;
-use crate::whole_file;
+use trial_node::Offset;
 
 /// The only version of the format.
 const VERSION: &str = "0";
@@ -45,13 +41,8 @@ impl CheckpointText {
         page.replace_range(start..end, &offset.to_string());
     }
 
-    /// Writes the checkpoint, atomically and durably.
-    ///
-    /// # Errors
-    /// Fails on a disk error.
-    pub fn write(&self, disk: &mut dyn Disk, dir: &str, file: CheckpointFile) -> Result<(), DiskError> {
-        let text = format!("{VERSION}\n{}\n{}", self.count, self.pages.concat());
-        whole_file::replace(disk, &path_in(dir, file.name()), Bytes::from(text))
+    pub(crate) fn encode(&self) -> String {
+        with_header(self.count, &self.pages.concat())
     }
 }
 
@@ -63,6 +54,10 @@ pub(crate) fn encode(lines: impl Iterator<Item = impl std::fmt::Display>) -> Str
         writeln!(body, "{line}").expect("writing to a string does not fail");
         count += 1;
     }
+    with_header(count, &body)
+}
+
+fn with_header(count: usize, body: &str) -> String {
     format!("{VERSION}\n{count}\n{body}")
 }
 

@@ -155,7 +155,20 @@ pub fn write_checkpoint<'a>(
     file: CheckpointFile,
     entries: impl Iterator<Item = (&'a str, i32, Offset)>,
 ) -> Result<(), DiskError> {
-    CheckpointText::new(entries).write(disk, dir, file)
+    write_checkpoint_text(disk, dir, file, &CheckpointText::new(entries))
+}
+
+/// Like [`write_checkpoint`], for entries that are already formatted.
+///
+/// # Errors
+/// Fails on a disk error.
+pub fn write_checkpoint_text(
+    disk: &mut dyn Disk,
+    dir: &str,
+    file: CheckpointFile,
+    text: &CheckpointText,
+) -> Result<(), DiskError> {
+    whole_file::replace(disk, &path_in(dir, file.name()), Bytes::from(text.encode()))
 }
 
 /// Clears the recovery point of the partition that contains `path`, so that the next start verifies its whole

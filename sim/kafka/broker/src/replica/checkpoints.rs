@@ -287,7 +287,8 @@ impl ReplicaManager {
         }
 
         let path = path.clone();
-        self.high_watermark_text(directory).write(disk, &path, CheckpointFile::HighWatermark)
+        let text = self.high_watermark_text(directory);
+        log_dir::write_checkpoint_text(disk, &path, CheckpointFile::HighWatermark, text)
     }
 
     fn write_high_watermarks(&self, disk: &mut dyn Disk, directory: usize) -> Result<(), DiskError> {
