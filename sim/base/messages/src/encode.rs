@@ -52,8 +52,8 @@ impl Encoder<'_> {
         self.out.extend_from_slice(bytes);
     }
 
-    pub(crate) fn version(&self) -> i16 {
-        self.version.number
+    pub(crate) fn version(&self) -> Version {
+        self.version
     }
 
     /// Writes `value`, and returns its bytes unless the message has failed.

@@ -63,7 +63,7 @@ impl std::fmt::Display for VersionRange {
 }
 
 /// The version in which a message is written.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Version {
     /// The number.
     pub number: i16,

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 
 use crate::decode::Decoder;
 use crate::encode::Encoder;
-use crate::{Field, Shape};
+use crate::{Field, Shape, Version};
 
 /// An immutable array. Its clones share the elements, their encoding, and a summary that readers make of them.
 ///
@@ -19,7 +19,7 @@ pub struct SharedList<T>(Arc<Contents<T>>);
 struct Contents<T> {
     elements: Vec<T>,
     /// The first version in which the list was written, with the bytes.
-    encoded: OnceLock<(i16, Box<[u8]>)>,
+    encoded: OnceLock<(Version, Box<[u8]>)>,
     summary: OnceLock<Arc<dyn Any + Send + Sync>>,
 }
 

@@ -25,14 +25,14 @@ pub struct CachedPartition {
 }
 
 /// The last response's leaders, which all clients that got it share, and those that this client knows better.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct Leaders {
     listed: Arc<Listed>,
     /// From hints, or from earlier responses of a broker with newer metadata.
     newer: BTreeMap<usize, CachedPartition>,
 }
 
-#[derive(Debug, Default, PartialEq, Eq)]
+#[derive(Debug, Default)]
 struct Listed {
     /// By number. A response may have any order, and gaps.
     partitions: Vec<Option<CachedPartition>>,

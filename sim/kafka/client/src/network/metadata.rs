@@ -18,7 +18,7 @@ use super::leaders::{CachedPartition, Leaders};
 pub struct TopicSlot(pub usize);
 
 /// Cached metadata for a topic.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug)]
 pub struct CachedTopic {
     /// The topic name.
     pub name: TopicName,
