@@ -119,6 +119,16 @@ fn an_outage_is_listed_once_and_only_with_its_own_faults() {
 }
 
 #[test]
+fn voters_that_take_turns_are_not_counted_as_gone_together() {
+    let faults = [(4, 1, 8), (4, 2, 8), (4, 3, 8), (6, 4, 1), (9, 5, 1)]
+        .map(|(at_s, id, for_s)| fault(at_s, &format!("kill = 'broker-{id}'"), for_s));
+    let record = run(&scenario(ALL, &faults.concat()).replace("nodes = 3", "nodes = 5"));
+
+    let reason = only(&record, OutageKind::Quorum, &[]).main_reason();
+    assert!(reason.contains("no quorum: 3 to 4 of 5 voters were gone"), "{reason}");
+}
+
+#[test]
 fn a_healthy_partition_queues_behind_its_neighbour() {
     let text = scenario(&[1, 2], &format!("keys = 20{}", fault(5, "pause = 'broker-2'", 1)));
     let record = run(&text

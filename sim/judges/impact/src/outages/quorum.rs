@@ -1,5 +1,7 @@
 //! Finds the periods without a working metadata quorum.
 
+use std::collections::BTreeMap;
+
 use trial_node::{Span, Time};
 use trial_reports::{ReasonKind, Timeline};
 use trial_text::format::moment;
@@ -43,18 +45,33 @@ impl Analysis<'_> {
         out.iter().filter(|period| period.length() > GAP_MIN).map(explain).collect()
     }
 
-    fn without_majority(&self, voters: &[HostId]) -> Periods {
-        let stops = voters.iter().flat_map(|voter| self.host(*voter).stopped.within(self.run));
+    /// Counts the voters that are stopped after each stop or start within `window`.
+    fn gone_counts(&self, voters: &[HostId], window: Period) -> impl Iterator<Item = (Time, usize)> {
+        let stops = voters.iter().flat_map(|voter| self.host(*voter).stopped.within(window));
         let mut changes: Vec<(Time, bool)> =
             stops.flat_map(|stop| [(stop.from, true), (stop.to, false)]).collect();
         changes.sort_unstable();
+
+        changes.into_iter().scan(0, |gone, (at, stops)| {
+            *gone = if stops { *gone + 1 } else { *gone - 1 };
+            Some((at, *gone))
+        })
+    }
+
+    fn without_majority(&self, voters: &[HostId]) -> Periods {
         let mut periods = Periods::default();
-        let mut gone = 0;
-        for (at, stops) in changes {
-            gone = if stops { gone + 1 } else { gone - 1 };
+        for (at, gone) in self.gone_counts(voters, self.run) {
             periods.set(at, 2 * gone >= voters.len());
         }
         periods
+    }
+
+    /// Says how many voters were stopped at the same time: one number, or a range if it changed during `part`.
+    fn gone_in_words(&self, voters: &[HostId], part: Period) -> String {
+        // Of several changes in one instant, only the last count lasts.
+        let counts = BTreeMap::from_iter(self.gone_counts(voters, part).filter(|(at, _)| *at < part.to));
+        let (fewest, most) = (counts.values().min().unwrap_or(&0), counts.values().max().unwrap_or(&0));
+        if fewest == most { most.to_string() } else { format!("{fewest} to {most}") }
     }
 
     fn explain_no_majority(
@@ -67,7 +84,7 @@ impl Analysis<'_> {
         let gone = || voters.iter().filter(|voter| self.host(**voter).stopped.within(part).next().is_some());
         let mut what = format!(
             "no quorum: {} of {} voters were gone, so it had no majority",
-            gone().count(),
+            self.gone_in_words(voters, part),
             voters.len()
         );
         if let Some(term) = active.within(part).last().filter(|term| term.to < part.to) {
