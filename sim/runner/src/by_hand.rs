@@ -51,9 +51,34 @@ impl Run {
 
         let span = &self.spans[span];
         let heals = (span.to_ns != Time::MAX.0).then_some(span.to_ns);
-        Ok(
-            json!({ "id": id, "what": span.what, "hosts": span.hosts, "since_ns": span.from_ns, "heals_ns": heals }),
-        )
+        let mut answer = json!({ "id": id, "what": span.what, "hosts": span.hosts, "since_ns": span.from_ns, "heals_ns": heals });
+
+        // A blocked restart only warns: stored sessions have some, and their replay fails on a refused command.
+        let warnings = self.obstacles_to_restart(id, &span.hosts);
+        if !warnings.is_empty() {
+            answer["warnings"] = warnings.into();
+        }
+        Ok(answer)
+    }
+
+    /// If fault `id` is a restart of `hosts`, names the other faults that keep one of them down.
+    fn obstacles_to_restart(&self, id: usize, hosts: &[String]) -> Vec<String> {
+        if !matches!(self.plan.entries[id].fault, Fault::Restart(_)) {
+            return Vec::new();
+        }
+
+        let mut obstacles = Vec::new();
+        let lasting = self.active.iter().filter(|active| self.spans[active.span].to_ns > self.now().0);
+        for active in lasting.filter(|active| active.moment.entry != id) {
+            let (Fault::Kill(on) | Fault::PowerOff(on) | Fault::Restart(on)) = &active.fault else {
+                continue;
+            };
+            for host in on.names().iter().filter(|host| hosts.contains(host)) {
+                obstacles
+                    .push(format!("{host} stays down until fault {} ends or is healed", active.moment.entry));
+            }
+        }
+        obstacles
     }
 
     /// Heals an active fault and cancels its repetitions, or disarms an aimed one. Returns the healed fault as JSON.
@@ -465,5 +490,28 @@ mod tests {
         let fault = r#"{"pause": "broker-1", "for": "1s", "every": "1s", "times": 4000000000}"#;
         let refused = served().inject_by_hand(fault).expect_err("too many repetitions");
         assert_eq!(refused, "fault: times = 4000000000: must be from 1 to 1000000");
+    }
+
+    #[test]
+    fn a_restart_names_the_fault_that_keeps_its_host_down() {
+        for kind in ["kill", "power_off", "restart"] {
+            let mut run = served();
+            run.inject_by_hand(r#"{"restart": "broker-1"}"#).unwrap();
+            let mut inject = |fault: Value| {
+                let answer = run.inject_by_hand(&fault.to_string()).unwrap();
+                run.run_until(run.now() + Span::from_secs(10)).unwrap();
+                answer
+            };
+
+            assert_eq!(inject(json!({ "restart": "broker-1" })).get("warnings"), None);
+            let id = inject(json!({ kind: "broker-1", "for": "1h" }))["id"].clone();
+            let warning = format!("broker-1 stays down until fault {id} ends or is healed");
+            assert_eq!(inject(json!({ "restart": "broker-1" }))["warnings"], json!([warning]));
+            assert_eq!(inject(json!({ "restart": "broker-2" })).get("warnings"), None);
+
+            assert_ne!(run.state()["hosts"][0]["state"], "running", "{kind}");
+            run.heal_by_hand(id.as_u64().unwrap()).unwrap();
+            assert_eq!(run.state()["hosts"][0]["state"], "running", "{kind}");
+        }
     }
 }

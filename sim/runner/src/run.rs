@@ -215,7 +215,7 @@ pub struct Active {
     pub(crate) moment: Moment,
     pub(crate) fault: ResolvedFault,
     /// Index into [`Run::spans`].
-    span: usize,
+    pub(crate) span: usize,
     /// Index into [`Run::injected`].
     injected: usize,
 }

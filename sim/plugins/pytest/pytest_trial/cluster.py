@@ -10,6 +10,7 @@ import re
 import shlex
 import subprocess
 import time
+import warnings
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -148,6 +149,8 @@ class Cluster:
 
         if response.status != http.client.OK:
             raise TrialError(answer["error"])
+        for warning in answer.get("warnings", []):
+            warnings.warn(f"trial: {warning}", stacklevel=3)
         return answer
 
     def _kill(self) -> None:

@@ -54,6 +54,12 @@ def test_a_scenario_and_flags_are_passed_on(trial, tmp_path):
     assert (state["scenario"], state["seed"]) == ("mine", 7)
 
 
+def test_a_restart_that_starts_nothing_warns(trial_cluster):
+    kill = trial_cluster.fault(kill="broker-1")
+    with pytest.warns(UserWarning, match=f"broker-1 stays down until fault {kill.id} ends"):
+        trial_cluster.fault(restart="broker-1")
+
+
 def test_faults_strike_and_heal(trial_cluster):
     with trial_cluster.fault(pause="broker-1") as fault:
         assert (hosts(trial_cluster)["broker-1"], fault.fired) == ("paused", 1)

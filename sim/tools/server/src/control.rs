@@ -18,14 +18,14 @@ use http_body_util::{BodyExt, Limited};
 use hyper::body::Incoming;
 use hyper::header::{ALLOW, HeaderValue};
 use hyper::{Method, Request, StatusCode};
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use trial_reports::live;
 
 use crate::command::{ControlCommand, FaultId};
 use crate::http::{self, Answer, READ_TIMEOUT, respond};
-use crate::listener::PortChanged;
+use crate::listener::{PortProgress, Progress};
 use crate::origin;
 use crate::socket::Event;
 
@@ -50,7 +50,7 @@ pub(crate) async fn serve(listener: TcpListener, events: Sender<Event>) {
 #[derive(Debug)]
 pub(crate) struct Executed {
     pub result: Result<String, String>,
-    pub ports: Vec<PortChanged>,
+    pub ports: Vec<PortProgress>,
 }
 
 /// A parsed control API request.
@@ -91,11 +91,9 @@ async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Opt
             events.send(Event::ControlCommand { order, answer }).ok()?;
             let Executed { result, ports } = done.await.ok()?;
             // The caller may probe a port as soon as it has the answer.
-            for mut port in ports {
-                port.changed().await.ok();
-            }
+            let failures = wait_for_ports(ports).await;
             match result {
-                Ok(body) => json(StatusCode::OK, body),
+                Ok(body) => json(StatusCode::OK, with_warnings(body, failures)),
                 Err(why) => json(StatusCode::BAD_REQUEST, error(&why)),
             }
         }
@@ -104,6 +102,30 @@ async fn execute(control_request: ControlRequest, events: &Sender<Event>) -> Opt
             json(StatusCode::OK, json!({ "stopping": true }).to_string())
         }
     })
+}
+
+/// Waits until each port has tried to follow its process. Returns the reasons of those that could not.
+async fn wait_for_ports(ports: Vec<PortProgress>) -> Vec<String> {
+    let mut failures = Vec::new();
+    for mut port in ports {
+        if let Ok(Progress::Failed(why)) = port.wait_for(|it| *it != Progress::Pending).await.as_deref() {
+            failures.push(why.clone());
+        }
+    }
+    failures
+}
+
+/// Adds to the `warnings` of a command's answer. They are no error: the command took effect, and must not be repeated.
+fn with_warnings(body: String, more: Vec<String>) -> String {
+    if more.is_empty() {
+        return body;
+    }
+    let Ok(Value::Object(mut answer)) = serde_json::from_str(&body) else { return body };
+
+    if let Value::Array(warnings) = answer.entry("warnings").or_insert(json!([])) {
+        warnings.extend(more.into_iter().map(Value::from));
+    }
+    Value::Object(answer).to_string()
 }
 
 /// An invalid HTTP request.
@@ -206,11 +228,31 @@ mod tests {
         assert_eq!(status(), Poll::Pending);
 
         let Ok(Event::ControlCommand { answer, .. }) = received.try_recv() else { panic!("no command came") };
-        let (done, changed) = tokio::sync::watch::channel(());
+        let (progress, changed) = tokio::sync::watch::channel(Progress::Pending);
         answer.send(Executed { result: Ok("{}".to_owned()), ports: vec![changed] }).unwrap();
         assert_eq!(status(), Poll::Pending);
 
-        drop(done);
+        progress.send_replace(Progress::Done);
         assert_eq!(status(), Poll::Ready(StatusCode::OK));
+    }
+
+    #[test]
+    fn a_port_that_could_not_follow_is_added_to_the_warnings() {
+        let (events, received) = std::sync::mpsc::channel();
+        let context = &mut Context::from_waker(Waker::noop());
+        let mut body = pin!(async {
+            let answer = execute(ControlRequest::ControlCommand(ControlCommand::HealAll), &events).await;
+            let bytes = answer.unwrap().into_body().collect().await.unwrap().to_bytes();
+            serde_json::from_slice::<Value>(&bytes).unwrap()
+        });
+        assert!(body.as_mut().poll(context).is_pending());
+
+        let Ok(Event::ControlCommand { answer, .. }) = received.try_recv() else { panic!("no command came") };
+        let ports = [Progress::Done, Progress::Failed("taken".to_owned())]
+            .map(|it| tokio::sync::watch::channel(it).1);
+        let result = Ok(json!({ "id": 4, "warnings": ["down"] }).to_string());
+        answer.send(Executed { result, ports: ports.into() }).unwrap();
+
+        assert_eq!(body.poll(context), Poll::Ready(json!({ "id": 4, "warnings": ["down", "taken"] })));
     }
 }

@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::future::{pending, poll_fn};
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::pin::pin;
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::Sender;
@@ -43,12 +43,20 @@ pub(crate) enum Behind {
     Service { from: OutsideHost, to: Endpoint },
 }
 
-/// Closes once a port is in the state that it was told, or has failed to get there.
-pub(crate) type PortChanged = watch::Receiver<()>;
+/// How far a port is with the state that it was told.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Pending,
+    Done,
+    /// The port keeps trying.
+    Failed(String),
+}
+
+pub(crate) type PortProgress = watch::Receiver<Progress>;
 
 struct PortChange {
     state: ListenerState,
-    done: watch::Sender<()>,
+    report: watch::Sender<Progress>,
 }
 
 /// The cluster thread's handle to a port. Dropping it closes the port.
@@ -57,7 +65,7 @@ pub(crate) struct PortHandle {
     state: ListenerState,
     changes: UnboundedSender<PortChange>,
     /// Belongs to the latest change.
-    pub changed: PortChanged,
+    pub progress: PortProgress,
 }
 
 impl PortHandle {
@@ -68,10 +76,10 @@ impl PortHandle {
         }
         self.state = state.clone();
 
-        let (done, changed) = watch::channel(());
-        self.changed = changed;
+        let (report, progress) = watch::channel(Progress::Pending);
+        self.progress = progress;
         // The task ends only with the runtime.
-        drop(self.changes.send(PortChange { state, done }));
+        drop(self.changes.send(PortChange { state, report }));
     }
 }
 
@@ -89,20 +97,19 @@ pub(crate) struct Listener {
 impl Listener {
     pub fn spawn(self, runtime: &Runtime, state: ListenerState) -> PortHandle {
         let (changes, received) = unbounded_channel();
-        let (done, changed) = watch::channel(());
-        runtime.spawn(self.run(PortChange { state: state.clone(), done }, received));
-        PortHandle { state, changes, changed }
+        let (report, progress) = watch::channel(Progress::Pending);
+        runtime.spawn(self.run(PortChange { state: state.clone(), report }, received));
+        PortHandle { state, changes, progress }
     }
 
     /// Follows `changes` until their sender is dropped.
     async fn run(mut self, first: PortChange, mut changes: UnboundedReceiver<PortChange>) {
         let mut next = Some(first);
-        while let Some(PortChange { state, done }) = next {
-            let mut held = pin!(self.keep_holding(&state));
+        while let Some(PortChange { state, report }) = next {
+            let mut held = pin!(self.keep_holding(&state, report));
 
-            // On Linux, the first poll makes all the system calls that change the port.
-            let Poll::Pending = poll_fn(|context| Poll::Ready(held.as_mut().poll(context))).await;
-            drop(done);
+            // Each change gets one try, even if the next is already waiting.
+            let Poll::Pending = poll_once(held.as_mut()).await;
 
             // Changes go first, so that a flood of connections cannot hold them up.
             next = poll_fn(|context| match changes.poll_recv(context) {
@@ -113,10 +120,22 @@ impl Listener {
         }
     }
 
-    async fn keep_holding(&mut self, state: &ListenerState) -> Infallible {
+    async fn keep_holding(&mut self, state: &ListenerState, report: watch::Sender<Progress>) -> Infallible {
         loop {
-            let Err(error) = self.hold(state).await;
+            let Err(error) = {
+                // On Linux, the first poll makes all the system calls that change the port.
+                let mut held = pin!(self.hold(state));
+                match poll_once(held.as_mut()).await {
+                    Poll::Ready(failed) => failed,
+                    Poll::Pending => {
+                        report.send_replace(Progress::Done);
+                        held.await
+                    }
+                }
+            };
+
             let why = format!("cannot listen on {}: {error}", self.address);
+            report.send_replace(Progress::Failed(why.clone()));
             notify(&self.events, Event::Refused { why });
             sleep(ACCEPT_BACKOFF).await;
         }
@@ -171,6 +190,10 @@ impl Listener {
     }
 }
 
+async fn poll_once<F: Future>(mut future: Pin<&mut F>) -> Poll<F::Output> {
+    poll_fn(|context| Poll::Ready(future.as_mut().poll(context))).await
+}
+
 fn bind(address: SocketAddr) -> io::Result<TcpSocket> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
     socket.set_reuseaddr(true)?;
@@ -196,4 +219,44 @@ async fn stay_silent(socket: TcpSocket) -> io::Result<Infallible> {
     #[cfg(not(target_os = "linux"))]
     let _second = TcpStream::connect(address).await;
     pending().await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn a_port_that_another_program_holds_fails_until_it_is_free() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+        let other = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = other.local_addr().unwrap();
+        let listener = Listener {
+            behind: Behind::Service {
+                from: OutsideHost::Shared,
+                to: Endpoint { host: "registry".into(), port: 1 },
+            },
+            address,
+            socket: None,
+            limiter: ConnectionLimiter::default(),
+            last_peer: Arc::default(),
+            events: std::sync::mpsc::channel().0,
+        };
+        let mut port = listener.spawn(&runtime, ListenerState::Accepting(service_port::LIMITS.clone()));
+        let mut after = |last: &Progress| {
+            runtime.block_on(async {
+                let next =
+                    tokio::time::timeout(Duration::from_secs(60), port.progress.wait_for(|it| it != last));
+                next.await.unwrap().unwrap().clone()
+            })
+        };
+
+        let first = after(&Progress::Pending);
+        assert!(matches!(&first, Progress::Failed(why) if why.contains(&address.to_string())), "{first:?}");
+
+        drop(other);
+        assert_eq!(after(&first), Progress::Done);
+        std::net::TcpStream::connect(address).unwrap();
+    }
 }

@@ -137,7 +137,7 @@ impl Peers {
             Event::ControlCommand { order, answer } => {
                 let result = cluster.execute(&order);
                 self.update_ports(cluster);
-                let ports = self.ports.iter().map(|(_, _, port)| port.changed.clone()).collect();
+                let ports = self.ports.iter().map(|(_, _, port)| port.progress.clone()).collect();
                 drop(answer.send(Executed { result, ports }));
             }
             Event::Stop => return false,

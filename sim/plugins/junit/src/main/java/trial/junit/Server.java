@@ -65,6 +65,9 @@ final class Server {
                 if (!isAccepted) {
                     throw new TrialException((String) answer.get("error"));
                 }
+                for (Object warning : (List<?>) answer.getOrDefault("warnings", List.of())) {
+                    System.getLogger("trial").log(System.Logger.Level.WARNING, warning);
+                }
                 return answer;
             }
         } catch (IOException error) {

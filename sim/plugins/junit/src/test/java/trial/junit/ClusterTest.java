@@ -4,7 +4,10 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.Map;
+import java.util.logging.Logger;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringSerializer;
@@ -34,6 +37,19 @@ class ClusterTest {
         kafka.fault("{\"pause\": \"broker-1\", \"for\": \"1h\"}");
         kafka.heal();
         assertEquals("running", firstBroker());
+    }
+
+    @Test
+    void aRestartThatStartsNothingWarns() {
+        List<String> warnings = new ArrayList<>();
+        Logger logger = Logger.getLogger("trial");
+        logger.setFilter(record -> warnings.add(record.getMessage()));
+
+        kafka.fault("{\"kill\": \"broker-1\"}");
+        kafka.fault("{\"restart\": \"broker-1\"}");
+        logger.setFilter(null);
+
+        assertEquals(List.of("broker-1 stays down until fault 0 ends or is healed"), warnings);
     }
 
     @Test
