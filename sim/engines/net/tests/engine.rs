@@ -239,6 +239,20 @@ fn a_process_that_stops_slowly_starts_again_when_it_has_stopped() {
 }
 
 #[test]
+fn a_process_that_is_killed_while_it_stops_stays_down() {
+    let mut engine = on_turmoil(&[]);
+    run(&mut engine, 100);
+    apply(&mut engine, &Fault::Restart(server()));
+    heal(&mut engine, &Fault::Restart(server()));
+    run(&mut engine, 200);
+
+    apply(&mut engine, &Fault::Kill(server()));
+    run(&mut engine, 2_000);
+
+    assert!(engine.node(SERVER).is_none());
+}
+
+#[test]
 fn unsupported_faults_are_rejected() {
     let mut engine = on_turmoil(&[]);
     let slow: ResolvedFault = Fault::SlowDisk { on: server(), factor: 2 };

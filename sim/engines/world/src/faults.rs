@@ -52,13 +52,13 @@ pub(crate) fn set<N: Node>(
     }
     match (fault, active) {
         (Fault::Kill(on), true) => each(engine, on, |engine, host| {
-            engine.core(host).holds.down += 1;
+            hold_down(engine, host);
             engine.kill(host, observer);
         }),
         (Fault::Kill(on), false) => each(engine, on, |engine, host| revive(engine, host, observer)),
 
         (Fault::PowerOff(on), true) => each(engine, on, |engine, host| {
-            engine.core(host).holds.down += 1;
+            hold_down(engine, host);
             engine.core(host).holds.off += 1;
             engine.power_off(host, observer);
         }),
@@ -70,8 +70,8 @@ pub(crate) fn set<N: Node>(
         }),
 
         (Fault::Restart(on), true) => each(engine, on, |engine, host| {
+            hold_down(engine, host);
             let core = engine.core(host);
-            core.holds.down += 1;
             core.terminating = core.has_process();
             engine.signal(host, Signal::Terminate, observer);
         }),
@@ -184,6 +184,13 @@ fn revive<N: Node>(engine: &mut impl Engine<N>, host: HostId, observer: &mut imp
     if release(&mut engine.core(host).holds.down) {
         engine.start(host, observer);
     }
+}
+
+/// Keeps a host down until [`revive`], even if an earlier restart is still waiting for it to stop.
+fn hold_down<N: Node>(engine: &mut impl Engine<N>, host: HostId) {
+    let core = engine.core(host);
+    core.holds.down += 1;
+    core.restarts = false;
 }
 
 /// Ends one of several overlapping faults. Returns true if it was the last.

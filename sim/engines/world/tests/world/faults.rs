@@ -138,6 +138,26 @@ fn restart_stops_in_an_orderly_way_and_starts_again() {
 }
 
 #[test]
+fn a_restart_that_is_still_shutting_down_does_not_end_a_later_fault() {
+    for later in [Fault::Restart, Fault::Kill, Fault::PowerOff].map(|fault| fault(hosts(&["server"]))) {
+        let (mut world, _, server) = pair(WorldConfig::new(1), &[]);
+        run(&mut world, 10_000);
+        let restart = Fault::Restart(hosts(&["server"]));
+        world.pause(server, &mut Ignore);
+        apply(&mut world, &restart);
+        heal(&mut world, &restart);
+
+        apply(&mut world, &later);
+        world.resume(server, &mut Ignore);
+        run(&mut world, 30_000);
+        assert_ne!(world.state(server), HostState::Running, "{later}");
+
+        heal(&mut world, &later);
+        assert_eq!(world.state(server), HostState::Running, "{later}");
+    }
+}
+
+#[test]
 fn delay_and_bandwidth_hold_while_the_fault_lasts() {
     let script =
         [(0, Do::Connect("server")), (20_000, Do::Send(1_000 - 23)), (300_000, Do::Send(1_000 - 23))];
