@@ -53,7 +53,7 @@ impl Run {
         let heals = (span.to_ns != Time::MAX.0).then_some(span.to_ns);
         let mut answer = json!({ "id": id, "what": span.what, "hosts": span.hosts, "since_ns": span.from_ns, "heals_ns": heals });
 
-        // A blocked restart only warns: stored sessions have some, and their replay fails on a refused command.
+        // A blocked restart only warns: a stored session may have one, and its replay fails on a refused command.
         let warnings = self.obstacles_to_restart(id, &span.hosts);
         if !warnings.is_empty() {
             answer["warnings"] = warnings.into();

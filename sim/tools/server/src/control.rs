@@ -115,7 +115,7 @@ async fn wait_for_ports(ports: Vec<PortProgress>) -> Vec<String> {
     failures
 }
 
-/// Adds to the `warnings` of a command's answer. They are no error: the command took effect, and must not be repeated.
+/// Adds to the `warnings` of a command's answer. They are no error: the command was accepted, and must not be repeated.
 fn with_warnings(body: String, more: Vec<String>) -> String {
     if more.is_empty() {
         return body;

@@ -43,7 +43,7 @@ pub(crate) enum Behind {
     Service { from: OutsideHost, to: Endpoint },
 }
 
-/// How far a port is with the state that it was told.
+/// The outcome so far of a port's latest change of state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Progress {
     Pending,

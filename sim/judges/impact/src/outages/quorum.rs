@@ -68,7 +68,7 @@ impl Analysis<'_> {
 
     /// Says how many voters were stopped at the same time: one number, or a range if it changed during `part`.
     fn gone_in_words(&self, voters: &[HostId], part: Period) -> String {
-        // Of several changes in one instant, only the last count lasts.
+        // If several voters change in one instant, the map keeps the count after all of them.
         let counts = BTreeMap::from_iter(self.gone_counts(voters, part).filter(|(at, _)| *at < part.to));
         let (fewest, most) = (counts.values().min().unwrap_or(&0), counts.values().max().unwrap_or(&0));
         if fewest == most { most.to_string() } else { format!("{fewest} to {most}") }
