@@ -1,10 +1,9 @@
 //! Turns measured runs into the sentence that opens a report.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
 use trial_reports::words;
 use trial_reports::{BenchInterval, BenchRun, Histogram, LoadResult, RunState, Windows};
+use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 use trial_workloads::Rate;
 
@@ -124,7 +123,7 @@ pub(crate) fn best_of(runs: &[BenchRun], terms: Terms) -> (Option<usize>, String
     // With acks=0 the clock stops when a record is sent, so that run would always win.
     let comparable = |run: &BenchRun| run.name != "acks=0" || runs.len() == 1;
     let kept_up = |run: &&BenchRun| comparable(run) && (!at_a_rate || was_reached(run));
-    let candidates: BTreeMap<usize, &BenchRun> =
+    let candidates: SortedMap<usize, &BenchRun> =
         runs.iter().enumerate().filter(|(_, run)| kept_up(run)).collect();
 
     let acked = |run: &BenchRun| -> u64 {

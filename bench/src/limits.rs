@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use trial_node::Span;
 use trial_reports::{BenchRun, MachineUse};
+use trial_sorted::Sort;
 use trial_world::{Resource, Usage};
 
 /// The utilization at which a resource counts as saturated.
@@ -36,7 +37,7 @@ pub fn ranked(run: &BenchRun) -> Vec<Limit> {
         uses.max().map(|(permille, host)| Limit { resource: *resource, host: host.clone(), permille })
     };
     let mut limits: Vec<Limit> = Resource::ALL.iter().filter_map(busiest).collect();
-    limits.sort_by_key(|limit| {
+    limits.stable_sort_by_key(|limit| {
         let tier = if limit.permille >= SATURATED_PERMILLE { dependence(limit.resource) } else { u8::MAX };
         (tier, Reverse(limit.permille))
     });

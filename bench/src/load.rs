@@ -1,12 +1,11 @@
 //! Describes a benchmark load: topics, producers and consumer groups.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_workloads::{Corpus, Keys, Pace};
 
 /// Client configs, keyed by their Kafka names.
-pub type Properties = BTreeMap<String, String>;
+pub type Properties = SortedMap<String, String>;
 
 /// Topics that share producer and consumer settings and are reported together.
 #[derive(Clone, Debug)]

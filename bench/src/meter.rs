@@ -1,12 +1,13 @@
 //! Aggregates client measurements into throughput and latency figures during a run.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
 use trial_node::{Effect, HaltReason, Intended, Measure, Span, Time, TopicPartition};
 use trial_remote::{Pushback, Throttles};
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram, Throttled};
 use trial_runner::Member;
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_world::{Delivery, HostId, Lifecycle, Observer, Step};
 
@@ -37,7 +38,7 @@ pub struct LoadNames {
 pub struct Meter {
     loads: Vec<MeteredLoad>,
     /// Maps each topic to its load index and its index within that load.
-    topics: BTreeMap<TopicName, (usize, usize)>,
+    topics: SortedMap<TopicName, (usize, usize)>,
     /// Load and group index of each consumer, by consumer number.
     consumers: Vec<Option<(usize, usize)>>,
     /// Load index of each producer, by producer number.
@@ -72,7 +73,7 @@ struct Totals {
     acked_bytes: u64,
     batches: u64,
     batch_bytes: u64,
-    failed: BTreeMap<String, u64>,
+    failed: SortedMap<String, u64>,
     produce: Histogram,
     waiting: Histogram,
     groups: Vec<Group>,
@@ -98,9 +99,9 @@ struct Latest {
 /// Matches a partition's acknowledged batches with their reads, until every group has read them.
 #[derive(Clone, Debug, Default)]
 struct Partition {
-    acked: BTreeMap<i64, Vec<Intended>>,
+    acked: SortedMap<i64, Vec<Intended>>,
     /// Batches read before the producer got the acknowledgement, with the group and time of each read.
-    early: BTreeMap<i64, Vec<(usize, Time)>>,
+    early: SortedMap<i64, Vec<(usize, Time)>>,
     /// Each group's position; initially the offset at which the load began.
     positions: Vec<i64>,
     /// End offset of the acknowledged records.
@@ -110,7 +111,7 @@ struct Partition {
 impl Meter {
     /// Creates a meter for `loads`.
     pub fn new(loads: &[LoadNames]) -> Meter {
-        let mut topics = BTreeMap::new();
+        let mut topics = SortedMap::new();
         for (index, load) in loads.iter().enumerate() {
             topics.extend(load.topics.iter().cloned().zip((0..).map(|place| (index, place))));
         }

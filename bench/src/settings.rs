@@ -1,10 +1,9 @@
 //! Lists a benchmark's effective settings for its report.
 
-use std::collections::BTreeMap;
-
 use trial_reports::{BenchSetting, SHARE};
 use trial_scenarios::Machine;
 use trial_scenarios::secret::{HIDDEN, Mask, is_secret};
+use trial_sorted::{Sort, SortedMap};
 
 use crate::load::{Load, Properties};
 
@@ -52,7 +51,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
     for load in loads {
         if let Some(topic) = load.topics.first() {
             let whose = named("topic", load);
-            let mut about = BTreeMap::from([
+            let mut about = SortedMap::from([
                 ("partitions".to_owned(), topic.partitions.to_string()),
                 ("replication factor".to_owned(), topic.replication_factor.to_string()),
                 ("topics".to_owned(), load.topics.len().to_string()),
@@ -72,7 +71,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
 
         let topics = load.topics.len() as u32;
         let consumers: u32 = load.groups.iter().map(|group| group.consumers).sum();
-        let clients = BTreeMap::from([
+        let clients = SortedMap::from([
             ("producers".to_owned(), (load.producers * topics).to_string()),
             ("consumers".to_owned(), (consumers * topics).to_string()),
         ]);
@@ -83,7 +82,7 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
         let share = Properties::from([(SHARE.to_owned(), format!("{part}/{of}"))]);
         add(&mut settings, "load", &share, &[]);
     }
-    settings.sort_by_key(|setting| !setting.given);
+    settings.stable_sort_by_key(|setting| !setting.given);
     settings
 }
 

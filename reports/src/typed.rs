@@ -1,9 +1,8 @@
 //! The facts behind a record's sentences, for code to act on. The JSON form of a record leaves them out.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
+use trial_sorted::SortedMap;
 
 use crate::{GroupFigures, RunRecord, ViolationRecord};
 
@@ -98,7 +97,7 @@ impl GroupFigures {
 pub struct TypedFacts {
     violations: Vec<ViolationFacts>,
     subjects: Vec<Subject>,
-    slowest_writes_ns: BTreeMap<String, u64>,
+    slowest_writes_ns: SortedMap<String, u64>,
     #[serde(default)]
     clusters: Vec<TypedFacts>,
 }

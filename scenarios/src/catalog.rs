@@ -157,6 +157,8 @@ pub fn nearest(name: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
+    use trial_sorted::Sort;
+
     use super::*;
 
     #[test]
@@ -174,9 +176,9 @@ mod tests {
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect();
-        files.sort();
+        files.stable_sort();
         let mut listed: Vec<String> = FILES.iter().map(|(name, _)| format!("{name}.toml")).collect();
-        listed.sort();
+        listed.stable_sort();
         assert_eq!(files, listed);
     }
 }

@@ -3,12 +3,12 @@
 //! Each cluster is a [`Scenario`] of its own, with its topics, workloads, admin steps and services. The rest of the
 //! file, faults included, is the same in all of them. Reading a file gives the first, which leads to the others.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use toml::{Table, Value};
 use trial_faults::FaultEntry;
 use trial_service::Manifest;
+use trial_sorted::SortedMap;
 
 use crate::Scenario;
 use crate::plan::ClientNumbers;
@@ -28,7 +28,7 @@ pub(crate) struct Place {
     /// The numbers of its first producer and consumer, which follow those of the clusters before it.
     pub first_numbers: ClientNumbers,
     /// The regions of the workloads that name one, by index.
-    pub workload_regions: BTreeMap<usize, String>,
+    pub workload_regions: SortedMap<usize, String>,
 }
 
 /// Names the lists whose entries each belong to one cluster.

@@ -61,13 +61,13 @@ impl Scenario {
         let kafka = self.behavior().kafka();
         let unused =
             configs.flat_map(|(scope, config)| config.keys().filter(move |it| !scope.has_effect(it, kafka)));
-        let names = Vec::from_iter(std::collections::BTreeSet::from_iter(unused.cloned())).join(", ");
+        let names = Vec::from_iter(trial_sorted::SortedSet::from_iter(unused.cloned())).join(", ");
         (!names.is_empty()).then(|| format!("these configs have no effect on a simulated run: {names}"))
     }
 
     fn ignored_note(&self) -> Option<String> {
         let of_services =
-            std::collections::BTreeSet::from_iter(self.inventories().flat_map(|it| &it.ignored_configs));
+            trial_sorted::SortedSet::from_iter(self.inventories().flat_map(|it| &it.ignored_configs));
         let names = Vec::from_iter(self.ignored_properties.iter().chain(of_services).cloned()).join(", ");
         (!names.is_empty()).then(|| format!("these client properties have no effect here: {names}"))
     }

@@ -1,12 +1,12 @@
 //! Derives host names and client configs from a scenario.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::BrokerConfig;
 use trial_metadata::config::{MIN_SEGMENT_BYTES, MIN_SEGMENT_BYTES_CONFIG};
 use trial_node::config::properties;
 use trial_node::{Endpoint, Time};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_workloads::{ClientContext, Corpus, InvalidField, Workload, WorkloadConfig};
 
@@ -31,7 +31,7 @@ pub fn broker_names(scenario: &Scenario) -> Vec<String> {
 
 /// Returns the brokers' static properties, with those that services need. If the scenario has smaller segments than Kafka accepts, they lower
 /// the limit to the smallest.
-pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
+pub fn broker_properties(scenario: &Scenario) -> SortedMap<String, String> {
     let topics = scenario.topics.iter().map(|topic| &topic.get_ref().config);
     let steps = scenario.admin.iter().map(|entry| entry.get_ref());
     let changes = steps.flat_map(|entry| entry.topic_config.values().chain([&entry.broker_config]));
@@ -39,7 +39,7 @@ pub fn broker_properties(scenario: &Scenario) -> BTreeMap<String, String> {
     let sizes = configs.filter(|(name, _)| name.ends_with("segment.bytes") && !name.starts_with("internal."));
     let smallest = sizes.filter_map(|(_, size)| size.text().trim().parse::<u32>().ok()).min();
     let lowered = smallest.filter(|size| *size < MIN_SEGMENT_BYTES);
-    let mut all: BTreeMap<_, _> = scenario.inventories().flat_map(|it| it.broker_configs.clone()).collect();
+    let mut all: SortedMap<_, _> = scenario.inventories().flat_map(|it| it.broker_configs.clone()).collect();
     all.extend(properties(&scenario.cluster.config));
     all.extend(lowered.map(|size| (MIN_SEGMENT_BYTES_CONFIG.to_owned(), size.to_string())));
     all
@@ -59,7 +59,7 @@ pub fn host_names(scenario: &Scenario) -> Vec<String> {
 /// Returns the host of each client of the workloads. Workloads of one kind share one row of numbers.
 pub fn workload_host_names(scenario: &Scenario) -> Vec<String> {
     let mut names = Vec::new();
-    let mut counts = BTreeMap::new();
+    let mut counts = SortedMap::new();
     for workload in scenario.workloads.iter().map(|w| w.get_ref()) {
         if let Some(hosts) = workload.standby_hosts() {
             names.extend_from_slice(hosts);

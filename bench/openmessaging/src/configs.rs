@@ -1,14 +1,13 @@
 //! Lists Kafka's client configs and checks which of them Trial's clients support.
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::OpenError;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 
 /// Config values by name.
-pub(super) type Configs = BTreeMap<String, String>;
+pub(super) type Configs = SortedMap<String, String>;
 
 /// The client that a config applies to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

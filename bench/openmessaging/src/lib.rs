@@ -10,12 +10,12 @@ mod fields;
 mod results;
 mod workload;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_scenarios::corpus::Contents;
+use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 use trial_workloads::{Keys, Rate};
 
@@ -57,9 +57,9 @@ pub struct Openmessaging {
     /// `replicationFactor`; `None` for the cluster's default.
     pub replication_factor: Option<u16>,
     /// Topic configs (`topicConfig`).
-    pub topic_config: BTreeMap<String, String>,
+    pub topic_config: SortedMap<String, String>,
     /// Topic configs whose values Trial's brokers reject; applied only on a real cluster.
-    pub real_topic_config: BTreeMap<String, String>,
+    pub real_topic_config: SortedMap<String, String>,
     /// Producers per topic (`producersPerTopic`), at least 1. Each producer writes to one topic.
     pub producers_per_topic: u32,
     /// Consumer groups per topic (`subscriptionsPerTopic`). Each group reads all records of one topic.
@@ -91,11 +91,11 @@ pub struct Openmessaging {
     /// `client.id`, for quotas.
     pub client_id: Option<String>,
     /// The `security.*`, `ssl.*` and `sasl.*` configs, needed to connect to a real cluster.
-    pub connection: BTreeMap<String, String>,
+    pub connection: SortedMap<String, String>,
     /// The remaining producer configs that Trial supports (`commonConfig`, `producerConfig`).
-    pub producer: BTreeMap<String, String>,
+    pub producer: SortedMap<String, String>,
     /// The remaining consumer configs that Trial supports (`commonConfig`, `consumerConfig`).
-    pub consumer: BTreeMap<String, String>,
+    pub consumer: SortedMap<String, String>,
     /// The records in each transaction (`requestsPerTransaction` of Redpanda's driver), if there are any.
     pub transaction_records: Option<u64>,
     /// One note for the report for each setting that Trial ignores or reads in its own way.
@@ -144,7 +144,7 @@ impl Openmessaging {
 
     /// Returns the notes for the report of a benchmark on a real or a simulated cluster.
     pub fn notes(&self, is_real: bool, transaction: Option<Span>) -> Vec<String> {
-        let names = |configs: &BTreeMap<String, String>| Vec::from_iter(configs.keys().cloned()).join(", ");
+        let names = |configs: &SortedMap<String, String>| Vec::from_iter(configs.keys().cloned()).join(", ");
         let mut notes = self.ignored.clone();
         if let Some(length) = transaction {
             notes.push(format!(

@@ -1,11 +1,10 @@
 //! Tests exporting results in the OpenMessaging Benchmark format.
 
-use std::collections::BTreeMap;
-
 use expect_test::expect;
 use serde_json::Value;
 use trial_openmessaging::results;
 use trial_reports::*;
+use trial_sorted::{Sort, SortedMap};
 
 const MS: u64 = 1_000_000;
 const S: u64 = 1_000_000_000;
@@ -50,7 +49,7 @@ fn load(name: &str, seconds: u64, keeps_latencies: bool) -> LoadResult {
         acked_bytes: 100_400,
         batches: 10,
         batch_bytes: 50_000,
-        failed: BTreeMap::from([("REQUEST_TIMED_OUT".to_owned(), 2 * seconds)]),
+        failed: SortedMap::from([("REQUEST_TIMED_OUT".to_owned(), 2 * seconds)]),
         backlog: 0,
         produce: all(0),
         waiting: histogram(1..=10),
@@ -102,7 +101,7 @@ fn record(kind: TargetKind, runs: Vec<(&str, LoadResult)>) -> BenchRecord {
 fn fields(record: &BenchRecord) -> String {
     let files = results(record, "Kafka");
     let [(name, text)] = files.as_slice() else { panic!("{} files", files.len()) };
-    let result: BTreeMap<String, Value> = serde_json::from_str(text).expect("valid JSON");
+    let result: SortedMap<String, Value> = serde_json::from_str(text).expect("valid JSON");
     let fields = result.iter().filter(|(name, _)| !name.ends_with("Quantiles"));
     std::iter::once(format!("{name}\n"))
         .chain(fields.map(|(name, value)| format!("{name}: {value}\n")))
@@ -203,7 +202,7 @@ fn quantiles_end_at_the_maximum() {
         .iter()
         .map(|(at, ms)| (at.parse().expect("a number"), ms.as_f64().expect("a number")))
         .collect();
-    steps.sort_by(|a, b| a.0.total_cmp(&b.0));
+    steps.stable_sort_by(|a, b| a.0.total_cmp(&b.0));
     assert!(steps.len() > 100 && steps.is_sorted_by_key(|(_, ms)| *ms));
 }
 

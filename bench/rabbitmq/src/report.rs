@@ -3,6 +3,7 @@
 use trial_bench::load::Load;
 use trial_bench::question::BenchAnswer;
 use trial_reports::{BenchRun, BenchSetting, BenchTarget, TargetKind};
+use trial_sorted::Sort;
 use trial_workloads::Keys;
 
 use super::address::Address;
@@ -39,7 +40,7 @@ pub fn settings(address: &Address, loads: &[Load], topology: &Topology) -> Vec<B
         setting("producer", "publisher confirms", "each message".to_owned(), false),
         setting("consumer", "acknowledgements", "several messages at once".to_owned(), false),
     ];
-    settings.sort_by_key(|setting| !setting.given);
+    settings.stable_sort_by_key(|setting| !setting.given);
     settings
 }
 

@@ -1,9 +1,8 @@
 //! Counts the messages and latencies of one load on RabbitMQ.
 
-use std::collections::BTreeMap;
-
 use trial_node::Time;
 use trial_reports::{BenchInterval, GroupResult, Histogram, LoadResult, PackedHistogram};
+use trial_sorted::SortedMap;
 
 /// A message that RabbitMQ has confirmed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -36,7 +35,7 @@ pub struct Tally {
 struct Totals {
     acked_records: u64,
     acked_bytes: u64,
-    failed: BTreeMap<String, u64>,
+    failed: SortedMap<String, u64>,
     produce: Histogram,
     waiting: Histogram,
     /// Message count and end-to-end latency, per group.
@@ -215,7 +214,7 @@ mod tests {
         let result = tally.end("orders", &["billing".to_owned(), "audit".to_owned()], 5);
         assert_eq!((result.acked_records, result.acked_bytes, result.backlog), (1, 100, 2));
         assert_eq!((near(result.produce.max()), near(result.waiting.max())), (Some(20), Some(3)));
-        assert_eq!(result.failed, BTreeMap::from([("basic.nack".to_owned(), 1)]));
+        assert_eq!(result.failed, SortedMap::from([("basic.nack".to_owned(), 1)]));
         let groups: Vec<_> = result
             .groups
             .iter()

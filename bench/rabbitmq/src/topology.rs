@@ -6,6 +6,7 @@
 
 use trial_bench::load::Load;
 use trial_node::Span;
+use trial_sorted::Sort;
 
 /// Limited because each quorum queue is a Raft group with its own log.
 const QUEUES_MAX: u64 = 1_000;
@@ -178,7 +179,7 @@ pub fn kafka_only_settings(loads: &[Load]) -> Vec<String> {
         all.map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>()
     };
     let mut left: Vec<String> = loads.iter().flat_map(configs).collect();
-    left.sort();
+    left.stable_sort();
     left.dedup();
     left
 }

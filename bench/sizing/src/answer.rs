@@ -1,9 +1,8 @@
 //! Chooses a cluster, studies it, and puts the findings in a record.
 
-use std::collections::BTreeMap;
-
 use trial_bench::load::Properties;
 use trial_size_report::{ClusterHealth, GoalVerdict, SCHEMA, SizeRecord, SizingRun};
+use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
 use super::candidate::Candidate;
@@ -199,7 +198,7 @@ fn whole_run(lab: &Lab<'_>, chosen: &Candidate, record: &SizeRecord) -> Result<O
 
 /// The configs to paste. Figures that only sum up a running cluster's topics are left out: as a setting, a mean
 /// retention would delete records.
-pub(super) fn settings(question: &SizeQuestion, chosen: &Candidate) -> BTreeMap<String, Properties> {
+pub(super) fn settings(question: &SizeQuestion, chosen: &Candidate) -> SortedMap<String, Properties> {
     let ConfigsByOwner { mut broker, mut topic, producer, mut consumer } = chosen.tuning.configs.clone();
     let read = question.existing.as_ref();
     topic.retain(|name, value| read.is_none_or(|read| read.topic_config.get(name) != Some(value)));

@@ -1,6 +1,7 @@
 //! Finds the highest load at which a candidate meets the goal.
 
 use trial_size_report::{ClusterHealth, GoalVerdict, LoadCurve, SizingRun};
+use trial_sorted::Sort;
 
 use super::bounds::ceiling;
 use super::candidate::Candidate;
@@ -26,7 +27,7 @@ pub(super) fn curve(
     let mut first = first.iter().copied();
     while let Some(rate) = first.next().or_else(|| next_rate(&runs, ceiling)) {
         runs.push(lab.run(&candidate.at(state, rate))?.run);
-        runs.sort_by(|a, b| a.rate.total_cmp(&b.rate));
+        runs.stable_sort_by(|a, b| a.rate.total_cmp(&b.rate));
         runs.dedup();
     }
     Ok(LoadCurve { state, capacity: bracket(&runs).0.map_or(0.0, |run| run.rate), runs })

@@ -2,12 +2,11 @@
 
 mod traffic;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_bench::load::Properties;
 use trial_node::Span;
 use trial_remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_size_report::ClusterHealth;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 
 use super::candidate::{REPLICA_SELECTOR, SOCKET_BUFFERS};
@@ -118,7 +117,7 @@ impl Existing {
             topic_config.insert(FLUSH.to_owned(), flushing.messages.to_string());
         }
 
-        let racks: BTreeSet<_> = survey.info.brokers.iter().map(|broker| &broker.rack).collect();
+        let racks: SortedSet<_> = survey.info.brokers.iter().map(|broker| &broker.rack).collect();
         let replicas = traffic.mean(|topic| Some(topic.replicas.into()));
         let groups = traffic.mean(|topic| Some(active_groups(survey, topic) as f64));
         let retention_s = traffic.mean(|topic| traffic.retention_s(topic));
@@ -247,7 +246,7 @@ fn disk_bytes(dirs: &[LogDir], broker: i32) -> Option<u64> {
     totals.reduce(u64::saturating_add).filter(|total| *total > 0)
 }
 
-fn skew(survey: &Survey, by_broker: &BTreeMap<i32, f64>) -> Option<String> {
+fn skew(survey: &Survey, by_broker: &SortedMap<i32, f64>) -> Option<String> {
     let mean = by_broker.values().sum::<f64>() / survey.info.brokers.len() as f64;
     let (broker, most) = by_broker.iter().max_by(|a, b| a.1.total_cmp(b.1))?;
     (*most > mean * SKEW_MAX).then(|| {

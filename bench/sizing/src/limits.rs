@@ -2,6 +2,7 @@
 
 use trial_reports::words::bytes_rate;
 use trial_size_report::{CapacityLimit, GoalVerdict, LoadCurve, SizingRun};
+use trial_sorted::Sort;
 use trial_text::format::bytes;
 use trial_world::Resource;
 
@@ -162,7 +163,8 @@ fn confirm(
     // Above the ceiling, only a change that lifts it can help, however busy the connections look.
     let highest = ceiling(&lab.question, &failing.candidate, failing.state);
     if highest < failing.rate {
-        suspects.sort_by_key(|remedy| ceiling(&lab.question, &remedy.candidate, failing.state) <= highest);
+        suspects
+            .stable_sort_by_key(|remedy| ceiling(&lab.question, &remedy.candidate, failing.state) <= highest);
     }
     suspects.truncate(SUSPECTS_MAX);
 

@@ -3,6 +3,7 @@
 use trial_reports::words::bytes_rate;
 use trial_scenarios::machines::{HOURS_PER_MONTH, MachineType};
 use trial_size_report::{CostItem, CostKind, SELF_RUN};
+use trial_sorted::Sort;
 use trial_text::format::{bytes, count};
 
 use super::candidate::Candidate;
@@ -89,7 +90,7 @@ pub(super) fn discounted(question: &SizeQuestion, seller: &str, mut items: Vec<C
         item.usd_per_month *= 1.0 - discount;
         item.basis += &format!(", less {} %", (discount * 1e4).round() / 100.0);
     }
-    items.sort_by(|a, b| b.usd_per_month.total_cmp(&a.usd_per_month));
+    items.stable_sort_by(|a, b| b.usd_per_month.total_cmp(&a.usd_per_month));
     items
 }
 

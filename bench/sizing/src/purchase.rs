@@ -1,6 +1,7 @@
 //! Finds clusters for sale that have more of the hardware that limits one.
 
 use trial_scenarios::machines::MachineType;
+use trial_sorted::Sort;
 use trial_world::Hardware;
 
 use super::bounds::{self, Bound, ceiling, free_broker_counts};
@@ -48,7 +49,7 @@ pub(super) fn upgrades(question: &SizeQuestion, failing: &Experiment, raised: &C
         });
         found.extend(steps.take(STEPS_MAX));
     }
-    found.sort_by_key(|other| price::rank(question, other));
+    found.stable_sort_by_key(|other| price::rank(question, other));
     found
 }
 
@@ -95,7 +96,7 @@ fn kinds(question: &SizeQuestion, base: &Candidate) -> [Vec<Candidate>; 3] {
 
     [faster.collect::<Vec<_>>(), machines.collect(), larger.collect()].map(|mut kind| {
         kind.retain(|other| !Bound::Simulation.is_broken(question, other));
-        kind.sort_by_cached_key(|other| price::rank(question, other));
+        kind.stable_sort_by_cached_key(|other| price::rank(question, other));
         kind
     })
 }

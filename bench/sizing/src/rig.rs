@@ -1,7 +1,6 @@
 //! Builds and drives the simulated cluster of one experiment.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use trial_bench::load::Properties;
 use trial_bench::session::{BenchSession, BenchStage, Phase, ProgressListener, Timing};
@@ -13,6 +12,7 @@ use trial_reports::{BenchInterval, BenchRun};
 use trial_runner::Member;
 use trial_scenarios::write::ClusterSpec;
 use trial_size_report::ClusterHealth;
+use trial_sorted::SortedMap;
 use trial_workloads::{Pace, PaceStep};
 use trial_world::{Engine, HostId, World};
 
@@ -200,7 +200,7 @@ impl<'a> Rig<'a> {
 
     /// The records that the slowest running replicas of all partitions lack.
     pub fn unreplicated(&self) -> u64 {
-        let mut ends: BTreeMap<TopicIdPartition, (i64, i64)> = BTreeMap::new();
+        let mut ends: SortedMap<TopicIdPartition, (i64, i64)> = SortedMap::new();
         for broker in self.running() {
             broker.partitions(&mut |partition| {
                 if partition.replicas.contains(&broker.node_id()) {

@@ -3,10 +3,10 @@
 //! A candidate's verdict is the same in every search, and no cheaper one is passed over without a verdict. A pin
 //! only takes candidates away, so it cannot lead to a cheaper answer.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_size_report::{ClusterHealth, GoalVerdict, SizingRun};
+use trial_sorted::SortedMap;
 
 use super::bounds::{self, broker_counts};
 use super::candidate::Candidate;
@@ -45,7 +45,7 @@ pub(super) struct CandidateSearch {
     /// The clusters that failed in a run, imagined ones too.
     failures: Vec<Experiment>,
     /// Entries by price and arrival.
-    queue: BTreeMap<((u64, u32), usize), Entry>,
+    queue: SortedMap<((u64, u32), usize), Entry>,
     arrivals: usize,
     /// For each lane, the numbers of brokers that a screen has ruled out last.
     screened: Vec<Range<u32>>,

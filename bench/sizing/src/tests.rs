@@ -274,7 +274,7 @@ fn only_records_of_the_user_are_compressed() {
     question.demand.record_bytes = 1_000;
     let codecs = |question: &SizeQuestion| {
         let all = Tuning::searched(question).unwrap();
-        all.iter().map(Tuning::codec).collect::<std::collections::BTreeSet<_>>().len()
+        all.iter().map(Tuning::codec).collect::<trial_sorted::SortedSet<_>>().len()
     };
     assert_eq!(codecs(&question), 1);
     question.demand.contents.made_up = false;

@@ -5,7 +5,6 @@ mod error;
 mod request;
 mod wishes;
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use trial_node::Span;
@@ -13,6 +12,7 @@ use trial_openmessaging::Openmessaging;
 use trial_scenarios::corpus::{self, Contents};
 use trial_scenarios::write::ClusterSpec;
 use trial_scenarios::{Machine, Scenario};
+use trial_sorted::SortedSet;
 use trial_workloads::{Pace, Rate, WorkloadConfig};
 
 use crate::amounts::is_too_fast;
@@ -110,7 +110,7 @@ impl BenchPlan {
             ));
         }
 
-        let racks = scenario.cluster.racks.iter().collect::<BTreeSet<_>>().len() as u32;
+        let racks = scenario.cluster.racks.iter().collect::<SortedSet<_>>().len() as u32;
         let mut config = trial_scenarios::properties(&scenario.cluster.config);
         config.extend(request.broker_config.clone());
         Ok(BenchPlan {

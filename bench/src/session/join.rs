@@ -1,10 +1,9 @@
 //! Tells when consumers have joined their groups and read what piled up meanwhile.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
 use trial_reports::BenchInterval;
 use trial_runner::Member;
+use trial_sorted::SortedMap;
 use trial_workloads::Pace;
 use trial_world::Engine;
 
@@ -48,7 +47,7 @@ impl<E: Engine<Member>> BenchSession<E> {
 
     /// Returns true if each group's members agree on the epoch and know where to read all partitions.
     fn is_assigned(&self) -> bool {
-        let mut epochs = BTreeMap::new();
+        let mut epochs = SortedMap::new();
         let mut owned = 0;
         for consumer in self.consumers.iter().flat_map(|client| self.view(client.host).consumers) {
             if let Some(group) = consumer.group {

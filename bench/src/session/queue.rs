@@ -1,12 +1,12 @@
 //! Runs the jobs of a comparison of queues through a share group or a consumer group.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::mpsc::{self, Receiver};
 
 use trial_node::{Span, Time};
 use trial_reports::BenchTarget;
 use trial_runner::Member;
+use trial_sorted::SortedSet;
 use trial_workloads::{Timetable, WorkerView, topic_name};
 use trial_world::Engine;
 
@@ -130,7 +130,7 @@ impl<E: Engine<Member>> BenchSession<E> {
         };
 
         let deadline = self.engine.now() + FORMING_MAX;
-        let mut probed = BTreeSet::new();
+        let mut probed = SortedSet::new();
         let mut assigned = Vec::new();
         let mut changed_at = Time::ZERO;
         while !progress.is_interrupted() {

@@ -1,8 +1,7 @@
 //! The parts of a sizing record that answer a planner's further questions.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use crate::{CostItem, GoalVerdict, SizingRun};
 
@@ -129,7 +128,7 @@ pub struct Replay {
     /// True if they hold themselves back to `bytes_per_s`.
     pub is_paced: bool,
     /// The configs that they have besides the answer's.
-    pub settings: BTreeMap<String, String>,
+    pub settings: SortedMap<String, String>,
     /// Their speed together.
     pub bytes_per_s: f64,
     /// Extrapolated: seconds until they have read `bytes`.

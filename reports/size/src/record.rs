@@ -1,8 +1,7 @@
 //! The answer to a sizing question. Rates are records per second, and all times are simulated.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use crate::{BrokerPod, ConsumerPlan, ErrorBand, Expansion, Growth, ManagedCluster, Replay};
 
@@ -70,7 +69,7 @@ pub struct SizeRecord {
     /// The monthly bill; empty if the machine has no price.
     pub costs: Vec<CostItem>,
     /// Kafka configs, by the file they belong in.
-    pub settings: BTreeMap<String, BTreeMap<String, String>>,
+    pub settings: SortedMap<String, SortedMap<String, String>>,
     /// The model's error on published runs.
     #[serde(default)]
     pub band: Option<ErrorBand>,
@@ -192,7 +191,7 @@ pub struct SizingRun {
     #[serde(default)]
     pub end_to_end_p99_ns: Option<u64>,
     /// The utilization of each resource on the host where it is highest.
-    pub used_permille: BTreeMap<String, u64>,
+    pub used_permille: SortedMap<String, u64>,
     /// The length of the measurement.
     pub measured_ns: u64,
 }
@@ -243,7 +242,7 @@ pub struct Interruption {
     /// The wait with `settings`.
     pub shortened_ns: Option<u64>,
     /// The configs that shorten it.
-    pub settings: BTreeMap<String, String>,
+    pub settings: SortedMap<String, String>,
 }
 
 /// The return of failed brokers at the peak load.
@@ -253,7 +252,7 @@ pub struct Restore {
     pub run: SizingRun,
     /// The configs that slow them down; empty at full speed.
     #[serde(default)]
-    pub throttle: BTreeMap<String, String>,
+    pub throttle: SortedMap<String, String>,
     /// The rate at which each one's backlog shrinks; 0 if it does not.
     pub gain_bytes_per_s: f64,
     /// Extrapolated: seconds until all replicas are back after an outage of ten minutes.

@@ -1,7 +1,6 @@
 //! Turns the tries of a test into JUnit cases.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_text::format::seconds;
 
 use super::{TestRecord, TestVerdict, TryOutcome, TryRecord};
@@ -12,7 +11,7 @@ impl TestRecord {
     /// Returns one case for each try. A test without a verdict gets an errored one too, so that it never looks green.
     pub fn junit_cases(&self) -> Vec<JunitCase> {
         let mut cases = Vec::new();
-        let mut uses: BTreeMap<String, u32> = BTreeMap::new();
+        let mut uses: SortedMap<String, u32> = SortedMap::new();
         for tried in &self.tries {
             // CI servers merge cases of the same name.
             let title = self.title(tried);

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use trial_sorted::Sort;
 use trial_text::format::{count, counted, seconds};
 
 use super::{HarmRecord, TestRecord, TestVerdict, TryOutcome, TryRecord};
@@ -19,7 +20,8 @@ impl TestRecord {
     /// Lists the tries: the leading one, the other failed ones, then the rest.
     pub(super) fn worst_first(&self) -> Vec<&TryRecord> {
         let mut numbered: Vec<_> = self.tries.iter().enumerate().collect();
-        numbered.sort_by_key(|(index, tried)| (self.leading != Some(*index), !tried.outcome.is_failure()));
+        numbered
+            .stable_sort_by_key(|(index, tried)| (self.leading != Some(*index), !tried.outcome.is_failure()));
         numbered.into_iter().map(|(_, tried)| tried).collect()
     }
 

@@ -1,6 +1,6 @@
 //! Combines the results of several client machines into one run.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 use super::figures::total;
 use super::{BenchInterval, BenchRun, GroupResult, Histogram, LoadResult, PackedHistogram, RunState};
@@ -54,7 +54,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
     let loads: Vec<&LoadResult> = parts.iter().map(|part| &part.run.loads[load]).collect();
     let sum = |n: fn(&LoadResult) -> u64| total(loads.iter().map(|load| n(load)));
 
-    let mut failed = BTreeMap::new();
+    let mut failed = SortedMap::new();
     let mut groups: Vec<GroupResult> = Vec::new();
     for load in &loads {
         for (error, records) in &load.failed {
@@ -95,7 +95,7 @@ fn load(parts: &[Part<'_>], load: usize) -> LoadResult {
 fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
     let length =
         parts.iter().flat_map(|(series, _)| *series).map(|at| at.length_ns).max().unwrap_or(0).max(1);
-    let mut places: BTreeMap<u64, Vec<(usize, &BenchInterval)>> = BTreeMap::new();
+    let mut places: SortedMap<u64, Vec<(usize, &BenchInterval)>> = SortedMap::new();
     for (part, (series, offset)) in parts.iter().enumerate() {
         for at in *series {
             let place = at.from_ns.saturating_add(*offset).saturating_add(length / 2) / length;

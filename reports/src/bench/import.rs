@@ -1,9 +1,8 @@
 //! Converts `trial run` records and OpenMessaging results into benchmark records. Fields that the source
 //! lacks stay empty.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
+use trial_sorted::{Sort, SortedMap};
 
 use super::figures::total;
 use super::{
@@ -35,8 +34,8 @@ pub(crate) struct OpenMessagingResult {
     #[serde(rename = "endToEndLatency99pct")]
     end_to_end_p99: Vec<f64>,
     /// Maps percentile to latency.
-    aggregated_publish_latency_quantiles: BTreeMap<String, f64>,
-    aggregated_end_to_end_latency_quantiles: BTreeMap<String, f64>,
+    aggregated_publish_latency_quantiles: SortedMap<String, f64>,
+    aggregated_end_to_end_latency_quantiles: SortedMap<String, f64>,
 }
 
 /// Converts a scenario run.
@@ -114,14 +113,14 @@ pub(crate) fn from_openmessaging(result: &OpenMessagingResult) -> BenchRecord {
     });
 
     let load = load(&result.workload, series.collect());
-    let points = |quantiles: &BTreeMap<String, f64>| {
+    let points = |quantiles: &SortedMap<String, f64>| {
         let mut points: Vec<(f64, u64)> = quantiles
             .iter()
             .filter_map(|(percent, ms)| {
                 Some((percent.trim().parse::<f64>().ok()? / 100.0, (ms * 1e6) as u64))
             })
             .collect();
-        points.sort_by(|a, b| a.0.total_cmp(&b.0));
+        points.stable_sort_by(|a, b| a.0.total_cmp(&b.0));
         points
     };
     let read = total(load.series.iter().map(|at| at.read_records));
@@ -188,7 +187,7 @@ fn load(name: &str, series: Vec<BenchInterval>) -> LoadResult {
         acked_bytes: sum(|at| at.acked_bytes),
         batches: 0,
         batch_bytes: 0,
-        failed: BTreeMap::new(),
+        failed: SortedMap::new(),
         backlog: 0,
         produce: Histogram::default(),
         waiting: Histogram::default(),

@@ -4,11 +4,10 @@
 //! added and histograms merged, so the parts must have run at the same time. Their series are aligned by
 //! start time.
 
-use std::collections::BTreeMap;
-
 use super::combine::{self, Part};
 use super::figures::{bytes_rate, rate, total};
 use super::{BenchRecord, BenchRun, BenchSetting, RunState, TargetKind};
+use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
 /// The setting that holds a part's share of the load, such as `2/4`.
@@ -98,7 +97,7 @@ pub fn merge(parts: &[BenchRecord]) -> Result<BenchRecord, MergeError> {
 /// Returns the parts' indexes, ordered by share.
 fn in_order(parts: &[BenchRecord]) -> Result<Vec<usize>, MergeError> {
     let wrong = |part, reason| Err(MergeError { part, reason });
-    let mut found: BTreeMap<u32, usize> = BTreeMap::new();
+    let mut found: SortedMap<u32, usize> = SortedMap::new();
     let mut whole = None;
     for (part, record) in parts.iter().enumerate() {
         let setting = record.settings.iter().find(|setting| is_share(setting));

@@ -8,6 +8,7 @@ use super::{charts, rates};
 use crate::layout::{
     self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, esc, page_start, unbroken,
 };
+use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, precise_span, seconds};
 
 /// Maximum number of workloads with full charts, across all runs. The tables include the rest.
@@ -315,7 +316,7 @@ fn resources(run: &BenchRun) -> Vec<Block> {
     if uses.is_empty() {
         return Vec::new();
     }
-    uses.sort_by_key(|((resource, permille), _)| (*resource, std::cmp::Reverse(**permille)));
+    uses.stable_sort_by_key(|((resource, permille), _)| (*resource, std::cmp::Reverse(**permille)));
     uses.dedup_by_key(|((resource, _), _)| *resource);
 
     let mut table = Table::numbers([Column::names("resource"), Column::figures("utilization")]);

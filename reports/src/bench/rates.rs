@@ -1,6 +1,6 @@
 //! Draws latency against rate, for the runs of a search for the highest rate.
 
-use std::collections::BTreeSet;
+use trial_sorted::{Sort, SortedSet};
 
 use super::charts::{axis_rate, title};
 use super::{BenchRecord, LoadResult, RunState};
@@ -17,7 +17,7 @@ type Point = (f64, u64);
 /// Charts a workload's produce latency by its rate. Returns `None` unless the runs differ in their rates.
 pub(super) fn latency_by_rate(record: &BenchRecord, workload: &str) -> Option<String> {
     let mut carried: Vec<(u64, &LoadResult)> = Vec::new();
-    let mut overloaded = BTreeSet::new();
+    let mut overloaded = SortedSet::new();
     for run in &record.runs {
         let Some(load) = run.loads.iter().find(|load| load.name == workload) else { continue };
         let Some(offered) = load.offered_per_1000_s else { continue };
@@ -27,7 +27,7 @@ pub(super) fn latency_by_rate(record: &BenchRecord, workload: &str) -> Option<St
             RunState::Interrupted => {}
         }
     }
-    carried.sort_by_key(|(offered, _)| *offered);
+    carried.stable_sort_by_key(|(offered, _)| *offered);
     let (lowest, highest) = (carried.first()?.0, carried.last()?.0);
     if lowest == highest {
         return None;

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::error::Category;
+use trial_sorted::Sort;
 
 use super::import::{OpenMessagingResult, from_openmessaging, from_run};
 use super::{BENCH_SCHEMA, BenchRecord};
@@ -47,7 +48,7 @@ pub fn read_bench(path: &Path) -> Result<Vec<BenchRecord>, BenchReadError> {
     let reports = entries.filter_map(|entry| Some(entry.ok()?.path()));
     let mut reports: Vec<PathBuf> =
         reports.filter(|folder| RECORDS.iter().any(|name| folder.join(name).is_file())).collect();
-    reports.sort();
+    reports.stable_sort();
     if reports.is_empty() {
         let why =
             "no bench.json in this folder or its subfolders; pass a folder written by `trial bench --report`";

@@ -3,9 +3,8 @@
 //! `trial bench --json` prints a [`BenchRecord`] as JSON, and `bench.json` contains the same.
 //! [`BENCH_SCHEMA`] names the version. Within a version, fields are only ever added.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use super::{Histogram, PackedHistogram};
 
@@ -191,7 +190,7 @@ pub struct LoadResult {
     /// Size of the acknowledged batches as sent, after compression.
     pub batch_bytes: u64,
     /// Failed records, by Kafka error name.
-    pub failed: BTreeMap<String, u64>,
+    pub failed: SortedMap<String, u64>,
     /// Records due but not acknowledged at the end of the measurement.
     pub backlog: u64,
     /// Latency from intended send time to acknowledgement.
@@ -273,8 +272,8 @@ pub struct MachineUse {
     /// Outbound network utilization.
     pub network_out_permille: u64,
     /// Utilization of each resource's busiest instance, by names such as `network_threads`.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub resources: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
+    pub resources: SortedMap<String, u64>,
     /// Bytes sent to other zones during the measurement.
     #[serde(default)]
     pub cross_zone_bytes: u64,

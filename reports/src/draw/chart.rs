@@ -8,6 +8,7 @@ use std::ops::Range;
 use plotters::coord::Shift;
 use plotters::coord::ranged1d::{DefaultFormatting, KeyPointHint};
 use plotters::prelude::*;
+use trial_sorted::Sort;
 
 use super::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::FaultSpan;
@@ -190,7 +191,7 @@ fn band_labels(time: TimeAxis, faults: &[FaultSpan], y: f64) -> String {
 pub(crate) fn shade(faults: &[FaultSpan]) -> f64 {
     let starts = faults.iter().map(|f| (f.from_ns, 1));
     let mut changes: Vec<(u64, i32)> = starts.chain(faults.iter().map(|f| (f.to_ns, -1))).collect();
-    changes.sort_unstable();
+    changes.stable_sort();
     let mut now = 0;
     let mut most = 0;
     for (_, change) in changes {

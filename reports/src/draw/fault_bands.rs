@@ -1,12 +1,11 @@
 //! Draws the faults on a timeline: a labelled band each, or a histogram if there are many.
 
-use std::collections::BTreeMap;
-
 use super::axis::{RIGHT, TimeAxis, WIDTH};
 use super::chart::shade;
 use super::lanes;
 use crate::FaultSpan;
 use crate::layout::{esc, shortened};
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 /// More bands than this would hide what lies under them.
@@ -30,7 +29,7 @@ pub(crate) fn bands(
     faults: &[FaultSpan],
     time: TimeAxis,
     (top, bottom): (f64, f64),
-    places: &BTreeMap<&str, (f64, f64)>,
+    places: &SortedMap<&str, (f64, f64)>,
 ) -> String {
     let faults = banded(faults);
     let shade = shade(faults);

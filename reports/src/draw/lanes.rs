@@ -3,6 +3,7 @@
 use super::axis::{LEFT, TimeAxis};
 use crate::layout::{esc, shortened};
 use crate::{Lane, LaneState};
+use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment};
 
 /// Height of a detailed broker lane.
@@ -135,7 +136,7 @@ pub(crate) fn group(name: &str, lanes: &[&Lane], time: TimeAxis, y: f64) -> Stri
     for span in lanes.iter().flat_map(|l| &l.states).filter(|s| s.state == LaneState::Up) {
         changes.extend([(span.from_ns, 1), (span.to_ns, -1)]);
     }
-    changes.sort_unstable();
+    changes.stable_sort();
     let mut counts: Vec<(u64, u32)> = vec![(0, 0)];
     let mut up = 0;
     for (at, change) in changes.into_iter().filter(|(at, _)| *at < time.end_ns()) {

@@ -1,13 +1,12 @@
 //! Draws a run's timeline, with one lane per host.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::axis::{LEFT, RIGHT, TimeAxis, WIDTH};
 use super::fault_bands::{self, FAULT_ROW};
 use super::glyph::Mark;
 use super::lanes::{self, BROKER_HEIGHT, BarScale, COMPACT_HEIGHT, MARKS_Y, PLAIN_HEIGHT};
 use crate::layout::{esc, shortened};
 use crate::{Lane, LaneState, Timeline, TimelineEvent, ViolationRecord};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, moment};
 
 /// The most brokers with a detailed lane. The others get one row each.
@@ -28,20 +27,25 @@ struct Layout<'a> {
     /// The top of the next lane.
     y: f64,
     /// The top and height of each host's lane.
-    places: BTreeMap<&'a str, (f64, f64)>,
-    marks_y: BTreeMap<&'a str, f64>,
+    places: SortedMap<&'a str, (f64, f64)>,
+    marks_y: SortedMap<&'a str, f64>,
 }
 
 /// Draws the timeline.
 pub(crate) fn draw(timeline: &Timeline, violations: &[ViolationRecord], time: TimeAxis) -> String {
     let (labels, rows) = fault_bands::labels(&timeline.faults, time);
     let top = 4.0 + FAULT_ROW * rows as f64;
-    let struck: BTreeSet<&str> = timeline.faults.iter().flat_map(|f| &f.hosts).map(String::as_str).collect();
+    let struck: SortedSet<&str> = timeline.faults.iter().flat_map(|f| &f.hosts).map(String::as_str).collect();
     let (controllers, others): (Vec<&Lane>, Vec<&Lane>) =
         timeline.lanes.iter().partition(|l| l.is_dedicated_controller);
     let (brokers, clients): (Vec<&Lane>, Vec<&Lane>) = others.into_iter().partition(|l| l.broker);
-    let mut layout =
-        Layout { time, body: String::new(), y: top + 6.0, places: BTreeMap::new(), marks_y: BTreeMap::new() };
+    let mut layout = Layout {
+        time,
+        body: String::new(),
+        y: top + 6.0,
+        places: SortedMap::new(),
+        marks_y: SortedMap::new(),
+    };
     layout.controllers(&controllers);
     layout.brokers(&brokers, &singled_out(&brokers, &struck, BROKERS_IN_FULL_MAX));
     layout.clients(&clients, &singled_out(&clients, &struck, CLIENTS_APART_MAX));
@@ -87,10 +91,10 @@ const HATCHES: &str = concat!(
 );
 
 /// Picks at most `max` hosts to show in detail: all, or those that a fault struck, or none.
-fn singled_out<'a>(lanes: &[&'a Lane], struck: &BTreeSet<&str>, max: usize) -> BTreeSet<&'a str> {
+fn singled_out<'a>(lanes: &[&'a Lane], struck: &SortedSet<&str>, max: usize) -> SortedSet<&'a str> {
     let hosts = lanes.iter().map(|lane| lane.host.as_str());
-    let picked: BTreeSet<&str> = hosts.filter(|host| lanes.len() <= max || struck.contains(host)).collect();
-    if picked.len() <= max { picked } else { BTreeSet::new() }
+    let picked: SortedSet<&str> = hosts.filter(|host| lanes.len() <= max || struck.contains(host)).collect();
+    if picked.len() <= max { picked } else { SortedSet::new() }
 }
 
 impl<'a> Layout<'a> {
@@ -102,7 +106,7 @@ impl<'a> Layout<'a> {
         }
     }
 
-    fn brokers(&mut self, brokers: &[&'a Lane], in_full: &BTreeSet<&str>) {
+    fn brokers(&mut self, brokers: &[&'a Lane], in_full: &SortedSet<&str>) {
         let most = |counts: fn(&Lane) -> &[(u64, u32)]| {
             brokers.iter().flat_map(|l| counts(l)).map(|(_, n)| *n).max().unwrap_or(0)
         };
@@ -124,7 +128,7 @@ impl<'a> Layout<'a> {
         self.y += 4.0;
     }
 
-    fn clients(&mut self, clients: &[&'a Lane], apart: &BTreeSet<&str>) {
+    fn clients(&mut self, clients: &[&'a Lane], apart: &SortedSet<&str>) {
         let (alone, together): (Vec<&Lane>, Vec<&Lane>) =
             clients.iter().partition(|l| apart.contains(l.host.as_str()));
         for lane in &alone {
@@ -146,7 +150,7 @@ impl<'a> Layout<'a> {
 }
 
 /// Draws event marks. Overlapping events of the same kind share a mark, whose tooltip lists them.
-fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &BTreeMap<&str, f64>) -> String {
+fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &SortedMap<&str, f64>) -> String {
     let mut width = 5.0;
     let mut clusters = clustered(events, time, width);
     while clusters.len() > MARKS_MAX && width < f64::from(WIDTH) {
@@ -154,7 +158,7 @@ fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &BTreeMap<&str, f64>
         clusters = clustered(events, time, width);
     }
     // Draw the most important marks last, so that they end up on top.
-    clusters.sort_by_key(|(_, mark, _)| Mark::ALL.iter().position(|m| m == mark));
+    clusters.stable_sort_by_key(|(_, mark, _)| Mark::ALL.iter().position(|m| m == mark));
     let mut out = String::new();
     for (host, mark, events) in clusters {
         let Some(y) = marks_y.get(host) else { continue };
@@ -166,7 +170,7 @@ fn marks(events: &[TimelineEvent], time: TimeAxis, marks_y: &BTreeMap<&str, f64>
 /// Groups the events of one host and kind that lie within `width` pixels.
 fn clustered(events: &[TimelineEvent], time: TimeAxis, width: f64) -> Vec<(&str, Mark, Vec<&TimelineEvent>)> {
     let mut clusters: Vec<(&str, Mark, Vec<&TimelineEvent>)> = Vec::new();
-    let mut newest: BTreeMap<(&str, Mark), usize> = BTreeMap::new();
+    let mut newest: SortedMap<(&str, Mark), usize> = SortedMap::new();
     for event in events {
         let Some(mark) = Mark::of(&event.kind) else { continue };
         let key = (event.host.as_str(), mark);

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 
 use serde_json::{Value, json};
+use trial_sorted::Sort;
 
 use super::{Live, LiveNode, LivePartition, NodeState};
 use crate::layout::esc;
@@ -97,7 +98,7 @@ fn buttons(live: &Live, node: &LiveNode) -> String {
 pub(super) fn partitions(live: &Live) -> String {
     let mut shown: Vec<_> = live.partitions.iter().collect();
     if shown.len() > ROWS_MAX {
-        shown.sort_by_key(|partition| Reverse(live.health(partition)));
+        shown.stable_sort_by_key(|partition| Reverse(live.health(partition)));
     }
     let rows = shown.into_iter().map(|partition| partition_row(live, partition));
     let head = r#"<th class="text">partition</th><th class="text">on brokers</th><th class="text">state</th><th class="wide">records</th>"#;
@@ -122,7 +123,7 @@ fn partition_row(live: &Live, partition: &LivePartition) -> String {
         )
     };
     let mut replicas = partition.replicas.clone();
-    replicas.sort_unstable();
+    replicas.stable_sort();
     let (class, label) = live.health(partition).label();
     format!(
         r#"<tr><th class="text">{}</th><td class="text">{}</td><td class="text"><span class="tag {class}">{label}</span></td><td class="wide">{}</td></tr>"#,
@@ -135,7 +136,7 @@ fn partition_row(live: &Live, partition: &LivePartition) -> String {
 pub(super) fn groups(live: &Live) -> String {
     let mut shown: Vec<_> = live.groups.iter().collect();
     if shown.len() > ROWS_MAX {
-        shown.sort_by_key(|group| Reverse(group.lag_ns));
+        shown.stable_sort_by_key(|group| Reverse(group.lag_ns));
     }
     let rows = shown.into_iter().map(|group| {
         format!(

@@ -1,8 +1,7 @@
 //! Renders the controls that split the network in two.
 
-use std::collections::BTreeSet;
-
 use serde_json::json;
+use trial_sorted::SortedSet;
 
 use super::cluster::button;
 use super::{Live, LiveNode};
@@ -17,7 +16,7 @@ pub(super) fn splitter(live: &Live) -> String {
             r#"<label><input type="checkbox" value="{name}" aria-label="Split off {name}"{checked}>{name}</label>"#
         )
     };
-    let racks: BTreeSet<_> = live.nodes.iter().filter_map(|node| node.rack.as_deref()).collect();
+    let racks: SortedSet<_> = live.nodes.iter().filter_map(|node| node.rack.as_deref()).collect();
     format!(
         r#"<section id="network"><h2>Network</h2><p class="note">A split separates the ticked nodes from the others. Clients still reach both sides.</p><div class="buttons" id="sides">{}{}</div><div class="buttons">{}</div></section>"#,
         live.nodes.iter().enumerate().map(checkbox).collect::<String>(),

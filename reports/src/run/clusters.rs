@@ -1,8 +1,7 @@
 //! The clusters of a run that has several, and the traffic between regions: the data, its text and its HTML.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 use trial_text::format::{bytes, count, listed, moment, span};
 
 use crate::layout::{Block, Column, Section, Summary, Table};
@@ -32,8 +31,8 @@ pub struct LinkTraffic {
     /// The bytes of all requests and responses, retransmissions included.
     pub bytes: u64,
     /// The same by the cluster of the sending host, if there are several.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub bytes_by_cluster: BTreeMap<String, u64>,
+    #[serde(default, skip_serializing_if = "SortedMap::is_empty")]
+    pub bytes_by_cluster: SortedMap<String, u64>,
 }
 
 impl ClusterRecord {

@@ -1,7 +1,6 @@
 //! Draws what clients saw over time: a lane per topic and consumer group, and consumer lag.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 use crate::draw::{LAG_CURVES_MAX, TimeAxis, fault_bands, lag_chart, lanes, timeline};
@@ -22,7 +21,7 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
         return Vec::new();
     }
 
-    let mut outages: BTreeMap<(OutageKind, &str), Vec<&Outage>> = BTreeMap::new();
+    let mut outages: SortedMap<(OutageKind, &str), Vec<&Outage>> = SortedMap::new();
     for outage in &record.outages {
         outages.entry((outage.kind, &outage.name)).or_default().push(outage);
     }
@@ -46,7 +45,7 @@ pub(crate) fn draw(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
         y += BAR_HEIGHT + 8.0;
     }
 
-    let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &BTreeMap::new());
+    let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &SortedMap::new());
     let drawing = timeline::framed("Outages of groups and topics", time, (0.0, y), &(bands + &body));
     let legend = format!("<p class=\"legend\">{}</p>\n", keys(record));
     let mut blocks = vec![Block::heading("Groups and topics"), Block::html(legend + &drawing)];

@@ -1,5 +1,6 @@
 //! Renders the sections on what clients suffered: records that went wrong, outages and consumer groups.
 
+use trial_sorted::Sort;
 use trial_text::format::{count, counted, listed, span};
 
 use crate::draw::TimeAxis;
@@ -72,7 +73,7 @@ pub(crate) fn outages(record: &RunRecord, time: TimeAxis) -> Section {
     let mut worst = record.worst_outages(ENTRIES_MAX);
     let lesser = worst.split_off(worst.len().min(OUTAGES_OPEN_MAX));
     let entries = |mut outages: Vec<&Outage>| {
-        outages.sort_by_key(|it| it.from_ns);
+        outages.stable_sort_by_key(|it| it.from_ns);
         Vec::from_iter(outages.into_iter().map(|it| outage(it, record, time)))
     };
     blocks.extend(entries(worst));

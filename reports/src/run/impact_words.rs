@@ -1,12 +1,12 @@
 //! Puts outages, groups and record counts into words, so that the terminal and the page say the same.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use crate::{
     Anomaly, AnomalyKind, ExpectedHarm, FaultSpan, Fencing, GroupFigures, Outage, OutageKind, PipelineRecord,
     Reason, RunRecord, Transactions,
 };
+use trial_sorted::{Sort, SortedSet};
 use trial_text::format::{count, counted, listed, moment, span};
 
 /// The most faults that are named beside an outage or a loss.
@@ -279,8 +279,8 @@ impl RunRecord {
     /// then the longest.
     pub fn worst_outages(&self, max: usize) -> Vec<&Outage> {
         let mut outages: Vec<&Outage> = self.noticed_outages().collect();
-        outages.sort_by_key(|o| (o.to_ns.is_some(), Reverse(o.length_ns(self.simulated_ns)), o.kind));
-        let mut kinds = BTreeSet::new();
+        outages.stable_sort_by_key(|o| (o.to_ns.is_some(), Reverse(o.length_ns(self.simulated_ns)), o.kind));
+        let mut kinds = SortedSet::new();
         let (mut outages, others): (Vec<_>, Vec<_>) = outages.into_iter().partition(|o| kinds.insert(o.kind));
         outages.extend(others);
         outages.truncate(max);
@@ -290,7 +290,7 @@ impl RunRecord {
     /// Returns at most `max` groups, highest lag first.
     pub fn worst_groups(&self, max: usize) -> Vec<&GroupFigures> {
         let mut groups: Vec<&GroupFigures> = self.groups.iter().collect();
-        groups.sort_by_key(|group| Reverse(group.lag_max));
+        groups.stable_sort_by_key(|group| Reverse(group.lag_max));
         groups.truncate(max);
         groups
     }
@@ -300,7 +300,7 @@ impl RunRecord {
         let mut known = Vec::from_iter(
             faults.iter().filter_map(|index| Some((*index, self.timeline.faults.get(*index)?))),
         );
-        known.sort_by_key(|(index, fault)| (fault.from_ns, *index));
+        known.stable_sort_by_key(|(index, fault)| (fault.from_ns, *index));
 
         let mut phrases = Vec::new();
         let mut previous = "";

@@ -6,6 +6,7 @@ use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::draw::labels::{legend, log_label, nines};
 use crate::layout::{Block, Column, Section, Table, Text};
 use crate::{Distribution, RunRecord};
+use trial_sorted::Sort;
 use trial_text::format::{bytes, count, rate, span};
 
 /// The throughput axis ends at this multiple of the usual rate, so that one burst does not flatten the rest.
@@ -48,7 +49,7 @@ pub(crate) fn throughput(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
         names.push((ink, curve_style, name));
     }
 
-    rates.sort_by(f64::total_cmp);
+    rates.stable_sort_by(f64::total_cmp);
     let most = rates.last().copied().unwrap_or(0.0);
     let usual = rates.get(rates.len() * 9 / 10).copied().unwrap_or(0.0);
     let y = ValueAxis::linear(most.min(BURST_MAX * usual));

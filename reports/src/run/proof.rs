@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::DecisionEffect;
+use trial_sorted::Sort;
 
 /// A change to a run, in the terms of the flags that make it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -160,7 +161,7 @@ impl RunEdit {
         }
 
         let mut without_faults = merged(&self.without_faults, &other.without_faults);
-        without_faults.sort_unstable();
+        without_faults.stable_sort();
         RunEdit { set: merged(&self.set, &other.set), without_faults, mend: merged(&self.mend, &other.mend) }
     }
 

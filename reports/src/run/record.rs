@@ -3,9 +3,8 @@
 //! `trial run --json` prints a [`RunRecord`] as JSON, and `record.json` contains the same. [`SCHEMA`] names
 //! the version. Within a version, fields are only ever added.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupFigures, Leaderless, Outage};
 
@@ -71,7 +70,7 @@ pub struct RunRecord {
     /// Records that producers gave up on.
     pub failed_records: u64,
     /// Failed records, by Kafka error name.
-    pub failures: BTreeMap<String, u64>,
+    pub failures: SortedMap<String, u64>,
     /// The brokers' errors behind those failures.
     #[serde(default)]
     pub broker_errors: Vec<BrokerError>,
@@ -178,7 +177,7 @@ pub struct RunRecord {
     pub latency_ns: Latencies,
     /// The highest produce latency of each partition. The JSON form leaves it out.
     #[serde(skip)]
-    pub slowest_writes_ns: BTreeMap<String, u64>,
+    pub slowest_writes_ns: SortedMap<String, u64>,
     /// Record and batch sizes.
     pub compression: CompressionFigures,
     /// Every outage, earliest first.
@@ -289,7 +288,7 @@ pub struct OutsideTraffic {
     /// Batch bytes acknowledged.
     pub acked_bytes: u64,
     /// Rejected records, by Kafka error name.
-    pub failures: BTreeMap<String, u64>,
+    pub failures: SortedMap<String, u64>,
     /// Records in fetched batches.
     pub fetched_records: u64,
     /// Batch bytes fetched.

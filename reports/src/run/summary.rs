@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
 use super::clusters;
@@ -358,7 +359,7 @@ fn outages(out: &mut Summary, record: &RunRecord) {
     }
 
     let mut worst = record.worst_outages(OUTAGES_MAX);
-    worst.sort_by_key(|outage| outage.from_ns);
+    worst.stable_sort_by_key(|outage| outage.from_ns);
     for outage in worst {
         out.line("outage", format!("{}, {}", outage.subject(2), outage.when()));
         first_few(out, "", outage.reasons_in_words(end).collect());

@@ -1,6 +1,7 @@
 //! Groups equal violations and counts them. A record keeps only a few examples of each group, so every output
 //! takes its numbers from here.
 
+use trial_sorted::Sort;
 use trial_text::format::{count, moment};
 
 use crate::{RunRecord, ViolationRecord};
@@ -70,7 +71,7 @@ impl RunRecord {
             // Records of earlier releases have only the examples.
             group.count = total.map_or(group.others.len() as u64 + 1, |total| total.count);
         }
-        groups.sort_by_key(|group| (group.first.expected, group.first.at_ns));
+        groups.stable_sort_by_key(|group| (group.first.expected, group.first.at_ns));
         groups
     }
 

@@ -1,6 +1,8 @@
 //! Joins the records of several clusters into the record of their run, so that every reader of a record sees all
 //! that went wrong.
 
+use trial_sorted::Sort;
+
 use crate::{CauseRecord, ClusterRecord, Distribution, Expectation, Explanation, RunRecord, Series, Verdict};
 
 impl RunRecord {
@@ -30,10 +32,10 @@ impl RunRecord {
             whole.add_explanation(cluster, why);
         }
 
-        whole.timeline.events.sort_by_key(|event| event.at_ns);
-        whole.violations.sort_by_key(|violation| violation.at_ns);
-        whole.outages.sort_by_key(|outage| outage.from_ns);
-        whole.causes.sort_by_key(|cause| cause.at_ns);
+        whole.timeline.events.stable_sort_by_key(|event| event.at_ns);
+        whole.violations.stable_sort_by_key(|violation| violation.at_ns);
+        whole.outages.stable_sort_by_key(|outage| outage.from_ns);
+        whole.causes.stable_sort_by_key(|cause| cause.at_ns);
         whole.clusters = clusters;
         whole
     }
@@ -198,7 +200,7 @@ impl RunRecord {
             weight.in_chain |= own.faults.iter().any(|it| it.number == weight.number && it.in_chain);
         }
         why.chains.append(&mut own.chains);
-        why.chains.sort_by_key(|chain| chain.explains.is_empty());
+        why.chains.stable_sort_by_key(|chain| chain.explains.is_empty());
     }
 }
 

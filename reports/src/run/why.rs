@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use trial_sorted::Sort;
 
 use crate::RunRecord;
 use crate::layout::{Block, Section, Text, esc};
@@ -124,7 +125,7 @@ impl Explanation {
     pub fn fault_table(&self) -> Vec<Vec<String>> {
         let yes = |is: bool| if is { "yes" } else { "no" };
         let mut faults: Vec<&FaultWeight> = self.faults.iter().collect();
-        faults.sort_by_key(|fault| (fault.mattered != Some(true), !fault.in_chain));
+        faults.stable_sort_by_key(|fault| (fault.mattered != Some(true), !fault.in_chain));
 
         let heading = ["fault", "what", "in the chain", "mattered", "the run without it"];
         let mut rows = vec![heading.map(str::to_owned).to_vec()];

@@ -1,8 +1,7 @@
 //! Sample benchmark records for tests and examples.
 
-use std::collections::BTreeMap;
-
 use trial_reports::*;
+use trial_sorted::SortedMap;
 
 const MS: u64 = 1_000_000;
 const S: u64 = 1_000_000_000;
@@ -180,7 +179,7 @@ fn load(name: &str, shape: Shape, groups: &[&str]) -> LoadResult {
         acked_bytes: 0,
         batches: 0,
         batch_bytes: 0,
-        failed: BTreeMap::new(),
+        failed: SortedMap::new(),
         backlog: 0,
         produce: Histogram::default(),
         waiting: Histogram::default(),

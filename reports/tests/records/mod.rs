@@ -1,8 +1,7 @@
 //! Sample run records for tests and examples.
 
-use std::collections::BTreeMap;
-
 use trial_reports::*;
+use trial_sorted::SortedMap;
 
 pub const MS: u64 = 1_000_000;
 pub const S: u64 = 1_000_000_000;
@@ -75,7 +74,7 @@ pub fn leader_crash() -> RunRecord {
         sent_records: 60_000,
         acked_records: 60_000,
         failed_records: 0,
-        failures: BTreeMap::new(),
+        failures: SortedMap::new(),
         lost_records: 0,
         lost: vec![],
         transactions: Transactions::default(),

@@ -8,6 +8,7 @@ use trial_reports::{
     BenchRecord, bench_html, bench_json, bench_latency_csv, bench_series_csv, groups_csv, runs_csv, to_text,
     write_bench,
 };
+use trial_sorted::Sort;
 
 use crate::{bench_records as records, markup};
 
@@ -122,7 +123,7 @@ fn writes_all_files_and_removes_stale_logs() {
         let entries = std::fs::read_dir(folder).unwrap();
         let mut names: Vec<String> =
             entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
-        names.sort();
+        names.stable_sort();
         names
     };
     write_bench(&SWEEP, &folder).unwrap();

@@ -1,14 +1,13 @@
 //! Tests that reports survive the impossible numbers that a corrupt or edited file may contain.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 use trial_reports::*;
+use trial_sorted::SortedSet;
 
 use crate::{bench_records as records, markup};
 
 /// Collects the names of all numeric fields.
-fn numbers(value: &Value, names: &mut BTreeSet<String>) {
+fn numbers(value: &Value, names: &mut SortedSet<String>) {
     match value {
         Value::Object(fields) => {
             for (name, field) in fields {
@@ -57,7 +56,7 @@ fn no_number_makes_a_report_panic() {
     };
     let other = part(2);
     let json = serde_json::to_value(part(1)).unwrap();
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     numbers(&json, &mut names);
     let each = names.iter().map(|name| (Some(name.as_str()), u64::MAX));
     for (name, number) in each.chain([(None, 0), (None, 1), (None, u64::MAX)]) {

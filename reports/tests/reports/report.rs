@@ -1,12 +1,11 @@
 //! Tests run reports against sample records.
 
-use std::collections::BTreeSet;
-
 use expect_test::expect_file;
 use trial_reports::{
     Anomaly, FaultSpan, Junit, JunitCase, RunRecord, ViolationCount, ViolationRecord, history_edn,
     history_ndjson, latency_csv, series_csv, timeline_csv, to_html, to_json, write,
 };
+use trial_sorted::{Sort, SortedSet};
 
 use crate::{history, markup, run_records as records};
 
@@ -173,7 +172,7 @@ fn all_files_are_written_whole() {
         .unwrap()
         .map(|entry| entry.unwrap().file_name().into_string().unwrap())
         .collect();
-    names.sort();
+    names.stable_sort();
     let all = ["fault-plan.toml", "latency.csv", "record.json", "report.html", "series.csv", "timeline.csv"];
     assert_eq!(names, all);
 }
@@ -189,5 +188,5 @@ fn a_missing_folder_is_an_error_that_names_it() {
 fn a_history_is_written_for_outside_checkers() {
     let history = history::history();
     expect_file!["../golden/history.ndjson"].assert_eq(&history_ndjson(&history));
-    expect_file!["../golden/history.edn"].assert_eq(&history_edn(&history, &BTreeSet::from([4])));
+    expect_file!["../golden/history.edn"].assert_eq(&history_edn(&history, &SortedSet::from([4])));
 }

@@ -6,10 +6,9 @@ mod set;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 use toml::{Table, Value};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::Scenario;
 use crate::write::{section, tables_mut};
@@ -44,9 +43,9 @@ pub enum ChangeError {
 /// scenario's, then those injected by hand.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RemovedFaults {
-    taken: BTreeSet<usize>,
+    taken: SortedSet<usize>,
     /// The numbers beyond the scenario's own faults that have not come up yet.
-    awaited: BTreeSet<usize>,
+    awaited: SortedSet<usize>,
 }
 
 impl RemovedFaults {
@@ -161,9 +160,9 @@ impl Scenario {
     }
 
     /// Lists the values that the file gives in these tables, by their key for `--set`.
-    pub fn values_in(&self, tables: &[&str]) -> BTreeMap<String, String> {
+    pub fn values_in(&self, tables: &[&str]) -> SortedMap<String, String> {
         let file = self.file();
-        let mut values = BTreeMap::new();
+        let mut values = SortedMap::new();
         for name in tables {
             for (key, value) in file.get(*name).and_then(Value::as_table).unwrap_or(&Table::new()) {
                 values.insert(

@@ -1,6 +1,5 @@
 //! Finds the places in a scenario file that `--set key=value` means.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::str::FromStr;
 
@@ -11,6 +10,7 @@ use trial_client::share::ShareConsumerConfig;
 use trial_metadata::config::{ConfigLink, ConfigScope, TOPIC_CONFIGS, broker_configs};
 use trial_node::OpenError;
 use trial_service::ConfigNames;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Workload;
 
 use super::ChangeError;
@@ -184,7 +184,7 @@ impl Setting {
         }
 
         let mut listed =
-            BTreeSet::from_iter(scenario.share_groups.iter().map(|it| it.get_ref().name.as_str()));
+            SortedSet::from_iter(scenario.share_groups.iter().map(|it| it.get_ref().name.as_str()));
         for group in scenario.worker_groups().filter(|group| !is_default && listed.insert(group)) {
             let entry = Table::from_iter([("name".to_owned(), group.into())]);
             if let Value::Array(entries) = file.entry("share_group").or_insert(Value::Array(Vec::new())) {
@@ -349,7 +349,7 @@ fn is_topic_config(name: &str) -> bool {
 }
 
 fn is_client_config(client: &str, name: &str) -> bool {
-    let given = BTreeMap::from([(name.to_owned(), String::new())]);
+    let given = SortedMap::from([(name.to_owned(), String::new())]);
     let error = match client {
         "producer" => ProducerConfig::from_properties(&given).err(),
         _ if ["share.acknowledgement.mode", "share.acquire.mode"].contains(&name) => None,

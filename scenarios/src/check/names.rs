@@ -1,12 +1,11 @@
 //! Checks references to hosts, topics, partitions, groups and log directories.
 
-use std::collections::BTreeMap;
-
 use trial_faults::{DiskPart, Fault, FaultEntry, Leadership, Target};
 use trial_metadata::config::ConfigScope;
 use trial_node::TopicPartition;
 use trial_node::config::Value;
 use trial_service::ScenarioView;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 
 use crate::Scenario;
@@ -97,7 +96,7 @@ pub struct KnownNames {
     /// Rack names.
     pub racks: Vec<String>,
     /// Partition count by topic.
-    pub topics: BTreeMap<String, u32>,
+    pub topics: SortedMap<String, u32>,
     /// Group ids, or `None` to allow any.
     pub groups: Option<Vec<String>>,
     /// Transactional ids, or `None` to allow any.
@@ -266,7 +265,7 @@ impl KnownNames {
 }
 
 /// Returns the directories listed in `log.dirs`.
-pub fn log_dirs(config: &BTreeMap<String, Value>) -> Vec<String> {
+pub fn log_dirs(config: &SortedMap<String, Value>) -> Vec<String> {
     let text = config.get("log.dirs").map(Value::text).unwrap_or_default();
     let folders = text.split(',').filter_map(|dir| dir.trim().strip_prefix('/'));
     folders.filter(|name| !name.is_empty()).map(str::to_owned).collect()

@@ -140,7 +140,7 @@ mod tests {
     #[test]
     fn sizes_cover_their_range() {
         let values = generate_sized(ValueSize { min: 0, max: 3 });
-        let sizes: std::collections::BTreeSet<_> = (0..100).map(|n| values.value(n).len()).collect();
+        let sizes: trial_sorted::SortedSet<_> = (0..100).map(|n| values.value(n).len()).collect();
         assert_eq!(sizes, [0, 1, 2, 3].into());
     }
 }

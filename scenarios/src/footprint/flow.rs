@@ -1,13 +1,12 @@
 //! Follows the records of some producers into a topic: what gets through, in what batches, and what is kept.
 
-use std::collections::BTreeMap;
-
 use crate::{Scenario, Topic, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
 use trial_metadata::MetadataImage;
 use trial_metadata::config::{BrokerConfig, StaticConfig, TopicConfig, topic_value};
 use trial_node::{NodeId, Span};
+use trial_sorted::SortedMap;
 use trial_wire::Compression;
 use trial_wire::batch::{BatchBuilder, HEADER_LEN};
 use trial_workloads::{Corpus, Keys, topic_name};
@@ -72,7 +71,7 @@ impl Configs {
         let given = StaticConfig::parse_for(scenario.behavior(), given).expect("the scenario was checked");
 
         let (image, node, name) = (MetadataImage::default(), NodeId(0), topic_name(&topic.name));
-        let own: BTreeMap<String, String> = properties(&topic.config);
+        let own: SortedMap<String, String> = properties(&topic.config);
         let topic = TopicConfig::from_values(|def| {
             let own = own.get(def.name).map(|value| value.trim()).filter(|value| def.validate(value).is_ok());
             own.or_else(|| topic_value(&given, &image, node, &name, def.name)).unwrap_or(def.default)

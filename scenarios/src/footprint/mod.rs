@@ -7,13 +7,12 @@ mod flow;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use crate::{Scenario, corpus, properties};
 use bytes::Bytes;
 use trial_client::producer::ProducerConfig;
 use trial_memory::TooLarge;
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_workloads::{Keys, ProduceEntry, Workload};
 
 pub use flow::{Flow, SampleRecord, Written, sample_of};
@@ -83,7 +82,7 @@ impl Footprint {
     /// Counts one cluster's partitions, and returns the number of its hosts.
     fn add_cluster(&mut self, scenario: &Scenario) -> u64 {
         let servers = f64::from(scenario.cluster.servers());
-        let mut partitions = BTreeMap::new();
+        let mut partitions = SortedMap::new();
         for topic in scenario.initial_topics() {
             let replicas = f64::from(topic.replication_factor);
             let each = PARTITION_BYTES + replicas * REPLICA_BYTES + servers * BROKER_PARTITION_BYTES;

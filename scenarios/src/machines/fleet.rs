@@ -1,9 +1,8 @@
 //! Builds each host's queueing model from its machine and its Kafka configs.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::config::ConfigScope;
 use trial_node::{KafkaVersion, Span};
+use trial_sorted::SortedMap;
 use trial_world::{Allowance, BrokerProcess, Hardware, MachineProfile, Model, ProcessModel, StandIn};
 
 /// More threads than this in one pool make no difference.
@@ -53,7 +52,7 @@ impl Fleet {
     }
 
     /// The profile of a broker with these configs.
-    pub fn broker(&self, config: &BTreeMap<String, String>, zone: u32) -> MachineProfile {
+    pub fn broker(&self, config: &SortedMap<String, String>, zone: u32) -> MachineProfile {
         let process = BrokerProcess {
             network_threads: count(config, "num.network.threads", 3),
             handlers: count(config, "num.io.threads", 8),
@@ -66,7 +65,7 @@ impl Fleet {
     }
 
     /// The profile of a producer or consumer with these configs.
-    pub fn client(&self, config: &BTreeMap<String, String>, zone: u32) -> MachineProfile {
+    pub fn client(&self, config: &SortedMap<String, String>, zone: u32) -> MachineProfile {
         let process = ProcessModel::Client {
             in_flight_max: count(config, "max.in.flight.requests.per.connection", 5),
             receive_buffer: buffer(config, "receive.buffer.bytes", 64 << 10),
@@ -80,15 +79,15 @@ impl Fleet {
     }
 }
 
-fn number(config: &BTreeMap<String, String>, name: &str, default: i64) -> i64 {
+fn number(config: &SortedMap<String, String>, name: &str, default: i64) -> i64 {
     config.get(name).and_then(|value| value.trim().parse().ok()).unwrap_or(default)
 }
 
-fn count(config: &BTreeMap<String, String>, name: &str, default: i64) -> u32 {
+fn count(config: &SortedMap<String, String>, name: &str, default: i64) -> u32 {
     number(config, name, default).clamp(1, THREADS_MAX) as u32
 }
 
 /// A socket buffer's size; `None` for -1.
-fn buffer(config: &BTreeMap<String, String>, name: &str, default: i64) -> Option<u32> {
+fn buffer(config: &SortedMap<String, String>, name: &str, default: i64) -> Option<u32> {
     u32::try_from(number(config, name, default)).ok().map(|bytes| bytes.max(BUFFER_MIN))
 }

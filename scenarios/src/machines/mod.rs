@@ -7,9 +7,9 @@ pub mod rows;
 mod tests;
 mod volume;
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 
 use crate::corpus::{self, CorpusError};
@@ -106,7 +106,7 @@ impl MachineCatalog {
     }
 
     fn add(&mut self, file: &str, text: &str) -> Result<(), MachineError> {
-        let mut lines = BTreeMap::new();
+        let mut lines = SortedMap::new();
         let mut unused = Vec::new();
         for mut row in rows::read(file, text, HEADER)? {
             let name = if row.has("volume") {

@@ -1,7 +1,6 @@
 //! Reads a file once for each of its clusters, each time without the entries of the others.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::{Sort, SortedMap};
 use trial_text::dashed;
 
 use super::fields::spelled;
@@ -31,7 +30,7 @@ struct Layout {
     clusters: Vec<Node>,
     names: Vec<String>,
     /// The cluster of each entry, by its offset.
-    homes: BTreeMap<usize, usize>,
+    homes: SortedMap<usize, usize>,
     /// The keys `cluster` and `region`, by the offset of their entry. The entries' own types do not know them.
     lifted: Vec<(usize, Node)>,
 }
@@ -168,7 +167,7 @@ impl Layout {
             for part in &mut parts {
                 all.extend_from_slice(list.find(part).map_or(&[], |node| node.children()));
             }
-            all.sort_by_key(|entry| entry.at);
+            all.stable_sort_by_key(|entry| entry.at);
 
             for entry in all {
                 let Content::Table(fields) = &mut entry.content else { continue };
@@ -215,7 +214,7 @@ fn share_out(read: &mut [(Scenario, Vec<Undeployed>)]) {
         return;
     }
     let mut mend = Vec::from_iter(read.iter().flat_map(|(it, _)| it.cluster.mend.clone()));
-    mend.sort();
+    mend.stable_sort();
     mend.dedup();
     let bug = read.iter().find_map(|(it, _)| it.cluster.bug);
     let groups = |it: &Scenario| {

@@ -1,12 +1,11 @@
 //! Rewrites tables of Kafka configs to Kafka's own names and values.
 
-use std::collections::BTreeMap;
-
 use toml::Value;
 use trial_client::properties::{ClientKind, Translation};
 use trial_metadata::config::{ConfigKind, ConfigScope};
 use trial_node::config::plain_value;
 use trial_service::ConfigNames;
+use trial_sorted::SortedMap;
 use trial_text::{folded, properties};
 
 use super::findings::Findings;
@@ -72,7 +71,7 @@ fn pasted(text: &str, mut at: usize, findings: &mut Findings) -> Vec<Node> {
         Vec::new()
     });
     let lines: Vec<&str> = text.lines().collect();
-    let mut entries = BTreeMap::new();
+    let mut entries = SortedMap::new();
     // Java clients log their settings below a line such as "ProducerConfig values:".
     for property in properties.iter().filter(|property| !property.value.trim_end().ends_with("values:")) {
         let line = lines.get(property.line - 1).zip(findings.source.get(at..));
@@ -126,7 +125,7 @@ pub(super) fn client(kind: ClientKind, config: &mut Node, findings: &mut Finding
 
 /// Rewrites the configs of brokers or of a topic. They are validated later.
 pub(super) fn server(scope: ConfigScope, config: &mut Node, findings: &mut Findings) {
-    let mut by_name = BTreeMap::new();
+    let mut by_name = SortedMap::new();
     for (entry, value) in take_entries(config, findings) {
         let name = server_name(&entry.key);
         let value = match scope.implemented().iter().find(|def| def.name == name).map(|def| def.kind) {
@@ -144,7 +143,7 @@ pub(super) fn server(scope: ConfigScope, config: &mut Node, findings: &mut Findi
 
 /// Rewrites the configs of a service. They are validated later.
 pub(super) fn service(names: ConfigNames, config: &mut Node, findings: &mut Findings) {
-    let mut by_name = BTreeMap::new();
+    let mut by_name = SortedMap::new();
     for (entry, value) in take_entries(config, findings) {
         let name = (names.standard)(&entry.key);
         if by_name.insert(name.clone(), rewritten(&entry, &name, &plain_value(&name, &value))).is_some() {

@@ -1,8 +1,7 @@
 //! Brings `[[connector]]` entries into one form: a name, a table of settings, and workers to run them.
 
-use std::collections::BTreeSet;
-
 use trial_connect::ConnectorFile;
+use trial_sorted::SortedSet;
 
 use super::clusters::child;
 use super::configs::join_dotted_keys;
@@ -18,7 +17,7 @@ pub(super) fn complete(root: &mut Node, findings: &mut Findings) {
         .and_then(|clusters| items(clusters).first())
         .and_then(|it| text_of(it, "name"));
     let home = |entry: &Node| text_of(entry, "cluster").or(first.clone()).map(|name| name.to_lowercase());
-    let mut staffed: BTreeSet<_> = field(root, "connect").map_or(&[][..], items).iter().map(home).collect();
+    let mut staffed: SortedSet<_> = field(root, "connect").map_or(&[][..], items).iter().map(home).collect();
 
     let mut implied = Vec::new();
     for entry in child(root, "connector").map(as_list).into_iter().flatten() {

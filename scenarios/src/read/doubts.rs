@@ -86,7 +86,7 @@ impl Doubts {
         // Of several entries for a pipeline, all upper limits count, but only the first one's lower limits.
         let is_lost = |later: &Node| is_table || later.children().iter().any(|it| it.key.ends_with("_min"));
 
-        let mut seen = std::collections::BTreeMap::new();
+        let mut seen = trial_sorted::SortedMap::new();
         for child in children {
             let Some(name) = name(child) else { continue };
             let Some(earlier) = seen.insert(name.clone(), child) else { continue };

@@ -1,9 +1,9 @@
 //! Collects a file's problems, and keeps one mistake from being reported as several.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use trial_service::Manifest;
+use trial_sorted::SortedSet;
 
 use super::lenient::ReadError;
 use super::tree::{Content, Node};
@@ -32,7 +32,7 @@ pub(super) struct Findings {
     /// Each note's byte offset and text.
     pub notes: Vec<(usize, String)>,
     /// The client properties that have no effect.
-    pub ignored: BTreeSet<String>,
+    pub ignored: SortedSet<String>,
     /// The services that the file may use.
     pub services: Vec<Manifest>,
     /// The service whose entries are being read.

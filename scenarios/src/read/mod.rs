@@ -19,6 +19,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use trial_node::KafkaVersion;
+use trial_sorted::Sort;
 
 pub use self::references::read_schema;
 use crate::check::{Basis, CheckError, Mistake};
@@ -69,7 +70,7 @@ impl fmt::Display for ScenarioError {
 
 impl ScenarioError {
     fn new(file: &str, text: &str, mut problems: Vec<(usize, String)>) -> ScenarioError {
-        problems.sort();
+        problems.stable_sort();
         problems.dedup();
         let mut problems =
             problems.into_iter().take(PROBLEMS_MAX).map(|(at, what)| (line_of(text, at), what));
@@ -309,7 +310,7 @@ fn read_tree(
     Scenario::acquaint(&mut clusters);
     let mut scenario = clusters.swap_remove(0);
     findings.notes.extend(doubts.notes);
-    findings.notes.sort();
+    findings.notes.stable_sort();
     findings.notes.dedup();
     scenario.doubts = findings.notes.into_iter().map(|(_, note)| note).collect();
     scenario.ignored_properties = findings.ignored.into_iter().collect();
@@ -321,7 +322,7 @@ fn parse(text: &str) -> Result<Node, Vec<(usize, String)>> {
     let (root, errors) = Node::parse(text);
     let mut problems: Vec<_> =
         errors.iter().take(PROBLEMS_MAX).map(|error| syntax_problem(text, error)).collect();
-    problems.sort_by_key(|(at, _)| *at);
+    problems.stable_sort_by_key(|(at, _)| *at);
     problems.dedup_by_key(|(at, _)| line_of(text, *at));
     if problems.is_empty() { Ok(root) } else { Err(problems) }
 }
@@ -404,7 +405,7 @@ fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Pur
             mistake: Mistake::based_on(Basis::Topics, "topic", NO_TOPIC.to_owned()),
         });
     }
-    errors.sort();
+    errors.stable_sort();
     errors.dedup();
     errors
 }

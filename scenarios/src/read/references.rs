@@ -1,9 +1,9 @@
 //! Takes in the files that a schema refers to: Protobuf's imports, Avro's named types and JSON Schema's `$ref`s.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use trial_formats::SchemaType;
+use trial_sorted::{Sort, SortedMap};
 use trial_workloads::{SchemaFile, UserSchema};
 
 use super::files::{read, read_for_scenario};
@@ -57,7 +57,7 @@ fn gather(
     file: &SchemaFile,
     folder: &Path,
     mut text_of: impl FnMut(&Path) -> Option<String>,
-) -> BTreeMap<String, String> {
+) -> SortedMap<String, String> {
     // Imports often start from a folder above their file's.
     let own_path = Path::new(file.path.as_deref().unwrap_or("."));
     let above = own_path.ancestors().skip(1).map(|parent| folder.join(parent));
@@ -88,7 +88,7 @@ fn avro_file_of(name: &str, folder: &Path) -> Option<PathBuf> {
     let mut paths = Vec::from_iter(
         paths.filter(|path| path.extension().is_some_and(|it| it.eq_ignore_ascii_case("avsc"))),
     );
-    paths.sort();
+    paths.stable_sort();
 
     let name_in = |path: &PathBuf| {
         let schema: serde_json::Value = serde_json::from_str(&read(path).ok()?).ok()?;

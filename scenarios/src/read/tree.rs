@@ -2,6 +2,7 @@
 
 use toml::Value;
 use toml::de::{DeTable, DeValue};
+use trial_sorted::Sort;
 
 /// A table entry or a list item.
 #[derive(Clone, Debug)]
@@ -63,7 +64,7 @@ impl Node {
                     .iter()
                     .map(|(key, value)| Node::convert(key.get_ref(), key.span().start, value.get_ref()));
                 let mut entries: Vec<Node> = entries.collect();
-                entries.sort_by_key(|entry| entry.at);
+                entries.stable_sort_by_key(|entry| entry.at);
                 Content::Table(entries)
             }
             DeValue::String(text) => Content::Scalar(text.as_ref().into()),

@@ -10,9 +10,9 @@ mod scenario;
 mod tests;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::ops::Range;
 
+use trial_sorted::{Sort, SortedMap};
 use trial_text::{folded, properties};
 
 pub(crate) use find::pem_blocks;
@@ -46,7 +46,7 @@ fn is_jaas(name: &str) -> bool {
 #[derive(Clone, Debug, Default)]
 pub struct Mask {
     /// The passwords of a scenario's users, and the text to write for each.
-    passwords: BTreeMap<String, String>,
+    passwords: SortedMap<String, String>,
 }
 
 impl Mask {
@@ -56,7 +56,7 @@ impl Mask {
     }
 
     /// Hides all secrets, and gives these users other passwords, so that the same logins succeed.
-    pub fn standing_in(users: &BTreeMap<String, String>) -> Mask {
+    pub fn standing_in(users: &SortedMap<String, String>) -> Mask {
         // Kafka refuses an empty password, but would accept its stand-in.
         let passwords = users.values().filter(|password| !password.is_empty());
         let numbered = passwords.zip(1..).map(|(password, n)| (password.clone(), format!("stand-in-{n}")));
@@ -105,7 +105,7 @@ impl Mask {
 
     /// Replaces these places of a text. They may overlap.
     fn hide(&self, text: &str, mut secrets: Vec<Range<usize>>) -> String {
-        secrets.sort_by_key(|secret| (secret.start, Reverse(secret.end)));
+        secrets.stable_sort_by_key(|secret| (secret.start, Reverse(secret.end)));
 
         let mut masked = String::with_capacity(text.len());
         let mut done = 0;

@@ -1,14 +1,13 @@
 //! Sorts the configs of a real broker or topic into those that a scenario can use and those it cannot.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_metadata::config::{ConfigError, ConfigKind, ConfigScope};
 use trial_node::{Behavior, KafkaVersion};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::secret::is_secret;
 
 /// Configs as Kafka spells them.
-pub type Configs = BTreeMap<String, String>;
+pub type Configs = SortedMap<String, String>;
 
 /// Parts of the names of configs that place a node in its cluster.
 const WIRING: &[&str] = &[
@@ -91,13 +90,13 @@ impl Reason {
 #[derive(Clone, Debug, Default)]
 pub struct LeftOut {
     kafka: KafkaVersion,
-    names: BTreeMap<Reason, BTreeSet<String>>,
+    names: SortedMap<Reason, SortedSet<String>>,
 }
 
 impl LeftOut {
     /// Starts an empty list, for configs that are meant for this version of Kafka.
     pub fn new(kafka: KafkaVersion) -> LeftOut {
-        LeftOut { kafka, names: BTreeMap::new() }
+        LeftOut { kafka, names: SortedMap::new() }
     }
 
     /// Returns the configs that a scenario can use, and remembers the others.
@@ -135,7 +134,7 @@ impl LeftOut {
 
     /// One line for each reason.
     pub fn notes(&self) -> Vec<String> {
-        let line = |(reason, names): (&Reason, &BTreeSet<String>)| {
+        let line = |(reason, names): (&Reason, &SortedSet<String>)| {
             format!("left out ({}): {}", reason.text(self.kafka), Vec::from_iter(names.clone()).join(", "))
         };
         self.names.iter().map(line).collect()

@@ -4,7 +4,6 @@ mod http;
 mod placement;
 mod view;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -14,6 +13,7 @@ use trial_connector::Plugins;
 use trial_node::Endpoint;
 use trial_registry::Registry;
 use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost};
+use trial_sorted::{Sort, SortedMap};
 use trial_store::ObjectStore;
 
 pub use self::http::HttpService;
@@ -150,7 +150,7 @@ impl Scenario {
     }
 
     /// Returns the `latency` and the `bandwidth` of its object store, as far as the file has them.
-    pub fn object_store_speed(&self) -> BTreeMap<String, String> {
+    pub fn object_store_speed(&self) -> SortedMap<String, String> {
         let file = self.file();
         let table = file.get(ObjectStore::MANIFEST.table).map(|store| store.get(0).unwrap_or(store));
         let text = |key: &str| Some((key.to_owned(), table?.get(key)?.as_str()?.to_owned()));
@@ -174,7 +174,9 @@ impl Scenario {
         for (index, services) in services.into_iter().enumerate() {
             turns.extend(services.into_iter().map(|service| (index, service)));
         }
-        turns.sort_by_key(|(_, service)| (service.table != Registry::MANIFEST.table, rank(service.table)));
+        turns.stable_sort_by_key(|(_, service)| {
+            (service.table != Registry::MANIFEST.table, rank(service.table))
+        });
 
         for (index, service) in turns {
             Scenario::acquaint(clusters);
@@ -185,7 +187,7 @@ impl Scenario {
             if !cluster.has_object_store() && ObjectStore::is_needed(cluster) {
                 cluster.deploy(Undeployed::new(Arc::new(ObjectStore), Vec::new(), Vec::new()))?;
             }
-            cluster.services.sort_by_key(|service| rank(service.manifest.table));
+            cluster.services.stable_sort_by_key(|service| rank(service.manifest.table));
         }
         Ok(())
     }

@@ -1,12 +1,12 @@
 //! Shows a scenario to its services.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_metadata::config::ConfigScope;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
 use trial_service::{Deployment, ScenarioTopic, ScenarioView, UserSchema};
+use trial_sorted::SortedMap;
 use trial_workloads::Workload;
 use trial_world::WorldConfig;
 
@@ -114,11 +114,11 @@ impl ScenarioView for Scenario {
         topics.collect()
     }
 
-    fn wrong_topic_configs(&self, configs: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
+    fn wrong_topic_configs(&self, configs: &SortedMap<String, Value>) -> SortedMap<String, String> {
         wrong_configs(Scenario::behavior(self), ConfigScope::Topic, configs)
     }
 
-    fn login(&self, user: Option<&str>) -> BTreeMap<String, String> {
+    fn login(&self, user: Option<&str>) -> SortedMap<String, String> {
         Scenario::login(self, user)
     }
 

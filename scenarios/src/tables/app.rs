@@ -1,6 +1,5 @@
 //! The `[[app]]` table.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::PathBuf;
 
@@ -8,6 +7,7 @@ use serde::de::value::SeqAccessDeserializer;
 use serde::de::{SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use toml::{Spanned, Table};
+use trial_sorted::SortedMap;
 
 use crate::check::{Basis, Mistake, Problems};
 use crate::{Scenario, is_topic_name};
@@ -64,7 +64,7 @@ pub struct AppEntry {
     pub reset: Option<String>,
     /// More environment variables.
     #[serde(default)]
-    pub env: BTreeMap<String, String>,
+    pub env: SortedMap<String, String>,
 }
 
 /// The promise of an application.
@@ -140,7 +140,7 @@ impl Default for AppEntry {
             resend: false,
             result: None,
             reset: None,
-            env: BTreeMap::new(),
+            env: SortedMap::new(),
         }
     }
 }

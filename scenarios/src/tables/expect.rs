@@ -1,11 +1,10 @@
 //! The `[expect]` table.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_checkers::CauseKind;
 use trial_client::errors;
 use trial_node::{KafkaFault, Span, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_text::{nearest, quantity};
 
 use crate::Scenario;
@@ -55,7 +54,7 @@ pub struct Expect {
     pub acked_min: Option<u64>,
     /// The minimum number of failed records, by Kafka error name.
     #[serde(default)]
-    pub failed_min: BTreeMap<String, u64>,
+    pub failed_min: SortedMap<String, u64>,
     /// The maximum number of acknowledged records that may be lost, regardless of `acks`.
     pub lost_max: Option<u64>,
     /// The maximum number of extra copies of records in the log.

@@ -1,10 +1,9 @@
 //! The `[[region]]` and `[[link]]` tables, and the region of each host.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_faults::Target;
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_text::{nearest, quantity};
 
 use crate::check::Problems;
@@ -61,9 +60,9 @@ impl Scenario {
 
     /// Returns the region of each of the cluster's servers, clients and services, by host name. Brokers, controllers
     /// and the hosts of each workload and service take the cluster's regions in turn.
-    pub fn host_regions(&self) -> BTreeMap<String, &str> {
+    pub fn host_regions(&self) -> SortedMap<String, &str> {
         let in_turn = || self.cluster.regions.iter().map(String::as_str).cycle();
-        let mut regions = BTreeMap::new();
+        let mut regions = SortedMap::new();
         for servers in [0..self.cluster.nodes, self.cluster.nodes..self.cluster.servers()] {
             regions.extend(servers.map(|server| self.cluster.host_name(server)).zip(in_turn()));
         }

@@ -1,11 +1,10 @@
 //! The `[[share_group]]` table, and the checks of share workloads against the rest of a scenario.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_metadata::config::{ConfigError, ConfigLink, ConfigScope};
 use trial_node::KafkaVersion;
 use trial_node::config::{Value, properties};
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_workloads::Workload;
 
@@ -29,7 +28,7 @@ pub struct ShareGroup {
     /// Group configs, such as `share.record.lock.duration.ms`. For a workload's group, `share.auto.offset.reset`
     /// defaults to `earliest`.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 /// Expected results for one share group.
@@ -74,10 +73,10 @@ impl Scenario {
     }
 
     /// Returns the configs that the operator sets, by share group.
-    pub fn share_group_configs(&self) -> BTreeMap<String, BTreeMap<String, String>> {
+    pub fn share_group_configs(&self) -> SortedMap<String, SortedMap<String, String>> {
         let entries = self.share_groups.iter().map(|entry| entry.get_ref());
         let mut all =
-            BTreeMap::from_iter(entries.map(|entry| (entry.name.clone(), properties(&entry.config))));
+            SortedMap::from_iter(entries.map(|entry| (entry.name.clone(), properties(&entry.config))));
 
         // A group gets its partitions only after some seconds, and would pass over the first records of the load.
         for group in self.worker_groups() {

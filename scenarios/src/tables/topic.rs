@@ -1,10 +1,9 @@
 //! The `[[topic]]` table.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::Deserialize;
 use trial_metadata::config::{ConfigScope, StaticConfig, TopicConfig};
 use trial_node::config::{Value, properties};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::admin::wrong_replicas;
 use super::cluster::wrong_configs;
@@ -28,7 +27,7 @@ pub struct Topic {
     pub assignments: Vec<Vec<String>>,
     /// Topic configs, by their Kafka names.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 impl Topic {
@@ -40,7 +39,7 @@ impl Topic {
 
 impl Scenario {
     pub(crate) fn check_topics(&self, problems: &mut Problems) {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         problems.of_each(&self.topics, |_, topic, problems| {
             if !seen.insert(&topic.name) {
                 problems.add("name", format!("topic {:?} is listed twice", topic.name));

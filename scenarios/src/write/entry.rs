@@ -1,10 +1,10 @@
 //! The keys of a draft, and the forms in which their values are written.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use toml::{Table, Value};
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_text::quantity::format_span;
 
 use crate::server_properties::{Configs, quoted};
@@ -35,7 +35,7 @@ pub(super) enum Item {
     /// Kafka configs below a header of their own. This must be the last entry of its table.
     ConfigLines(Configs),
     /// One line of Kafka configs for each name.
-    ConfigsByName(BTreeMap<String, Configs>),
+    ConfigsByName(SortedMap<String, Configs>),
 }
 
 impl Entry {
@@ -102,16 +102,22 @@ impl Entry {
             Item::Text(text) => text.into(),
             Item::List(items) => items.into(),
             Item::Rows(rows) => rows.into(),
-            Item::Role(role, name) => BTreeMap::from([(role, name)]).into(),
-            Item::Configs(configs) => Configs::from_iter(configs).into(),
-            Item::ConfigLines(configs) => configs.into(),
-            Item::ConfigsByName(owners) => owners.into(),
+            Item::Role(role, name) => text_table([(role.to_owned(), name)]),
+            Item::Configs(configs) => text_table(configs),
+            Item::ConfigLines(configs) => text_table(configs),
+            Item::ConfigsByName(owners) => {
+                Value::Table(owners.into_iter().map(|(name, configs)| (name, text_table(configs))).collect())
+            }
         }
     }
 }
 
 pub(super) fn table(entries: &[Entry]) -> Table {
     entries.iter().map(|entry| (entry.key.clone(), entry.to_value())).collect()
+}
+
+fn text_table(pairs: impl IntoIterator<Item = (String, String)>) -> Value {
+    Value::Table(pairs.into_iter().map(|(name, text)| (name, text.into())).collect())
 }
 
 fn list(items: &[String]) -> String {

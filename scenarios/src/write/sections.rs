@@ -1,9 +1,8 @@
 //! Typed constructors for the tables of a draft.
 
-use std::collections::BTreeMap;
-
 use toml::Table;
 use trial_node::Span;
+use trial_sorted::SortedMap;
 
 use super::entry::{self, Entry, Item};
 use crate::Supervisor;
@@ -36,11 +35,11 @@ pub struct ClusterSpec {
     /// The restart policy.
     pub supervisor: Option<Supervisor>,
     /// Feature levels.
-    pub features: BTreeMap<String, i16>,
+    pub features: SortedMap<String, i16>,
     /// Broker configs.
     pub config: Configs,
     /// The keys of `[object_store]` that are text, such as `latency`.
-    pub object_store: BTreeMap<String, String>,
+    pub object_store: SortedMap<String, String>,
 }
 
 /// The hosts that a fault strikes.
@@ -184,7 +183,7 @@ impl DraftSection {
     }
 
     /// An `[[admin]]` step that sets quotas, by client id.
-    pub fn client_quotas(at: Span, quotas: BTreeMap<String, Configs>) -> DraftSection {
+    pub fn client_quotas(at: Span, quotas: SortedMap<String, Configs>) -> DraftSection {
         DraftSection::item(
             "admin",
             vec![Entry::span("at", at), Entry::new("client_quota", Item::ConfigsByName(quotas))],

@@ -1,9 +1,8 @@
 //! Typed constructors for the tables of several clusters, and of the services between and beside them.
 
-use std::collections::BTreeSet;
-
 use toml::Table;
 use trial_node::Span;
+use trial_sorted::SortedSet;
 
 use super::DraftSection;
 use super::entry::{Entry, Item};
@@ -21,7 +20,7 @@ pub struct TableSpec {
     /// The column with the time of a row's last change, unless it has the default name.
     pub timestamp: Option<String>,
     /// More columns, which hold numbers.
-    pub columns: BTreeSet<String>,
+    pub columns: SortedSet<String>,
     /// True if a source reads it. It then gets rows and a modest load.
     pub is_read: bool,
 }

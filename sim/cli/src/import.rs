@@ -1,11 +1,11 @@
 //! `trial import`: writes a scenario from a running cluster or from the files that describe one.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
 use clap::{Args, value_parser};
 use trial_import::{FailingPart, ImportOptions, Imported, PARTITIONS_DEFAULT};
+use trial_sorted::SortedMap;
 
 use crate::input;
 use crate::out::{complain, say};
@@ -130,7 +130,7 @@ fn print_notes(imported: &Imported) {
     }
 }
 
-fn shell_variables() -> BTreeMap<String, String> {
+fn shell_variables() -> SortedMap<String, String> {
     std::env::vars_os()
         .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()))
         .collect()

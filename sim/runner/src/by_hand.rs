@@ -1,12 +1,11 @@
 //! Manual control of a live run: inspects its state, and injects and heals faults.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Map, Value, json};
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Leadership};
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
 use trial_scenarios::{KnownNames, Mistake, NO_SLOW_DISK, culprit, explain, of_key, too_often};
+use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, HostState};
 
 use crate::run::Run;
@@ -352,7 +351,7 @@ impl Run {
     }
 
     fn violations_so_far(&self) -> Value {
-        let mut counts = BTreeMap::new();
+        let mut counts = SortedMap::new();
         let mut violations = Vec::new();
         for checkers in self.watch.clusters.iter().map(|cluster| &cluster.checkers) {
             checkers.counts().iter().for_each(|(name, count)| *counts.entry(*name).or_insert(0) += count);

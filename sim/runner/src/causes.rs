@@ -1,13 +1,12 @@
 //! Summarizes the known causes of a run and judges them against the scenario's expectations.
 
-use std::collections::BTreeMap;
-
 use trial_checkers::{Allowed, CauseKind, Checkers};
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::feature::ELIGIBLE_LEADER_REPLICAS_VERSION_FEATURE as ELR_VERSION;
 use trial_node::{KafkaFault, Presence};
 use trial_reports::{CauseRecord, Expectation, Note, Subject};
 use trial_scenarios::Scenario;
+use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;
 
 /// The number of occurrences whose facts are kept per cause.
@@ -46,9 +45,9 @@ pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseReco
     let mut causes: Vec<_> = checkers.causes().collect();
     causes.retain(|(kind, cause)| cause.violations > 0 || matches!(kind, CauseKind::Kafka(_)));
     // Occurrences that did harm come first, so that the evidence shows them.
-    causes.sort_by_key(|(_, cause)| (cause.violations == 0, cause.at));
+    causes.stable_sort_by_key(|(_, cause)| (cause.violations == 0, cause.at));
 
-    let mut records = BTreeMap::new();
+    let mut records = SortedMap::new();
     for (kind, cause) in causes {
         let mut blamed = checkers.violations().iter().filter(|v| v.cause == Some(kind));
         let expected =
@@ -73,7 +72,7 @@ pub(crate) fn records(scenario: &Scenario, checkers: &Checkers) -> Vec<CauseReco
     }
 
     let mut records: Vec<_> = records.into_values().collect();
-    records.sort_by_key(|record| record.at_ns);
+    records.stable_sort_by_key(|record| record.at_ns);
     records
 }
 

@@ -2,7 +2,6 @@
 
 mod replicas;
 
-use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -13,6 +12,7 @@ use trial_disk::SimDisk;
 use trial_memory::TooLarge;
 use trial_node::{Disk, DiskError, Span};
 use trial_scenarios::{Scenario, plan};
+use trial_sorted::{Sort, SortedMap};
 use trial_storage::log_dir::META_PROPERTIES;
 use trial_world::Engine;
 
@@ -211,16 +211,16 @@ fn check_log_dirs(broker: &Path, log_dirs: &[String]) -> Result<(), DataDirError
         .filter(|(dir, path)| !log_dirs.contains(dir) && path.join(META_PROPERTIES).exists())
         .map(|(_, path)| path)
         .collect::<Vec<_>>();
-    left_out.sort();
+    left_out.stable_sort();
     let Some(path) = left_out.into_iter().next() else { return Ok(()) };
     Err(DataDirError::LeftOut { path, log_dirs: log_dirs.join(",") })
 }
 
 /// Adds up the longest replica of each partition.
 fn log_bytes(folders: &mut [FileDisk]) -> Result<u64, DiskError> {
-    let mut longest: BTreeMap<String, u64> = BTreeMap::new();
+    let mut longest: SortedMap<String, u64> = SortedMap::new();
     for folder in folders {
-        let mut own: BTreeMap<String, u64> = BTreeMap::new();
+        let mut own: SortedMap<String, u64> = SortedMap::new();
         for path in folder.files()? {
             let Some(partition) = replicas::partition_of(&path) else { continue };
             let file = folder.open(&path, false)?;
@@ -378,7 +378,7 @@ mod tests {
             .expect("should exist")
             .map(|entry| entry.expect("a readable entry").file_name())
             .collect();
-        names.sort();
+        names.stable_sort();
         assert_eq!(names, [LOCK, ABOUT]);
     }
 

@@ -1,6 +1,5 @@
 //! Plans the hosts of a scenario, and describes the load to the checkers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::{BrokerConfig, ProcessRoles};
@@ -14,6 +13,7 @@ use trial_scenarios::plan::{
     workload_host_names,
 };
 use trial_service::Process;
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ConsumeWorkload, ConsumerRole, Corpus, OperateWorkload, Semantics, SetupWorkload, Share,
@@ -63,7 +63,7 @@ pub(crate) fn of(scenario: &Scenario, corpus: &mut dyn FnMut(ValueSize) -> Corpu
 pub(crate) fn servers(scenario: &Scenario) -> Vec<HostPlan> {
     let cluster = &scenario.cluster;
     let host = |server| StrBytes::from_string(cluster.host_name(server));
-    let voters: BTreeMap<_, _> =
+    let voters: SortedMap<_, _> =
         cluster.voters().map(|server| (cluster.node_id(server), host(server))).collect();
     let properties = broker_properties(scenario);
     let metadata_pool = trial_broker::MetadataPool::default();
@@ -106,7 +106,7 @@ fn trusted_bootstrap(scenario: &Scenario) -> Vec<Endpoint> {
 }
 
 /// The initial feature levels set by the scenario and its variant.
-fn features(scenario: &Scenario) -> BTreeMap<String, i16> {
+fn features(scenario: &Scenario) -> SortedMap<String, i16> {
     let mut features = scenario.cluster.features.clone();
     let transaction_version = scenario.variant().transaction_version;
     features.extend(transaction_version.map(|level| ("transaction.version".to_owned(), level)));
@@ -118,7 +118,7 @@ pub(crate) fn operator(scenario: &Scenario) -> HostPlan {
     let mut workloads: Vec<Arc<dyn WorkloadConfig>> = vec![Arc::new(setup(scenario))];
     let calls = calls(scenario);
     if !calls.is_empty() {
-        workloads.push(Arc::new(OperateWorkload { calls, config: BTreeMap::new() }));
+        workloads.push(Arc::new(OperateWorkload { calls, config: SortedMap::new() }));
     }
     workloads.extend(scenario.services.iter().flat_map(|service| service.deployment.operator_workloads()));
 
@@ -190,7 +190,7 @@ pub(crate) fn auditor(scenario: &Scenario, topics: &[TopicName]) -> (HostPlan, u
             topic: topic.clone(),
             share: Share::whole(number, 1),
             group: None,
-            config: BTreeMap::from([
+            config: SortedMap::from([
                 ("auto.offset.reset".to_owned(), "earliest".to_owned()),
                 // Aborted records should stay invisible and do not count as lost.
                 ("isolation.level".to_owned(), "read_committed".to_owned()),
@@ -211,7 +211,7 @@ fn setup(scenario: &Scenario) -> SetupWorkload {
         brokers: scenario.cluster.nodes,
         topics: topics.collect(),
         group_configs: scenario.share_group_configs(),
-        config: BTreeMap::new(),
+        config: SortedMap::new(),
     }
 }
 

@@ -8,6 +8,7 @@ use trial_node::{Span, Time};
 use trial_reports::live::{Live, LiveFault, LiveGroup, LiveNode, LivePartition, NodeState, StoryKind};
 use trial_reports::{FaultSpan, Lane, RunRecord, Timeline};
 use trial_scenarios::Scenario;
+use trial_sorted::Sort;
 use trial_world::{Engine, HostId, HostState, Role};
 
 use crate::observe::ClusterWatch;
@@ -33,8 +34,8 @@ impl Run {
         for watch in &self.watch.clusters {
             self.add_cluster(&mut live, watch);
         }
-        live.story.sort_by_key(|line| Reverse(line.at_ns));
-        live.violations.sort();
+        live.story.stable_sort_by_key(|line| Reverse(line.at_ns));
+        live.violations.stable_sort();
         live.violations.dedup();
         live
     }

@@ -1,11 +1,10 @@
 //! Samples the number of producer ids that each broker remembers.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BrokerView;
 use trial_node::{Span, Time};
 use trial_reports::ProducerIds;
 use trial_scenarios::Scenario;
+use trial_sorted::SortedMap;
 use trial_workloads::Workload;
 use trial_world::{Engine, HostId};
 
@@ -20,7 +19,7 @@ const NOTABLE: u64 = 10_000;
 #[derive(Clone, Default)]
 pub(crate) struct ProducerIdSamples {
     due: Time,
-    brokers: BTreeMap<HostId, ProducerIds>,
+    brokers: SortedMap<HostId, ProducerIds>,
 }
 
 impl ProducerIdSamples {

@@ -1,8 +1,7 @@
 //! Gives each host of a scenario its machine.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_scenarios::{Scenario, Workload, properties};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{MachineProfile, Role};
 
 use crate::hosts::HostPlan;
@@ -17,7 +16,7 @@ pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile>
         MemberConfig::Broker(broker) => broker.rack.as_deref(),
         MemberConfig::Client(_) | MemberConfig::Service(_) => None,
     });
-    let racks: BTreeSet<&str> = racks.collect();
+    let racks: SortedSet<&str> = racks.collect();
     let zone = |rack: Option<&str>, otherwise: usize| {
         racks.iter().position(|known| Some(*known) == rack).unwrap_or(otherwise % racks.len().max(1)) as u32
     };
@@ -39,7 +38,7 @@ pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile>
     hosts.iter().map(profile).collect()
 }
 
-fn client_config(workload: &Workload) -> BTreeMap<String, String> {
+fn client_config(workload: &Workload) -> SortedMap<String, String> {
     let mut config = workload.producer().map(|role| properties(role.config)).unwrap_or_default();
     config.extend(workload.consumer().into_iter().flat_map(|role| properties(role.config)));
     config

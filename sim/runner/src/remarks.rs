@@ -1,9 +1,8 @@
 //! Points out what the end of a run cut short.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Span, Time};
 use trial_reports::ViolationRecord;
+use trial_sorted::SortedSet;
 use trial_text::quantity::format_span;
 use trial_world::Engine;
 
@@ -24,7 +23,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     }
 
     fn unfinished_admin_steps(&self) -> Vec<String> {
-        let mut unfinished = BTreeSet::new();
+        let mut unfinished = SortedSet::new();
         for client in self.hosts().filter_map(|(host, _)| self.run.world.node(host)?.client()) {
             unfinished.extend(client.view().unfinished_calls);
         }

@@ -1,10 +1,9 @@
 //! Resolves fault targets such as `controller` and `leader_of` to hosts, using the brokers' own state.
 
-use std::collections::BTreeMap;
-
 use trial_faults::Roles;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_world::{Engine, Role, ServerRole};
 
 use crate::member::Member;
@@ -24,7 +23,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     /// Finds the leader of the internal topic partition that owns a group or transactional id.
     fn coordinator(&self, topic: &'static str, key: &str) -> Option<String> {
         let newest = self.newest()?;
-        let mut leaders = BTreeMap::new();
+        let mut leaders = SortedMap::new();
         newest.partitions(&mut |p| {
             if p.topic.as_str() == topic {
                 leaders.insert(p.id.partition, p.leader);

@@ -11,7 +11,7 @@ mod regions;
 mod setup;
 mod supervisor;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_explain::{Detail, Recorder};
@@ -25,6 +25,7 @@ use trial_node::{ClientEvent, ConnId, Span, Time};
 use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_world::{ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
@@ -81,7 +82,7 @@ pub struct Finished {
     /// The client history, including the audit. Empty unless requested, and if the run was stopped.
     pub history: Vec<(Time, ClientEvent)>,
     /// The consumers with `isolation.level=read_uncommitted`, by number.
-    pub read_uncommitted: BTreeSet<u32>,
+    pub read_uncommitted: SortedSet<u32>,
 }
 
 /// An error that prevented a run from completing.
@@ -172,7 +173,7 @@ pub struct Run<E = World<Member>> {
     /// The faults to inject.
     pub plan: FaultPlan,
     /// The region of each host that has one.
-    regions: BTreeMap<HostId, usize>,
+    regions: SortedMap<HostId, usize>,
     /// The traffic between regions, once the run has drained.
     pub(crate) links: Vec<LinkTraffic>,
     /// See [`RunOptions::cluster`].
@@ -180,9 +181,9 @@ pub struct Run<E = World<Member>> {
     /// The number of plan entries from the scenario. Later entries were drawn, or injected by hand.
     pub(crate) planned: usize,
     /// The plan entries that were injected by hand.
-    pub(crate) manual: BTreeSet<usize>,
+    pub(crate) manual: SortedSet<usize>,
     /// The plan entries whose triggers have been armed.
-    pub(crate) aimed: BTreeMap<usize, aimed::Aimed>,
+    pub(crate) aimed: SortedMap<usize, aimed::Aimed>,
     /// The nemesis, until it has done its work.
     pub(crate) drawing: Option<Box<Drawing>>,
     /// The faults injected so far.
@@ -192,7 +193,7 @@ pub struct Run<E = World<Member>> {
     /// The hosts of external clients, if enabled: the shared one, then those of the application.
     pub(crate) outside: Vec<HostId>,
     /// The cluster of each of their open connections, unless it is the first.
-    pub(crate) outside_conns: BTreeMap<ConnId, ClusterId>,
+    pub(crate) outside_conns: SortedMap<ConnId, ClusterId>,
     /// Upcoming injections and heals, in order.
     pub moments: VecDeque<Moment>,
     begun: bool,
@@ -341,7 +342,7 @@ impl<E: Engine<Member>> Run<E> {
         let read_uncommitted = hosts::load(&self.watch.of(chosen).scenario).read_uncommitted;
         let coverages = self.watch.clusters.iter().filter_map(|cluster| cluster.coverage.as_ref());
         let mut reached = Reached::from_iter(coverages.flat_map(|coverage| coverage.finish()));
-        reached.sort_unstable();
+        reached.stable_sort();
         reached.dedup_by_key(|(state, _)| *state);
 
         let mut records = Vec::new();

@@ -1,9 +1,8 @@
 //! Shows a run to the watchers of its services.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, Pending, Time, TopicPartition};
 use trial_service::{CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher};
+use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Engine, Role};
 
@@ -117,11 +116,11 @@ impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
         clients.collect()
     }
 
-    fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
+    fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds> {
         self.cluster.log_ends()
     }
 
-    fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
+    fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
         self.cluster.committed_offsets()
     }
 

@@ -1,7 +1,5 @@
 //! The part of share groups in a run's drain, record and expectations.
 
-use std::collections::BTreeSet;
-
 use trial_checkers::{Checkers, ShareCounts};
 use trial_impact::LoadFigures;
 use trial_node::view::BrokerView;
@@ -10,6 +8,7 @@ use trial_reports::{
     Distribution, Expectation, Mishandled, Mishandling, RunRecord, ShareGroupRecord, Subject,
 };
 use trial_scenarios::{Expect, Scenario};
+use trial_sorted::SortedSet;
 use trial_text::format::count;
 use trial_workloads::WorkerView;
 use trial_world::Engine;
@@ -24,7 +23,7 @@ pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) ->
             format!("worker {} is not a member of share group {}", worker.number, worker.group.as_str());
         Pending::new(Symptom::ConsumerOutsideGroup, summary).remarking(worker.holdup)
     });
-    let subscriptions = BTreeSet::from_iter(workers.iter().map(|worker| (&worker.group, &worker.topic)));
+    let subscriptions = SortedSet::from_iter(workers.iter().map(|worker| (&worker.group, &worker.topic)));
     let behind =
         subscriptions.into_iter().flat_map(|(group, topic)| checkers.share_group_pending(now, group, topic));
     outside.chain(behind).collect()

@@ -1,12 +1,11 @@
 //! Reads the state of one cluster from its running brokers.
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_faults::FaultEntry;
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{NodeId, Offset, TopicPartition};
 use trial_service::LogEnds;
+use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, HostRow, ServerRole};
 
 use crate::member::Member;
@@ -47,12 +46,12 @@ impl<E> Run<E> {
 
 impl Run {
     /// The ends of every partition with a running leader.
-    pub fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
+    pub fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds> {
         self.first_cluster().log_ends()
     }
 
     /// The offsets that groups have committed, according to the running coordinators.
-    pub fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
+    pub fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
         self.first_cluster().committed_offsets()
     }
 
@@ -102,8 +101,8 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     }
 
     /// The ends of every partition with a running leader.
-    pub fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds> {
-        let mut ends = BTreeMap::new();
+    pub fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds> {
+        let mut ends = SortedMap::new();
         for (_, broker) in self.running() {
             broker.hosted(&mut |p, replica| {
                 if replica.leader && replica.leader_epoch == p.leader_epoch {
@@ -123,8 +122,8 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     }
 
     /// Committed group offsets, according to the running coordinators.
-    pub fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset> {
-        let mut committed = BTreeMap::new();
+    pub fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
+        let mut committed = SortedMap::new();
         for (_, broker) in self.running() {
             broker.hosted(&mut |p, replica| {
                 if !replica.leader || replica.leader_epoch != p.leader_epoch {

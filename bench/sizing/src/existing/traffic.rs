@@ -1,10 +1,9 @@
 //! Measures the writes of a running cluster, and weights the figures of its topics by them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Span;
 use trial_remote::{LogDir, LogExtents, Survey, TopicInfo};
 use trial_reports::words::{bytes_rate, rate};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::{bytes, counted, listed, precise_span};
 
 use super::{FLUSH, Lasting, NAMES_MAX};
@@ -14,10 +13,10 @@ use crate::question::{RETENTION, seconds};
 /// The writes between two readings of a cluster's logs.
 pub(super) struct Traffic<'a> {
     survey: &'a Survey,
-    by_topic: BTreeMap<String, Writes>,
+    by_topic: SortedMap<String, Writes>,
     total: Writes,
     /// The bytes per second that each broker writes.
-    pub by_broker: BTreeMap<i32, f64>,
+    pub by_broker: SortedMap<i32, f64>,
 }
 
 #[derive(Clone, Copy, Default)]
@@ -36,8 +35,8 @@ pub(super) struct Flushing {
 
 impl<'a> Traffic<'a> {
     pub fn between(survey: &'a Survey, before: &LogExtents, after: &LogExtents, apart: Span) -> Traffic<'a> {
-        let mut by_topic = BTreeMap::<String, Writes>::new();
-        let mut by_broker = BTreeMap::new();
+        let mut by_topic = SortedMap::<String, Writes>::new();
+        let mut by_broker = SortedMap::new();
         for (tp, now) in after {
             let Some(then) = before.get(tp) else { continue };
             let records = (now.end.0 - then.end.0).max(0) as f64;
@@ -106,7 +105,7 @@ impl<'a> Traffic<'a> {
     }
 
     pub fn lasting(&self, logs: &LogExtents) -> Lasting {
-        let names: BTreeSet<&str> =
+        let names: SortedSet<&str> =
             self.topics().filter(|topic| self.lasts(topic)).map(|topic| topic.name.as_str()).collect();
         let kept = logs.iter().filter(|(tp, _)| names.contains(tp.topic.as_str()));
         Lasting {

@@ -1,10 +1,9 @@
 //! Adds brokers at the peak load, and times the reassignment that gives them their share.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::AdminCall;
 use trial_node::{NodeId, Span, TopicPartition};
 use trial_size_report::Expansion;
+use trial_sorted::SortedMap;
 
 use super::cold;
 use crate::candidate::Candidate;
@@ -62,7 +61,7 @@ pub(super) fn measure(lab: &Lab<'_>, chosen: &Candidate, added: u32) -> Result<E
 /// Moves the replicas of the `new` brokers to the `old` ones with the fewest, in the same zone if possible.
 /// Brokers take turns in the zones, in the order of their ids.
 fn without(new: &[NodeId], old: &[NodeId], zones: u32, placement: &Placement) -> Placement {
-    let mut held: BTreeMap<NodeId, u32> = old.iter().map(|id| (*id, 0)).collect();
+    let mut held: SortedMap<NodeId, u32> = old.iter().map(|id| (*id, 0)).collect();
     for id in placement.iter().flat_map(|(_, replicas)| replicas) {
         held.entry(*id).and_modify(|count| *count += 1);
     }
@@ -94,7 +93,7 @@ fn reassign(rig: &mut Rig<'_>, placement: &Placement) {
 fn await_placement(rig: &mut Rig<'_>, wanted: &Placement) -> Result<()> {
     for _ in 0..STEPS_MAX {
         rig.session.skip(STEP)?;
-        let now = BTreeMap::from_iter(rig.placement());
+        let now = SortedMap::from_iter(rig.placement());
         if wanted.iter().all(|(partition, replicas)| now.get(partition) == Some(replicas)) {
             return Ok(());
         }

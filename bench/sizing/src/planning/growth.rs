@@ -1,6 +1,7 @@
 //! Turns the cluster's limits into the times at which a growing load reaches them.
 
 use trial_size_report::{Growth, Milestone, SizeRecord};
+use trial_sorted::Sort;
 
 use crate::candidate::Candidate;
 use crate::question::SizeQuestion;
@@ -57,6 +58,6 @@ pub(super) fn outlook(
     let mut milestones: Vec<_> = known
         .map(|(what, rate)| Milestone { what, rate, extrapolated_years: outlook.years_until(rate) })
         .collect();
-    milestones.sort_by(|a, b| a.rate.total_cmp(&b.rate));
+    milestones.stable_sort_by(|a, b| a.rate.total_cmp(&b.rate));
     Growth { milestones, ..outlook }
 }

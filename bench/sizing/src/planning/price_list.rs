@@ -1,6 +1,5 @@
 //! The list prices of managed services and object stores, with discounts.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -8,6 +7,7 @@ use trial_scenarios::corpus;
 use trial_scenarios::machines::rows::{self, Header};
 use trial_scenarios::machines::{MachineCatalog, MachineError, MachineType, VolumeType};
 use trial_size_report::SELF_RUN;
+use trial_sorted::SortedMap;
 
 use super::offer::{Offer, OfferKind};
 use crate::error::{Result, require};
@@ -23,7 +23,7 @@ pub struct PriceList {
     /// Shared, because questions are cloned often.
     offers: Arc<Vec<Offer>>,
     /// The share that is taken off, by the name of an offer or [`SELF_RUN`].
-    discounts: BTreeMap<String, f64>,
+    discounts: SortedMap<String, f64>,
 }
 
 impl Default for PriceList {
@@ -35,7 +35,7 @@ impl Default for PriceList {
 impl PriceList {
     /// The offers that come with Trial, on the machines of `catalog`.
     pub fn built_in(catalog: &MachineCatalog) -> PriceList {
-        let mut list = PriceList { offers: Arc::default(), discounts: BTreeMap::new() };
+        let mut list = PriceList { offers: Arc::default(), discounts: SortedMap::new() };
         list.add("built in", include_str!("prices.csv"), catalog).expect("the built-in prices are valid");
         list
     }
@@ -60,7 +60,7 @@ impl PriceList {
         catalog: &MachineCatalog,
     ) -> std::result::Result<Vec<String>, MachineError> {
         let offers = Arc::make_mut(&mut self.offers);
-        let mut lines = BTreeMap::new();
+        let mut lines = SortedMap::new();
         let mut unused = Vec::new();
         for mut row in rows::read(file, text, HEADER)? {
             let (name, size) = (row.name("offer"), row.name("type"));

@@ -1,9 +1,8 @@
 //! The interruption that a failure causes, and the return of its brokers.
 
-use std::collections::BTreeMap;
-
 use trial_reports::bytes_rate;
 use trial_reports::layout::Block;
+use trial_sorted::SortedMap;
 use trial_text::format::precise_span;
 
 use super::{assignments, paragraph, table, time};
@@ -28,7 +27,7 @@ pub(super) fn blocks(record: &SizeRecord) -> Vec<Block> {
         format!("The throttle is {}; set the rate through kafka-configs.sh.", assignments(&at.throttle, ", "))
     }));
     // A throttled run replaces the one before it.
-    let verdicts = BTreeMap::from_iter(record.restores.iter().map(|at| (at.run.state, at.run.verdict)));
+    let verdicts = SortedMap::from_iter(record.restores.iter().map(|at| (at.run.state, at.run.verdict)));
     if verdicts.values().any(|verdict| *verdict == GoalVerdict::TooSlow) {
         notes.push(SLOW_RESTORE.to_owned());
     }

@@ -6,8 +6,7 @@ mod load;
 mod money;
 mod questions;
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_text::format::{counted, precise_span};
 
 use crate::{SizeRecord, SizingRun};
@@ -63,7 +62,7 @@ fn used(run: &SizingRun, keys: &[&str]) -> String {
     format!("{:.1} %", most.map_or(0, |most| *most.min(&1_000)) as f64 / 10.0)
 }
 
-fn assignments(configs: &BTreeMap<String, String>, separator: &str) -> String {
+fn assignments(configs: &SortedMap<String, String>, separator: &str) -> String {
     configs.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(separator)
 }
 

@@ -1,6 +1,7 @@
 //! The answer's bill, and those of managed services.
 
 use trial_reports::layout::{Block, esc};
+use trial_sorted::Sort;
 use trial_text::format::{listed, precise_span};
 
 use super::{NONE, difference, table};
@@ -173,7 +174,7 @@ fn chart(name: &str, bars: &[Bar<'_>]) -> String {
     let mut out = format!("<ul class=\"bars\" aria-label=\"{name}\">\n");
     for Bar { name, figure, remark, parts } in bars {
         let mut parts = parts.to_vec();
-        parts.sort_by_key(|cost| cost.kind as u8);
+        parts.stable_sort_by_key(|cost| cost.kind as u8);
         let part = |cost: &CostItem| {
             let (class, width) = (class(cost.kind), cost.usd_per_month * 100.0 / longest);
             format!(

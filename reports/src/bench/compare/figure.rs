@@ -4,6 +4,7 @@ use super::noise::{Measured, WINDOWS};
 use crate::bench::combine::merged;
 use crate::bench::figures::{bytes_rate, rate, total};
 use crate::bench::{BenchInterval, BenchRun, Histogram, LoadResult, PackedHistogram};
+use trial_sorted::Sort;
 use trial_text::format::precise_span;
 
 /// The 100th percentile (the maximum), in millionths.
@@ -214,7 +215,7 @@ fn quantile(
         _ => return None,
     };
     let mut values: Vec<u64> = window.iter().filter_map(|at| ns(at)).collect();
-    values.sort_unstable();
+    values.stable_sort();
     values.get(values.len() / 2).map(|ns| *ns as f64)
 }
 

@@ -3,6 +3,7 @@
 pub(crate) mod page;
 
 use serde::{Deserialize, Serialize};
+use trial_sorted::Sort;
 
 use trial_text::format::{counted, listed};
 
@@ -73,7 +74,7 @@ impl Alerts {
     /// Returns the rules that fired, earliest first, then the pending ones, the blind ones and the rest.
     pub fn by_interest(&self) -> Vec<&AlertRecord> {
         let mut rules: Vec<_> = self.rules.iter().collect();
-        rules.sort_by_key(|rule| {
+        rules.stable_sort_by_key(|rule| {
             (
                 rule.firings.first().map_or(u64::MAX, |first| first.from_ns),
                 rule.pending.is_empty(),

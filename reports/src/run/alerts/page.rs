@@ -1,6 +1,6 @@
 //! Shows alerts in a run's report: as lanes under the faults, and rule by rule.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 use super::AlertRecord;
 use crate::RunRecord;
@@ -26,7 +26,7 @@ pub(crate) fn lanes(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
         y += 30.0;
     }
 
-    let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &BTreeMap::new());
+    let bands = fault_bands::bands(&record.timeline.faults, time, (0.0, y), &SortedMap::new());
     let keys = ["pending", "firing"]
         .map(|state| timeline::key(&format!(r#"<rect class="{state}" width="14" height="10"/>"#), state));
     let drawing = timeline::framed("Pending and firing alerts", time, (0.0, y), &(bands + &body));

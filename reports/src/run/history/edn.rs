@@ -16,17 +16,17 @@
 //! - `read_uncommitted` consumers of transactional records are omitted. Jepsen's workload assumes
 //!   `isolation.level=read_committed` and would report their reads as anomalies.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use trial_node::{
     ClientEvent, GroupEvent, Offset, PolledRecord, RecordId, Time, TopicPartition, TransactionEvent,
     TransactionId, TransactionOutcome,
 };
+use trial_sorted::{SortedMap, SortedSet};
 
 /// Renders the history as EDN, one map per line. `read_uncommitted` lists the consumers with that
 /// `isolation.level`.
-pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> String {
+pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &SortedSet<u32>) -> String {
     let known = HistoryIndex::of(history, read_uncommitted);
     let mut writer = Writer::new(&known);
     for (at, event) in history {
@@ -50,12 +50,12 @@ pub fn history_edn(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<
 
 /// Lookup tables built from the complete history.
 struct HistoryIndex {
-    keys: BTreeMap<TopicPartition, u32>,
-    records: BTreeMap<RecordId, RecordLocation>,
+    keys: SortedMap<TopicPartition, u32>,
+    records: SortedMap<RecordId, RecordLocation>,
     /// Maps each consumer that reads inside transactions to the transactions' producer.
-    transactors: BTreeMap<u32, u32>,
+    transactors: SortedMap<u32, u32>,
     /// Consumers omitted because they read transactional records with `read_uncommitted`.
-    left_out: BTreeSet<u32>,
+    left_out: SortedSet<u32>,
 }
 
 /// A record's partition key and offset.
@@ -66,11 +66,11 @@ struct RecordLocation {
 }
 
 impl HistoryIndex {
-    fn of(history: &[(Time, ClientEvent)], read_uncommitted: &BTreeSet<u32>) -> HistoryIndex {
-        let mut partitions = BTreeSet::new();
-        let mut transactors = BTreeMap::new();
-        let mut open = BTreeSet::new();
-        let mut transactional = BTreeSet::new();
+    fn of(history: &[(Time, ClientEvent)], read_uncommitted: &SortedSet<u32>) -> HistoryIndex {
+        let mut partitions = SortedSet::new();
+        let mut transactors = SortedMap::new();
+        let mut open = SortedSet::new();
+        let mut transactional = SortedSet::new();
         for (_, event) in history {
             match event {
                 ClientEvent::Transaction(TransactionEvent::Begun { id, consumer }) => {
@@ -96,9 +96,9 @@ impl HistoryIndex {
         }
 
         // A key is a partition's rank among all of them, so records are located in a second pass.
-        let keys: BTreeMap<TopicPartition, u32> = partitions.into_iter().cloned().zip(0..).collect();
-        let mut records = BTreeMap::new();
-        let mut left_out = BTreeSet::new();
+        let keys: SortedMap<TopicPartition, u32> = partitions.into_iter().cloned().zip(0..).collect();
+        let mut records = SortedMap::new();
+        let mut left_out = SortedSet::new();
         for (_, event) in history {
             match event {
                 ClientEvent::SendAcked { producer, sequences, tp, base_offset } => {
@@ -222,16 +222,16 @@ struct OpenTransaction {
 struct Writer<'a> {
     known: &'a HistoryIndex,
     ops: Vec<Op>,
-    processes: BTreeMap<Actor, u32>,
+    processes: SortedMap<Actor, u32>,
     /// Idle processes, available for sends.
-    free: BTreeSet<u32>,
+    free: SortedSet<u32>,
     next_process: u32,
     /// In-flight sends and their processes.
-    sends: BTreeMap<RecordId, u32>,
-    open: BTreeMap<u32, (TransactionId, OpenTransaction)>,
-    assigned: BTreeMap<u32, BTreeSet<u32>>,
+    sends: SortedMap<RecordId, u32>,
+    open: SortedMap<u32, (TransactionId, OpenTransaction)>,
+    assigned: SortedMap<u32, SortedSet<u32>>,
     /// Consumer assignment changes held back until the transaction ends, by producer.
-    deferred: BTreeMap<u32, Vec<Vec<u32>>>,
+    deferred: SortedMap<u32, Vec<Vec<u32>>>,
 }
 
 /// Packs a record id into a unique value that fits a Clojure long.
@@ -244,13 +244,13 @@ impl<'a> Writer<'a> {
         Writer {
             known,
             ops: Vec::new(),
-            processes: BTreeMap::new(),
-            free: BTreeSet::new(),
+            processes: SortedMap::new(),
+            free: SortedSet::new(),
             next_process: 0,
-            sends: BTreeMap::new(),
-            open: BTreeMap::new(),
-            assigned: BTreeMap::new(),
-            deferred: BTreeMap::new(),
+            sends: SortedMap::new(),
+            open: SortedMap::new(),
+            assigned: SortedMap::new(),
+            deferred: SortedMap::new(),
         }
     }
 
@@ -366,7 +366,7 @@ impl<'a> Writer<'a> {
             MicroOp::Poll { key, .. } => Some(*key),
             MicroOp::Send { .. } => None,
         };
-        let polled: BTreeSet<u32> = open.micros.iter().filter_map(polled).collect();
+        let polled: SortedSet<u32> = open.micros.iter().filter_map(polled).collect();
         self.ops[open.invoked].value = Value::MicroOp(open.micros.clone());
         self.ops.push(Op { process: open.process, kind, f: "txn", at, value: Value::MicroOp(open.micros) });
         if kind == Kind::Info {
@@ -385,7 +385,7 @@ impl<'a> Writer<'a> {
 
     /// Reassigns the partitions polled in a failed transaction. Jepsen expects a consumer to rewind after a
     /// failure, but ours keep their position.
-    fn reassign_polled(&mut self, at: Time, consumer: u32, polled: &BTreeSet<u32>) {
+    fn reassign_polled(&mut self, at: Time, consumer: u32, polled: &SortedSet<u32>) {
         self.assign(at, consumer, |keys| {
             let before = keys.len();
             keys.retain(|key| !polled.contains(key));
@@ -432,7 +432,7 @@ impl<'a> Writer<'a> {
         self.ops.push(Op { process, kind: Kind::Ok, f, at, value: value() });
     }
 
-    fn assign(&mut self, at: Time, consumer: u32, change: impl FnOnce(&mut BTreeSet<u32>) -> bool) {
+    fn assign(&mut self, at: Time, consumer: u32, change: impl FnOnce(&mut SortedSet<u32>) -> bool) {
         if self.known.left_out.contains(&consumer) {
             return;
         }
@@ -468,7 +468,7 @@ impl<'a> Writer<'a> {
     }
 
     fn finish(&mut self, at: Time) {
-        let producers: BTreeSet<u32> =
+        let producers: SortedSet<u32> =
             self.open.keys().copied().chain(self.sends.keys().map(|id| id.producer)).collect();
         for producer in producers {
             self.restarted(at, producer);

@@ -1,10 +1,9 @@
 //! Checks `[[admin]]`.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::config::ConfigScope;
 use trial_metadata::quota::QuotaKey;
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 
 use super::{
@@ -55,7 +54,7 @@ impl AdminEntry {
 
     fn wrong_settings(&self, scenario: &Scenario) -> Vec<Mistake> {
         let wrong = |scope, config| wrong_configs(scenario.behavior(), scope, config);
-        let quotas = self.client_quota.values().flat_map(BTreeMap::keys);
+        let quotas = self.client_quota.values().flat_map(SortedMap::keys);
         quotas
             .filter_map(|key| Some((key.clone(), wrong_quota(key)?)))
             .chain(wrong(ConfigScope::Broker, &self.broker_config))

@@ -4,14 +4,13 @@ mod check;
 mod placement;
 mod reset;
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_client::NewTopic;
 use trial_client::admin::{AdminCall, AlterConfig, AlterQuota, ConfigTarget, ElectionType};
 use trial_faults::{Fault, FaultAction, Leadership, parse_partition};
 use trial_node::config::{Value, properties};
 use trial_node::{NodeId, Offset, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_text::{nearest, quantity};
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{Operation, ScheduledCall};
@@ -49,26 +48,26 @@ pub struct AdminEntry {
     pub create_topics: Vec<String>,
     /// The new total number of partitions for each topic.
     #[serde(default)]
-    pub add_partitions: BTreeMap<String, u32>,
+    pub add_partitions: SortedMap<String, u32>,
     /// Partitions to reassign (KIP-455) and their target brokers, preferred leader first.
     #[serde(default)]
-    pub reassign: BTreeMap<String, Vec<String>>,
+    pub reassign: SortedMap<String, Vec<String>>,
     /// Partitions whose ongoing reassignment should be cancelled.
     #[serde(default)]
     pub cancel_reassignment: Vec<String>,
     /// Cluster-wide broker configs, by their Kafka names.
     #[serde(default)]
-    pub broker_config: BTreeMap<String, Value>,
+    pub broker_config: SortedMap<String, Value>,
     /// Configs for each topic, by their Kafka names.
     #[serde(default)]
-    pub topic_config: BTreeMap<String, BTreeMap<String, Value>>,
+    pub topic_config: SortedMap<String, SortedMap<String, Value>>,
     /// Per-second quotas for each client id, by their Kafka names. `<default>` applies to clients without
     /// their own quota, and 0 removes a quota.
     #[serde(default)]
-    pub client_quota: BTreeMap<String, BTreeMap<String, u32>>,
+    pub client_quota: SortedMap<String, SortedMap<String, u32>>,
     /// For each partition or topic, the offset before which records are deleted. -1 stands for the high watermark.
     #[serde(default)]
-    pub delete_records: BTreeMap<String, i64>,
+    pub delete_records: SortedMap<String, i64>,
     /// Partitions or topics that, where leaderless, should elect any live replica, even one that lacks records.
     #[serde(default)]
     pub elect_unclean: Vec<String>,
@@ -272,7 +271,7 @@ fn unknown_partition(scenario: &Scenario, name: &str) -> Option<Mistake> {
     }
 }
 
-fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
+fn changes(config: &SortedMap<String, Value>) -> Vec<AlterConfig> {
     let change = |(name, value): (String, String)| AlterConfig {
         name: StrBytes::from_string(name),
         value: Some(StrBytes::from_string(value)),
@@ -284,7 +283,7 @@ fn changes(config: &BTreeMap<String, Value>) -> Vec<AlterConfig> {
 /// preferred leader elections. Simultaneous elections share one call.
 pub fn calls(scenario: &Scenario) -> Vec<ScheduledCall> {
     let plan = scenario.plan();
-    let mut elections: BTreeMap<Time, Vec<TopicPartition>> = BTreeMap::new();
+    let mut elections: SortedMap<Time, Vec<TopicPartition>> = SortedMap::new();
     for moment in plan.schedule().into_iter().filter(|moment| moment.what == FaultAction::Inject) {
         let entry = &plan.entries[moment.entry];
         if let Fault::TransferLeadership(Leadership::Partition(tp)) = &entry.fault

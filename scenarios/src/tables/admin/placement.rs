@@ -1,9 +1,8 @@
 //! Works out where reassigned partitions must end up.
 
-use std::collections::BTreeMap;
-
 use trial_faults::parse_partition;
 use trial_node::{NodeId, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 
 use super::{AdminEntry, node_ids};
 use crate::Scenario;
@@ -11,9 +10,9 @@ use crate::plan::broker_names;
 
 /// Returns the acceptable final replica lists of each reassigned partition. A cancelled reassignment allows
 /// several, because the cancellation may arrive too late.
-pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<NodeId>>> {
+pub fn assignments(scenario: &Scenario) -> SortedMap<TopicPartition, Vec<Vec<NodeId>>> {
     let brokers = broker_names(scenario);
-    let mut placed: BTreeMap<TopicPartition, Placement> = BTreeMap::new();
+    let mut placed: SortedMap<TopicPartition, Placement> = SortedMap::new();
     for topic in scenario.topics.iter().map(|topic| topic.get_ref()) {
         for (replicas, partition) in topic.assignments.iter().zip(0..) {
             let now = vec![node_ids(&brokers, replicas)];
@@ -25,7 +24,7 @@ pub fn assignments(scenario: &Scenario) -> BTreeMap<TopicPartition, Vec<Vec<Node
     }
 
     let mut entries: Vec<&AdminEntry> = scenario.admin_steps().collect();
-    entries.sort_by_key(|entry| entry.at);
+    entries.stable_sort_by_key(|entry| entry.at);
     let tp = |name: &str| parse_partition(name).expect("partition names were validated");
     for entry in entries {
         placed.retain(|tp, _| !entry.delete_topics.iter().any(|name| name == tp.topic.as_str()));

@@ -1,10 +1,9 @@
 //! The `reset_offsets` step.
 
-use std::collections::BTreeSet;
-
 use serde::Deserialize;
 use trial_client::admin::{OffsetReset, ResetTarget};
 use trial_node::{Offset, Span};
+use trial_sorted::SortedSet;
 use trial_text::{folded, nearest, quantity};
 use trial_wire::StrBytes;
 
@@ -55,7 +54,7 @@ impl ResetEntry {
             return Err(error);
         }
         let topics = if self.topics.is_empty() { &read } else { &self.topics };
-        let partitions: BTreeSet<_> =
+        let partitions: SortedSet<_> =
             topics.iter().flat_map(|name| partitions_at(scenario, name, at)).collect();
         Ok(OffsetReset {
             group: StrBytes::from_string(self.group.clone()),

@@ -1,11 +1,10 @@
 //! Checks `[cluster]`.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::BootstrapFeatures;
 use trial_metadata::config::{ConfigError, ConfigScope, StaticConfig};
 use trial_node::Behavior;
 use trial_node::config::{Value, properties};
+use trial_sorted::SortedMap;
 
 use super::Cluster;
 use crate::Scenario;
@@ -108,8 +107,8 @@ impl Scenario {
 pub(crate) fn wrong_configs(
     behavior: Behavior,
     scope: ConfigScope,
-    config: &BTreeMap<String, Value>,
-) -> BTreeMap<String, String> {
+    config: &SortedMap<String, Value>,
+) -> SortedMap<String, String> {
     config
         .iter()
         .filter_map(|(name, value)| Some((name.clone(), wrong_config(behavior, scope, name, &value.text())?)))

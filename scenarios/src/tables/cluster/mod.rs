@@ -6,12 +6,11 @@ mod supervisor;
 mod users;
 mod version;
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_metadata::config::{ConfigDef, broker_configs};
 use trial_node::config::Value;
 use trial_node::{KafkaFault, KafkaVersion, KnownBug, NodeId};
+use trial_sorted::SortedMap;
 use trial_text::dashed;
 
 use crate::Scenario;
@@ -43,7 +42,7 @@ pub struct Cluster {
     pub combined: Option<u32>,
     /// Broker configs, by their Kafka names.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
     /// A broker's `server.properties`: its path from the scenario's folder, or its lines. Whatever Trial cannot
     /// use is left out with a note, and `config` overrides the rest.
     pub properties: Option<String>,
@@ -52,7 +51,7 @@ pub struct Cluster {
     pub(crate) notes: Vec<String>,
     /// SASL user names and passwords. Each user can use any mechanism in `sasl.enabled.mechanisms`.
     #[serde(default)]
-    pub users: BTreeMap<String, String>,
+    pub users: SortedMap<String, String>,
     /// Each broker's `broker.rack`, in order. Unset by default.
     #[serde(default)]
     pub racks: Vec<String>,
@@ -61,7 +60,7 @@ pub struct Cluster {
     pub controller_racks: Vec<String>,
     /// Initial feature levels, by their Kafka names.
     #[serde(default)]
-    pub features: BTreeMap<String, i16>,
+    pub features: SortedMap<String, i16>,
     /// Starts a broker or controller again that has exited by itself, as in `{ restart_after = "10s" }`. By default
     /// it stays down.
     pub supervisor: Option<Supervisor>,
@@ -141,6 +140,6 @@ impl Scenario {
 }
 
 /// Reads a numeric config, if it is set.
-pub(crate) fn number(config: &BTreeMap<String, Value>, key: &str) -> Option<u64> {
+pub(crate) fn number(config: &SortedMap<String, Value>, key: &str) -> Option<u64> {
     config.get(key)?.text().parse().ok()
 }

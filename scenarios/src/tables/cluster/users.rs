@@ -1,10 +1,9 @@
 //! `[cluster.users]`, and the logins of clients.
 
-use std::collections::BTreeMap;
-
 use trial_broker::BrokerConfig;
 use trial_client::properties::jaas_config;
 use trial_node::config::{Value, properties};
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_workloads::Workload;
 
@@ -13,13 +12,13 @@ use crate::text::meant;
 
 impl Scenario {
     /// Returns the SASL configs of a user's clients. Empty if there is no user.
-    pub(crate) fn login(&self, user: Option<&str>) -> BTreeMap<String, String> {
-        let Some(user) = user else { return BTreeMap::new() };
+    pub(crate) fn login(&self, user: Option<&str>) -> SortedMap<String, String> {
+        let Some(user) = user else { return SortedMap::new() };
         let mechanisms = self.mechanisms();
         let mechanism = mechanisms.split(',').next().unwrap_or_default().trim().to_owned();
         let password = self.cluster.users.get(user).map_or("", String::as_str);
         let jaas = jaas_config(&mechanism, user, password);
-        BTreeMap::from([
+        SortedMap::from([
             ("security.protocol".to_owned(), "SASL_PLAINTEXT".to_owned()),
             ("sasl.mechanism".to_owned(), mechanism),
             ("sasl.jaas.config".to_owned(), jaas),
@@ -68,7 +67,7 @@ impl Scenario {
 }
 
 /// A workload's consumer and producer configs.
-fn configs(workload: &Workload) -> impl Iterator<Item = &BTreeMap<String, Value>> {
+fn configs(workload: &Workload) -> impl Iterator<Item = &SortedMap<String, Value>> {
     let consumer = workload.consumer().map(|it| it.config).or(workload.worker().map(|it| it.config));
     consumer.into_iter().chain(workload.producer().map(|producer| producer.config))
 }

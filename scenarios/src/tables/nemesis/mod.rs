@@ -132,7 +132,7 @@ impl Scenario {
         let of_workers = |tp: TopicPartition| {
             let workloads = self.enabled_workloads().filter(|it| it.topics().contains(&tp.topic.as_str()));
             let groups =
-                std::collections::BTreeSet::from_iter(workloads.filter_map(|it| Some(it.worker()?.group)));
+                trial_sorted::SortedSet::from_iter(workloads.filter_map(|it| Some(it.worker()?.group)));
             groups.into_iter().map(move |group| Target::ShareCoordinatorOf(group.to_owned(), tp.clone()))
         };
         let roles = partitions(1)

@@ -12,6 +12,7 @@ mod optional;
 use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
+use trial_sorted::Sort;
 
 use super::Aspect;
 use crate::Scenario;
@@ -172,7 +173,7 @@ fn some_brokers(scenario: &Scenario, count: u64, rng: &mut Rng) -> Value {
 fn moments<const N: usize>(scenario: &Scenario, rng: &mut Rng) -> [String; N] {
     let mut times =
         [(); N].map(|()| rng.between(scenario.warmup.as_millis(), scenario.duration.as_millis() - 1));
-    times.sort_unstable();
+    times.stable_sort();
     times.map(|at| format!("{at}ms"))
 }
 

@@ -1,9 +1,8 @@
 //! Checks that a scenario's workloads are consistent with each other and with the cluster.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
 use trial_node::config::Value;
+use trial_sorted::SortedMap;
 use trial_workloads::{InvalidField, Pipeline, ProducerRole, Workload};
 
 use super::group;
@@ -23,7 +22,7 @@ fn misfit(needle: &'static str, what: String) -> Option<InvalidField> {
 }
 
 /// Returns the text an error should point at: the key if the workload sets it, otherwise nothing.
-fn place(config: &BTreeMap<String, Value>, key: &'static str) -> &'static str {
+fn place(config: &SortedMap<String, Value>, key: &'static str) -> &'static str {
     if config.contains_key(key) { key } else { "" }
 }
 
@@ -151,7 +150,7 @@ impl Scenario {
     }
 
     /// Returns true if consumers with this config can use the classic protocol in the selected variant.
-    fn may_be_classic(&self, config: &BTreeMap<String, Value>) -> bool {
+    fn may_be_classic(&self, config: &SortedMap<String, Value>) -> bool {
         let chosen = config.get("group.protocol").map(Value::text);
         let of_variant = self.variant.group_protocol != Some(ProtocolChoice::Consumer);
         chosen.map_or(of_variant, |name| name == ProtocolChoice::Classic.name())

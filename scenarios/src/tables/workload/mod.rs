@@ -4,9 +4,8 @@ mod fit;
 mod schemas;
 mod skip;
 
-use std::collections::BTreeSet;
-
 use trial_node::OpenError;
+use trial_sorted::SortedSet;
 use trial_workloads::{Corpus, InvalidField, Pipeline, Workload};
 
 use crate::Scenario;
@@ -43,7 +42,7 @@ impl Scenario {
 
     /// The pipelines. Workloads that are instances of the same one count once.
     pub fn pipelines(&self) -> impl Iterator<Item = Pipeline<'_>> {
-        let mut groups = BTreeSet::new();
+        let mut groups = SortedSet::new();
         let all = self.enabled_workloads().filter_map(|workload| workload.pipeline());
         all.filter(move |pipeline| groups.insert(pipeline.group))
     }
@@ -56,7 +55,7 @@ impl Scenario {
 
     /// The first transactional id that two workloads have in common.
     pub fn shared_transactional_id(&self) -> Option<String> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         self.transactional_ids().find(|id| !seen.insert(id.clone()))
     }
 

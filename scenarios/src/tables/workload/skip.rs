@@ -1,8 +1,8 @@
 //! Checks, counts and sets `skip_records`, whose producer numbers depend on all workloads before it.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
+use trial_sorted::SortedSet;
 use trial_workloads::{SkippedRecord, Workload};
 
 use crate::plan::ClientNumbers;
@@ -19,7 +19,7 @@ impl Scenario {
         let record = SkippedRecord { producer: (workload.clients() > 1).then_some(producer), number };
         self.scheduled_number(index, record)?;
 
-        let all = BTreeSet::from_iter(workload.skipped().iter().copied().chain([record]));
+        let all = SortedSet::from_iter(workload.skipped().iter().copied().chain([record]));
         let items = Vec::from_iter(all.iter().map(SkippedRecord::to_string));
         format!("workload.{}.skip_records=[{}]", self.workload_number(index)?, items.join(",")).parse().ok()
     }
@@ -28,7 +28,7 @@ impl Scenario {
     pub fn skipped_records(&self) -> u64 {
         let of_workload = |index: usize| {
             let skipped = self.workloads[index].get_ref().skipped().iter();
-            BTreeSet::from_iter(skipped.filter_map(|record| self.scheduled_number(index, *record))).len()
+            SortedSet::from_iter(skipped.filter_map(|record| self.scheduled_number(index, *record))).len()
                 as u64
         };
         (0..self.workloads.len()).map(of_workload).sum()

@@ -1,15 +1,15 @@
 //! The tagged fields of a structure that its schema does not name (KIP-482).
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
+use trial_sorted::SortedMap;
 
 /// Unknown fields by their tags. Every structure has this and nearly all leave it empty, so then it is one word
 /// that needs no work to drop.
 #[derive(Clone, Default, PartialEq, Eq)]
 #[allow(clippy::box_collection, reason = "a map has three words")]
-pub struct UnknownTags(Option<Box<BTreeMap<i32, Bytes>>>);
+pub struct UnknownTags(Option<Box<SortedMap<i32, Bytes>>>);
 
 impl UnknownTags {
     /// The number of fields.

@@ -1,8 +1,7 @@
 //! Kafka config values as written in scenario files.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use trial_text::quantity::{parse_bandwidth, parse_bytes, parse_count, parse_span};
 
@@ -34,7 +33,7 @@ impl Value {
 }
 
 /// Converts configs to Kafka's string properties.
-pub fn properties(config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
+pub fn properties(config: &SortedMap<String, Value>) -> SortedMap<String, String> {
     config.iter().map(|(key, value)| (key.clone(), value.text())).collect()
 }
 

@@ -1,8 +1,8 @@
 //! An ordered map of partitions in which a lookup seldom has to search.
 
-use std::collections::BTreeMap;
 use std::ops::Index;
 
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 
 use crate::TopicIdPartition;
@@ -19,14 +19,14 @@ const HINTS_PER_ENTRY: usize = 4;
 pub struct PartitionMap<T> {
     /// In no particular order.
     entries: Vec<(TopicIdPartition, T)>,
-    places: BTreeMap<TopicIdPartition, u32>,
+    places: SortedMap<TopicIdPartition, u32>,
     /// Places by hash, which may be outdated.
     hints: Vec<u32>,
 }
 
 impl<T> Default for PartitionMap<T> {
     fn default() -> PartitionMap<T> {
-        PartitionMap { entries: Vec::new(), places: BTreeMap::new(), hints: Vec::new() }
+        PartitionMap { entries: Vec::new(), places: SortedMap::new(), hints: Vec::new() }
     }
 }
 
@@ -163,7 +163,7 @@ mod tests {
         let topics = [1, 2, 3 << 100].map(Uuid::from_u128);
         let mut rng = Rng::named(1, "partition map");
         let mut map = PartitionMap::default();
-        let mut tree = BTreeMap::new();
+        let mut tree = SortedMap::new();
 
         for value in 0..2_000 {
             let topic_id = topics[rng.below(3) as usize];

@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn between_covers_both_ends() {
         let mut rng = Rng::named(1, "ends");
-        let drawn: std::collections::BTreeSet<u64> = (0..200).map(|_| rng.between(3, 6)).collect();
+        let drawn: trial_sorted::SortedSet<u64> = (0..200).map(|_| rng.between(3, 6)).collect();
         assert_eq!(drawn.into_iter().collect::<Vec<_>>(), [3, 4, 5, 6]);
     }
 }

@@ -1,6 +1,6 @@
 //! Parses the `sasl.jaas.config` client setting.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 /// JAAS control flags. They all mean the same for a single module.
 const FLAGS: [&str; 4] = ["required", "requisite", "sufficient", "optional"];
@@ -10,7 +10,7 @@ pub struct JaasEntry {
     /// The class name as written.
     pub module: String,
     /// The options by name.
-    pub options: BTreeMap<String, String>,
+    pub options: SortedMap<String, String>,
 }
 
 /// A client's login credentials.
@@ -52,7 +52,7 @@ impl JaasEntry {
             return Err(JaasError::Form);
         }
 
-        let mut options = BTreeMap::new();
+        let mut options = SortedMap::new();
         for word in words {
             let (name, value) = word.split_once('=').ok_or(JaasError::Form)?;
             options.insert(name.to_owned(), value.to_owned());

@@ -1,9 +1,9 @@
 //! Reads YAML into a tree that keeps line numbers and the scalars' text. Resolves anchors and merge keys.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use saphyr_parser::{Event, Parser, ScalarStyle, StrInput};
+use trial_sorted::{SortedMap, SortedSet};
 
 /// The deepest nesting that is accepted, aliases included.
 const DEPTH_MAX: usize = 100;
@@ -57,7 +57,7 @@ impl Yaml {
     /// # Errors
     /// [`YamlError`] for the first problem.
     pub fn documents(text: &str) -> Result<Vec<Yaml>, YamlError> {
-        let mut reader = Reader { parser: Parser::new_from_str(text), anchors: BTreeMap::new(), merged: 0 };
+        let mut reader = Reader { parser: Parser::new_from_str(text), anchors: SortedMap::new(), merged: 0 };
         reader.values(0)
     }
 
@@ -118,7 +118,7 @@ impl Yaml {
 
 struct Reader<'a> {
     parser: Parser<'a, StrInput<'a>>,
-    anchors: BTreeMap<usize, Yaml>,
+    anchors: SortedMap<usize, Yaml>,
     merged: usize,
 }
 
@@ -168,7 +168,7 @@ impl Reader<'_> {
                 _ => return Err(invalid(name.line, "field names must be plain text")),
             }
         }
-        let mut names: BTreeSet<Rc<str>> = fields.iter().map(|(name, _)| name.clone()).collect();
+        let mut names: SortedSet<Rc<str>> = fields.iter().map(|(name, _)| name.clone()).collect();
         for base in bases {
             let YamlValue::Mapping(inherited) = &base.content else {
                 return Err(invalid(base.line, "`<<` can only merge mappings"));
@@ -185,7 +185,7 @@ impl Reader<'_> {
 
 /// Finds the first repeated name among a mapping's names and values. Merge keys may repeat.
 fn repeated_name(values: &[Yaml]) -> Option<(Rc<str>, usize)> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     values.iter().step_by(2).find_map(|name| match &name.content {
         YamlValue::Scalar { text, .. } if &**text != "<<" && !seen.insert(text) => {
             Some((text.clone(), name.line))

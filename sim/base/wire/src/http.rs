@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 
 use bytes::{Bytes, BytesMut};
 pub use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use trial_sorted::Sort;
 
 use crate::frame::FRAME_MAX;
 
@@ -147,7 +148,7 @@ pub fn split(received: &mut BytesMut) -> Result<Option<Bytes>, HttpError> {
 fn encode_rest(headers: &HeaderMap, body: &[u8], out: &mut BytesMut) {
     // A `HeaderMap` iterates in an order that it does not promise to keep, and these bytes are hashed.
     let mut fields = Vec::from_iter(headers.iter().filter(|(name, _)| *name != header::CONTENT_LENGTH));
-    fields.sort_by_key(|(name, _)| name.as_str());
+    fields.stable_sort_by_key(|(name, _)| name.as_str());
     for (name, value) in fields {
         for part in [name.as_ref(), b": ".as_slice(), value.as_bytes(), b"\r\n"] {
             out.extend_from_slice(part);

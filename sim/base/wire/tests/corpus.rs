@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::BytesMut;
 use lzzzz::lz4f::{self, BlockChecksum, ContentChecksum, PreferencesBuilder};
+use trial_sorted::Sort;
 use trial_wire::api::APIS;
 use trial_wire::messages::voters_record::{Endpoint, Voter};
 use trial_wire::messages::{
@@ -38,7 +39,7 @@ fn files(target: &str) -> Vec<(String, Vec<u8>)> {
             (entry.file_name().into_string().unwrap(), fs::read(entry.path()).unwrap())
         })
         .collect();
-    files.sort();
+    files.stable_sort();
     files
 }
 

@@ -1,6 +1,5 @@
 //! `trial calibrate`: fits a machine profile to a real cluster.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -17,6 +16,7 @@ use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
 use trial_scenarios::machines::Fleet;
 use trial_scenarios::write::ClusterSpec;
+use trial_sorted::SortedSet;
 use trial_text::format::{bytes, precise_span};
 use trial_world::Hardware;
 
@@ -132,7 +132,7 @@ fn other_users(cluster: &mut RemoteCluster) -> Option<String> {
 
 /// Returns a simulated cluster of the same shape, on the machines of `fleet`.
 fn simulation(real: &RemoteCluster, fleet: &Fleet) -> Setup {
-    let racks: BTreeSet<_> = real.info().brokers.iter().map(|broker| &broker.rack).collect();
+    let racks: SortedSet<_> = real.info().brokers.iter().map(|broker| &broker.rack).collect();
     let cluster = ClusterSpec::new(real.brokers(), Properties::new());
     Setup {
         zones: racks.len().min(9) as u32,

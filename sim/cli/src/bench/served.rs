@@ -66,7 +66,8 @@ fn serve_scenario(cluster: &ClusterSpec) -> Result<String> {
     }
     config.extend(cluster.config.iter().map(|(name, value)| (name.clone(), value.clone().into())));
     if !cluster.object_store.is_empty() {
-        scenario.insert("object_store".to_owned(), cluster.object_store.clone().into());
+        let store = cluster.object_store.iter().map(|(name, value)| (name.clone(), value.clone().into()));
+        scenario.insert("object_store".to_owned(), toml::Value::Table(store.collect()));
     }
     Ok(scenario.to_string())
 }

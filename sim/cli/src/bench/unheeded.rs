@@ -1,11 +1,10 @@
 //! Finds the flags of a benchmark that have no effect, so that none is ignored in silence.
 
-use std::collections::BTreeMap;
-
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::BenchQuestion;
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::machines::is_inert;
+use trial_sorted::SortedMap;
 use trial_workloads::Pace;
 
 use super::args::{BROKERS, Bench};
@@ -51,7 +50,7 @@ pub fn notes(bench: &Bench, plan: &BenchPlan) -> Vec<String> {
 
 /// Returns a note for each name that `given` has with different values.
 pub fn repeated(flag: &str, given: &[(String, String)]) -> Vec<String> {
-    let last: BTreeMap<_, _> = given.iter().map(|(name, value)| (name, value)).collect();
+    let last: SortedMap<_, _> = given.iter().map(|(name, value)| (name, value)).collect();
     let differs =
         |name: &String, last: &String| given.iter().any(|(other, value)| other == name && value != last);
     let names = last.into_iter().filter(|(name, last)| differs(name, last));

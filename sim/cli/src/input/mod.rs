@@ -4,7 +4,6 @@ pub mod duration;
 pub mod past_run;
 pub mod recipe;
 
-use std::collections::BTreeMap;
 use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -16,6 +15,7 @@ use trial_node::KafkaVersion;
 use trial_runner::spec::ScenarioSource;
 use trial_runner::{RunError, RunSpec};
 use trial_scenarios::{Scenario, Setting, catalog};
+use trial_sorted::SortedMap;
 use trial_text::decode_text;
 
 use crate::import;
@@ -27,7 +27,7 @@ const SCENARIO_MIB_MAX: u64 = 64;
 const CORPUS_MIB_MAX: u64 = 1_024;
 
 /// The contents of the pipes read so far.
-static PIPED: Mutex<BTreeMap<PathBuf, Bytes>> = Mutex::new(BTreeMap::new());
+static PIPED: Mutex<SortedMap<PathBuf, Bytes>> = Mutex::new(SortedMap::new());
 
 /// Loads a scenario from the catalog, a file or standard input, and prints a file's notes. `kafka` replaces its
 /// version, without which a file that needs a later one would be refused.

@@ -13,6 +13,7 @@ use trial_runner::spec::Changes;
 use trial_runner::{Detail, RunSpec};
 use trial_scenarios::{Scenario, Variant};
 use trial_server::session::SessionFile;
+use trial_sorted::Sort;
 
 use super::recipe::{self, Recipe};
 use crate::flags::PastRunArgs;
@@ -213,7 +214,7 @@ fn newest_first(folder: &str, inside: &str) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let age = |path: &Path| if inside.is_empty() { modified(path) } else { modified(&path.join(inside)) };
     let mut dated: Vec<_> = entries.filter_map(|path| Some((age(&path)?, path))).collect();
-    dated.sort();
+    dated.stable_sort();
     dated.into_iter().rev().map(|(_, path)| path).collect()
 }
 

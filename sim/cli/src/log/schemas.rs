@@ -1,12 +1,12 @@
 //! Decodes the keys and values of a dump that have a schema id, and sums up those that it cannot decode.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_registry::State;
 use trial_remote::RemoteRegistry;
 use trial_serdes::{RegistryError, Schemas};
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 use trial_wire::RecordRef;
 
@@ -25,8 +25,8 @@ pub struct SchemaDecoder {
     local: Option<State>,
     schemas: Schemas,
     /// The ids without a schema, so that each is asked for once.
-    missing: BTreeMap<SchemaId, String>,
-    failures: BTreeMap<Case, Failure>,
+    missing: SortedMap<SchemaId, String>,
+    failures: SortedMap<Case, Failure>,
 }
 
 /// A kind of key or value that is printed as text.
@@ -53,8 +53,8 @@ impl SchemaDecoder {
             has_looked: false,
             local: None,
             schemas: Schemas::default(),
-            missing: BTreeMap::new(),
-            failures: BTreeMap::new(),
+            missing: SortedMap::new(),
+            failures: SortedMap::new(),
         }
     }
 

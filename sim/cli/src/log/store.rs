@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
 use trial_registry::{Level, Record, State};
+use trial_sorted::Sort;
 use trial_wire::Batch;
 use trial_wire::batch::RECORDS_MAX;
 
@@ -58,6 +59,6 @@ fn batches(replica: &Path) -> Vec<Batch> {
 fn listed(folder: &Path, is_wanted: impl Fn(&Path) -> bool) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut paths = Vec::from_iter(entries.map(|entry| entry.path()).filter(|path| is_wanted(path)));
-    paths.sort();
+    paths.stable_sort();
     paths
 }

@@ -7,13 +7,13 @@ pub mod shrunk;
 pub mod stale;
 pub mod status;
 
-use std::collections::BTreeSet;
 use std::fmt::Arguments;
 use std::io::{ErrorKind, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use trial_scenarios::secret::Mask;
+use trial_sorted::SortedSet;
 
 /// The exit code a shell reports for a process killed by SIGPIPE.
 const BROKEN_PIPE: u8 = 128 + 13;
@@ -74,7 +74,7 @@ fn visible(mut text: String) -> String {
         return text;
     }
 
-    let hidden: BTreeSet<_> = text.chars().filter(|c| c.is_control() && !matches!(c, '\n' | '\t')).collect();
+    let hidden: SortedSet<_> = text.chars().filter(|c| c.is_control() && !matches!(c, '\n' | '\t')).collect();
     for character in hidden {
         text = text.replace(character, &format!("\\u{:04x}", u32::from(character)));
     }

@@ -4,7 +4,6 @@ mod args;
 mod data_dir;
 mod ports;
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -20,6 +19,7 @@ use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
 use trial_server::{ServedCluster, ServedRun, Server, ServerStats};
+use trial_sorted::SortedMap;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
@@ -182,7 +182,7 @@ fn run_server(
     server: &mut Server,
     mut cluster: ServedRun,
     journal: Option<Journal>,
-    users: BTreeMap<String, Password>,
+    users: SortedMap<String, Password>,
     args: &ServeArgs,
 ) -> Result<(ServedRun, ServerStats, Option<Journal>)> {
     let Some(journal) = journal else {

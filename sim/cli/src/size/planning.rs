@@ -7,6 +7,7 @@ use clap::{Args, value_parser};
 use trial_node::Span;
 use trial_scenarios::machines::MachineCatalog;
 use trial_sizing::{Planning, PriceList, YearlyGrowth};
+use trial_sorted::Sort;
 
 use super::args::{Size, retention, time};
 
@@ -89,7 +90,7 @@ fn price_list(flags: &PriceFlags, catalog: &MachineCatalog) -> Result<PriceList>
 
     // A seller's own discount replaces the general one, whichever comes first.
     let mut discounts = flags.discount.clone();
-    discounts.sort_by_key(|(whose, _)| whose.as_ref().map(String::len));
+    discounts.stable_sort_by_key(|(whose, _)| whose.as_ref().map(String::len));
     for (whose, share) in discounts {
         list.discount(whose.as_deref(), share).context("--discount")?;
     }

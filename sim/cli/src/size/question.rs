@@ -1,7 +1,5 @@
 //! Builds a sizing question from the flags, then from a running cluster, then from defaults.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use anyhow::{Context, Result, ensure};
 use trial_bench::load::mean_bytes;
 use trial_node::Span;
@@ -13,6 +11,7 @@ use trial_sizing::{
     ConfigsByOwner, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, Planning, PriceList,
     SizeQuestion,
 };
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::args::{ClusterFlags, Failure, PerSecond, Replica, Size};
 use crate::bench::producer_properties;
@@ -108,7 +107,7 @@ fn masked(configs: &[(String, String)]) -> impl Iterator<Item = (String, String)
 
 /// The volume type of each managed service.
 fn storage_of_services(prices: &PriceList) -> Vec<VolumeType> {
-    let by_provider = BTreeMap::from_iter(prices.machines().map(|(_, volume)| (&volume.provider, volume)));
+    let by_provider = SortedMap::from_iter(prices.machines().map(|(_, volume)| (&volume.provider, volume)));
     by_provider.into_values().cloned().collect()
 }
 
@@ -152,7 +151,7 @@ fn machines(flags: &ClusterFlags, catalog: &MachineCatalog, prices: &PriceList) 
         let is_added = catalog.machines().contains(machine) && !built_in.machines().contains(machine);
         machine.provider.eq_ignore_ascii_case(provider) || (is_added && flags.provider.is_none())
     });
-    let known: BTreeSet<_> = market.iter().map(|machine| machine.provider.as_str()).collect();
+    let known: SortedSet<_> = market.iter().map(|machine| machine.provider.as_str()).collect();
     ensure!(
         !machines.is_empty(),
         "--provider {provider}: choose one of {}",

@@ -1,6 +1,5 @@
 //! `trial sql --test`: finds the files, runs their tests, and reports.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -10,6 +9,7 @@ use trial_campaign::JunitFile;
 use trial_campaign::command::{path_word, program};
 use trial_reports::words::shell_word;
 use trial_reports::{CaseFailure, JunitCase};
+use trial_sorted::{Sort, SortedSet};
 use trial_sqltest::{Failure, Outcome, Plan, Test, TestFile};
 use trial_text::format::{count, counted};
 
@@ -76,7 +76,7 @@ pub fn run(args: &SqlTestArgs, seed: Option<u64>) -> Result<bool> {
     let mut junit = args.junit.as_ref().map(create).transpose()?;
 
     let mut outcomes = Vec::new();
-    let mut warned = BTreeSet::new();
+    let mut warned = SortedSet::new();
     for (path, file) in &files {
         say!("{}", path.display());
         for test in &file.tests {
@@ -131,7 +131,7 @@ fn load(args: &SqlTestArgs) -> Result<Vec<(PathBuf, TestFile)>> {
     let identity = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
 
     let mut files = Vec::new();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for path in &args.test {
         for path in find(path)?.into_iter().filter(|path| seen.insert(identity(path))) {
             let file = TestFile::read(&path, &read)?;
@@ -140,7 +140,7 @@ fn load(args: &SqlTestArgs) -> Result<Vec<(PathBuf, TestFile)>> {
     }
 
     let scripts =
-        BTreeSet::from_iter(files.iter().flat_map(|(_, file)| &file.scripts).map(|it| identity(it)));
+        SortedSet::from_iter(files.iter().flat_map(|(_, file)| &file.scripts).map(|it| identity(it)));
     for (path, file) in &files {
         ensure!(
             !file.tests.is_empty() || scripts.contains(&identity(path)),
@@ -184,7 +184,7 @@ fn find(path: &Path) -> Result<Vec<PathBuf>> {
         }
     }
     ensure!(!found.is_empty(), "{}: there is no .sql or .ksql file in this folder", path.display());
-    found.sort();
+    found.stable_sort();
     Ok(found)
 }
 

@@ -1,12 +1,12 @@
 //! Keeps an application's secrets out of the results.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 
 use trial_app::{Sink, TestPlan};
 use trial_reports::app::{OutputLine, TestRecord, TryRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::secret::{HIDDEN, Mask};
+use trial_sorted::{Sort, SortedSet};
 
 /// A shorter secret is hidden only next to its name, since it may also be a topic, an id or a word.
 const BARE_LENGTH_MIN: usize = 6;
@@ -39,7 +39,7 @@ impl Secrets {
         let hidden = words.iter().zip(&masked).flat_map(|(word, masked)| hidden_parts(word, masked));
         let mut given: Vec<String> =
             hidden.filter(|part| part.len() >= BARE_LENGTH_MIN).map(str::to_owned).collect();
-        given.sort_by_key(|secret| Reverse(secret.len()));
+        given.stable_sort_by_key(|secret| Reverse(secret.len()));
         Secrets { mask, given }
     }
 
@@ -78,7 +78,7 @@ impl Secrets {
 
     /// A PEM block takes several lines, between which other hosts may print.
     fn hide_in_lines(&self, lines: &mut [OutputLine]) {
-        let mut within_block = BTreeSet::new();
+        let mut within_block = SortedSet::new();
         for OutputLine { host, text, .. } in lines {
             let was_within = within_block.contains(host);
             if text.contains("-----END ") {

@@ -1,18 +1,17 @@
 //! Sums up the runs of several seeds, and compares two such sums.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Serialize, Serializer};
 use trial_node::KafkaVersion;
 use trial_query::{QueryRecord, TaskRecord};
 use trial_reports::{RunRecord, Verdict};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, span};
 
 /// A time differs only if the longer one exceeds the shorter by a fifth, and by this much.
 const TIME_DIFFERENCE_MIN_NS: u64 = 200_000;
 
 /// A figure of each run that has it, by seed.
-type BySeed = BTreeMap<u64, u64>;
+type BySeed = SortedMap<u64, u64>;
 
 /// The sum of the runs with one version and one set of defaults.
 #[derive(Debug, Default, Serialize)]
@@ -24,12 +23,12 @@ pub(super) struct Outcome {
     pub first_failure: Option<String>,
     pub acked_records: u64,
     /// The harmed records and the violations by kind, whether or not the scenario expects them.
-    harms: BTreeMap<String, BySeed>,
+    harms: SortedMap<String, BySeed>,
     /// The runs in which each known fault struck.
     #[serde(serialize_with = "as_sums")]
-    faults: BTreeMap<String, BySeed>,
+    faults: SortedMap<String, BySeed>,
     #[serde(serialize_with = "as_lists")]
-    times_ns: BTreeMap<&'static str, BySeed>,
+    times_ns: SortedMap<&'static str, BySeed>,
     /// The highest lag of any query's task.
     query_lag: BySeed,
     #[serde(skip)]
@@ -143,10 +142,10 @@ impl Outcome {
         };
 
         let mut rows = vec![counts("runs that failed".to_owned(), both.map(|it| Some(&it.failed)))];
-        for kind in BTreeSet::from_iter(both.iter().flat_map(|it| it.harms.keys())) {
+        for kind in SortedSet::from_iter(both.iter().flat_map(|it| it.harms.keys())) {
             rows.push(counts(kind.clone(), both.map(|it| it.harms.get(kind))));
         }
-        for name in BTreeSet::from_iter(both.iter().flat_map(|it| it.faults.keys())) {
+        for name in SortedSet::from_iter(both.iter().flat_map(|it| it.faults.keys())) {
             let row = counts(format!("runs that met {name}"), both.map(|it| it.faults.get(name)));
             rows.push(Difference { differs: row.differs || unshared.contains(&name.as_str()), ..row });
         }
@@ -202,7 +201,7 @@ fn seeds_agree(
     is_random: bool,
     count: impl Fn([u64; 2]) -> bool,
 ) -> bool {
-    let seeds = BTreeSet::from_iter(by_seed.iter().flat_map(|it| it.keys()));
+    let seeds = SortedSet::from_iter(by_seed.iter().flat_map(|it| it.keys()));
     let pairs = seeds.into_iter().map(|seed| by_seed.map(|it| it.get(seed).copied().unwrap_or(0)));
     let pairs = Vec::from_iter(pairs.filter(|pair| count(*pair)));
     let against = pairs.iter().filter(|[one, other]| (one < other) != (totals[0] < totals[1])).count();
@@ -217,15 +216,15 @@ fn sum(by_seed: &BySeed) -> u64 {
 
 fn median(by_seed: &BySeed) -> Option<u64> {
     let mut values = Vec::from_iter(by_seed.values().copied());
-    values.sort_unstable();
+    values.stable_sort();
     values.get(values.len() / 2).copied()
 }
 
-fn as_sums<S: Serializer>(figures: &BTreeMap<String, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
+fn as_sums<S: Serializer>(figures: &SortedMap<String, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(figures.iter().map(|(name, by_seed)| (name, sum(by_seed))))
 }
 
-fn as_lists<S: Serializer>(figures: &BTreeMap<&str, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
+fn as_lists<S: Serializer>(figures: &SortedMap<&str, BySeed>, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(figures.iter().map(|(name, by_seed)| (name, Vec::from_iter(by_seed.values()))))
 }
 

@@ -3,7 +3,6 @@
 //! A nemesis watches the cluster, so it draws other faults once any timing differs. It therefore runs only once for
 //! each seed, and the other runs repeat the scenario that it drew.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail};
@@ -16,6 +15,7 @@ use trial_runner::spec::{Changes, ScenarioSource};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::{tables, tables_mut};
 use trial_scenarios::{RemovedFaults, Scenario};
+use trial_sorted::SortedMap;
 
 use super::outcome::Outcome;
 use crate::flags::Range;
@@ -27,7 +27,7 @@ pub(super) struct SeedRunner {
     seeds: Range,
     mask: Mask,
     /// The scenario that a nemesis drew, by seed.
-    drawn: BTreeMap<u64, String>,
+    drawn: SortedMap<u64, String>,
     /// The scenario's file as each version reads it.
     files: [(KafkaVersion, Table); 2],
 }
@@ -35,7 +35,7 @@ pub(super) struct SeedRunner {
 impl SeedRunner {
     pub fn new(pool: Pool, seeds: Range, mask: Mask, scenarios: [&Scenario; 2]) -> SeedRunner {
         let files = scenarios.map(|it| (it.behavior().kafka(), it.masked_file(&it.mask())));
-        SeedRunner { pool, seeds, mask, drawn: BTreeMap::new(), files }
+        SeedRunner { pool, seeds, mask, drawn: SortedMap::new(), files }
     }
 
     /// Returns true once a nemesis has run.

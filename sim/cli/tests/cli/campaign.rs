@@ -245,7 +245,7 @@ fn campaign_with_killed_workers(folder: &Path, kills: usize) -> Value {
     let line = "campaign lone.toml --seeds 2 --jobs 1 --no-shrink --fresh --report out";
     let mut campaign =
         trial_in(folder).args(line.split(' ')).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
-    let (threads, mut killed) = (format!("/proc/{}/task", campaign.id()), std::collections::BTreeSet::new());
+    let (threads, mut killed) = (format!("/proc/{}/task", campaign.id()), trial_sorted::SortedSet::new());
     while killed.len() < kills && campaign.try_wait().unwrap().is_none() {
         let threads = fs::read_dir(&threads).unwrap().flatten();
         let children: String =

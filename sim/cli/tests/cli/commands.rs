@@ -5,6 +5,7 @@ use std::net::TcpStream;
 use std::process::{Command, Output, Stdio};
 
 use expect_test::{Expect, expect, expect_file};
+use trial_sorted::Sort;
 
 use crate::harness::{binary, folder, text, trial_in};
 
@@ -239,7 +240,7 @@ fn report_folders_are_named_after_the_run() {
     report(&["--engine", "turmoil"]);
     let made = std::fs::read_dir(folder.join("trial-report")).expect("they are there");
     let mut made: Vec<_> = made.map(|entry| entry.expect("a readable entry").file_name()).collect();
-    made.sort();
+    made.stable_sort();
     assert_eq!(made, ["small-1", "small-1-turmoil"]);
 }
 

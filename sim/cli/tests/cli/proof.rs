@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde_json::Value;
+use trial_sorted::Sort;
 
 use crate::harness::{folder, text, trial_in};
 
@@ -41,7 +42,7 @@ fn causes(why: &Value) -> Vec<String> {
     let causes = why["chains"][0]["proof"]["causes"].as_array().unwrap().iter();
     let mut names =
         Vec::from_iter(causes.map(|it| format!("{} {}", it["kind"], it["name"]).replace('"', "")));
-    names.sort();
+    names.stable_sort();
     names
 }
 

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, ChildStdout, Command, Stdio};
 
 use bytes::{Bytes, BytesMut};
+use trial_sorted::Sort;
 use trial_wire::frame::{decode_response_frame, encode_request_frame};
 use trial_wire::message::request_api;
 use trial_wire::messages::{MetadataRequest, ShareGroupHeartbeatRequest};
@@ -74,7 +75,7 @@ fn brokers(socket: &mut TcpStream) -> Vec<String> {
     let ResponseKind::Metadata(metadata) = response else { panic!("{response:?}") };
     let mut brokers: Vec<_> =
         metadata.brokers.iter().map(|broker| format!("{}:{}", broker.host, broker.port)).collect();
-    brokers.sort();
+    brokers.stable_sort();
     brokers
 }
 

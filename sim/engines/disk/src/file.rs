@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, DiskError, FileId};
+use trial_sorted::Sort;
 
 /// A data folder on a real file system. Rejects absolute paths, `..` and empty names, so nothing outside the
 /// folder is touched.
@@ -57,7 +58,7 @@ impl FileDisk {
                 if is_folder { folders.push(path) } else { files.push(path) }
             }
         }
-        files.sort_unstable();
+        files.stable_sort();
         Ok(files)
     }
 
@@ -209,7 +210,7 @@ impl Disk for FileDisk {
             let name = entry.map_err(error(folder))?.file_name();
             names.push(name.into_string().map_err(|name| failed(folder, format!("{name:?} is not UTF-8")))?);
         }
-        names.sort_unstable();
+        names.stable_sort();
         Ok(names)
     }
 

@@ -1,8 +1,7 @@
 //! Mirrors a simulated disk to a real folder.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Disk, DiskError, FileId};
+use trial_sorted::SortedMap;
 
 use super::file::FileDisk;
 use super::rope::Rope;
@@ -134,7 +133,7 @@ fn holds(folder: &mut FileDisk, file: FileId, content: &Rope) -> Result<bool, Di
 
 /// Removes every file and folder not listed in `contents`.
 fn remove_others(folder: &mut FileDisk, contents: &[(String, Option<Rope>)]) -> Result<(), DiskError> {
-    let wanted: BTreeMap<&str, bool> =
+    let wanted: SortedMap<&str, bool> =
         contents.iter().map(|(path, content)| (path.as_str(), content.is_none())).collect();
     let mut folders = vec![String::new()];
     while let Some(inside) = folders.pop() {

@@ -6,11 +6,11 @@
 
 mod damage;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, DiskError, FileId, Rng};
+use trial_sorted::SortedMap;
 
 use super::buffer_pool::BufferPool;
 use super::faulty::Faults;
@@ -110,7 +110,7 @@ struct File {
     /// truncation.
     aged: Option<u64>,
     /// Corrupted bytes, by position. `content` keeps the original data.
-    damage: BTreeMap<u64, u8>,
+    damage: SortedMap<u64, u8>,
     /// Data before this position is not in the page cache: it was evicted, or written before the last boot.
     cold_to: u64,
     /// The length the device falsely reported as synced.
@@ -119,8 +119,8 @@ struct File {
 
 #[derive(Clone, Debug, Default)]
 struct Folder {
-    names: BTreeMap<String, u32>,
-    durable: BTreeMap<String, u32>,
+    names: SortedMap<String, u32>,
+    durable: SortedMap<String, u32>,
     /// The operations that turn `durable` into `names`, in order.
     pending: Vec<NameOp>,
     /// The length of `pending` at the last write-back pass.
@@ -138,7 +138,7 @@ enum NameOp {
 
 impl NameOp {
     /// Applies the operation and returns the node it unlinked, if any.
-    fn apply(&self, names: &mut BTreeMap<String, u32>) -> Option<u32> {
+    fn apply(&self, names: &mut SortedMap<String, u32>) -> Option<u32> {
         match self {
             NameOp::Set(name, node) => names.insert(name.clone(), *node),
             NameOp::Clear(name) => names.remove(name),
@@ -259,7 +259,7 @@ impl Folder {
         self.aged = self.aged.saturating_sub(n);
         // There are no hard links. Searching for one would cost each checkpoint a visit to every partition's name.
         debug_assert!(unnamed.iter().all(|node| {
-            let named = |names: &BTreeMap<String, u32>| names.values().any(|other| other == node);
+            let named = |names: &SortedMap<String, u32>| names.values().any(|other| other == node);
             let awaited = self.pending.iter().any(|op| matches!(op, NameOp::Set(_, other) if other == node));
             !(named(&self.durable) || named(&self.names) || awaited)
         }));

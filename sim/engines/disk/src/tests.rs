@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Rng};
+use trial_sorted::Sort;
 
 use crate::{DiskUsage, FileDisk, SimDisk};
 
@@ -174,7 +175,7 @@ fn power_loss_undoes_unsynced_names_from_the_last_one_back() {
             disk.list("t").unwrap()
         })
         .collect();
-    seen.sort();
+    seen.stable_sort();
     seen.dedup();
     assert_eq!(seen, [vec!["a"], vec!["a", "b"], vec!["a", "c"], vec!["c"]]);
     disk.sync_folder("t").unwrap();

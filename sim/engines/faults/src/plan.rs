@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
 use trial_node::{Span, Time};
+use trial_sorted::Sort;
 
 use crate::aim::{Point, Trigger};
 use crate::fault::Fault;
@@ -152,7 +153,7 @@ impl<T> FaultPlan<T> {
             }
         }
         // Stable; a fault without a duration is injected and healed at one instant, in that order.
-        moments.sort_by_key(|m| {
+        moments.stable_sort_by_key(|m| {
             let instant_heal = m.what == FaultAction::Heal
                 && self.entries[m.entry].lasts.is_none_or(|lasts| lasts == Span::ZERO);
             (m.at, if instant_heal { FaultAction::Inject } else { m.what })

@@ -5,6 +5,7 @@ use std::fmt;
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 use trial_node::TopicPartition;
+use trial_sorted::Sort;
 use trial_text::dashed;
 use trial_wire::StrBytes;
 
@@ -69,7 +70,7 @@ pub struct Hosts {
 impl Hosts {
     /// Sorts and deduplicates `names`.
     pub fn new(mut names: Vec<String>) -> Hosts {
-        names.sort_unstable();
+        names.stable_sort();
         names.dedup();
         Hosts { names, place: None }
     }

@@ -61,7 +61,7 @@ fn faults_and_targets_round_trip() {
     let plan = plan(include_str!("golden/every_fault.toml"));
     let written = plan.to_toml();
     golden.assert_eq(&written);
-    let kinds: std::collections::BTreeSet<_> = plan.entries.iter().map(|entry| entry.fault.kind()).collect();
+    let kinds: trial_sorted::SortedSet<_> = plan.entries.iter().map(|entry| entry.fault.kind()).collect();
     assert_eq!(kinds.len(), trial_faults::FaultKind::ALL.len());
 }
 

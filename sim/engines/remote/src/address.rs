@@ -1,10 +1,10 @@
 //! The way to a cluster, and admin requests that survive its failures.
 
-use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use trial_node::Endpoint;
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use crate::admin::ClusterAdmin;
@@ -23,7 +23,7 @@ pub struct ClusterAddress {
     /// TLS and SASL settings.
     pub security: Security,
     /// Further producer and consumer configs.
-    pub client_configs: BTreeMap<String, String>,
+    pub client_configs: SortedMap<String, String>,
     /// The properties file that holds these settings, quoted for a shell.
     pub command_config: Option<String>,
     /// Its schema registry, if the command uses one.

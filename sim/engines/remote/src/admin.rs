@@ -1,6 +1,5 @@
 //! A blocking admin client for inspecting an external cluster and managing a run's topics and groups.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -10,6 +9,7 @@ use crate::error::ClusterError;
 use crate::security::Security;
 use crate::software::Software;
 use trial_node::Endpoint;
+use trial_sorted::SortedMap;
 
 /// A snapshot of cluster metadata.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,7 +60,7 @@ pub struct TopicSpec {
     /// Replicas per partition; −1 uses the cluster's `default.replication.factor`.
     pub replication_factor: i16,
     /// Topic configs, by Kafka name.
-    pub configs: BTreeMap<String, String>,
+    pub configs: SortedMap<String, String>,
 }
 
 /// A log directory of a broker.

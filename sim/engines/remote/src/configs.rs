@@ -1,7 +1,6 @@
 //! Reads the configs of existing topics on an external cluster.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::DescribeConfigsRequest;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
@@ -18,13 +17,13 @@ impl ClusterAdmin {
     ///
     /// # Errors
     /// [`ClusterError`].
-    pub fn topic_configs(&mut self, topic: &str) -> Result<BTreeMap<String, String>, ClusterError> {
+    pub fn topic_configs(&mut self, topic: &str) -> Result<SortedMap<String, String>, ClusterError> {
         self.runtime.block_on(self.connections.topic_configs(topic))
     }
 }
 
 impl Connections {
-    async fn topic_configs(&mut self, topic: &str) -> Result<BTreeMap<String, String>, ClusterError> {
+    async fn topic_configs(&mut self, topic: &str) -> Result<SortedMap<String, String>, ClusterError> {
         let what = format!("describe the configs of topic {topic}");
         let resource = DescribeConfigsResource::default()
             .with_resource_type(TOPIC)

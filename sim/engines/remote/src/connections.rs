@@ -1,12 +1,12 @@
 //! The admin client's pool of broker connections.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use tokio::task::JoinSet;
 use trial_node::Endpoint;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::{ApiVersionsResponse, DescribeLogDirsRequest, MetadataRequest, MetadataResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -40,7 +40,7 @@ pub(super) fn text(name: Option<&StrBytes>) -> String {
 /// At most one connection to each broker.
 pub(super) struct Connections {
     security: Security,
-    pub brokers: BTreeMap<i32, Endpoint>,
+    pub brokers: SortedMap<i32, Endpoint>,
     pub controller: i32,
     /// The APIs and features of the bootstrap broker.
     pub about: ApiVersionsResponse,
@@ -48,7 +48,7 @@ pub(super) struct Connections {
     pub created: Vec<String>,
     /// Set when the user no longer wants to wait.
     pub interrupt: Arc<AtomicBool>,
-    open: BTreeMap<i32, Channel>,
+    open: SortedMap<i32, Channel>,
 }
 
 impl Connections {
@@ -74,7 +74,7 @@ impl Connections {
             about: channel.about,
             created: Vec::new(),
             interrupt: Arc::default(),
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
         };
 
         let mut others = JoinSet::new();
@@ -85,7 +85,7 @@ impl Connections {
             });
         }
 
-        let mut unreachable = BTreeMap::new();
+        let mut unreachable = SortedMap::new();
         while let Some(opened) = others.join_next().await {
             match opened.expect("the connect task does not panic") {
                 (broker, Ok(channel)) => drop(connections.open.insert(broker, channel)),
@@ -187,7 +187,7 @@ async fn first_of(bootstrap: &[Endpoint], security: &Security) -> Result<(Endpoi
             (at, Channel::open(&to, &security).await.map_err(|cause| ConnectError { to, cause }))
         });
     }
-    let mut errors = BTreeMap::new();
+    let mut errors = SortedMap::new();
     while let Some(opened) = tasks.join_next().await {
         match opened.expect("the connect task does not panic") {
             (at, Ok(channel)) => return Ok((bootstrap[at].clone(), channel)),
@@ -213,8 +213,8 @@ fn cluster_info(metadata: &MetadataResponse, software: Software) -> ClusterInfo 
 
     let mut brokers: Vec<_> = brokers.collect();
     let mut topics: Vec<_> = topics.collect();
-    brokers.sort_unstable_by_key(|broker| broker.id);
-    topics.sort_unstable_by(|a, b| a.name.cmp(&b.name));
+    brokers.stable_sort_by_key(|broker| broker.id);
+    topics.stable_sort_by(|a, b| a.name.cmp(&b.name));
     ClusterInfo { cluster_id: text(metadata.cluster_id.as_ref()), software, brokers, topics }
 }
 

@@ -1,8 +1,7 @@
 //! Reads the offsets and sizes of an external cluster's logs. Reads no records and changes nothing.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::DescribeLogDirsRequest;
 
 use crate::admin::ClusterAdmin;
@@ -11,7 +10,7 @@ use crate::error::ClusterError;
 use crate::offsets::{EARLIEST, LATEST};
 
 /// The extent of each partition's log.
-pub type LogExtents = BTreeMap<TopicPartition, LogExtent>;
+pub type LogExtents = SortedMap<TopicPartition, LogExtent>;
 
 /// The offsets and size of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! Lists and deletes consumer groups on an external cluster.
 
 use tokio::time::{Instant, sleep};
+use trial_sorted::Sort;
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatRequest, DeleteGroupsRequest, DescribeGroupsRequest,
@@ -28,7 +29,7 @@ impl Connections {
             }
             groups.extend(answer.groups.iter().map(|group| group.group_id.0.to_string()));
         }
-        groups.sort_unstable();
+        groups.stable_sort();
         Ok(groups)
     }
 

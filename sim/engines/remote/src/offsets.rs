@@ -1,9 +1,9 @@
 //! Reads end offsets, and reads and commits group offsets, on an external cluster.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use trial_node::{Offset, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
@@ -22,7 +22,7 @@ pub(super) const LATEST: i64 = -1;
 pub(super) const EARLIEST: i64 = -2;
 
 /// Offsets by partition.
-type Offsets = BTreeMap<TopicPartition, Offset>;
+type Offsets = SortedMap<TopicPartition, Offset>;
 
 impl ClusterAdmin {
     /// Returns the high watermark of each partition of these topics, which includes open transactions.
@@ -60,7 +60,7 @@ impl Connections {
         let request = metadata_of(topics);
         let answer = answer!(self.ask(self.controller, what, &request.into()).await?, Metadata);
 
-        let mut by_leader: BTreeMap<i32, BTreeMap<TopicName, Vec<ListOffsetsPartition>>> = BTreeMap::new();
+        let mut by_leader: SortedMap<i32, SortedMap<TopicName, Vec<ListOffsetsPartition>>> = SortedMap::new();
         for topic in answer.topics {
             if topic.error_code != 0 {
                 let what = format!("{what}: {}", text(topic.name.as_deref()));
@@ -155,7 +155,7 @@ impl Connections {
         let what = format!("commit offsets for group {group}");
         let group = GroupId(StrBytes::from_string(group.to_owned()));
         let coordinator = self.coordinator_of(&what, &group).await?;
-        let mut topics: BTreeMap<TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<TopicName, Vec<OffsetCommitRequestPartition>> = SortedMap::new();
         for (tp, offset) in offsets {
             let partition = OffsetCommitRequestPartition::default()
                 .with_partition_index(tp.partition)

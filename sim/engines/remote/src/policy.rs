@@ -3,8 +3,7 @@
 //! Services refuse in their own words, so nothing here reads a message. It asks the cluster to validate a
 //! plainer topic, and then adds the settings back one by one.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use crate::admin::TopicSpec;
@@ -37,7 +36,7 @@ impl Connections {
         let mut outcomes = self.ask_to_create(topics).await?;
 
         // A benchmark may have a thousand topics with the same settings; one search serves them all.
-        let mut refused: BTreeMap<_, Vec<&mut TopicSpec>> = BTreeMap::new();
+        let mut refused: SortedMap<_, Vec<&mut TopicSpec>> = SortedMap::new();
         for topic in topics {
             let is_refused =
                 outcomes.iter().any(|outcome| outcome.topic == topic.name && objects_to_settings(outcome));
@@ -103,7 +102,7 @@ impl Connections {
         if let Some(topic) = self.with_accepted_factor(topic).await? {
             return Ok(Some(Accepted { topic, dropped: Vec::new() }));
         }
-        let plain = TopicSpec { configs: BTreeMap::new(), ..topic.clone() };
+        let plain = TopicSpec { configs: SortedMap::new(), ..topic.clone() };
         let Some(mut accepted) = self.with_accepted_factor(&plain).await? else { return Ok(None) };
 
         let mut dropped = Vec::new();

@@ -10,7 +10,6 @@ mod server;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -20,6 +19,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream, duplex};
 use trial_node::Endpoint;
+use trial_sorted::SortedSet;
 use trial_wire::http::{self, HttpRequest, HttpResponse, Method, StatusCode};
 
 pub use self::location::without_logins;
@@ -51,7 +51,7 @@ struct Learned {
     /// The server that answered last. It is unknown until one has shown that it is a registry.
     current: Option<usize>,
     /// The subjects that a request may have changed.
-    changed: BTreeSet<String>,
+    changed: SortedSet<String>,
 }
 
 /// A schema registry that cannot be used.
@@ -138,7 +138,7 @@ impl RemoteRegistry {
     }
 
     /// Lists the subjects for which a schema or a config was sent, and that were not deleted since.
-    pub(crate) fn changed_subjects(&self) -> BTreeSet<String> {
+    pub(crate) fn changed_subjects(&self) -> SortedSet<String> {
         self.learned().changed.clone()
     }
 

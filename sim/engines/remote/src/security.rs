@@ -5,12 +5,12 @@ mod oauth;
 mod registry;
 mod sasl;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use trial_node::Endpoint;
 use trial_security::SaslMechanism;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_text::properties::{self, Entry, Malformed};
 
@@ -52,9 +52,9 @@ impl Security {
 
     /// The SASL configs to add to each of Trial's clients. TLS and tokens are omitted because the fabric
     /// handles them.
-    pub fn client_configs(&self) -> BTreeMap<String, String> {
+    pub fn client_configs(&self) -> SortedMap<String, String> {
         let Some(Login::Password(Password { mechanism, username, password })) = &self.login else {
-            return BTreeMap::new();
+            return SortedMap::new();
         };
         let module = if *mechanism == SaslMechanism::Plain { "Plain" } else { "Scram" };
         let quoted = |text: &str| text.replace('\\', "\\\\").replace('"', "\\\"");
@@ -80,7 +80,7 @@ pub struct ClientProperties {
     /// The settings for a schema registry.
     pub registry: RegistrySettings,
     /// All other properties, to be passed to producers and consumers.
-    pub rest: BTreeMap<String, ClientProperty>,
+    pub rest: SortedMap<String, ClientProperty>,
 }
 
 /// A property that this module does not use.
@@ -212,7 +212,7 @@ const IGNORED_PREFIXES: [&str; 18] = [
 
 /// The properties that have not been consumed yet.
 #[derive(Clone, Default)]
-pub(super) struct Reader(BTreeMap<String, Entry>);
+pub(super) struct Reader(SortedMap<String, Entry>);
 
 impl FromIterator<Entry> for Reader {
     fn from_iter<I: IntoIterator<Item = Entry>>(entries: I) -> Reader {
@@ -274,7 +274,7 @@ impl Reader {
         let registry = RegistrySettings::take(&mut self, file, login.clone());
         self.0.values().try_for_each(check_literal)?;
         let is_ours = |name: &str| SECURITY_PREFIXES.iter().any(|begin| name.starts_with(begin));
-        let mut rest = BTreeMap::new();
+        let mut rest = SortedMap::new();
         for (name, entry) in self.0 {
             if IGNORED_PREFIXES.iter().any(|begin| name.starts_with(begin)) {
                 continue;

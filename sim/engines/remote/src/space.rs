@@ -1,13 +1,13 @@
 //! The free space on the brokers' disks.
 
-use std::collections::{BTreeMap, BTreeSet};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::admin::LogDir;
 
 /// The volumes of the brokers that report their free space, by broker id. Those before Kafka 3.3 do not.
 #[derive(Clone, Debug, Default)]
 pub struct FreeSpace {
-    brokers: BTreeMap<i32, BTreeSet<Volume>>,
+    brokers: SortedMap<i32, SortedSet<Volume>>,
     /// True if some broker has not reported it.
     is_partial: bool,
 }
@@ -30,8 +30,8 @@ pub struct BrokerSpace {
 
 impl FreeSpace {
     pub(crate) fn of(dirs: &[LogDir]) -> FreeSpace {
-        let mut brokers: BTreeMap<i32, BTreeSet<Volume>> = BTreeMap::new();
-        let mut silent = BTreeSet::new();
+        let mut brokers: SortedMap<i32, SortedSet<Volume>> = SortedMap::new();
+        let mut silent = SortedSet::new();
         for dir in dirs {
             if let (Some(total_bytes), Some(usable_bytes)) = (dir.total, dir.usable) {
                 brokers.entry(dir.broker).or_default().insert(Volume { total_bytes, usable_bytes });
@@ -64,7 +64,7 @@ impl FreeSpace {
     }
 }
 
-fn usable(volumes: &BTreeSet<Volume>) -> u64 {
+fn usable(volumes: &SortedSet<Volume>) -> u64 {
     volumes.iter().map(|volume| volume.usable_bytes).sum()
 }
 

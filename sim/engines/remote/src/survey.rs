@@ -1,7 +1,6 @@
 //! Reads the layout and settings of an external cluster. Reads no records and changes nothing.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::DescribeConfigsResult;
 use trial_wire::messages::describe_quorum_request::{PartitionData, TopicData};
@@ -25,7 +24,7 @@ const DEFAULT_SOURCE: i8 = 5;
 /// Topics per DescribeConfigs request.
 const TOPICS_PER_REQUEST: usize = 200;
 
-type Configs = BTreeMap<String, String>;
+type Configs = SortedMap<String, String>;
 
 /// The layout and settings of a cluster.
 #[derive(Debug)]
@@ -33,15 +32,15 @@ pub struct Survey {
     /// Brokers, racks and topics.
     pub info: ClusterInfo,
     /// The replicas of each topic's partitions, preferred leader first.
-    pub assignments: BTreeMap<String, Vec<Vec<i32>>>,
+    pub assignments: SortedMap<String, Vec<Vec<i32>>>,
     /// The configs that are set on each broker, statically or dynamically. Brokers withhold passwords.
-    pub broker_configs: BTreeMap<i32, Configs>,
+    pub broker_configs: SortedMap<i32, Configs>,
     /// Each topic's own overrides.
-    pub topic_configs: BTreeMap<String, Configs>,
+    pub topic_configs: SortedMap<String, Configs>,
     /// The node ids of the KRaft voters. Empty if the cluster uses ZooKeeper or does not tell.
     pub voters: Vec<i32>,
     /// The finalized feature levels.
-    pub features: BTreeMap<String, i16>,
+    pub features: SortedMap<String, i16>,
     /// The client quotas.
     pub quotas: Vec<QuotaInfo>,
     /// The consumer groups, sorted by id.
@@ -54,9 +53,9 @@ pub struct Survey {
 #[derive(Clone, Debug, PartialEq)]
 pub struct QuotaInfo {
     /// The entity's name by type (`client-id`, `user`, `ip`). `None` stands for the default.
-    pub entity: BTreeMap<String, Option<String>>,
+    pub entity: SortedMap<String, Option<String>>,
     /// The limits, by Kafka name.
-    pub limits: BTreeMap<String, f64>,
+    pub limits: SortedMap<String, f64>,
 }
 
 /// A consumer group.
@@ -69,7 +68,7 @@ pub struct GroupInfo {
     /// True if the group uses `group.protocol=consumer` (KIP-848).
     pub consumer_protocol: bool,
     /// The topics that its members subscribe to or, without members, that it has offsets for.
-    pub topics: BTreeSet<String>,
+    pub topics: SortedSet<String>,
 }
 
 impl ClusterAdmin {
@@ -110,21 +109,21 @@ impl Connections {
         if code == 0 { Ok(()) } else { Err(self.refused(what.to_owned(), code, None)) }
     }
 
-    async fn assignments(&mut self) -> Result<BTreeMap<String, Vec<Vec<i32>>>, ClusterError> {
+    async fn assignments(&mut self) -> Result<SortedMap<String, Vec<Vec<i32>>>, ClusterError> {
         let request = MetadataRequest::default().with_topics(None).into();
         let answer = answer!(self.ask(self.controller, "list replicas", &request).await?, Metadata);
         let topics = answer.topics.into_iter().map(|topic| {
             let mut sorted = topic.partitions.to_vec();
-            sorted.sort_by_key(|partition| partition.partition_index);
+            sorted.stable_sort_by_key(|partition| partition.partition_index);
             let replicas = sorted.iter().map(|p| p.replica_nodes.iter().map(|id| id.0).collect());
             (text(topic.name.as_deref()), replicas.collect())
         });
         Ok(topics.collect())
     }
 
-    pub(super) async fn broker_configs(&mut self) -> Result<BTreeMap<i32, Configs>, ClusterError> {
+    pub(super) async fn broker_configs(&mut self) -> Result<SortedMap<i32, Configs>, ClusterError> {
         let what = "describe the brokers' configs";
-        let mut configs = BTreeMap::new();
+        let mut configs = SortedMap::new();
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
             let resources = vec![resource(BROKER, &broker.to_string())];
             let request = DescribeConfigsRequest::default().with_resources(resources).into();
@@ -141,8 +140,8 @@ impl Connections {
         &mut self,
         info: &ClusterInfo,
         unread: &mut Vec<ClusterError>,
-    ) -> Result<BTreeMap<String, Configs>, ClusterError> {
-        let mut configs = BTreeMap::new();
+    ) -> Result<SortedMap<String, Configs>, ClusterError> {
+        let mut configs = SortedMap::new();
         let mut refusals = Vec::new();
         for topics in info.topics.chunks(TOPICS_PER_REQUEST) {
             let resources = topics.iter().map(|topic| resource(TOPIC, &topic.name)).collect();
@@ -176,7 +175,7 @@ impl Connections {
     }
 
     /// The finalized feature levels. Brokers before 2.7 have none (KIP-584).
-    pub(super) fn features(&self) -> BTreeMap<String, i16> {
+    pub(super) fn features(&self) -> SortedMap<String, i16> {
         let features = self.about.finalized_features.iter();
         features.map(|feature| (feature.name.to_string(), feature.max_version_level)).collect()
     }
@@ -198,7 +197,7 @@ impl Connections {
 
     /// Asks each coordinator about its own groups, because FindCoordinator might create `__consumer_offsets`.
     async fn consumer_groups(&mut self) -> Result<Vec<GroupInfo>, ClusterError> {
-        let mut groups = BTreeMap::new();
+        let mut groups = SortedMap::new();
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
             let request = ListGroupsRequest::default().into();
             let listed = answer!(self.ask(broker, "list groups", &request).await?, ListGroups);

@@ -3,10 +3,10 @@
 //! Nothing else relates a host to a node id or a role. Node ids repeat between clusters, and hosts of any role may
 //! stand anywhere in the table.
 
-use std::collections::BTreeMap;
 use std::ops::Index;
 
 use trial_node::NodeId;
+use trial_sorted::SortedMap;
 
 use crate::world::HostId;
 
@@ -72,7 +72,7 @@ impl HostRow {
 #[derive(Clone, Debug, Default)]
 pub struct HostTable {
     rows: Vec<HostRow>,
-    servers: BTreeMap<(ClusterId, NodeId), HostId>,
+    servers: SortedMap<(ClusterId, NodeId), HostId>,
 }
 
 impl HostTable {

@@ -162,7 +162,7 @@ mod tests {
     fn the_order_holds_while_the_queue_grows_and_drains() {
         let mut rng = trial_node::Rng::named(1, "queue");
         let mut queue = EventQueue::default();
-        let mut expected = std::collections::BTreeSet::new();
+        let mut expected = trial_sorted::SortedSet::new();
 
         for host in 0..5_000 {
             let is_growing = host / 250 % 2 == 0;

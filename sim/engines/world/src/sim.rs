@@ -1,8 +1,7 @@
 //! All simulator state except the nodes: time, events, machines, network and trace.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
+use trial_sorted::SortedMap;
 
 use crate::aim::Triggers;
 use crate::config::WorldConfig;
@@ -20,7 +19,7 @@ pub(crate) struct Sim {
     pub(crate) now: Time,
     pub(crate) queue: EventQueue,
     pub(crate) machines: Vec<Machine>,
-    pub(crate) names: BTreeMap<String, u32>,
+    pub(crate) names: SortedMap<String, u32>,
     pub(crate) net: Network,
     pub(crate) regions: Regions,
     pub(crate) trace: TraceHash,
@@ -38,7 +37,7 @@ impl Sim {
             now: Time::ZERO,
             queue: EventQueue::default(),
             machines: Vec::new(),
-            names: BTreeMap::new(),
+            names: SortedMap::new(),
             net: Network::default(),
             regions: Regions::new(&config.regions),
             trace: TraceHash::new(config.seed, config.checkpoint_every),

@@ -1,8 +1,7 @@
 //! Counts the losses and duplicates that a setting allows. They are explained, but they are not violations.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Offset;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::client::History;
 use crate::forgotten::ForgottenBatches;
@@ -11,9 +10,9 @@ use crate::forgotten::ForgottenBatches;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Allowed {
     /// The number of records for each explanation.
-    pub counts: BTreeMap<String, u64>,
+    pub counts: SortedMap<String, u64>,
     /// The explanations of records that a reader never got.
-    pub unread: BTreeSet<String>,
+    pub unread: SortedSet<String>,
 }
 
 impl Allowed {

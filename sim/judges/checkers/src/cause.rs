@@ -1,11 +1,11 @@
 //! Traces violations back to known causes: faults of Kafka, unclean elections, power failures and
 //! destroyed disks.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use trial_coordinator::REMOTE_LOG_METADATA;
 use trial_node::{CauseKind, KafkaFault, Offset, Property, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 
 /// The faults that stop a share group in one partition, and nothing else, until a leader loads its state again.
@@ -87,13 +87,13 @@ struct Loss {
 /// The causes seen so far.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Causes {
-    seen: BTreeMap<(CauseKind, Option<TopicPartition>), Cause>,
+    seen: SortedMap<(CauseKind, Option<TopicPartition>), Cause>,
     /// Each partition's losses, oldest first.
-    losses: BTreeMap<TopicPartition, Vec<Loss>>,
+    losses: SortedMap<TopicPartition, Vec<Loss>>,
     /// The empty topics that a probe moves about. What it provokes there must excuse nothing elsewhere.
-    pub(crate) shuffled: BTreeSet<TopicName>,
+    pub(crate) shuffled: SortedSet<TopicName>,
     /// For each tiered partition, the offset below which some replica has left records to the object store.
-    remote_below: BTreeMap<TopicPartition, Offset>,
+    remote_below: SortedMap<TopicPartition, Offset>,
 }
 
 impl Causes {
@@ -227,7 +227,7 @@ mod tests {
     fn a_fault_in_a_shuffled_topic_excuses_nothing_elsewhere() {
         let tp = TopicPartition::new(StrBytes::from_static_str("moved"), 0);
         let kind = CauseKind::Kafka(KafkaFault::ElrCleared);
-        let mut causes = Causes { shuffled: BTreeSet::from([tp.topic.clone()]), ..Causes::default() };
+        let mut causes = Causes { shuffled: SortedSet::from([tp.topic.clone()]), ..Causes::default() };
         causes.add(Time::ZERO, kind, Some(&tp), String::new());
 
         assert_eq!(causes.blame(Property::Liveness, Scope::Replicas(&tp)), Some(kind));

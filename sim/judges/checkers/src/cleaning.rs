@@ -1,9 +1,8 @@
 //! Checks each compaction as it happens. By the end of the run, later records would hide most of its mistakes.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{BatchView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::cause::Scope;
 use crate::deletion::{CLOCK_TOLERANCE_MS, SAME_CLOCK_TOLERANCE_MS};
@@ -22,7 +21,7 @@ struct Cleaning {
     /// The batches as the replica appended them or found them at startup.
     before: Vec<BatchView>,
     /// The checksums of the batches that are left, by base offset.
-    after: BTreeMap<Offset, u32>,
+    after: SortedMap<Offset, u32>,
 }
 
 impl Checkers {
@@ -37,7 +36,7 @@ impl Checkers {
         let node = broker.node_id();
         let Some((id, replica, committed)) = self.model.intact_replica(name, node) else { return Ok(()) };
         let range = replica.head.log_start_offset..replica.head.high_watermark;
-        let mut after = BTreeMap::new();
+        let mut after = SortedMap::new();
         broker.batches(disk, id, range.start, &mut |batch| after.extend([(batch.base_offset, batch.crc)]))?;
         let cleaning = Cleaning { before: replica.batches.from(range.start).copied().collect(), after };
 
@@ -64,7 +63,7 @@ impl Checkers {
                         it.max_timestamp > oldest_ms.saturating_add(SAME_CLOCK_TOLERANCE_MS)
                     })
             };
-            let mut missing: BTreeSet<Offset> = removable
+            let mut missing: SortedSet<Offset> = removable
                 .last_records()
                 .chain(removable.last_tombstones().filter(is_recent))
                 .filter(|it| range.contains(it))
@@ -105,7 +104,7 @@ impl Cleaning {
     }
 
     fn broken_transaction(&self) -> Option<String> {
-        let mut next_markers: BTreeMap<ProducerId, &BatchView> = BTreeMap::new();
+        let mut next_markers: SortedMap<ProducerId, &BatchView> = SortedMap::new();
         for batch in self.before.iter().rev().filter(|batch| batch.transactional) {
             let offset = batch.base_offset;
             match next_markers.get(&batch.producer_id) {
@@ -126,7 +125,7 @@ impl Cleaning {
     }
 
     fn forgotten_producer(&self, may_have_expired: impl Fn(&BatchView) -> bool) -> Option<String> {
-        let mut seen = BTreeSet::from([ProducerId::NONE]);
+        let mut seen = SortedSet::from([ProducerId::NONE]);
         let mut last = self.before.iter().rev().filter(|batch| seen.insert(batch.producer_id));
         let batch = last.find(|batch| !batch.control && !self.is_left(batch) && !may_have_expired(batch))?;
         Some(format!(

@@ -1,6 +1,5 @@
 //! Checks that each coordinator's state matches a replay of its log.
 
-use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
 use trial_coordinator::group::{GroupConfig, GroupCoordinator};
@@ -9,6 +8,7 @@ use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{Coordinator, LogRecord, Marker};
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, CoordinatorView, LogRecordView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, ProducerId, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ControlType;
 
 use crate::violation::Findings;
@@ -40,7 +40,7 @@ struct Shadow {
 /// Keeps a shadow copy of every coordinator by replaying its log.
 #[derive(Clone, Default)]
 pub(crate) struct CoordinatorReplay {
-    shadows: BTreeMap<(NodeId, TopicIdPartition), Shadow>,
+    shadows: SortedMap<(NodeId, TopicIdPartition), Shadow>,
     /// Buffers for the live state and the replayed one.
     images: [Image; 2],
 }

@@ -1,10 +1,10 @@
 //! Explains why a new leader lacks committed records: an unclean election, a power failure or destroyed files.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use trial_node::view::BrokerView;
 use trial_node::{LeaderEpoch, NodeId, Offset, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::CauseKind;
 use crate::cause::Causes;
@@ -13,7 +13,7 @@ use crate::model::{Change, PerSlot, QuorumChange, QuorumModel, Replicas, first_d
 #[derive(Clone, Default)]
 pub(crate) struct DataLoss {
     /// The time of each replica's latest unclean election that it has not acted on yet, with the epoch.
-    unclean: BTreeMap<(TopicPartition, NodeId), (LeaderEpoch, Time)>,
+    unclean: SortedMap<(TopicPartition, NodeId), (LeaderEpoch, Time)>,
     /// The end of what is committed in each partition that has lost records before.
     since_loss: PerSlot<Option<Prefix>>,
     /// Each partition's latest leader that began without records which it had fetched before a power failure.
@@ -217,7 +217,7 @@ pub(crate) fn new_quorum_leader(
 
 /// Names nodes in the order of their ids, as in "brokers 1, 2 and 3".
 fn nodes(noun: &str, ids: impl Iterator<Item = NodeId>) -> String {
-    let ids = Vec::from_iter(BTreeSet::from_iter(ids).iter().map(NodeId::to_string));
+    let ids = Vec::from_iter(SortedSet::from_iter(ids).iter().map(NodeId::to_string));
     match ids.split_last() {
         Some((last, others @ [_, ..])) => format!("{noun}s {} and {last}", others.join(", ")),
         _ => format!("{noun} {}", ids.concat()),

@@ -5,10 +5,9 @@
 //! topic configs and the log files. An unjustified deletion is a violation, and the other checkers still
 //! expect its records to exist.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{BatchView, BrokerView, LogRecordView};
 use trial_node::{Disk, DiskError, NodeId, Now, Offset, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
 
@@ -41,7 +40,7 @@ pub(crate) struct RemovableRecords {
     /// The id of the newest topic with this name.
     topic_id: Option<Uuid>,
     /// The ids of deleted topics with the same name.
-    earlier: BTreeSet<Uuid>,
+    earlier: SortedSet<Uuid>,
     /// All records before this offset may be deleted.
     pub(crate) below: Offset,
     /// The setting or request that last moved `below`.
@@ -50,16 +49,16 @@ pub(crate) struct RemovableRecords {
     pub(crate) keys_read: Offset,
     /// The offsets in DeleteRecords requests (KIP-107). Each allows a move to exactly that offset, so a
     /// request that was out of range allows nothing.
-    asked: BTreeSet<Offset>,
+    asked: SortedSet<Offset>,
     /// Number of requests to delete up to the high watermark that have not visibly taken effect. Only the
     /// leader knows when it handles one, but each moves the log start at most once.
     asked_for_all: u32,
     /// Records that compaction may remove: overwritten values, tombstones and aborted records.
-    pub(crate) superseded: BTreeSet<Offset>,
+    pub(crate) superseded: SortedSet<Offset>,
     /// The last committed record of each key in a compacted topic.
-    last_of_key: BTreeMap<Vec<u8>, Offset>,
+    last_of_key: SortedMap<Vec<u8>, Offset>,
     /// Records of open transactions.
-    open: BTreeMap<ProducerId, Vec<KeyedRecord>>,
+    open: SortedMap<ProducerId, Vec<KeyedRecord>>,
 }
 
 #[derive(Clone, Debug)]
@@ -298,7 +297,7 @@ pub(crate) fn at_rest(
         return;
     }
 
-    let mut found: BTreeSet<Offset> = BTreeSet::new();
+    let mut found: SortedSet<Offset> = SortedSet::new();
     let options = LogOpen {
         clean_shutdown: false,
         log_start_offset: log.log_start_offset(),

@@ -4,10 +4,9 @@
 //! the producer expires, a retry is not recognized and all five may be written again. So may those that the leader
 //! takes next: if it refuses an earlier one, the producer sends all that are in flight again, with new sequences.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::BatchView;
 use trial_node::{Offset, ProducerEpoch, ProducerId, RecordId, Span, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::allowed::Allowed;
 use crate::deletion::REQUEST;
@@ -23,19 +22,19 @@ const DELIVERY_TIMEOUT_MS: i64 = 120_000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ForgottenBatches {
     /// The forgotten batches of the newest partition with each name.
-    batches: BTreeMap<TopicPartition, (Slot, Marks)>,
+    batches: SortedMap<TopicPartition, (Slot, Marks)>,
     /// The time at which a leader last appended a batch of each producer.
-    last_append: PerSlot<BTreeMap<ProducerId, Time>>,
+    last_append: PerSlot<SortedMap<ProducerId, Time>>,
     /// The producers that a leader may just have forgotten.
-    unknown: PerSlot<BTreeMap<ProducerId, InFlight>>,
+    unknown: PerSlot<SortedMap<ProducerId, InFlight>>,
     /// The shortest `producer.id.expiration.ms` seen.
     expiration: Option<Span>,
     /// The reason for each extra copy of a record, by record and offset.
-    duplicated: BTreeMap<(RecordId, Offset), String>,
+    duplicated: SortedMap<(RecordId, Offset), String>,
 }
 
 /// Each batch's last offset and the reason, by base offset.
-type Marks = BTreeMap<Offset, (Offset, String)>;
+type Marks = SortedMap<Offset, (Offset, String)>;
 
 /// The batches that may have been on their way when their producer was forgotten.
 #[derive(Clone, Debug)]
@@ -60,7 +59,7 @@ impl ForgottenBatches {
     pub(crate) fn deleted(&mut self, change: &Change<'_>, from: Offset, setting: &str) {
         let start = change.now.head.earliest_offset;
         let deleted = change.committed.batches.range(from, start);
-        let producers: BTreeSet<_> = deleted.clone().filter_map(producer_of).collect();
+        let producers: SortedSet<_> = deleted.clone().filter_map(producer_of).collect();
         for producer in producers {
             let own = |batch: &&BatchView| producer_of(batch) == Some(producer);
             let kept = change.now.batches.from(start).filter(own);

@@ -3,10 +3,9 @@
 //! Until it does, every write with `acks=all` waits for that follower. All faults heal in the end, so a leader that
 //! waits forever would still pass `liveness`.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BrokerView;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::cause::Scope;
 use crate::model::ClusterModel;
@@ -26,12 +25,12 @@ const LOOK_EVERY: Span = Span::from_millis(250);
 const GRACE: Span = Span::from_millis(250);
 
 #[derive(Clone, Default)]
-pub(crate) struct Lagging(BTreeMap<NodeId, Leader>);
+pub(crate) struct Lagging(SortedMap<NodeId, Leader>);
 
 #[derive(Clone, Default)]
 struct Leader {
     next_look: Time,
-    waits: BTreeMap<TopicIdPartition, Wait>,
+    waits: SortedMap<TopicIdPartition, Wait>,
 }
 
 /// Records that a leader had at some time, and has not committed.

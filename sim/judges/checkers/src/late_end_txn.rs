@@ -4,15 +4,14 @@
 //! can: the request has an earlier number, and comes over a connection that the client has since replaced. Some
 //! clients number the requests of each connection from zero, so the number alone proves nothing.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, NodeId, Request};
+use trial_sorted::SortedMap;
 use trial_wire::RequestKind;
 
 #[derive(Clone, Default)]
 pub(crate) struct LateEndTxn {
     /// Each producer's latest addition to a transaction.
-    added: BTreeMap<i64, Arrival>,
+    added: SortedMap<i64, Arrival>,
 }
 
 #[derive(Clone)]

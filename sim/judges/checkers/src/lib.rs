@@ -59,14 +59,13 @@ mod testing;
 mod transaction;
 mod violation;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use dyn_clone::DynClone;
 use trial_node::trace::ShareChange;
 use trial_node::{
     ClientEvent, ConnId, Disk, KafkaFault, NodeId, Now, Offset, ProducerEpoch, ProducerId, Request, Span,
     Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::UnifiedLog;
 use trial_wire::{ResponseKind, TopicName, Uuid};
 
@@ -264,13 +263,13 @@ pub struct Checkers {
     /// Properties whose final check is skipped.
     excused: Vec<Property>,
     /// The topics that have been compacted at any time.
-    compacted: BTreeSet<TopicName>,
+    compacted: SortedSet<TopicName>,
     /// Partitions with records from before compaction was switched on, and the end of those records.
     unread_keys: Vec<(TopicIdPartition, Offset)>,
     data_loss: data_loss::DataLoss,
     late_end_txn: late_end_txn::LateEndTxn,
     /// The brokers that a fault of Kafka keeps out of service until they restart.
-    stranded: BTreeMap<NodeId, KafkaFault>,
+    stranded: SortedMap<NodeId, KafkaFault>,
     /// Set if external clients may write too.
     outside: Option<Box<outside::OutsideWrites>>,
     /// Set if the cluster can have share groups.
@@ -326,9 +325,9 @@ impl Checkers {
             served: wanted(served::INFO.property).then_some(false),
             last_heal: None,
             excused: Vec::new(),
-            compacted: BTreeSet::new(),
+            compacted: SortedSet::new(),
             unread_keys: Vec::new(),
-            stranded: BTreeMap::new(),
+            stranded: SortedMap::new(),
             data_loss: data_loss::DataLoss::default(),
             late_end_txn: Default::default(),
             outside: None,
@@ -604,7 +603,7 @@ impl Checkers {
     }
 
     /// Sets the groups' final committed offsets, as reported by their coordinators.
-    pub fn committed_offsets(&mut self, offsets: BTreeMap<(String, TopicPartition), Offset>) {
+    pub fn committed_offsets(&mut self, offsets: SortedMap<(String, TopicPartition), Offset>) {
         self.history.commit_offsets(offsets);
     }
 
@@ -691,12 +690,12 @@ impl Checkers {
     }
 
     /// Returns the total number of violations by property name, including unlisted ones.
-    pub fn counts(&self) -> &BTreeMap<&'static str, u64> {
+    pub fn counts(&self) -> &SortedMap<&'static str, u64> {
         self.findings.counts()
     }
 
     /// Like [`Checkers::counts`], by property name and known cause.
-    pub fn counts_by_cause(&self) -> &BTreeMap<(&'static str, Option<CauseKind>), u64> {
+    pub fn counts_by_cause(&self) -> &SortedMap<(&'static str, Option<CauseKind>), u64> {
         self.findings.counts_by_cause()
     }
 }

@@ -1,10 +1,9 @@
 //! Checks that the cluster recovers once all faults have healed.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::cause::Scope;
 use crate::violation::Findings;
@@ -25,7 +24,7 @@ pub struct ClusterState<'a> {
     /// Running brokers.
     pub brokers: Vec<&'a dyn BrokerView>,
     /// The host names of the nodes that are only controllers.
-    pub controllers: BTreeMap<NodeId, &'a str>,
+    pub controllers: SortedMap<NodeId, &'a str>,
     /// Brokers that should be running but are not, with the reason.
     pub down: Vec<(NodeId, String)>,
     /// Client processes that should be running but are not, with the reason.
@@ -33,7 +32,7 @@ pub struct ClusterState<'a> {
     /// Brokers that a fault keeps down permanently. Their replicas need not recover.
     pub struck: Vec<NodeId>,
     /// The acceptable replica sets of each partition that an operator reassigned.
-    pub assignments: BTreeMap<TopicPartition, Vec<Vec<NodeId>>>,
+    pub assignments: SortedMap<TopicPartition, Vec<Vec<NodeId>>>,
     /// Records that were handed to a producer and are neither acknowledged nor failed.
     pub outstanding: u64,
     /// The metadata offset every broker should have applied: the committed offset as of one or two polls ago.
@@ -82,7 +81,7 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
         return pending;
     };
 
-    let mut holders: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
+    let mut holders: SortedMap<_, Vec<NodeId>> = SortedMap::new();
     for broker in &state.brokers {
         broker.hosted(&mut |p, _| holders.entry(p.id).or_default().push(broker.node_id()));
     }

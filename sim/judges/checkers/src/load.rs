@@ -1,8 +1,7 @@
 //! Workload settings that the checkers cannot derive from client events.
 
-use std::collections::BTreeSet;
-
 use trial_node::NodeId;
+use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
 /// The workload description given to the checkers.
@@ -10,15 +9,15 @@ use trial_wire::TopicName;
 pub struct DeclaredLoad {
     /// Consumers with `isolation.level=read_uncommitted`. All others either use `read_committed` or read
     /// non-transactional topics.
-    pub read_uncommitted: BTreeSet<u32>,
+    pub read_uncommitted: SortedSet<u32>,
     /// Consumers that shut down before the end, and so need not read everything.
-    pub leaving: BTreeSet<u32>,
+    pub leaving: SortedSet<u32>,
     /// Wall-clock time at the start of the run, in milliseconds since the Unix epoch.
     pub wall_start_ms: i64,
     /// The brokers that follow the metadata log without voting.
-    pub quorum_observers: BTreeSet<NodeId>,
+    pub quorum_observers: SortedSet<NodeId>,
     /// The topics whose leaders and replicas a probe moves. They hold no records.
-    pub shuffled: BTreeSet<TopicName>,
+    pub shuffled: SortedSet<TopicName>,
     /// The readers of the workloads.
     pub readers: Vec<DeclaredReader>,
     /// The pipelines. No two of them may read and write the same topics.

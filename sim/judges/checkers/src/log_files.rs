@@ -3,9 +3,8 @@
 //! A file that a truncation leaves behind does nothing until the log grows past it and the broker crashes. Recovery
 //! then takes it for a part of the log.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Disk, NodeId, Offset, Time};
+use trial_sorted::SortedSet;
 
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo};
@@ -41,7 +40,7 @@ pub(crate) fn check(
     }
 }
 
-pub(crate) fn segment_bases(names: &[String]) -> BTreeSet<Offset> {
+pub(crate) fn segment_bases(names: &[String]) -> SortedSet<Offset> {
     with_offsets(names).filter(|(.., kind)| *kind == "log").map(|(_, base, _)| base).collect()
 }
 

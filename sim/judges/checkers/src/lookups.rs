@@ -2,13 +2,13 @@
 //!
 //! A consumer starts or resumes where these say, and its checkers accept that position.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use trial_node::view::{BrokerView, ReplicaView};
 use trial_node::{
     ConnId, LeaderEpoch, NodeId, Offset, Request, Response, Time, TopicIdPartition, TopicPartition,
 };
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind, TopicName};
 
 use crate::cause::Scope;
@@ -51,7 +51,7 @@ struct Lookup {
 
 /// The unanswered lookups, by broker, connection and correlation id.
 #[derive(Clone, Default)]
-pub(crate) struct Lookups(BTreeMap<(NodeId, ConnId, i32), Vec<Lookup>>);
+pub(crate) struct Lookups(SortedMap<(NodeId, ConnId, i32), Vec<Lookup>>);
 
 impl Lookups {
     #[inline]

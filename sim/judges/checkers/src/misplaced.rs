@@ -1,8 +1,7 @@
 //! Finds the records that the log holds twice or out of order, whether or not the settings allow it.
 
-use std::collections::BTreeMap;
-
 use trial_node::{RecordId, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::Checkers;
 
@@ -20,7 +19,7 @@ impl Checkers {
     pub fn misplaced(&self) -> impl Iterator<Item = (&TopicPartition, Misplaced)> {
         self.history.partitions().map(|(slot, tp, known)| {
             let mut found = Misplaced::default();
-            let mut previous = BTreeMap::new();
+            let mut previous = SortedMap::new();
             for (offset, id) in known.audited.iter().filter_map(|(offset, id)| Some((*offset, (*id)?))) {
                 if self.history.sent(id).is_some_and(|sent| sent.audited() != Some((slot, offset))) {
                     found.duplicated.push(id);

@@ -3,7 +3,6 @@
 //! An application may copy a record with its headers, so an id says nothing about who wrote a record. The
 //! batch does: a leader's append is matched with the Produce requests of external clients.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::view::{BatchView, BrokerView};
@@ -11,6 +10,7 @@ use trial_node::{
     ClientEvent, Disk, Effect, LeaderEpoch, Offset, ProducerEpoch, ProducerId, RecordId, TopicIdPartition,
     TopicPartition,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, Batches};
 
@@ -25,12 +25,12 @@ const BATCH_MAX: usize = 100 << 20;
 pub(crate) struct OutsideWrites {
     /// False if no workload produces. Every id is then a foreign one, and nothing needs tracking.
     has_workloads: bool,
-    producers: BTreeSet<(ProducerId, ProducerEpoch)>,
+    producers: SortedSet<(ProducerId, ProducerEpoch)>,
     /// The batches without a producer id that carry ids and are not appended yet, each with its number of sends.
     /// Checksums would not do, because a broker may recompress or stamp a batch.
-    awaited: BTreeMap<Digest, u32>,
+    awaited: SortedMap<Digest, u32>,
     /// The end of each run of appended batches, by its start. A leader writes each offset once per epoch.
-    written: BTreeMap<(Slot, LeaderEpoch, Offset), Offset>,
+    written: SortedMap<(Slot, LeaderEpoch, Offset), Offset>,
 }
 
 /// A hash of the keys and values of a batch.

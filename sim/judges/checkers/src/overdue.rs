@@ -2,10 +2,9 @@
 //!
 //! A leader is looked at less often than it runs those tasks. Work that was due at one look must be done by the next.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{BrokerView, ReplicaView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::log_files::segment_bases;
 use crate::model::{Batches, ClusterModel};
@@ -26,13 +25,13 @@ const GRACE: Span = Span::from_millis(250);
 const KEYS_MAX: usize = 20_000;
 
 #[derive(Clone, Default)]
-pub(crate) struct Overdue(BTreeMap<NodeId, Looks>);
+pub(crate) struct Overdue(SortedMap<NodeId, Looks>);
 
 #[derive(Clone, Default)]
 struct Looks {
     next: Time,
     /// The time at which each task was first seen due.
-    due_since: BTreeMap<(TopicIdPartition, LeaderEpoch, Task), Time>,
+    due_since: SortedMap<(TopicIdPartition, LeaderEpoch, Task), Time>,
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -133,7 +132,7 @@ fn due_tasks(
 fn expired_segment(
     cleanup: Cleanup,
     replica: ReplicaView<'_>,
-    (bases, batches): (&BTreeSet<Offset>, &Batches),
+    (bases, batches): (&SortedSet<Offset>, &Batches),
     wall_ms: i64,
 ) -> Option<Offset> {
     let base = *bases.first()?;
@@ -157,7 +156,7 @@ fn first_overwritten(
     from: Offset,
     to: Offset,
 ) -> Option<Offset> {
-    let mut last_of_key = BTreeMap::new();
+    let mut last_of_key = SortedMap::new();
     let mut overwritten = None;
     let read = broker.records(disk, id, from, &mut |record| {
         if let Some(key) = record.key.filter(|_| (from..to).contains(&record.offset)) {

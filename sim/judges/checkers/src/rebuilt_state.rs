@@ -1,10 +1,10 @@
 //! Checks that reopening a log from disk restores the state that the running broker has.
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use trial_node::view::{AbortedTransactionView, BatchView, OpenTransactionView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Now, Offset, OpenError, ProducerId};
+use trial_sorted::SortedSet;
 use trial_storage::{LogOpen, ProducerDescription, UnifiedLog};
 
 use crate::log_files::segment_bases;
@@ -195,7 +195,7 @@ fn compare(
 
     let expired_ms = now.wall_ms.saturating_sub(live.config().producer_id_expiration_ms);
     let old = batches.iter().filter(|batch| batch.max_timestamp <= expired_ms);
-    let old: BTreeSet<ProducerId> = old.map(|batch| batch.producer_id).collect();
+    let old: SortedSet<ProducerId> = old.map(|batch| batch.producer_id).collect();
     let may_have_expired = |producer: &ProducerDescription| {
         early_expiry || producer.last_timestamp <= expired_ms || old.contains(&producer.producer_id)
     };

@@ -3,10 +3,9 @@
 //! Accepting one does harm only at a rare moment, so the answer itself is judged. A request is compared with the
 //! broker's own state when it arrives. Only those that must fail are remembered until their response.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{ConnId, NodeId, Request, Response, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{AlterPartitionRequest, FetchRequest, VoteRequest};
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};
 
@@ -42,9 +41,9 @@ struct Stale {
 #[derive(Clone, Default)]
 pub(crate) struct StaleEpochs {
     /// The requests that must fail, by broker, connection and correlation id.
-    unanswered: BTreeMap<(NodeId, ConnId, i32), Vec<Stale>>,
+    unanswered: SortedMap<(NodeId, ConnId, i32), Vec<Stale>>,
     /// The partitions whose coordinator a broker has loaded.
-    coordinators: BTreeMap<NodeId, Vec<TopicIdPartition>>,
+    coordinators: SortedMap<NodeId, Vec<TopicIdPartition>>,
 }
 
 /// Compares one request with the state of its broker.
@@ -267,7 +266,7 @@ impl Arrival<'_> {
     }
 
     fn alter_partition(&mut self, alter: &AlterPartitionRequest) {
-        let mut asked = BTreeMap::new();
+        let mut asked = SortedMap::new();
         for topic in &alter.topics {
             let id = |partition| TopicIdPartition { topic_id: topic.topic_id, partition };
             asked.extend(topic.partitions.iter().map(|p| (id(p.partition_index), p)));

@@ -1,10 +1,9 @@
 //! Updates the model after a broker's step and runs the properties that the step concerns.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::is_internal;
 use trial_node::view::{BrokerView, CoordinatorKind};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_wire::messages::AlterPartitionRequest;
 
@@ -117,7 +116,7 @@ impl Checkers {
     }
 
     fn learn_topics(&mut self, broker: &dyn BrokerView) {
-        let mut topics = BTreeMap::new();
+        let mut topics = SortedMap::new();
         broker.partitions(&mut |p| match topics.get_mut(p.topic) {
             Some((_, count)) => *count += 1,
             None => _ = topics.insert(p.topic.clone(), (p.id.topic_id, 1)),

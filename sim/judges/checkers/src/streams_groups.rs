@@ -6,10 +6,9 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{ConnId, NodeId, Request, Response, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName, Uuid};
 
@@ -22,17 +21,17 @@ type Task = (StrBytes, i32);
 
 #[derive(Clone, Default)]
 pub(crate) struct StreamsGroups {
-    groups: BTreeMap<StrBytes, Group>,
+    groups: SortedMap<StrBytes, Group>,
     /// The requests to those groups, by broker, connection and correlation id.
-    unanswered: BTreeMap<(NodeId, ConnId, i32), (StrBytes, Asked)>,
+    unanswered: SortedMap<(NodeId, ConnId, i32), (StrBytes, Asked)>,
 }
 
 #[derive(Clone, Default)]
 struct Group {
     /// The subtopology that reads each topic.
-    readers: BTreeMap<TopicName, StrBytes>,
+    readers: SortedMap<TopicName, StrBytes>,
     /// The last time that each task was handed to a member.
-    grants: BTreeMap<Task, Grant>,
+    grants: SortedMap<Task, Grant>,
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -47,7 +46,7 @@ struct Grant {
 #[derive(Clone)]
 enum Asked {
     /// `running` has the active tasks that it lists, if it does.
-    Heartbeat { member: StrBytes, running: Option<BTreeSet<Task>> },
+    Heartbeat { member: StrBytes, running: Option<SortedSet<Task>> },
     /// `grants` are those of its tasks when it arrived.
     Commit { member: StrBytes, epoch: i32, grants: Vec<(Task, Option<Grant>)> },
 }
@@ -133,12 +132,12 @@ impl Group {
                 .flat_map(|list| list.partitions.iter().map(|p| (list.subtopology_id.clone(), *p)))
                 .collect()
         });
-        let running = if request.member_epoch <= 0 { Some(BTreeSet::new()) } else { listed };
+        let running = if request.member_epoch <= 0 { Some(SortedSet::new()) } else { listed };
         self.release(&request.member_id, running.as_ref());
         Asked::Heartbeat { member: request.member_id.clone(), running }
     }
 
-    fn release(&mut self, member: &StrBytes, running: Option<&BTreeSet<Task>>) {
+    fn release(&mut self, member: &StrBytes, running: Option<&SortedSet<Task>>) {
         let Some(running) = running else { return };
         for (task, grant) in self.grants.iter_mut().filter(|(_, grant)| grant.member == *member) {
             grant.is_held &= running.contains(task);
@@ -198,7 +197,7 @@ impl Judgement<'_> {
         &mut self,
         (member, epoch): (&StrBytes, i32),
         grants: &[(Task, Option<Grant>)],
-        errors: &BTreeSet<i16>,
+        errors: &SortedSet<i16>,
     ) {
         let mut known = grants.iter().filter_map(|(task, grant)| Some((task, grant.as_ref()?)));
         if errors.contains(&0)

@@ -1,7 +1,6 @@
 //! A fake broker whose state is set directly by tests and need not be consistent.
 
 use std::cell::Cell;
-use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use trial_coordinator::Coordinator;
@@ -14,6 +13,7 @@ use trial_node::{
     Disk, DiskError, FileId, LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time,
     TopicIdPartition,
 };
+use trial_sorted::SortedMap;
 use trial_wire::{ControlType, TopicName, Uuid};
 
 use crate::{Checkers, Violation};
@@ -45,7 +45,7 @@ pub(crate) struct FakeReplica {
     /// The offsets of commit markers. All other control batches are abort markers.
     pub(crate) commits: Vec<i64>,
     /// Record keys and values, by offset.
-    pub(crate) contents: BTreeMap<i64, (Bytes, Bytes)>,
+    pub(crate) contents: SortedMap<i64, (Bytes, Bytes)>,
     /// The offsets of the records in `contents` that have no value.
     pub(crate) tombstones: Vec<i64>,
     pub(crate) open: Vec<OpenTransactionView>,
@@ -59,7 +59,7 @@ pub(crate) struct FakeBroker {
     /// The partition that `step` modifies.
     pub(crate) tp: TopicIdPartition,
     pub(crate) topic: TopicName,
-    pub(crate) replicas: BTreeMap<TopicIdPartition, FakeReplica>,
+    pub(crate) replicas: SortedMap<TopicIdPartition, FakeReplica>,
     /// True if the log directory failed in this step.
     lost: bool,
     changed: Vec<TopicIdPartition>,
@@ -106,7 +106,7 @@ impl FakeBroker {
             now: Time(1),
             tp: TP,
             topic: TopicName("orders".into()),
-            replicas: BTreeMap::new(),
+            replicas: SortedMap::new(),
             lost: false,
             changed: Vec::new(),
             quorum: QuorumView::default(),

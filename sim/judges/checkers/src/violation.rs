@@ -1,8 +1,7 @@
 //! Collects property violations and their evidence.
 
-use std::collections::BTreeMap;
-
 use trial_node::{CauseKind, Offset, Pending, Property, Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::cause::{Causes, Scope};
 use crate::forgotten::ForgottenBatches;
@@ -41,9 +40,9 @@ pub(crate) struct Findings {
     /// The place that the next report is about.
     subject: Option<(TopicPartition, Option<Offset>)>,
     violations: Vec<Violation>,
-    counts: BTreeMap<&'static str, u64>,
+    counts: SortedMap<&'static str, u64>,
     /// The same counts, split by cause.
-    counts_by_cause: BTreeMap<(&'static str, Option<CauseKind>), u64>,
+    counts_by_cause: SortedMap<(&'static str, Option<CauseKind>), u64>,
     pub(crate) causes: Causes,
     pub(crate) forgotten: ForgottenBatches,
 }
@@ -120,11 +119,11 @@ impl Findings {
         &self.violations
     }
 
-    pub(crate) fn counts(&self) -> &BTreeMap<&'static str, u64> {
+    pub(crate) fn counts(&self) -> &SortedMap<&'static str, u64> {
         &self.counts
     }
 
-    pub(crate) fn counts_by_cause(&self) -> &BTreeMap<(&'static str, Option<CauseKind>), u64> {
+    pub(crate) fn counts_by_cause(&self) -> &SortedMap<(&'static str, Option<CauseKind>), u64> {
         &self.counts_by_cause
     }
 }

@@ -1,34 +1,34 @@
 //! Compares the parts of outputs that are the same in every run without faults.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde_json::Value as Json;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::Entry;
 use crate::entry::{excerpt, shown};
 
 /// The outputs of a run, by id.
-pub(crate) type ById<'a> = BTreeMap<&'a str, Vec<&'a Entry>>;
+pub(crate) type ById<'a> = SortedMap<&'a str, Vec<&'a Entry>>;
 
 /// The name for the whole of a value that is no JSON object.
 const WHOLE: &str = "";
 
 /// The values of each field that two runs agree on, by field and id. Times and host names drop out.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Contents(BTreeMap<String, BTreeMap<String, Vec<String>>>);
+pub(crate) struct Contents(SortedMap<String, SortedMap<String, Vec<String>>>);
 
 impl Contents {
     pub fn learn(first: &ById<'_>, second: &ById<'_>) -> Contents {
-        let names: BTreeSet<String> =
+        let names: SortedSet<String> =
             first.values().flatten().flat_map(|output| fields(output).into_keys()).collect();
-        let column = |run: &ById<'_>, name: &str| -> BTreeMap<String, Vec<String>> {
+        let column = |run: &ById<'_>, name: &str| -> SortedMap<String, Vec<String>> {
             run.iter().map(|(id, outputs)| ((*id).to_owned(), values(outputs, name))).collect()
         };
 
         let columns = names.into_iter().map(|name| (column(first, &name), name));
         // A field that is the same in all outputs may be a date or an hour, which would agree only for now.
-        let varies =
-            |values: &BTreeMap<String, Vec<String>>| BTreeSet::from_iter(values.values().flatten()).len() > 1;
+        let varies = |values: &SortedMap<String, Vec<String>>| {
+            SortedSet::from_iter(values.values().flatten()).len() > 1
+        };
         let stable = columns.filter(|(values, name)| varies(values) && *values == column(second, name));
         Contents(stable.map(|(values, name)| (name, values)).collect())
     }
@@ -58,16 +58,16 @@ fn label(name: &str) -> String {
 /// Lists a field's values. They are sorted, because the outputs of one id may be in several partitions.
 fn values(outputs: &[&Entry], name: &str) -> Vec<String> {
     let mut values = Vec::from_iter(outputs.iter().filter_map(|output| fields(output).remove(name)));
-    values.sort();
+    values.stable_sort();
     values
 }
 
-fn fields(output: &Entry) -> BTreeMap<String, String> {
-    let Some(value) = &output.value else { return BTreeMap::new() };
+fn fields(output: &Entry) -> SortedMap<String, String> {
+    let Some(value) = &output.value else { return SortedMap::new() };
     match serde_json::from_slice(value) {
         Ok(Json::Object(fields)) => {
             fields.into_iter().map(|(name, value)| (name, value.to_string())).collect()
         }
-        _ => BTreeMap::from([(WHOLE.to_owned(), shown(value))]),
+        _ => SortedMap::from([(WHOLE.to_owned(), shown(value))]),
     }
 }

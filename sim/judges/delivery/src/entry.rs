@@ -1,10 +1,10 @@
 //! A record or a row, and the id by which it is matched.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use bytes::Bytes;
 use serde_json::Value as Json;
+use trial_sorted::SortedSet;
 
 /// The part of a record that holds its id.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub struct Delivered {
     /// The outputs.
     pub outputs: Vec<Entry>,
     /// The ids of the inputs that the application had not committed past. It may still have been holding them back.
-    pub unsettled: BTreeSet<String>,
+    pub unsettled: SortedSet<String>,
 }
 
 impl IdSource {

@@ -1,8 +1,7 @@
 //! Learns from runs without faults what an application should write, and compares other runs with that.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::contents::{ById, Contents};
 use crate::entry::excerpt;
@@ -36,10 +35,10 @@ enum Results {
 #[derive(Clone, Debug)]
 struct PerId {
     /// The topic of each output, sorted, by input id. Rows have no topic.
-    topics: BTreeMap<String, Vec<Option<String>>>,
+    topics: SortedMap<String, Vec<Option<String>>>,
     contents: Contents,
     /// See [`Delivered::unsettled`].
-    unsettled: BTreeSet<String>,
+    unsettled: SortedSet<String>,
     has_outputs_without_id: bool,
 }
 
@@ -168,7 +167,7 @@ pub fn judge_acknowledged<'a>(
 impl PerId {
     fn judge(&self, run: &Delivered) -> Vec<Harm> {
         let outputs = by_id(&run.outputs);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let inputs = run.inputs.iter().filter_map(|input| Some((input, input.id.as_deref()?)));
         let of_input = |(input, id)| self.judge_input(input, id, outputs.get(id).map_or(&[], Vec::as_slice));
         let mut harms = Vec::from_iter(inputs.filter(|(_, id)| seen.insert(*id)).filter_map(of_input));
@@ -219,12 +218,12 @@ impl PerId {
 
 fn topics(outputs: &[&Entry]) -> Vec<Option<String>> {
     let mut topics = Vec::from_iter(outputs.iter().map(|output| topic(output).map(str::to_owned)));
-    topics.sort();
+    topics.stable_sort();
     topics
 }
 
 fn as_bags(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
-    let mut bags: BTreeMap<_, [Vec<&Entry>; 2]> = BTreeMap::new();
+    let mut bags: SortedMap<_, [Vec<&Entry>; 2]> = SortedMap::new();
     for (side, entries) in [expected, outputs].into_iter().enumerate() {
         for entry in entries {
             bags.entry((topic(entry), &entry.key, &entry.value)).or_default()[side].push(entry);
@@ -247,7 +246,7 @@ fn as_bags(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
 fn as_tables(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
     let expected = table(expected);
     let found = table(outputs);
-    let keys: BTreeSet<_> = expected.keys().chain(found.keys()).collect();
+    let keys: SortedSet<_> = expected.keys().chain(found.keys()).collect();
 
     let differ = |key| {
         let [wanted, last] = [&expected, &found].map(|table| table.get(key).copied());
@@ -264,7 +263,7 @@ fn as_tables(expected: &[Entry], outputs: &[Entry]) -> Vec<Harm> {
 }
 
 /// Finds the last entry of each key in each topic.
-fn table(outputs: &[Entry]) -> BTreeMap<(Option<&str>, &Bytes), &Entry> {
+fn table(outputs: &[Entry]) -> SortedMap<(Option<&str>, &Bytes), &Entry> {
     outputs.iter().filter_map(|output| Some(((topic(output), output.key.as_ref()?), output))).collect()
 }
 

@@ -1,6 +1,6 @@
 //! Checks that the outputs of one input key keep the order of their inputs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::entry::excerpt;
 use crate::{Delivered, Harm, HarmKind};
@@ -8,15 +8,15 @@ use crate::{Delivered, Harm, HarmKind};
 /// Finds the outputs that come after those of a later input with the same key. Only the first output of an id
 /// counts, since a repeat may go back. Kafka orders nothing across partitions, so each is checked alone.
 pub fn judge_order(run: &Delivered) -> Vec<Harm> {
-    let mut inputs = BTreeMap::new();
+    let mut inputs = SortedMap::new();
     for (position, input) in run.inputs.iter().enumerate() {
         if let (Some(id), Some(key)) = (&input.id, &input.key) {
             inputs.entry(id).or_insert((key, position));
         }
     }
 
-    let mut seen = BTreeSet::new();
-    let mut latest = BTreeMap::new();
+    let mut seen = SortedSet::new();
+    let mut latest = SortedMap::new();
     let mut harms = Vec::new();
     for output in &run.outputs {
         let Some((id, (key, position))) = output.id.as_ref().and_then(|id| inputs.get_key_value(id)) else {

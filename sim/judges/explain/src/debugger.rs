@@ -1,9 +1,8 @@
 //! Steps through a recording, forwards and backwards.
 
-use std::collections::BTreeSet;
-
 use trial_node::Time;
 use trial_reports::RunRecord;
+use trial_sorted::SortedSet;
 
 use crate::recording::duration;
 use crate::state::until;
@@ -162,7 +161,7 @@ impl<'a> Debugger<'a> {
     }
 
     fn kinds(&self) -> Vec<String> {
-        let mut kinds = BTreeSet::from(["fault", "offline", "violation"]);
+        let mut kinds = SortedSet::from(["fault", "offline", "violation"]);
         kinds.extend(self.recording.events.iter().map(|event| event.fact.kind()));
         kinds.into_iter().map(str::to_owned).collect()
     }

@@ -1,10 +1,10 @@
 //! Finds the point at which two runs part.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
 use trial_reports::{RunRecord, Verdict};
+use trial_sorted::SortedSet;
 use trial_text::format::{counted, span};
 
 use crate::proof::{duplicated, lost};
@@ -46,7 +46,7 @@ pub fn parting(runs: [(&str, &Recording, &RunRecord); 2]) -> Parting {
     let common_events = behavior(a).zip(behavior(b)).take_while(is_same).count();
     let branch = |index: usize| {
         let ((name, own, record), (_, other, other_record)) = (runs[index], runs[1 - index]);
-        let theirs: BTreeSet<String> = milestones(other, common_events).map(|it| story(other, it)).collect();
+        let theirs: SortedSet<String> = milestones(other, common_events).map(|it| story(other, it)).collect();
         let only_here = milestones(own, common_events).filter(|event| !theirs.contains(&story(own, event)));
         Branch {
             name: name.to_owned(),
@@ -88,7 +88,7 @@ fn story(Recording { roster, .. }: &Recording, event: &Event) -> String {
     }
 }
 
-fn settings(Recording { roster, events }: &Recording, record: &RunRecord) -> BTreeSet<String> {
+fn settings(Recording { roster, events }: &Recording, record: &RunRecord) -> SortedSet<String> {
     let configs = events.iter().filter_map(|event| match &event.fact {
         Fact::Configured(setting) => Some((&setting.name, &setting.value)),
         _ => None,
@@ -131,7 +131,7 @@ impl fmt::Display for Parting {
 
 /// Summarizes a run's result in a few words.
 pub(crate) fn outcome(record: &RunRecord) -> String {
-    let properties: BTreeSet<&str> = record.violations.iter().map(|it| &*it.property).collect();
+    let properties: SortedSet<&str> = record.violations.iter().map(|it| &*it.property).collect();
     let mut parts = vec![match properties.len() {
         0 => "no violation".to_owned(),
         _ => format!("violates {}", Vec::from_iter(properties).join(", ")),

@@ -1,9 +1,8 @@
 //! A recording, and the hosts, partitions and faults that its events refer to.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
+use trial_sorted::{Sort, SortedMap};
 use trial_text::{nearest, quantity};
 
 use crate::{Event, Fact};
@@ -27,7 +26,7 @@ pub struct Roster {
     /// The faults, in the order of their injection.
     pub faults: Vec<Injection>,
     /// The scenario's own settings that explanations cite, by their key for `--set`.
-    pub settings: BTreeMap<String, String>,
+    pub settings: SortedMap<String, String>,
     /// The time at which producers stop.
     pub load_end: Time,
     /// The end of the run.
@@ -60,7 +59,7 @@ pub struct Host {
     /// The group of a workload's consumer.
     pub group: Option<String>,
     /// The client settings that explanations cite.
-    pub settings: BTreeMap<String, String>,
+    pub settings: SortedMap<String, String>,
 }
 
 /// A partition. A topic that is created again keeps its entries.
@@ -212,7 +211,7 @@ impl Roster {
     /// All partitions by name, with internal ones last.
     pub(crate) fn all_partitions(&self) -> Vec<PartitionIndex> {
         let mut all: Vec<_> = (0..self.partitions.len() as u32).map(PartitionIndex).collect();
-        all.sort_by_key(|partition| self.entry(*partition));
+        all.stable_sort_by_key(|partition| self.entry(*partition));
         all
     }
 

@@ -1,12 +1,12 @@
 //! Shows a [`State`] as tables, in text or JSON.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde_json::{Map, Value, json};
 use trial_node::{Span, Time};
 use trial_reports::Frame;
+use trial_sorted::SortedSet;
 use trial_text::format::exact_moment;
 
 use crate::describe::{api, list, printable};
@@ -202,7 +202,7 @@ impl View<'_> {
         let members = self.state.members.get(group).into_iter().flat_map(|members| members.values());
         let owners =
             members.filter(|(_, owned)| partition.is_none_or(|partition| owned.contains(&partition)));
-        Vec::from_iter(BTreeSet::from_iter(owners.map(|(host, _)| *host)))
+        Vec::from_iter(SortedSet::from_iter(owners.map(|(host, _)| *host)))
     }
 
     /// Keeps a table's last column only in a run with external clients.
@@ -330,7 +330,7 @@ fn cell<'a>(key: &str, value: &'a Value) -> Cow<'a, str> {
 /// regular times, and at its faults, elections and violations.
 pub fn frames(recording: &Recording, times: impl IntoIterator<Item = Time>) -> Vec<Frame> {
     let roster = &recording.roster;
-    let mut times: BTreeSet<Time> = times.into_iter().collect();
+    let mut times: SortedSet<Time> = times.into_iter().collect();
     if !roster.sampled {
         let notable = recording.events.iter().filter(|event| {
             matches!(
@@ -338,7 +338,7 @@ pub fn frames(recording: &Recording, times: impl IntoIterator<Item = Time>) -> V
                 Fact::Injected(_) | Fact::Healed(_) | Fact::Assigned(..) | Fact::Violated(..)
             )
         });
-        let notable: BTreeSet<Time> = notable.map(|event| event.at).collect();
+        let notable: SortedSet<Time> = notable.map(|event| event.at).collect();
         times.extend(notable.iter().step_by(notable.len() / FRAMES_MAX + 1));
         let step = (roster.end.0 / FRAMES_MAX as u64 + 1).next_multiple_of(Span::from_secs(1).0);
         times.extend((1..).map(|n| Time(n * step)).take_while(|at| *at < roster.end).chain([roster.end]));

@@ -1,9 +1,10 @@
 //! The cluster at one instant, as the sum of all events before it.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{LeaderEpoch, Offset, Time};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::{
     Assignment, Event, Fact, Group, HostIndex, Intent, Log, Membership, Ownership, PartitionIndex,
@@ -18,28 +19,28 @@ const CHAPTER_EVENTS_MIN: usize = 16_384;
 /// The cluster after some number of events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
-    pub(crate) faults: BTreeSet<usize>,
-    pub(crate) processes: BTreeMap<HostIndex, (Time, ProcessState)>,
+    pub(crate) faults: SortedSet<usize>,
+    pub(crate) processes: SortedMap<HostIndex, (Time, ProcessState)>,
     /// The hosts that believe they lead the quorum.
-    pub(crate) controllers: BTreeMap<HostIndex, LeaderEpoch>,
-    pub(crate) fenced: BTreeSet<HostIndex>,
-    pub(crate) assignments: BTreeMap<PartitionIndex, Assignment>,
-    pub(crate) logs: BTreeMap<(PartitionIndex, HostIndex), Log>,
+    pub(crate) controllers: SortedMap<HostIndex, LeaderEpoch>,
+    pub(crate) fenced: SortedSet<HostIndex>,
+    pub(crate) assignments: SortedMap<PartitionIndex, Assignment>,
+    pub(crate) logs: SortedMap<(PartitionIndex, HostIndex), Log>,
     /// The requests in flight and their senders, by number.
-    pub(crate) calls: BTreeMap<u32, (HostIndex, SentRequest)>,
+    pub(crate) calls: SortedMap<u32, (HostIndex, SentRequest)>,
     /// The groups and their coordinators.
-    pub(crate) groups: BTreeMap<String, (HostIndex, Group)>,
-    pub(crate) committed: BTreeMap<(String, PartitionIndex), Offset>,
-    pub(crate) owned: BTreeSet<(PartitionIndex, HostIndex)>,
+    pub(crate) groups: SortedMap<String, (HostIndex, Group)>,
+    pub(crate) committed: SortedMap<(String, PartitionIndex), Offset>,
+    pub(crate) owned: SortedSet<(PartitionIndex, HostIndex)>,
     /// The open transactions, with their start and coordinator.
-    pub(crate) transactions: BTreeMap<String, (Time, HostIndex, Transaction)>,
+    pub(crate) transactions: SortedMap<String, (Time, HostIndex, Transaction)>,
     /// The external members of each group by member id, with their hosts and partitions.
-    pub(crate) members: BTreeMap<String, BTreeMap<String, (HostIndex, Vec<PartitionIndex>)>>,
+    pub(crate) members: SortedMap<String, SortedMap<String, (HostIndex, Vec<PartitionIndex>)>>,
     /// The host of the external client that last took over each transactional id.
-    pub(crate) transactors: BTreeMap<String, HostIndex>,
+    pub(crate) transactors: SortedMap<String, HostIndex>,
     /// The tasks of each service's host, in its own words.
     #[serde(default)]
-    pub(crate) tasks: BTreeMap<HostIndex, String>,
+    pub(crate) tasks: SortedMap<HostIndex, String>,
     pub(crate) recent: VecDeque<Event>,
 }
 

@@ -1,10 +1,9 @@
 //! Counts the transactions of external clients at their coordinators. A client does not always learn the outcome.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, TransactionState};
 use trial_node::{LeaderEpoch, ProducerEpoch, Span};
 use trial_reports::OutsideTransactions;
+use trial_sorted::SortedMap;
 use trial_wire::RequestKind;
 
 /// Caps the timeouts that clients ask for. By default, brokers refuse any above half of this.
@@ -13,7 +12,7 @@ const TIMEOUT_MAX: Span = Span::from_secs(3_600);
 /// Follows what external clients have going on at coordinators.
 #[derive(Clone, Debug, Default)]
 pub struct OutsideCoordination {
-    ids: BTreeMap<String, Progress>,
+    ids: SortedMap<String, Progress>,
     longest_timeout: Span,
     has_ended: bool,
 }

@@ -1,10 +1,10 @@
 //! Tracks the protocol states, transitions and trace events that a run reaches.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{Effect, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TraceEvent};
+use trial_sorted::{Sort, SortedMap};
 use trial_world::{HostId, StepFacts};
 
 /// Indexes into [`points`], each with the time at which a run first reached it.
@@ -120,7 +120,7 @@ pub fn points() -> Vec<Point> {
         }
     }
     let mut kinds = TraceEvent::KINDS;
-    kinds.sort_by_key(|kind| LATER_KINDS.iter().position(|later| later == kind));
+    kinds.stable_sort_by_key(|kind| LATER_KINDS.iter().position(|later| later == kind));
     points.extend(kinds.map(|to| Point { area: EVENT, from: None, to }));
     points
 }
@@ -146,13 +146,13 @@ enum Instance {
 #[derive(Clone, Default)]
 pub struct Coverage {
     now: Time,
-    states: BTreeMap<(&'static str, Instance), &'static str>,
-    reached: BTreeMap<Point, Time>,
+    states: SortedMap<(&'static str, Instance), &'static str>,
+    reached: SortedMap<Point, Time>,
     metadata_offset: Offset,
     /// The newest leader epoch of each coordinator.
-    coordinators: BTreeMap<TopicIdPartition, LeaderEpoch>,
+    coordinators: SortedMap<TopicIdPartition, LeaderEpoch>,
     /// The last epoch in which each voter led the quorum.
-    led: BTreeMap<HostId, LeaderEpoch>,
+    led: SortedMap<HostId, LeaderEpoch>,
 }
 
 impl Coverage {

@@ -1,11 +1,10 @@
 //! Computes throughput, latency and availability from the client history.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use hdrhistogram::Histogram;
 use trial_checkers::ShareAcceptance;
 use trial_node::{ClientEvent, RecordId, Span, Time, TopicPartition, TransactionEvent, TransactionOutcome};
 use trial_reports::{Distribution, Latencies, Series, Transactions};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_world::HostId;
 
 /// The bucket width of the time series.
@@ -36,7 +35,7 @@ pub(crate) struct Acks {
     /// The highest latency, in ns.
     slowest: u64,
     /// The producers that ever waited longer than [`GAP_MIN`].
-    pub(crate) kept_waiting: BTreeSet<HostId>,
+    pub(crate) kept_waiting: SortedSet<HostId>,
 }
 
 #[derive(Clone, Debug)]
@@ -56,11 +55,11 @@ pub struct LoadFigures {
     end_to_end: Latency,
     interval: Interval,
     series: Series,
-    acks: BTreeMap<TopicPartition, Acks>,
+    acks: SortedMap<TopicPartition, Acks>,
     /// The time each paused host last resumed. Waiting before that is not the cluster's fault.
-    resumed: BTreeMap<HostId, Time>,
+    resumed: SortedMap<HostId, Time>,
     /// For each producer, the periods in which records were overdue because its `send()` blocked.
-    pub(crate) blocked: BTreeMap<HostId, Vec<(Time, Time)>>,
+    pub(crate) blocked: SortedMap<HostId, Vec<(Time, Time)>>,
     /// Records handed to a producer.
     pub sent: u64,
     /// Records that were acknowledged.
@@ -70,7 +69,7 @@ pub struct LoadFigures {
     /// The outcomes of transactions.
     pub transactions: Transactions,
     /// Failed record counts, by error.
-    pub failed: BTreeMap<&'static str, u64>,
+    pub failed: SortedMap<&'static str, u64>,
     /// Records that consumers read.
     pub read: u64,
 }
@@ -115,14 +114,14 @@ impl Default for LoadFigures {
             end_to_end: Latency::new(),
             interval: Interval::default(),
             series: Series { interval_ns: INTERVAL.0, ..Series::default() },
-            acks: BTreeMap::new(),
-            resumed: BTreeMap::new(),
-            blocked: BTreeMap::new(),
+            acks: SortedMap::new(),
+            resumed: SortedMap::new(),
+            blocked: SortedMap::new(),
             sent: 0,
             acked: 0,
             transactions: Transactions::default(),
             acked_bytes: 0,
-            failed: BTreeMap::new(),
+            failed: SortedMap::new(),
             read: 0,
         }
     }
@@ -308,11 +307,11 @@ impl LoadFigures {
     }
 
     /// Returns the highest produce latency of each partition, in ns.
-    pub fn slowest_writes(&self) -> BTreeMap<String, u64> {
+    pub fn slowest_writes(&self) -> SortedMap<String, u64> {
         self.acks().iter().map(|(tp, acks)| (tp.to_string(), acks.slowest)).collect()
     }
 
-    pub(crate) fn acks(&self) -> &BTreeMap<TopicPartition, Acks> {
+    pub(crate) fn acks(&self) -> &SortedMap<TopicPartition, Acks> {
         &self.acks
     }
 }

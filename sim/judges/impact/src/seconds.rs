@@ -1,15 +1,14 @@
 //! The traffic of external clients per second, for the live charts.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
 use trial_reports::Series;
+use trial_sorted::SortedMap;
 
 use crate::load::quantiles;
 
 /// The seconds that had traffic, by number.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Seconds(BTreeMap<usize, Second>);
+pub(crate) struct Seconds(SortedMap<usize, Second>);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Second {

@@ -1,10 +1,11 @@
 //! Tells a run's faults and the cluster's reactions in plain sentences.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{NodeId, Span, Time, TraceEvent};
 use trial_reports::FaultSpan;
 use trial_reports::live::{StoryKind, StoryLine};
+use trial_sorted::{Sort, SortedSet};
 use trial_text::format::{counted, listed};
 
 /// The number of sentences that are kept.
@@ -23,7 +24,7 @@ struct Sentence {
     at: Time,
     /// The words before the list of partitions.
     words: String,
-    partitions: BTreeSet<String>,
+    partitions: SortedSet<String>,
 }
 
 impl Story {
@@ -38,7 +39,8 @@ impl Story {
         }
         // The controller traces a broker's fencing after the elections that it causes.
         let simultaneous = self.0.partition_point(|sentence| sentence.at < at);
-        self.0.make_contiguous()[simultaneous..].sort_by_key(|sentence| !sentence.partitions.is_empty());
+        self.0.make_contiguous()[simultaneous..]
+            .stable_sort_by_key(|sentence| !sentence.partitions.is_empty());
         if self.0.len() > LINES_MAX {
             self.0.pop_front();
         }
@@ -69,7 +71,7 @@ impl Story {
                 text: format!("{words}{}.", listed(&partitions, NAMED_MAX)),
             }
         }));
-        lines.sort_by_key(|line| line.at_ns);
+        lines.stable_sort_by_key(|line| line.at_ns);
         lines.into_iter().rev().take(LINES_MAX).collect()
     }
 }

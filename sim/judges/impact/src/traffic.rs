@@ -1,11 +1,12 @@
 //! Collects traffic statistics from external clients' requests and responses.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_client::errors;
 use trial_node::{ConnId, Input, Request, Time};
 use trial_reports::{OffsetCommits, OutsideTraffic, Series};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{FetchResponse, ProduceResponse};
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, TopicName, Uuid};
 
@@ -19,7 +20,7 @@ pub struct Traffic {
     latency: Latency,
     seconds: Seconds,
     /// Produce requests awaiting a response, in send order.
-    produces: BTreeMap<ConnId, VecDeque<Produced>>,
+    produces: SortedMap<ConnId, VecDeque<Produced>>,
 }
 
 /// The parts of a request needed for statistics.
@@ -77,7 +78,7 @@ impl Default for Traffic {
             counts: OutsideTraffic::default(),
             latency: Latency::new(),
             seconds: Seconds::default(),
-            produces: BTreeMap::new(),
+            produces: SortedMap::new(),
         }
     }
 }

@@ -3,12 +3,11 @@
 //! The page refers to a node by its place among the probes. It sees more than a client does, because it also
 //! asks the nodes that are paused or cut off.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::is_of_brokers;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Time};
 use trial_reports::live::{LiveGroup, LiveNode, LivePartition, NodeState};
+use trial_sorted::SortedMap;
 use trial_world::HostState;
 
 use crate::prometheus::{Monitor, Probe, Survey};
@@ -57,7 +56,7 @@ impl<'a> ClusterNow<'a> {
         let Some(survey) = &self.survey else { return Vec::new() };
         let replicas =
             self.probes.iter().filter_map(|probe| probe.node).flat_map(|node| node.replica_gauges());
-        let min_isr: BTreeMap<_, _> = replicas
+        let min_isr: SortedMap<_, _> = replicas
             .filter_map(|replica| Some(((replica.id.topic_id, replica.id.partition), replica.isr?.1)))
             .collect();
 

@@ -1,6 +1,5 @@
 //! The broker's top-level state machine. It routes each input to a component and executes the outputs.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::sync::Arc;
 
@@ -8,6 +7,7 @@ use trial_metadata::{BootstrapFeatures, StaticConfig, supported_features};
 use trial_node::{
     Decision, HaltReason, Input, Io, Node, NodeId, Now, OpenError, Signal, Span, Time, TraceEvent,
 };
+use trial_sorted::SortedSet;
 use trial_wire::api::{latest, latest_in};
 use trial_wire::message::request_api;
 use trial_wire::messages::CreateTopicsRequest;
@@ -80,7 +80,7 @@ pub struct Broker {
     lifecycle_requests: ToController<()>,
     replication_requests: ToController<replica::RequestId>,
     forwarding: ToController<Forwarded>,
-    pub(crate) auto_creating: BTreeSet<TopicName>,
+    pub(crate) auto_creating: SortedSet<TopicName>,
     pub(crate) phase: Phase,
     pub(crate) background: Background,
     /// A fatal error that halts the node at the end of this step.
@@ -159,7 +159,7 @@ impl Node for Broker {
             lifecycle_requests: ToController::new(ChannelPurpose::Lifecycle, lifecycle_timeout),
             replication_requests: ToController::new(ChannelPurpose::Replication, Span(u64::MAX)),
             forwarding: ToController::new(ChannelPurpose::Forwarding, FORWARDING_TIMEOUT),
-            auto_creating: BTreeSet::new(),
+            auto_creating: SortedSet::new(),
             phase: Phase::Running,
             background: Background::Awake,
             fatal: None,

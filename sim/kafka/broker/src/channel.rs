@@ -4,9 +4,10 @@
 //! [`Channels::closed`], [`Channels::response`] and [`Channels::timeout`]. [`Channels::take_completion`]
 //! returns exactly one outcome per request.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{ConnId, Endpoint, Io, NodeId, Now, Request, Response, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 /// The kind of traffic a channel carries. Each kind has its own connection, so a slow one cannot block the
@@ -168,8 +169,8 @@ struct Channel {
 #[derive(Clone, Debug)]
 pub struct Channels {
     client_id: StrBytes,
-    channels: BTreeMap<ChannelId, Channel>,
-    by_conn: BTreeMap<ConnId, ChannelId>,
+    channels: SortedMap<ChannelId, Channel>,
+    by_conn: SortedMap<ConnId, ChannelId>,
     completions: VecDeque<ChannelCompletion>,
     last_correlation_id: i32,
     /// A lower bound on the next deadline. Responses do not update it, so it may fire early;
@@ -182,8 +183,8 @@ impl Channels {
     pub fn new(client_id: StrBytes) -> Channels {
         Channels {
             client_id,
-            channels: BTreeMap::new(),
-            by_conn: BTreeMap::new(),
+            channels: SortedMap::new(),
+            by_conn: SortedMap::new(),
             completions: VecDeque::new(),
             last_correlation_id: 0,
             deadline: Time::MAX,

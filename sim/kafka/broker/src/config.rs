@@ -1,10 +1,9 @@
 //! The broker's startup configuration.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::{BootstrapFeatures, ConfigError, StaticConfig};
 use trial_node::{Behavior, Endpoint, NodeId, OpenError};
 use trial_security::acl::Acl;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::connections::{BROKER_PORT, CONTROLLER_PORT};
@@ -37,19 +36,19 @@ pub struct BrokerConfig {
     pub cluster_id: StrBytes,
     /// `controller.quorum.voters`: every voter's host. Nodes listen on port 9092 for clients and
     /// brokers and on port 9093 for the quorum.
-    pub voters: BTreeMap<NodeId, StrBytes>,
+    pub voters: SortedMap<NodeId, StrBytes>,
     /// `broker.rack`.
     pub rack: Option<StrBytes>,
     /// Kafka broker configs by name. Unset configs use Kafka's defaults.
-    pub properties: BTreeMap<String, String>,
+    pub properties: SortedMap<String, String>,
     /// User names and passwords. This broker accepts them for PLAIN. If it bootstraps the cluster, they also
     /// become SCRAM credentials (`kafka-storage format --add-scram`).
-    pub users: BTreeMap<String, String>,
+    pub users: SortedMap<String, String>,
     /// The initial ACLs, used if this node bootstraps the cluster.
     pub acls: Vec<Acl>,
     /// The initial feature levels of a new cluster, by name (`kafka-storage format --feature`). Unset
     /// features use the latest level.
-    pub features: BTreeMap<String, i16>,
+    pub features: SortedMap<String, i16>,
     /// Saves time and memory if the servers of a cluster run in one process, and all get clones of one pool.
     pub metadata_pool: crate::MetadataPool,
 }
@@ -74,7 +73,7 @@ impl BrokerConfig {
     }
 
     /// Returns the controller endpoint of each voter.
-    pub(crate) fn controller_endpoints(&self) -> BTreeMap<NodeId, Endpoint> {
+    pub(crate) fn controller_endpoints(&self) -> SortedMap<NodeId, Endpoint> {
         let endpoint = |host: &StrBytes| Endpoint::new(host.clone(), CONTROLLER_PORT);
         self.voters.iter().map(|(&node, host)| (node, endpoint(host))).collect()
     }

@@ -3,9 +3,10 @@
 //! Kafka keeps responses in order by not reading from a connection while a request is in progress. Here,
 //! later requests are queued until the response is sent.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Behavior, ConnId, Io, Request, Response, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use crate::security::{Amendment, SaslSession};
@@ -52,13 +53,13 @@ type LastResponse = (Token, Box<ResponseKind>);
 /// All connections that this node accepted.
 #[derive(Clone, Debug, Default)]
 pub struct Connections {
-    connections: BTreeMap<ConnId, Connection>,
+    connections: SortedMap<ConnId, Connection>,
     ready: VecDeque<InboundRequest>,
     last_serial: u64,
     /// Scheduled closes, each with an optional final response.
-    closing: BTreeMap<(Time, ConnId), Option<LastResponse>>,
+    closing: SortedMap<(Time, ConnId), Option<LastResponse>>,
     /// Muted connections, ordered by unmute time.
-    muted: BTreeSet<(Time, ConnId)>,
+    muted: SortedSet<(Time, ConnId)>,
     /// Watched connections that have ended.
     ended: VecDeque<ConnId>,
     behavior: Behavior,

@@ -246,11 +246,11 @@ fn encode(records: &[MetadataRecord]) -> Vec<Bytes> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
 
     use trial_metadata::ConfigResource;
     use trial_node::view::BrokerView;
     use trial_node::{Input, Node, NodeId};
+    use trial_sorted::SortedMap;
     use trial_wire::StrBytes;
 
     use super::*;
@@ -264,12 +264,12 @@ mod tests {
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
             roles: Default::default(),
-            voters: BTreeMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),
+            voters: SortedMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),
             rack: None,
-            properties: BTreeMap::new(),
-            users: BTreeMap::new(),
+            properties: SortedMap::new(),
+            users: SortedMap::new(),
             acls: Vec::new(),
-            features: BTreeMap::new(),
+            features: SortedMap::new(),
             metadata_pool: Default::default(),
         };
         let (broker, _) = test_io.call(|io| {

@@ -85,10 +85,10 @@ fn check(config: &BrokerConfig, dir: &str, meta: &MetaProperties) -> Result<(), 
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
     use std::sync::Arc;
 
     use trial_node::{NodeId, Offset};
+    use trial_sorted::SortedMap;
     use trial_storage::log_dir::{CheckpointFile, write_checkpoint, write_clean_shutdown};
     use trial_wire::StrBytes;
 
@@ -103,12 +103,12 @@ mod tests {
             node_id: NodeId(0),
             cluster_id: StrBytes::from_static_str("trial"),
             roles: Default::default(),
-            voters: BTreeMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),
+            voters: SortedMap::from([(NodeId(0), StrBytes::from_static_str("broker-0"))]),
             rack: None,
-            properties: BTreeMap::from([("log.dirs".to_owned(), "/a,/b".to_owned())]),
-            users: BTreeMap::new(),
+            properties: SortedMap::from([("log.dirs".to_owned(), "/a,/b".to_owned())]),
+            users: SortedMap::new(),
             acls: Vec::new(),
-            features: BTreeMap::new(),
+            features: SortedMap::new(),
             metadata_pool: Default::default(),
         };
         let static_config = Arc::new(config.static_config().unwrap());

@@ -6,11 +6,10 @@
 //! While the balance is negative, newer request versions fail with THROTTLING_QUOTA_EXCEEDED and the client
 //! retries. Older versions lack that error, so they succeed. The client is throttled in both cases.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::QuotaValue;
 use trial_metadata::quota::QuotaClient;
 use trial_node::{Now, Time};
+use trial_sorted::SortedMap;
 
 use crate::quotas::Windows;
 
@@ -27,7 +26,7 @@ struct Bucket {
 #[derive(Clone, Debug)]
 pub(crate) struct Mutations {
     windows: Windows,
-    buckets: BTreeMap<QuotaClient, Bucket>,
+    buckets: SortedMap<QuotaClient, Bucket>,
 }
 
 /// One request's access to its client's bucket. Unlimited if the client has no quota.
@@ -43,7 +42,7 @@ impl Mutations {
     pub fn new(effective: &trial_metadata::BrokerConfig) -> Mutations {
         let seconds = effective.controller_quota_window_size_seconds;
         let windows = Windows::new(effective.controller_quota_window_num, seconds);
-        Mutations { windows, buckets: BTreeMap::new() }
+        Mutations { windows, buckets: SortedMap::new() }
     }
 
     /// Refills the client's bucket and borrows it for one request.
@@ -101,7 +100,7 @@ mod tests {
     #[test]
     fn newer_requests_are_refused_while_tokens_are_owed_and_older_ones_wait() {
         let mut mutations =
-            Mutations { windows: Windows { num: 11, size_ms: 1000 }, buckets: BTreeMap::new() };
+            Mutations { windows: Windows { num: 11, size_ms: 1000 }, buckets: SortedMap::new() };
         let client = || Some(((None, Some(StrBytes::from_static_str("c"))), QuotaValue::from_wire(2.0)));
         // The burst is 11 windows at two partitions per second.
         let mut quota = mutations.quota(at(5), client(), true);

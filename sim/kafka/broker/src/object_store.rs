@@ -1,10 +1,9 @@
 //! The HTTP client for the object store of tiered storage. Each request has a connection to itself, and a
 //! connection that has served one is kept for the next.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::{ConnId, Decision, Endpoint, Io, Now, Time};
+use trial_sorted::SortedMap;
 use trial_wire::api::latest_in;
 use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::message::request_api;
@@ -21,7 +20,7 @@ pub const OBJECT_STORE_PORT: u16 = 9000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StoreClient {
     idle: Vec<ConnId>,
-    calls: BTreeMap<ConnId, Call>,
+    calls: SortedMap<ConnId, Call>,
 }
 
 #[derive(Clone, Debug)]

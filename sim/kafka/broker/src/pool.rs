@@ -2,13 +2,14 @@
 //!
 //! Architecture invariant: a value's key holds all that the value depends on, so no server can tell who made it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use bytes::Bytes;
 use trial_metadata::PartitionPool;
 use trial_node::LeaderEpoch;
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 use trial_wire::messages::SharedList;
 use trial_wire::messages::metadata_response::MetadataResponsePartition;
@@ -23,7 +24,7 @@ type Listing = SharedList<MetadataResponsePartition>;
 #[derive(Clone, Default)]
 pub struct MetadataPool {
     pub(crate) partitions: PartitionPool,
-    listings: Recent<u128, BTreeMap<(Uuid, i16), Listing>>,
+    listings: Recent<u128, SortedMap<(Uuid, i16), Listing>>,
     snapshots: Recent<(u128, LeaderEpoch, i64), Option<Bytes>>,
 }
 

@@ -1,6 +1,5 @@
 //! The broker's view of the committed cluster metadata.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_metadata::config::{ShareGroupConfig, TopicConfig};
@@ -10,6 +9,7 @@ use trial_metadata::{
     StaticConfig,
 };
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use crate::BrokerConfig;
@@ -34,7 +34,7 @@ pub(crate) struct PublishedMetadata {
     /// right after a snapshot was loaded.
     pub last_timestamp: Option<i64>,
     pub signatures: FaultSignatures,
-    endpoints: BTreeMap<NodeId, Endpoint>,
+    endpoints: SortedMap<NodeId, Endpoint>,
 }
 
 impl PublishedMetadata {
@@ -48,7 +48,7 @@ impl PublishedMetadata {
             last_epoch: LeaderEpoch(0),
             last_timestamp: None,
             signatures: FaultSignatures::default(),
-            endpoints: BTreeMap::new(),
+            endpoints: SortedMap::new(),
         }
     }
 

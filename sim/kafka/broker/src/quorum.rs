@@ -1,10 +1,9 @@
 //! Connects Raft to the rest of the broker: passes in KRaft requests and executes Raft's outputs.
 
-use std::collections::BTreeMap;
-
 use trial_node::path_in;
 use trial_node::{ConnId, Endpoint, Io, LeaderEpoch, NodeId, Now, OpenError, TraceEvent};
 use trial_raft::{Raft, RaftConfig, RaftContext, RaftOutput, RaftRequestId, RequestToken};
+use trial_sorted::SortedMap;
 use trial_wire::RequestKind;
 
 use crate::channel::{ChannelCompletion, ChannelId, ChannelPurpose};
@@ -15,9 +14,9 @@ use crate::{Broker, BrokerConfig, Token};
 #[derive(Clone, Debug)]
 pub(crate) struct Quorum {
     pub raft: Raft<MetadataLog>,
-    endpoints: BTreeMap<NodeId, Endpoint>,
+    endpoints: SortedMap<NodeId, Endpoint>,
     /// Requests that raft has not answered. A connection has at most one in progress.
-    waiting: BTreeMap<ConnId, Token>,
+    waiting: SortedMap<ConnId, Token>,
 }
 
 impl Quorum {
@@ -56,7 +55,7 @@ impl Quorum {
         }
 
         let raft = Raft::open(raft_config, log, &mut env(now, io))?;
-        Ok(Quorum { raft, endpoints, waiting: BTreeMap::new() })
+        Ok(Quorum { raft, endpoints, waiting: SortedMap::new() })
     }
 
     /// Each voter and its controller endpoint.

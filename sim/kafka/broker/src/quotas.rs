@@ -4,11 +4,12 @@
 //! each. All arithmetic uses integers. A client over its quota gets an immediate response with the throttle
 //! time, and its connection is muted for that long.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_metadata::QuotaValue;
 use trial_metadata::quota::{QuotaClient, QuotaKey, quota_of};
 use trial_node::{ConnId, Io, Now, Span, Time, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_wire::message::{encode_request, encode_response, request_overhead, throttle_time_ms};
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
@@ -111,16 +112,16 @@ struct InProgress {
 #[derive(Clone, Debug)]
 pub(crate) struct Quotas {
     windows: Windows,
-    rates: BTreeMap<(QuotaKey, QuotaClient), Rate>,
-    in_progress: BTreeMap<ConnId, InProgress>,
+    rates: SortedMap<(QuotaKey, QuotaClient), Rate>,
+    in_progress: SortedMap<ConnId, InProgress>,
 }
 
 impl Quotas {
     pub fn new(effective: &trial_metadata::BrokerConfig) -> Quotas {
         Quotas {
             windows: Windows::new(effective.quota_window_num, effective.quota_window_size_seconds),
-            rates: BTreeMap::new(),
-            in_progress: BTreeMap::new(),
+            rates: SortedMap::new(),
+            in_progress: SortedMap::new(),
         }
     }
 

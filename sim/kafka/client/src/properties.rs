@@ -3,10 +3,10 @@
 mod names;
 mod translate;
 
-use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use trial_node::{OpenError, Span};
+use trial_sorted::SortedMap;
 use trial_text::quantity::parse_span;
 
 pub use translate::{ClientKind, Translation, advice_if_unknown, jaas_config};
@@ -16,13 +16,13 @@ pub(crate) use translate::{not_implemented, simple_name};
 /// rejects the rest.
 #[derive(Debug)]
 pub struct Properties<'a> {
-    given: &'a BTreeMap<String, String>,
+    given: &'a SortedMap<String, String>,
     known: Vec<&'static str>,
 }
 
 impl<'a> Properties<'a> {
     /// Creates a reader for `given`.
-    pub fn new(given: &'a BTreeMap<String, String>) -> Properties<'a> {
+    pub fn new(given: &'a SortedMap<String, String>) -> Properties<'a> {
         Properties { given, known: Vec::new() }
     }
 
@@ -135,7 +135,7 @@ pub fn invalid(key: &str, what: String) -> OpenError {
 mod tests {
     use super::*;
 
-    fn map(entries: &[(&str, &str)]) -> BTreeMap<String, String> {
+    fn map(entries: &[(&str, &str)]) -> SortedMap<String, String> {
         entries.iter().map(|(k, v)| (k.to_string(), v.to_string())).collect()
     }
 

@@ -1,8 +1,7 @@
 //! Defines the supported cluster features and their levels (KIP-584).
 
-use std::collections::BTreeMap;
-
 use trial_node::Behavior;
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_wire::{KafkaVersion, PerVersion, StrBytes};
 
@@ -93,7 +92,7 @@ pub fn features(behavior: Behavior) -> impl Iterator<Item = FeatureDef> {
 /// The initial feature levels of a new cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BootstrapFeatures {
-    chosen: BTreeMap<&'static str, i16>,
+    chosen: SortedMap<&'static str, i16>,
     behavior: Behavior,
 }
 
@@ -156,7 +155,7 @@ impl BootstrapFeatures {
         chosen: impl IntoIterator<Item = (&'a str, i16)>,
     ) -> Result<BootstrapFeatures, FeatureError> {
         let kafka = behavior.kafka();
-        let mut features = BootstrapFeatures { chosen: BTreeMap::new(), behavior };
+        let mut features = BootstrapFeatures { chosen: SortedMap::new(), behavior };
         for (name, level) in chosen {
             let row = FEATURES.iter().find(|row| row.name == name);
             let row = row.ok_or_else(|| FeatureError::Unknown { name: name.to_owned() })?;

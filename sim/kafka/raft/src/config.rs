@@ -1,6 +1,7 @@
 //! Quorum configuration: voters, timeouts and size limits.
 
 use trial_node::{Behavior, Endpoint, NodeId, OpenError, Span};
+use trial_sorted::Sort;
 use trial_wire::StrBytes;
 
 /// The configuration of one quorum member. Field docs give the Kafka config names.
@@ -82,7 +83,7 @@ impl RaftConfig {
             return wrong("controller.quorum.voters", "is empty; name at least one voter");
         }
         let mut ids: Vec<_> = self.voters.iter().map(|(voter, _)| *voter).collect();
-        ids.sort_unstable();
+        ids.stable_sort();
         ids.dedup();
         if ids.len() != self.voters.len() {
             return wrong("controller.quorum.voters", "names a voter twice; each node.id may vote once");

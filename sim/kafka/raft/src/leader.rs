@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{KnownBug, LeaderEpoch, NodeId, Now, Offset, Span};
+use trial_sorted::Sort;
 use trial_wire::messages::{
     BrokerId, DescribeQuorumRequest, DescribeQuorumResponse, FetchRequest, FetchResponse,
     FetchSnapshotRequest, FetchSnapshotResponse, describe_quorum_response, fetch_response,
@@ -361,7 +362,7 @@ impl<L: ReplicatedLog> Raft<L> {
             .with_last_caught_up_timestamp(now.wall_ms);
         let mut voters: Vec<_> = leader.voters.iter().map(describe).collect();
         voters.push(itself);
-        voters.sort_by_key(|voter| voter.replica_id);
+        voters.stable_sort_by_key(|voter| voter.replica_id);
 
         partition.leader_id = BrokerId(own.0);
         partition.leader_epoch = epoch.0;

@@ -1,8 +1,7 @@
 //! The Raft roles and the state that each one keeps in memory.
 
-use std::collections::BTreeMap;
-
 use trial_node::{KnownBug, NodeId, Now, Offset, Span, Time};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::BatchBuilder;
 
 use crate::config::RaftConfig;
@@ -88,7 +87,7 @@ pub(crate) struct Leader {
     /// The other voters, in the configuration's order.
     pub voters: Vec<ReplicaProgress>,
     /// Non-voters that fetch from this leader.
-    pub observers: BTreeMap<NodeId, ReplicaProgress>,
+    pub observers: SortedMap<NodeId, ReplicaProgress>,
     /// The voters that fetched since the deadline was last set.
     pub fetched: Vec<NodeId>,
     /// The leader resigns at this time unless a majority fetches first. `None` for a sole voter.
@@ -167,7 +166,7 @@ impl Leader {
             high_watermark: None,
             flushed: epoch_start,
             voters: others.map(|(id, _)| ReplicaProgress::new(*id)).collect(),
-            observers: BTreeMap::new(),
+            observers: SortedMap::new(),
             fetched: Vec::new(),
             check_quorum_deadline: Leader::check_quorum_deadline(config, now),
             held: Vec::new(),
@@ -201,7 +200,7 @@ impl Leader {
     /// The other voters, the most caught up first.
     pub fn preferred_successors(&self) -> Vec<NodeId> {
         let mut voters: Vec<_> = self.voters.iter().map(|voter| (voter.end_offset, voter.id)).collect();
-        voters.sort_unstable_by_key(|&(end_offset, id)| (std::cmp::Reverse(end_offset), id));
+        voters.stable_sort_by_key(|&(end_offset, id)| (std::cmp::Reverse(end_offset), id));
         voters.into_iter().map(|(_, id)| id).collect()
     }
 
@@ -216,7 +215,7 @@ impl Leader {
         let mut ends: Vec<Offset> =
             self.voters.iter().map(|voter| voter.end_offset.unwrap_or(Offset::UNKNOWN)).collect();
         ends.push(self.flushed);
-        ends.sort_unstable_by(|a, b| b.cmp(a));
+        ends.stable_sort_by(|a, b| b.cmp(a));
         let replicated = ends[majority - 1];
         if replicated <= self.epoch_start || Some(replicated) <= self.high_watermark {
             return None;

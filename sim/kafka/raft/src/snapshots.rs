@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{Behavior, Disk, DiskError, FileId, KnownBug, LeaderEpoch, Offset, OpenError};
+use trial_sorted::Sort;
 
 use crate::log::OffsetAndEpoch;
 
@@ -39,7 +40,7 @@ impl Snapshots {
                 ids.push(id);
             }
         }
-        ids.sort_unstable();
+        ids.stable_sort();
         Ok(Snapshots { folder: folder.to_owned(), behavior, ids })
     }
 
@@ -126,7 +127,7 @@ impl Snapshots {
         disk.rename(&self.partial_path(id), &self.path(id))?;
         disk.sync_folder(&self.folder)?;
         self.ids.push(id);
-        self.ids.sort_unstable();
+        self.ids.stable_sort();
         Ok(())
     }
 

@@ -13,10 +13,10 @@ mod schemas;
 mod tests;
 mod text;
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 
 use bytes::Bytes;
+use trial_sorted::SortedMap;
 use trial_wire::RecordRef;
 
 pub use decoder::Decoder;
@@ -69,7 +69,7 @@ pub type OwnDecoder<'a> = dyn FnMut(&RecordRef<'_>) -> [Option<String>; 2] + 'a;
 pub struct Dump {
     options: DumpOptions,
     /// Problems found so far, grouped and sorted by heading.
-    problems: BTreeMap<String, Vec<String>>,
+    problems: SortedMap<String, Vec<String>>,
 }
 
 /// The file being dumped.
@@ -106,7 +106,7 @@ impl InputFile<'_> {
 impl Dump {
     /// Creates a dumper with the given options.
     pub fn new(options: DumpOptions) -> Dump {
-        Dump { options, problems: BTreeMap::new() }
+        Dump { options, problems: SortedMap::new() }
     }
 
     /// Prints a file, detecting its type from its name. `load` reads a whole file. It is called for `path`

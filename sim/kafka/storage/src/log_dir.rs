@@ -3,11 +3,10 @@
 //! A log directory is identified by its path on the node's disk. A broker with a single directory uses the
 //! root, `""`. A broker with several (JBOD, KIP-112) uses one folder for each.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, Offset, OpenError};
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 
 pub use crate::checkpoint::CheckpointText;
@@ -33,7 +32,7 @@ pub struct MetaProperties {
 }
 
 /// The content of a checkpoint file: offsets keyed by topic name and partition index.
-pub type OffsetCheckpoint = BTreeMap<(String, i32), Offset>;
+pub type OffsetCheckpoint = SortedMap<(String, i32), Offset>;
 
 /// One of the offset checkpoint files of a log directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,12 +3,12 @@
 mod expiry;
 pub(crate) mod inspect;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use bytes::Bytes;
 use trial_node::view::OpenTransactionView;
 use trial_node::{Disk, DiskError, KafkaFault, Offset, ProducerEpoch, ProducerId, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{Batch, ControlRecord, Header};
 
 use crate::config::LogConfig;
@@ -143,20 +143,20 @@ struct EndTxn {
 /// The state of all producers in one log.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ProducerStateManager {
-    producers: BTreeMap<ProducerId, ProducerStateEntry>,
+    producers: SortedMap<ProducerId, ProducerStateEntry>,
     /// Expired producers that may still be active. They serve only to report
     /// [`KafkaFault::ProducerForgotten`].
-    forgotten: BTreeMap<ProducerId, ProducerStateEntry>,
+    forgotten: SortedMap<ProducerId, ProducerStateEntry>,
     /// Open transactions by their first offset.
-    ongoing_txns: BTreeSet<Offset>,
+    ongoing_txns: SortedSet<Offset>,
     /// Maps the first offset of each ended transaction to its marker, until the high watermark passes the
     /// marker.
-    unreplicated_txns: BTreeMap<Offset, Offset>,
+    unreplicated_txns: SortedMap<Offset, Offset>,
     verifications: Verifications,
     /// The state reflects all batches below this offset.
     map_end_offset: Offset,
     /// The offsets of the snapshot files.
-    snapshots: BTreeSet<Offset>,
+    snapshots: SortedSet<Offset>,
 }
 
 fn snapshot_path(folder: &str, offset: Offset) -> String {
@@ -165,7 +165,7 @@ fn snapshot_path(folder: &str, offset: Offset) -> String {
 
 impl ProducerStateManager {
     /// Creates a manager for the snapshot files at the given offsets, without loading any.
-    pub(crate) fn new(snapshots: BTreeSet<Offset>) -> ProducerStateManager {
+    pub(crate) fn new(snapshots: SortedSet<Offset>) -> ProducerStateManager {
         ProducerStateManager { snapshots, ..ProducerStateManager::default() }
     }
 
@@ -182,7 +182,7 @@ impl ProducerStateManager {
         self.snapshots.contains(&offset)
     }
 
-    pub(crate) fn producers(&self) -> &BTreeMap<ProducerId, ProducerStateEntry> {
+    pub(crate) fn producers(&self) -> &SortedMap<ProducerId, ProducerStateEntry> {
         &self.producers
     }
 

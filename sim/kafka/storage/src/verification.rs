@@ -2,9 +2,8 @@
 
 mod inspect;
 
-use std::collections::BTreeMap;
-
 use trial_node::{ProducerEpoch, ProducerId};
+use trial_sorted::SortedMap;
 
 pub use inspect::VerificationView;
 
@@ -48,7 +47,7 @@ struct Verification {
 /// restart.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifications {
-    by_producer: BTreeMap<ProducerId, Verification>,
+    by_producer: SortedMap<ProducerId, Verification>,
     last_guard: u64,
 }
 

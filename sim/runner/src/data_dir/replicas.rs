@@ -3,11 +3,10 @@
 //! The replicas of a partition hold the same batches, but not the same files: each rolls and deletes its segments
 //! at its own offsets. So runs of batches are matched by offset, and then compared byte for byte.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_disk::FileDisk;
 use trial_node::{Disk, DiskError, FileId};
+use trial_sorted::SortedMap;
 use trial_wire::batch::{Batch, HEADER_LEN};
 
 /// The most that is read at a time to compare it.
@@ -15,9 +14,9 @@ const COMPARED_BYTES: usize = 256 << 10;
 
 /// The runs of batches that have been read so far, by partition and by their first offset.
 #[derive(Debug, Default)]
-pub(super) struct Replicas(BTreeMap<String, Runs>);
+pub(super) struct Replicas(SortedMap<String, Runs>);
 
-type Runs = BTreeMap<i64, Bytes>;
+type Runs = SortedMap<i64, Bytes>;
 
 /// Returns the name of the partition's folder if `path` is a segment.
 pub(super) fn partition_of(path: &str) -> Option<&str> {

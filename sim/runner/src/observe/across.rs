@@ -1,9 +1,8 @@
 //! Shows a step to the judges of other clusters than its host's.
 
-use std::collections::BTreeMap;
-
 use trial_disk::SimDisk;
 use trial_node::{ConnId, DiskError, Effect, Message, Time};
+use trial_sorted::SortedMap;
 use trial_world::{ClusterId, HostId, HostTable, Role, StepFacts, StepInput};
 
 use super::ClusterWatch;
@@ -17,7 +16,7 @@ pub(super) struct Across {
     /// The cluster and the index of each watcher that follows all.
     followers: Vec<(usize, usize)>,
     /// The cluster at the other end of a service's connection, if it is not the service's own.
-    foreign: BTreeMap<(HostId, ConnId), ClusterId>,
+    foreign: SortedMap<(HostId, ConnId), ClusterId>,
 }
 
 impl Across {
@@ -31,7 +30,7 @@ impl Across {
 
         let names = clusters.iter().map(|watch| watch.scenario.cluster.name.clone().unwrap_or_default());
         let is_needed = clusters.len() > 1 || !followers.is_empty();
-        is_needed.then(|| Box::new(Across { names: names.collect(), followers, foreign: BTreeMap::new() }))
+        is_needed.then(|| Box::new(Across { names: names.collect(), followers, foreign: SortedMap::new() }))
     }
 
     /// Tells the followers the time of a broker's step, before any of them sees it.

@@ -1,6 +1,6 @@
 //! Feeds the steps of one cluster's hosts to its judges.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_broker::Broker;
 use trial_checkers::{Checkers, DeclaredLoad, Occasion, Violation};
@@ -13,6 +13,7 @@ use trial_monitoring::prometheus::Monitor;
 use trial_node::{ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent};
 use trial_scenarios::Scenario;
 use trial_service::{WatchOptions, Watcher};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ApiKey, RequestKind};
 use trial_workloads::Workload;
 use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts, StepInput};
@@ -59,11 +60,11 @@ pub struct ClusterWatch {
     pub(crate) recorder: Option<Box<Recorder>>,
 
     /// The trace event kinds seen since the load started.
-    pub(crate) reached: BTreeSet<&'static str>,
+    pub(crate) reached: SortedSet<&'static str>,
     /// The hosts whose clocks have been set ahead or behind.
-    pub(crate) wrong_clocks: BTreeSet<(HostId, KafkaFault)>,
+    pub(crate) wrong_clocks: SortedSet<(HostId, KafkaFault)>,
     /// The start times of the brokers that have not been unfenced since.
-    pub(crate) starting: BTreeMap<HostId, Time>,
+    pub(crate) starting: SortedMap<HostId, Time>,
     /// The trace lines leading up to each recorded violation.
     traces: Vec<Vec<String>>,
     recent: VecDeque<(Time, HostId, TraceEvent)>,
@@ -112,9 +113,9 @@ impl ClusterWatch {
             coverage: None,
             history: None,
             recorder: None,
-            reached: BTreeSet::new(),
-            wrong_clocks: BTreeSet::new(),
-            starting: BTreeMap::new(),
+            reached: SortedSet::new(),
+            wrong_clocks: SortedSet::new(),
+            starting: SortedMap::new(),
             traces: Vec::new(),
             recent: VecDeque::with_capacity(TRACE_LINES),
         }

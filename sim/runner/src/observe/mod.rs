@@ -4,12 +4,12 @@ mod across;
 mod announce;
 mod cluster;
 
-use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
 use trial_net::pushback::Pushback;
 use trial_node::{DiskError, HaltReason, Input, Signal, Time};
+use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
 use trial_world::{
     ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Observer, Role, Step, StepInput,
@@ -31,7 +31,7 @@ pub struct RunObserver {
     pub(crate) clusters: Vec<ClusterWatch>,
     across: Option<Box<Across>>,
     /// Hosts that halted or failed to start, with the time and reason.
-    pub(crate) halted: BTreeMap<HostId, (Time, String)>,
+    pub(crate) halted: SortedMap<HostId, (Time, String)>,
     /// The failures of processes that nobody has been told of, if anybody wants to know.
     pub(crate) untold: Option<Vec<(HostId, String)>>,
     /// The changes to the application's hosts that its processes have yet to follow.
@@ -54,7 +54,7 @@ impl RunObserver {
             hosts,
             across: Across::new(&clusters),
             clusters,
-            halted: BTreeMap::new(),
+            halted: SortedMap::new(),
             untold: None,
             app_orders: Vec::new(),
             disk_error: None,

@@ -1,10 +1,9 @@
 //! Reads topics, offsets and logs once more at the end of a run, for the checkers.
 
-use std::collections::BTreeSet;
-
 use trial_node::view::BrokerView;
 use trial_node::{Pending, Symptom, Time, TopicPartition};
 use trial_scenarios::plan;
+use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, Engine, HostId, MachineProfile};
@@ -111,7 +110,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
             return declared.filter(|topic| !self.watch.checkers.is_deleted(topic)).collect();
         };
 
-        let mut topics = BTreeSet::new();
+        let mut topics = SortedSet::new();
         newest.partitions(&mut |p| {
             if !trial_coordinator::is_of_brokers(p.topic.as_str()) {
                 topics.insert(p.topic.clone());
@@ -123,7 +122,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     fn progress_of(&self, auditor: &ClientNode) -> Progress {
         let ends = self.log_ends();
         // The auditor may have learned of partitions just before their topic was deleted.
-        let mut existing = BTreeSet::new();
+        let mut existing = SortedSet::new();
         if let Some(newest) = self.newest() {
             newest.partitions(&mut |p| {
                 existing.insert(TopicPartition { topic: p.topic.clone(), partition: p.id.partition });

@@ -1,8 +1,7 @@
 //! Tells the checkers which logs a fault has destroyed.
 
-use std::collections::BTreeSet;
-
 use trial_faults::{DiskFault, Fault, ResolvedFault, parse_partition};
+use trial_sorted::SortedSet;
 use trial_world::{Engine, HostId};
 
 use super::Run;
@@ -42,7 +41,7 @@ impl<E: Engine<Member>> Run<E> {
     /// Reports the files that are gone. The disk tells, because a fault may pick its file at random.
     pub(super) fn report_destroyed(&mut self, before: Vec<FileList>) {
         for FileList { host, paths } in before {
-            let left = BTreeSet::from_iter(self.world.core(host).disk.paths());
+            let left = SortedSet::from_iter(self.world.core(host).disk.paths());
             let row = &self.watch.hosts[host];
             let (cluster, Some(server)) = (row.cluster, row.server()) else { continue };
             let checkers = &mut self.watch.of_mut(cluster).checkers;

@@ -1,10 +1,9 @@
 //! Injects and heals the faults of a run.
 
-use std::collections::BTreeSet;
-
 use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveError, ResolvedFault};
 use trial_node::{KafkaFault, Span, Time};
 use trial_reports::FaultSpan;
+use trial_sorted::SortedSet;
 use trial_world::{ClusterId, Engine, FaultError, HostId};
 
 use super::{Active, Run, RunError};
@@ -50,7 +49,7 @@ impl<E: Engine<Member>> Run<E> {
         let hosts = fault.hosts();
         let hit =
             hosts.names().iter().filter_map(|name| Some(self.watch.hosts[self.world.find(name)?].cluster));
-        for cluster in BTreeSet::from_iter(hit) {
+        for cluster in SortedSet::from_iter(hit) {
             self.warn_judges(cluster, &fault);
         }
 

@@ -1,10 +1,9 @@
 //! Finds the clusters and regions that faults have taken away for good. Nobody waits for them to recover.
 
-use std::collections::BTreeSet;
-
 use trial_faults::{Fault, Links};
 use trial_node::Time;
 use trial_scenarios::plan::ClientNumbers;
+use trial_sorted::SortedSet;
 use trial_world::{ClusterId, Engine, HostId, LinkFault, Role};
 
 use super::{Active, Run};
@@ -57,8 +56,8 @@ impl<E: Engine<Member>> Run<E> {
     fn lasting_cuts(
         &self,
         counts: impl Fn(&Links<trial_faults::Hosts>) -> bool,
-    ) -> BTreeSet<(HostId, HostId)> {
-        let mut cuts = BTreeSet::new();
+    ) -> SortedSet<(HostId, HostId)> {
+        let mut cuts = SortedSet::new();
         for active in self.lasting_faults() {
             if let Fault::Partition(links) = &active.fault
                 && counts(links)

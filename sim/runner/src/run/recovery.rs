@@ -1,11 +1,12 @@
 //! Waits for the clusters to recover after the last fault, and finds what has not.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_checkers::ClusterState;
 use trial_node::view::BrokerView;
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_service::LogEnds;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
 use trial_workloads::{ClientView, ProducerView};
 use trial_world::{Engine, HostId, Role};
@@ -158,7 +159,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
         pending.extend(unfinished);
         // A service that has failed says why, and its group only waits for it.
         if pending.iter().any(|it| matches!(it.symptom, Symptom::ServiceFailed)) {
-            pending.sort_by_key(|it| matches!(it.symptom, Symptom::GroupRebalancing));
+            pending.stable_sort_by_key(|it| matches!(it.symptom, Symptom::GroupRebalancing));
         }
         pending.extend(crate::share_groups::pending(run.world.now(), &workers, &self.watch.checkers));
         pending
@@ -168,7 +169,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     fn note_client(
         &self,
         client: &ClientView,
-        ends: &BTreeMap<TopicPartition, LogEnds>,
+        ends: &SortedMap<TopicPartition, LogEnds>,
         state: &mut ClusterState<'_>,
     ) -> Vec<Pending> {
         let checkers = &self.watch.checkers;

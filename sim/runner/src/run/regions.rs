@@ -1,10 +1,9 @@
 //! Puts hosts into their regions, and counts the traffic between those.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
 use trial_reports::LinkTraffic;
 use trial_scenarios::Scenario;
+use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, Latency, LinkProfile, RegionMap, Role};
 
 use super::Run;
@@ -63,7 +62,7 @@ impl<E: Engine<Member>> Run<E> {
     /// caller asks before it.
     pub(super) fn link_traffic(&self) -> Vec<LinkTraffic> {
         let names = self.scenario.region_names();
-        let mut links = BTreeMap::new();
+        let mut links = SortedMap::new();
         for (host, from) in &self.regions {
             let cluster = &self.watch.of(self.watch.hosts[*host].cluster).scenario;
             for (to, bytes) in (0..names.len()).map(|to| (to, self.world.bytes_to_region(*host, to))) {
@@ -74,7 +73,7 @@ impl<E: Engine<Member>> Run<E> {
                     from: names[*from].clone(),
                     to: names[to].clone(),
                     bytes: 0,
-                    bytes_by_cluster: BTreeMap::new(),
+                    bytes_by_cluster: SortedMap::new(),
                 });
                 link.bytes += bytes;
                 if let Some(name) = cluster.cluster.name.clone().filter(|_| cluster.has_several_clusters()) {

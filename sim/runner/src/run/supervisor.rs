@@ -1,10 +1,9 @@
 //! Starts servers again that have exited by themselves, as systemd or Kubernetes would.
 
-use std::collections::BTreeMap;
-
 use trial_node::{HaltReason, Pending, Span, Symptom, Time};
 use trial_reports::Restarts;
 use trial_scenarios::Supervisor;
+use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
 use trial_world::{ClusterId, Engine, HostId, HostTable, Lifecycle};
 
@@ -18,7 +17,7 @@ const LOOP_EXITS: u64 = 3;
 #[derive(Clone)]
 pub(crate) struct Supervision {
     policy: Supervisor,
-    servers: BTreeMap<HostId, Server>,
+    servers: SortedMap<HostId, Server>,
 }
 
 #[derive(Clone, Default)]
@@ -47,7 +46,7 @@ impl Server {
 
 impl Supervision {
     pub(crate) fn new(policy: Supervisor) -> Supervision {
-        Supervision { policy, servers: BTreeMap::new() }
+        Supervision { policy, servers: SortedMap::new() }
     }
 
     /// Follows a server's process, and schedules a restart if it has failed.

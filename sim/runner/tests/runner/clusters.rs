@@ -1,10 +1,9 @@
 //! Several clusters in one file, and regions. The clusters have the same node ids and topics.
 
-use std::collections::BTreeSet;
-
 use trial_reports::{LaneState, RunRecord, Verdict};
 use trial_runner::{Detail, Run, RunOptions};
 use trial_scenarios::Scenario;
+use trial_sorted::SortedSet;
 
 const PAIR: &str = r#"
 duration = "19s"
@@ -172,7 +171,7 @@ fn the_nemesis_hits_every_cluster_and_the_link() {
         PAIR,
         &["nemesis.kinds=['kill', 'partition']", "nemesis.every=500ms", "nemesis.lasts_max=1s"],
     );
-    let mut hit = BTreeSet::new();
+    let mut hit = SortedSet::new();
     for seed in 1..=3 {
         let record = run_with(random.clone(), RunOptions { seed, ..RunOptions::default() });
         assert_eq!(record.verdict, Verdict::Pass, "{:?}", record.violations);

@@ -1,6 +1,5 @@
 //! A whole service in one file, to copy from: `[[counter]]` hands out numbers over HTTP, and none may come twice.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -14,6 +13,7 @@ use trial_service::{
     CauseScope, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
     ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
 };
+use trial_sorted::SortedSet;
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
 
 const PORT: u16 = 8080;
@@ -110,7 +110,7 @@ impl Deployment for CounterDeployment {
     }
 
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
-        Box::new(CounterWatcher { deployment: self, seen: BTreeSet::new(), repeated: Vec::new() })
+        Box::new(CounterWatcher { deployment: self, seen: SortedSet::new(), repeated: Vec::new() })
     }
 }
 
@@ -197,7 +197,7 @@ impl Node for Client {
 #[derive(Clone)]
 struct CounterWatcher {
     deployment: Arc<CounterDeployment>,
-    seen: BTreeSet<(String, u64)>,
+    seen: SortedSet<(String, u64)>,
     repeated: Vec<ServiceViolation>,
 }
 

@@ -1,6 +1,5 @@
 //! Settings say in the recording when they decide a branch or a wait.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use trial_explain::{Decided, Fact};
@@ -8,6 +7,7 @@ use trial_metadata::config::{ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_node::DecisionEffect::{self, Allowed, GaveUp, Refused, Removed, Waited};
 use trial_runner::{Detail, Run, RunOptions};
 use trial_scenarios::{Scenario, catalog};
+use trial_sorted::SortedSet;
 
 const SMALL: &str = r#"
 name = "small"
@@ -388,8 +388,8 @@ fn every_config_notes_its_decisions_or_is_listed_as_silent() {
         read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join(room), &mut sources);
     }
 
-    let mut of_clients = BTreeSet::new();
-    let mut noted = BTreeSet::new();
+    let mut of_clients = SortedSet::new();
+    let mut noted = SortedSet::new();
     for (is_reader, code) in &sources {
         for line in code.lines() {
             let quoted = line.split('"').skip(1).step_by(2);

@@ -1,6 +1,5 @@
 //! Two small connector classes for the tests of Connect's workers.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::task::Poll;
 
@@ -11,6 +10,7 @@ use trial_connector::{
     SourceRecord, SourceTask, Validation,
 };
 use trial_node::{Io, Now, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
 /// The number of records that each task of `Numbers` writes, two per second.
@@ -120,7 +120,7 @@ impl SinkTask for Discard {
 struct Audit {
     allows_repeats: bool,
     /// The highest number of each source task.
-    highest: BTreeMap<String, i64>,
+    highest: SortedMap<String, i64>,
     breach: Option<String>,
 }
 

@@ -6,6 +6,7 @@ use trial_node::Span;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Run, RunOptions};
 use trial_scenarios::{ReadOptions, Scenario, ScenarioError, Services};
+use trial_sorted::Sort;
 
 /// Two tasks write 80 records between 6 s and 26 s. The sink starts late, and so counts what is in the topic.
 const FILE: &str = r#"
@@ -97,7 +98,7 @@ fn expectations_fail_when_they_are_not_met() {
 fn a_killed_workers_task_repeats_records_and_waits_unless_the_leader_died() {
     let runs = on_each_worker("at = '12s'\nkill = 'HOST'", &[]);
     let mut down = runs.each_ref().map(|[source, _]| seconds(source.longest_down_ns));
-    down.sort();
+    down.stable_sort();
 
     assert!((6..14).contains(&down[0]) && (21..29).contains(&down[1]), "{down:?}");
     assert!(runs.iter().all(|[_, sink]| sink.records > 85), "{runs:?}");
@@ -111,7 +112,7 @@ fn a_long_downtime_blames_the_delay_only_if_the_task_waited_for_it() {
         assert_eq!(record.accounts[0].property, "no task of connector in is down for more than 5 s");
         Vec::from_iter(record.accounts[0].settings.iter().map(|it| it.setting.clone())).join(" ")
     });
-    blamed.sort();
+    blamed.stable_sort();
     assert_eq!(blamed, ["", "connect.config.scheduled.rebalance.max.delay.ms=15000"]);
 }
 

@@ -1,10 +1,9 @@
 //! A worker's MBeans, under Kafka's names.
 
-use std::collections::BTreeMap;
-
 use trial_connector::{Machine, MetricSink};
 use trial_node::{Now, Span, Time};
 use trial_service::{JmxExporter, Reading, ReadingValue, ServiceNode};
+use trial_sorted::SortedMap;
 
 use crate::store::{Job, State};
 use crate::task::Task;
@@ -57,7 +56,7 @@ fn count_jobs(herder: &Herder, out: &mut MetricSink<'_>) {
     );
     out(WORKER, &[], "task-count", herder.tasks().count() as f64);
 
-    let mut states: BTreeMap<&str, Vec<State>> = BTreeMap::new();
+    let mut states: SortedMap<&str, Vec<State>> = SortedMap::new();
     for (job, state) in herder.jobs().filter(|(job, _)| matches!(job, Job::Task(_))) {
         states.entry(job.connector()).or_default().push(state.unwrap_or(State::Unassigned));
     }

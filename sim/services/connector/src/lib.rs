@@ -17,7 +17,7 @@ mod record;
 mod settings;
 mod transform;
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 pub use context::{Cluster, Context, Environment, TaskId};
 pub use convert::{Converter, ConverterRole};
@@ -33,4 +33,4 @@ pub use settings::{Definition, SettingType, Settings, Validation, with_prefix};
 pub use transform::Transforms;
 
 /// The config of a worker, a connector or a task.
-pub type Properties = BTreeMap<String, String>;
+pub type Properties = SortedMap<String, String>;

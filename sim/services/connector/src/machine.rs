@@ -1,12 +1,12 @@
 //! Connectors and tasks as state machines.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::task::Poll;
 
 use dyn_clone::DynClone;
 use trial_node::{ConnId, Input, Io, Now, Offset, Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::{Acknowledged, ConnectError, Properties, SinkRecord, SourceRecord};
 
@@ -106,7 +106,7 @@ pub trait SourceTask: Machine {
 }
 
 /// The next offset to read in each partition.
-pub type SinkOffsets = BTreeMap<TopicPartition, Offset>;
+pub type SinkOffsets = SortedMap<TopicPartition, Offset>;
 
 /// The outcome of a `put`, with the records that the task gave up on.
 pub type PutResult = Result<Vec<Errant>, ConnectError>;

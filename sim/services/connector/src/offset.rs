@@ -1,13 +1,13 @@
 //! A source's position in the system that it reads.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use serde_json::Value;
+use trial_sorted::{Sort, SortedMap};
 
 /// The last committed offset of each partition of one connector.
-pub type SourceOffsets = BTreeMap<SourcePartition, SourceOffset>;
+pub type SourceOffsets = SortedMap<SourcePartition, SourceOffset>;
 
 /// A part of a source that has its own offset, such as a table. Make it once and clone it for each record.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -20,7 +20,7 @@ impl SourcePartition {
 
         // Real workers find an offset by the bytes of its key, which they write from a `HashMap`.
         let mut fields: Vec<_> = fields.iter().collect();
-        fields.sort_by_key(|(name, _)| java_bucket(name));
+        fields.stable_sort_by_key(|(name, _)| java_bucket(name));
         let fields: Vec<_> =
             fields.iter().map(|(name, value)| format!("{}:{value}", Value::from(name.as_str()))).collect();
         SourcePartition(format!("{{{}}}", fields.join(",")).into())

@@ -1,11 +1,11 @@
 //! Reads a config as Kafka's `ConfigDef` does, and collects all its mistakes.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 
 use trial_node::Span;
+use trial_sorted::SortedMap;
 
 use crate::{ConnectError, Pattern, Properties};
 
@@ -59,7 +59,7 @@ pub struct Definition {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Validation {
     /// The mistakes, by setting.
-    pub errors: BTreeMap<String, Vec<String>>,
+    pub errors: SortedMap<String, Vec<String>>,
     /// The settings that have a meaning, set or not, in the order in which they were read.
     pub definitions: Vec<Definition>,
 }

@@ -1,9 +1,9 @@
 //! The queries that connectors send to a database, as JSON over HTTP.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 
 use crate::row::Row;
 
@@ -94,7 +94,7 @@ pub(crate) struct Statement {
     /// The columns by which it finds its row.
     pub key: Vec<String>,
     /// Each value as JSON. The names here and in `key` are in lower case.
-    pub values: BTreeMap<String, String>,
+    pub values: SortedMap<String, String>,
     pub origin: Origin,
 }
 

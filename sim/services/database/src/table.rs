@@ -1,10 +1,10 @@
 //! The entry `[[table]]`, and the list of them that databases and connectors share.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, de};
 use trial_node::Span;
+use trial_sorted::SortedMap;
 use trial_text::format::listed;
 use trial_text::quantity;
 use trial_workloads::Rate;
@@ -25,7 +25,7 @@ pub struct Table {
     pub timestamp: Option<String>,
     /// More columns, each `int`, `long`, `double`, `boolean` or `text`. A sink's table takes any columns.
     #[serde(default)]
-    pub columns: BTreeMap<String, ColumnType>,
+    pub columns: SortedMap<String, ColumnType>,
     /// The number of rows at the start. Defaults to 0.
     #[serde(default)]
     pub rows: u32,

@@ -1,13 +1,12 @@
 //! An operator's tools for one cluster: questions about offsets, and a look at records.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::{Admin, AdminCall, AdminConfig, CallId, OffsetCall};
 use trial_client::consumer::{Consumer, ConsumerConfig, ResetPolicy};
 use trial_client::timeout;
 use trial_node::{
     Behavior, ConnId, Endpoint, Input, Io, Now, Offset, OpenError, RecordId, Span, Time, TopicPartition,
 };
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 use trial_workloads::conn_of;
 
@@ -18,13 +17,13 @@ pub(crate) const EARLIEST: i64 = -2;
 /// The pause before a question is asked again.
 const PAUSE: Span = Span::from_millis(250);
 
-pub(crate) type PartitionOffsets = BTreeMap<TopicPartition, Offset>;
+pub(crate) type PartitionOffsets = SortedMap<TopicPartition, Offset>;
 
 /// The way to a cluster.
 #[derive(Clone, Debug)]
 pub(crate) struct Access {
     pub bootstrap: Vec<Endpoint>,
-    pub login: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
     pub behavior: Behavior,
     pub client_id: StrBytes,
 }
@@ -36,11 +35,11 @@ pub(crate) struct Access {
 pub(crate) struct Inspector {
     admin: Admin,
     consumer: Consumer,
-    asked: BTreeMap<Question, Progress>,
+    asked: SortedMap<Question, Progress>,
     /// The consumer's index of each partition that is being read.
-    reading: BTreeMap<TopicPartition, usize>,
+    reading: SortedMap<TopicPartition, usize>,
     /// The records that nobody has taken yet, by that index.
-    fetched: BTreeMap<usize, Vec<Record>>,
+    fetched: SortedMap<usize, Vec<Record>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -87,9 +86,9 @@ impl Inspector {
         Ok(Inspector {
             admin: Admin::new(admin, access.client_id.clone(), access.bootstrap.clone())?,
             consumer: Consumer::new(consumer, access.client_id.clone(), access.bootstrap.clone())?,
-            asked: BTreeMap::new(),
-            reading: BTreeMap::new(),
-            fetched: BTreeMap::new(),
+            asked: SortedMap::new(),
+            reading: SortedMap::new(),
+            fetched: SortedMap::new(),
         })
     }
 

@@ -1,7 +1,8 @@
 //! The result of comparing two schemas, and the walk over pairs of types that finds it.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use trial_sorted::SortedMap;
 
 use crate::error::place;
 use crate::{AvroProblem, JsonProblem, Limit, ProtobufProblem, SchemaType};
@@ -116,7 +117,7 @@ pub(crate) struct Progress {
     pub effort: Effort,
     pub path: String,
     pub found: Vec<Incompatibility>,
-    verdicts: BTreeMap<(usize, usize), Verdict>,
+    verdicts: SortedMap<(usize, usize), Verdict>,
     /// Set while alternatives are tried, whose failures are no problems yet.
     is_trying: bool,
 }

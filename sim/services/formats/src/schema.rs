@@ -1,8 +1,9 @@
 //! A parsed schema in any of the three formats.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
+
+use trial_sorted::SortedSet;
 
 use crate::avro::AvroSchema;
 use crate::json_schema::JsonSchema;
@@ -186,7 +187,7 @@ impl fmt::Debug for Schema {
 /// Adds the indirect references. Of two with the same name the first wins, as in Confluent's registry.
 fn flatten(expected: SchemaType, direct: &[(String, Schema)]) -> Result<Vec<(String, Schema)>, SchemaError> {
     Limit::References.check(direct.len())?;
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     let mut all = Vec::new();
 
     for reference @ (name, schema) in direct {

@@ -1,10 +1,10 @@
 //! The interface between a session and the engine that runs its node.
 
 use std::any::Any;
-use std::collections::BTreeMap;
 
 use trial_node::{KafkaVersion, Now, Time};
 use trial_query::Instance;
+use trial_sorted::SortedMap;
 
 use crate::PromptError;
 use crate::console::Console;
@@ -107,5 +107,5 @@ pub struct InternalTopic {
     /// Replicas per partition, or -1 for the cluster's default.
     pub replication_factor: i16,
     /// Topic configs, by their Kafka names.
-    pub configs: BTreeMap<String, String>,
+    pub configs: SortedMap<String, String>,
 }

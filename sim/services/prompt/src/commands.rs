@@ -3,9 +3,8 @@
 //! No transaction fences a writer. Instead a command has its place in the order, and counts only if that is still
 //! free when it is replayed. A write that arrives after its timeout or its process's death can thus do no harm.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Insert, SchemaAnswer, SchemaRequest, SqlError, Statement, StatementText};
 use trial_streams::TopicKind;
 
@@ -27,9 +26,9 @@ pub struct Command {
     /// The text, with the values of its variables.
     pub statement: String,
     /// The properties of its session.
-    pub properties: BTreeMap<String, String>,
+    pub properties: SortedMap<String, String>,
     /// The partition counts of the topics that it names.
-    pub partitions: BTreeMap<String, u32>,
+    pub partitions: SortedMap<String, u32>,
     /// The schema registry's answers.
     pub schemas: Vec<(SchemaRequest, SchemaAnswer)>,
 }
@@ -137,7 +136,7 @@ impl Definitions {
         let known =
             Vec::from_iter(self.catalog.sources().map(|source| (source.topic.clone(), source.partitions)));
         self.catalog.set_topics(known.into_iter().chain(command.partitions.clone()));
-        self.catalog.set_session(command.properties.clone(), BTreeMap::new()).ok()?;
+        self.catalog.set_session(command.properties.clone(), SortedMap::new()).ok()?;
 
         Some(self.catalog.execute_with(&text, |request| {
             let answer =

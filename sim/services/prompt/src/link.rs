@@ -1,12 +1,12 @@
 //! Blocking operations on a cluster. Each runs the session's node until it has the answer.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use trial_client::NewTopic;
 use trial_client::admin::{AdminCall, CallError, OffsetCall};
 use trial_node::{Offset, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_sql::{Insert, SchemaAnswer, SchemaRequest};
 use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
@@ -32,7 +32,7 @@ pub(crate) struct Link {
     /// True during the clean-up, which must go on although the memory budget is spent.
     pub is_closing: bool,
     /// The partition counts as of the last [`Link::list_topics`].
-    pub topics: BTreeMap<String, u32>,
+    pub topics: SortedMap<String, u32>,
 }
 
 impl Link {
@@ -131,7 +131,7 @@ impl Link {
     pub fn end_offsets(
         &mut self,
         topics: &[(String, u32)],
-    ) -> Result<BTreeMap<TopicPartition, Offset>, PromptError> {
+    ) -> Result<SortedMap<TopicPartition, Offset>, PromptError> {
         let partitions = topics.iter().flat_map(|(topic, count)| {
             (0..count.cast_signed()).map(|partition| TopicPartition::new(topic.clone(), partition))
         });
@@ -150,7 +150,7 @@ impl Link {
     pub fn commit_offsets(
         &mut self,
         group: &str,
-        offsets: BTreeMap<TopicPartition, Offset>,
+        offsets: SortedMap<TopicPartition, Offset>,
     ) -> Result<(), PromptError> {
         let call = OffsetCall::Commit(group.to_owned().into(), offsets.into_iter().collect());
         self.call("commit offsets", vec![AdminCall::Offsets(call)], PATIENCE).map(drop)
@@ -187,7 +187,7 @@ impl Link {
     }
 
     /// Waits until every broker's topics satisfy `is_current`, since the next statement may ask any of them.
-    fn propagate(&mut self, is_current: impl Fn(&BTreeMap<String, u32>) -> bool) -> Result<(), PromptError> {
+    fn propagate(&mut self, is_current: impl Fn(&SortedMap<String, u32>) -> bool) -> Result<(), PromptError> {
         let deadline = self.now() + PROPAGATION_MAX;
         loop {
             let brokers = self.cluster.console().admin.metadata().nodes().keys();
@@ -251,8 +251,8 @@ pub fn new_topic(topic: trial_sql::StatementTopic) -> NewTopic {
     }
 }
 
-fn partition_counts(response: &ResponseKind) -> BTreeMap<String, u32> {
-    let ResponseKind::Metadata(metadata) = response else { return BTreeMap::new() };
+fn partition_counts(response: &ResponseKind) -> SortedMap<String, u32> {
+    let ResponseKind::Metadata(metadata) = response else { return SortedMap::new() };
     let usable = metadata.topics.iter().filter(|topic| !topic.partitions.is_empty());
     usable
         .filter_map(|topic| Some((topic.name.as_ref()?.to_string(), topic.partitions.len() as u32)))

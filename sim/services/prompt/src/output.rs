@@ -1,9 +1,8 @@
 //! Lays out results as a table, as lines of JSON or as CSV.
 
-use std::collections::BTreeSet;
-
 use trial_reports::layout::column_widths;
 use trial_reports::words::spreadsheet_text;
+use trial_sorted::SortedSet;
 use trial_sql::Listing;
 use trial_streams::{RowColumn, Type, Value};
 use trial_text::format::counted;
@@ -167,8 +166,8 @@ impl ResultWriter {
 
 /// Numbers the later columns of one name, since readers of JSON keep only one member per name.
 fn rename_repeated(columns: &mut [RowColumn]) {
-    let mut taken = BTreeSet::from_iter(columns.iter().map(|column| column.name.clone()));
-    let mut seen = BTreeSet::new();
+    let mut taken = SortedSet::from_iter(columns.iter().map(|column| column.name.clone()));
+    let mut seen = SortedSet::new();
     for column in columns.iter_mut().filter(|column| !seen.insert(column.name.clone())) {
         let mut names = (2..).map(|number| format!("{}_{number}", column.name));
         column.name = names.find(|name| taken.insert(name.clone())).expect("the numbers do not end");

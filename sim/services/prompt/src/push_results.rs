@@ -1,7 +1,6 @@
 //! Turns the records that a SELECT reads into its rows.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_sql::{PushQuery, Ranking, SourceKind};
 use trial_streams::{Codec, Framing, KnownSchemas, PartitionError, RecordError, TopicKind, Value};
 
@@ -15,7 +14,7 @@ pub struct PushResults {
     inputs: Vec<(String, u32)>,
     pub(crate) tasks: LocalTasks,
     /// The rows of a table that is shown at the end, by key and encoded window.
-    table: BTreeMap<(Value, Vec<u8>), Value>,
+    table: SortedMap<(Value, Vec<u8>), Value>,
     ranking: Ranking,
     /// The number of rows that it has handed out.
     shown: u64,
@@ -55,7 +54,7 @@ impl PushResults {
             query: query.clone(),
             inputs: external.map(|topic| (plan.topic(*topic).name.clone(), counts.topics[topic.0])).collect(),
             tasks: LocalTasks::new(plan, counts),
-            table: BTreeMap::new(),
+            table: SortedMap::new(),
             ranking: query.ranking.clone(),
             shown: 0,
         })

@@ -1,9 +1,8 @@
 //! Assigns tasks to the instances that have their state, and balances through warm-up replicas (KIP-441).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 use trial_node::Span;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::{Settings, TaskId};
 
@@ -14,17 +13,17 @@ const HANDOVER_TIMEOUT: Span = Span::from_secs(10);
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Subscription {
     pub name: String,
-    pub active: BTreeSet<TaskId>,
+    pub active: SortedSet<TaskId>,
     /// The sum of the changelog offsets of each task that it has in memory or on disk.
-    pub offsets: BTreeMap<TaskId, i64>,
+    pub offsets: SortedMap<TaskId, i64>,
 }
 
 /// One member's tasks. All members learn all placements, so that they can route pull queries.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Placement {
     pub name: String,
-    pub active: BTreeSet<TaskId>,
-    pub standby: BTreeSet<TaskId>,
+    pub active: SortedSet<TaskId>,
+    pub standby: SortedSet<TaskId>,
     /// The time after which the member starts another rebalance.
     pub rejoin_after: Option<Span>,
 }
@@ -36,7 +35,7 @@ pub(crate) fn assign(
     stateless: &[TaskId],
     settings: &Settings,
 ) -> Vec<Placement> {
-    let mut ends = BTreeMap::new();
+    let mut ends = SortedMap::new();
     for (task, offset) in members.iter().flat_map(|member| &member.offsets) {
         let end = ends.entry(*task).or_insert(0);
         *end = (*offset).max(*end);
@@ -59,7 +58,7 @@ pub(crate) fn assign(
 struct Draft<'a> {
     members: &'a [Subscription],
     /// The highest offset sum of each task among the members.
-    ends: BTreeMap<TaskId, i64>,
+    ends: SortedMap<TaskId, i64>,
     placements: Vec<Placement>,
 }
 
@@ -67,7 +66,7 @@ impl Draft<'_> {
     /// Returns −1 for the owner, so that it wins against a standby that has caught up.
     fn lag(&self, task: TaskId, member: usize) -> i64 {
         let Subscription { active, offsets, .. } = &self.members[member];
-        let sum = |sums: &BTreeMap<TaskId, i64>| sums.get(&task).copied().unwrap_or(0);
+        let sum = |sums: &SortedMap<TaskId, i64>| sums.get(&task).copied().unwrap_or(0);
         if active.contains(&task) { -1 } else { sum(&self.ends).saturating_sub(sum(offsets)) }
     }
 
@@ -134,7 +133,7 @@ impl Draft<'_> {
         for task in tasks {
             let mut others: Vec<usize> = (0..self.members.len()).collect();
             others.retain(|member| !self.placements[*member].active.contains(task));
-            others.sort_by_key(|member| {
+            others.stable_sort_by_key(|member| {
                 let held = self.placements[*member].standby.len();
                 (held >= share, self.lag(*task, *member), held + self.load(*member))
             });
@@ -181,8 +180,9 @@ mod tests {
     /// Assigns two stateful tasks, and writes each placement as `active/standby`.
     fn placed(members: &[Subscription], standbys: &str) -> Vec<String> {
         let settings = crate::settings::tests::read(&[("num.standby.replicas", standbys)]).unwrap();
-        let list =
-            |tasks: &BTreeSet<TaskId>| String::from_iter(tasks.iter().map(|task| task.partition.to_string()));
+        let list = |tasks: &SortedSet<TaskId>| {
+            String::from_iter(tasks.iter().map(|task| task.partition.to_string()))
+        };
         let placements = assign(members, &[task(0), task(1)], &[], &settings);
         placements.iter().map(|it| format!("{}/{}", list(&it.active), list(&it.standby))).collect()
     }

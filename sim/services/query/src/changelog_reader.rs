@@ -1,11 +1,10 @@
 //! The restore consumer. Feeds restoring and standby tasks from their changelogs, and follows global tables.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_client::network::TopicSlot;
 use trial_node::{Now, Offset};
+use trial_sorted::SortedMap;
 use trial_streams::TopicId;
 use trial_wire::ErrorCode;
 
@@ -17,9 +16,9 @@ use crate::task::LocalTask;
 pub(crate) struct ChangelogReader {
     pub consumer: Consumer,
     /// The task and the number of its changelog, by the consumer's partition index.
-    followed: BTreeMap<usize, (TaskId, usize)>,
+    followed: SortedMap<usize, (TaskId, usize)>,
     /// The partitions of global tables, by the consumer's partition index.
-    globals: BTreeMap<usize, GlobalPartition>,
+    globals: SortedMap<usize, GlobalPartition>,
     arena: Arena,
 }
 
@@ -27,7 +26,7 @@ pub(crate) struct ChangelogReader {
 struct GlobalPartition {
     topic: TopicId,
     partition: i32,
-    latest: BTreeMap<Option<Bytes>, PartitionRecord>,
+    latest: SortedMap<Option<Bytes>, PartitionRecord>,
     /// The partition has been read to its end at least once.
     loaded: bool,
 }
@@ -48,8 +47,8 @@ impl ChangelogReader {
     pub fn new(consumer: Consumer) -> ChangelogReader {
         ChangelogReader {
             consumer,
-            followed: BTreeMap::new(),
-            globals: BTreeMap::new(),
+            followed: SortedMap::new(),
+            globals: SortedMap::new(),
             arena: Arena::default(),
         }
     }
@@ -87,7 +86,7 @@ impl ChangelogReader {
         self.globals.entry(index).or_insert(GlobalPartition {
             topic,
             partition,
-            latest: BTreeMap::new(),
+            latest: SortedMap::new(),
             loaded: false,
         });
     }
@@ -105,7 +104,7 @@ impl ChangelogReader {
     }
 
     /// Applies everything that has been fetched.
-    pub fn read(&mut self, now: Now, tasks: &mut BTreeMap<TaskId, LocalTask>) -> Reading {
+    pub fn read(&mut self, now: Now, tasks: &mut SortedMap<TaskId, LocalTask>) -> Reading {
         let mut reading = Reading::default();
         while self.take(now, tasks, &mut reading.global_updates) > 0 {}
         for event in Vec::from_iter(self.consumer.events()) {
@@ -136,7 +135,7 @@ impl ChangelogReader {
     fn take(
         &mut self,
         now: Now,
-        tasks: &mut BTreeMap<TaskId, LocalTask>,
+        tasks: &mut SortedMap<TaskId, LocalTask>,
         updates: &mut Vec<GlobalRecord>,
     ) -> usize {
         self.consumer.take(now, &mut |index, record| {

@@ -1,12 +1,13 @@
 //! Sends the records that tasks emit, inside a transaction under exactly-once.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{
     DeliveryReport, Producer, ProducerRecord, ProducerTransactionState, SendError, partition_for_key,
 };
 use trial_node::{Io, Now, RecordId};
+use trial_sorted::SortedMap;
 use trial_streams::{Emitted, Plan, Route, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
@@ -115,7 +116,7 @@ impl Collector {
     pub fn acknowledge(
         &mut self,
         plan: &Plan,
-        tasks: &mut BTreeMap<TaskId, LocalTask>,
+        tasks: &mut SortedMap<TaskId, LocalTask>,
     ) -> Result<(), WriteError> {
         for DeliveryReport { topic, partition, tokens, outcome, .. } in self.producer.deliveries() {
             let topic = TopicId(topic.0);

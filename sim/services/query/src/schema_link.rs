@@ -1,11 +1,11 @@
 //! Asks a schema registry for statements and for running queries, and waits out its failures.
 
-use std::collections::BTreeMap;
 use std::task::{Poll, ready};
 
 use trial_formats::SchemaId;
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
 use trial_serdes::{NewSchema, RegistryClient, RegistryConfig, RegistryError};
+use trial_sorted::SortedMap;
 use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
 use trial_streams::{KnownSchemas, Subject};
 
@@ -24,9 +24,9 @@ pub struct SchemaLink {
     clients: Vec<RegistryClient>,
     schemas: KnownSchemas,
     requests: Vec<(SchemaRequest, Option<SchemaAnswer>)>,
-    lookups: BTreeMap<SchemaId, Lookup>,
+    lookups: SortedMap<SchemaId, Lookup>,
     /// The ids that the registry did not have, each with the time of the question.
-    unknown: BTreeMap<SchemaId, Time>,
+    unknown: SortedMap<SchemaId, Time>,
     /// The time to ask again, or to ask something new.
     wake_at: Option<Time>,
     trouble: Option<String>,
@@ -52,8 +52,8 @@ impl SchemaLink {
                 .collect(),
             schemas: KnownSchemas::default(),
             requests: Vec::new(),
-            lookups: BTreeMap::new(),
-            unknown: BTreeMap::new(),
+            lookups: SortedMap::new(),
+            unknown: SortedMap::new(),
             wake_at: None,
             trouble: None,
         }

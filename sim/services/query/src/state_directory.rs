@@ -1,9 +1,8 @@
 //! Keeps tasks' stores on the instance's disk. A checkpoint is one file with the entries and changelog offsets.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, Io, Offset, Span, Time, TraceEvent};
+use trial_sorted::SortedMap;
 
 use crate::TaskId;
 use crate::encoding::{decode, encode};
@@ -21,12 +20,12 @@ type Snapshot<'a> = Vec<(Offset, Vec<(&'a [u8], Option<&'a [u8]>, i64)>)>;
 pub(crate) struct StateDirectory {
     folder: String,
     /// The offset sum of each checkpoint, and the time of its last use.
-    checkpoints: BTreeMap<TaskId, (i64, Time)>,
+    checkpoints: SortedMap<TaskId, (i64, Time)>,
 }
 
 impl StateDirectory {
     pub fn new(application: &str) -> StateDirectory {
-        StateDirectory { folder: format!("{ROOT}/{application}"), checkpoints: BTreeMap::new() }
+        StateDirectory { folder: format!("{ROOT}/{application}"), checkpoints: SortedMap::new() }
     }
 
     /// Finds the checkpoints that an earlier process left.
@@ -85,7 +84,7 @@ impl StateDirectory {
     }
 
     /// Removes the checkpoints of tasks that have been elsewhere for `delay`.
-    pub fn clean(&mut self, now: Time, io: &mut Io<'_>, delay: Span, in_use: &BTreeMap<TaskId, LocalTask>) {
+    pub fn clean(&mut self, now: Time, io: &mut Io<'_>, delay: Span, in_use: &SortedMap<TaskId, LocalTask>) {
         for (task, (_, used)) in self.checkpoints.clone() {
             if used + delay <= now && !in_use.contains_key(&task) {
                 self.wipe(io, task);

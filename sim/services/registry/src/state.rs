@@ -1,7 +1,8 @@
 //! Everything that `_schemas` says, up to the last record that was read.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::content::{Content, Guid};
 use crate::record::Record;
@@ -13,12 +14,12 @@ use crate::subject::{DEFAULT_CONTEXT, Scope, Subject, SubjectVersion};
 pub struct State {
     default_level: Level,
     /// No subject is empty.
-    subjects: BTreeMap<Subject, BTreeMap<i32, Version>>,
+    subjects: SortedMap<Subject, SortedMap<i32, Version>>,
     /// Each context counts its own ids.
-    ids: BTreeMap<String, Ids>,
-    pub(crate) contexts: BTreeSet<String>,
-    pub(crate) configs: BTreeMap<Scope, Config>,
-    pub(crate) modes: BTreeMap<Scope, Mode>,
+    ids: SortedMap<String, Ids>,
+    pub(crate) contexts: SortedSet<String>,
+    pub(crate) configs: SortedMap<Scope, Config>,
+    pub(crate) modes: SortedMap<Scope, Mode>,
 }
 
 /// The schema at one version of a subject.
@@ -35,9 +36,9 @@ pub struct Version {
 struct Ids {
     highest: i32,
     /// The versions that have each id. No set is empty.
-    users: BTreeMap<i32, BTreeSet<SubjectVersion>>,
+    users: SortedMap<i32, SortedSet<SubjectVersion>>,
     /// Imports can give one schema several ids.
-    by_guid: BTreeSet<(Guid, i32)>,
+    by_guid: SortedSet<(Guid, i32)>,
 }
 
 impl State {
@@ -45,11 +46,11 @@ impl State {
     pub fn new(default_level: Level) -> State {
         State {
             default_level,
-            subjects: BTreeMap::new(),
-            ids: BTreeMap::new(),
-            contexts: BTreeSet::from([DEFAULT_CONTEXT.to_owned()]),
-            configs: BTreeMap::new(),
-            modes: BTreeMap::new(),
+            subjects: SortedMap::new(),
+            ids: SortedMap::new(),
+            contexts: SortedSet::from([DEFAULT_CONTEXT.to_owned()]),
+            configs: SortedMap::new(),
+            modes: SortedMap::new(),
         }
     }
 
@@ -172,8 +173,8 @@ impl State {
     }
 
     /// Returns the ids of the versions that refer to `target` and are not deleted.
-    pub(crate) fn referring_to(&self, target: &SubjectVersion) -> BTreeSet<i32> {
-        let mut ids = BTreeSet::new();
+    pub(crate) fn referring_to(&self, target: &SubjectVersion) -> SortedSet<i32> {
+        let mut ids = SortedSet::new();
         for subject in self.subjects() {
             for (_, version) in self.visible(subject, false) {
                 let mut candidates =
@@ -199,13 +200,13 @@ impl State {
     }
 }
 
-fn set<T>(settings: &mut BTreeMap<Scope, T>, scope: Scope, value: Option<T>) {
+fn set<T>(settings: &mut SortedMap<Scope, T>, scope: Scope, value: Option<T>) {
     match value {
         Some(value) => settings.insert(scope, value),
         None => settings.remove(&scope),
     };
 }
 
-fn inherited<'a, T>(settings: &'a BTreeMap<Scope, T>, scope: &Scope) -> Option<&'a T> {
+fn inherited<'a, T>(settings: &'a SortedMap<Scope, T>, scope: &Scope) -> Option<&'a T> {
     settings.get(scope).or_else(|| settings.get(&scope.as_ref()?.parent()))
 }

@@ -1,10 +1,11 @@
 //! Questions to a registry, and the cache of its answers.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::task::{Poll, ready};
 
 use trial_formats::{Limit, Schema, SchemaId};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::http::{HttpRequest, HttpResponse};
 
 use crate::call::{Call, Reply, needed};
@@ -24,7 +25,7 @@ const MAX_DEPTH: usize = 100;
 /// | a [transient](RegistryError::is_transient) error, an unknown id | until it has been returned once |
 #[derive(Clone, Debug, Default)]
 pub struct Schemas {
-    calls: BTreeMap<Call, Progress>,
+    calls: SortedMap<Call, Progress>,
     unsent: VecDeque<Call>,
     /// Set if there is no registry to ask.
     is_absent: bool,
@@ -49,7 +50,7 @@ enum Progress {
 #[derive(Default)]
 struct Trail {
     path: Vec<Call>,
-    seen: BTreeSet<Call>,
+    seen: SortedSet<Call>,
 }
 
 impl Schemas {

@@ -1,13 +1,13 @@
 //! A service as one scenario sets it up.
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
 use toml::{Spanned, Table};
 use trial_node::config::Value;
 use trial_node::{Endpoint, Span};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{Workload, WorkloadConfig};
 
 use crate::{JmxExporter, Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
@@ -89,15 +89,15 @@ pub struct Inventory {
     /// Its transactional ids.
     pub transactional_ids: Vec<String>,
     /// The client configs that its entries set. Their timeouts decide how long a run may take to recover.
-    pub client_configs: Vec<BTreeMap<String, Value>>,
+    pub client_configs: Vec<SortedMap<String, Value>>,
     /// The time that it may need to recover from a fault, if that is more than its clients' timeouts.
     pub recovery: Span,
     /// Broker configs that it needs. Those of the scenario take precedence.
-    pub broker_configs: BTreeMap<String, String>,
+    pub broker_configs: SortedMap<String, String>,
     /// True if the brokers depend on it. It then runs in benchmarks too, and `--data-dir` keeps its files.
     pub serves_brokers: bool,
     /// The client properties that were accepted but have no effect.
-    pub ignored_configs: BTreeSet<String>,
+    pub ignored_configs: SortedSet<String>,
     /// Sentences to show before a run.
     pub notes: Vec<String>,
 }
@@ -134,5 +134,5 @@ pub struct ScenarioTopic {
     /// Replicas per partition.
     pub replication_factor: u32,
     /// Topic configs, by their Kafka names.
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }

@@ -1,10 +1,10 @@
 //! A scenario as a service sees it.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
+use trial_sorted::SortedMap;
 use trial_workloads::Workload;
 
 use crate::{Deployment, ScenarioTopic, UserSchema};
@@ -59,10 +59,10 @@ pub trait ScenarioView {
     /// The topics of the file and of the services that are deployed so far.
     fn topics(&self) -> Vec<ScenarioTopic>;
     /// Returns a message for each invalid topic config, by name.
-    fn wrong_topic_configs(&self, configs: &BTreeMap<String, Value>) -> BTreeMap<String, String>;
+    fn wrong_topic_configs(&self, configs: &SortedMap<String, Value>) -> SortedMap<String, String>;
 
     /// The client properties with which `user` logs in.
-    fn login(&self, user: Option<&str>) -> BTreeMap<String, String>;
+    fn login(&self, user: Option<&str>) -> SortedMap<String, String>;
     /// Returns a field and a message if a client cannot connect as `user`. `logs_in` means that its own
     /// properties have a login.
     fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)>;

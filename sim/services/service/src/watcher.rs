@@ -1,11 +1,10 @@
 //! The judge that a service brings to each run.
 
-use std::collections::BTreeMap;
-
 use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
 use trial_reports::{Account, Expectation, Mishandled, ServiceRecord};
+use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
@@ -97,9 +96,9 @@ pub trait RunView {
     /// The processes of workloads that exist and that no fault is aimed at, with the names of their hosts.
     fn healthy_clients(&self) -> Vec<(&str, &ClientNode)>;
     /// The ends of every partition that has a running leader.
-    fn log_ends(&self) -> BTreeMap<TopicPartition, LogEnds>;
+    fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds>;
     /// The offsets that groups have committed, according to the running coordinators.
-    fn committed_offsets(&self) -> BTreeMap<(String, TopicPartition), Offset>;
+    fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset>;
     /// Another cluster, or this one, by its name in any letter case. Its processes are those of the same service.
     fn cluster(&self, name: &str) -> Option<Box<dyn RunView + '_>>;
     /// Returns true if faults that never heal have stopped all of the cluster's servers, or cut them off from the

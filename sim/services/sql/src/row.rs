@@ -1,8 +1,7 @@
 //! The records of a stream or table as rows with named columns, for tests and expectations to compare.
 
-use std::collections::BTreeMap;
-
 use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_sorted::SortedMap;
 use trial_streams::{Codec, Framing, Header, KnownSchemas, Record, RowColumn, Type, Value};
 
 use crate::{HeaderColumn, Source, SourceKind};
@@ -16,7 +15,7 @@ const SHOWN_MAX: usize = 200;
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Row {
     /// The values by column. A missing one is null.
-    pub cells: BTreeMap<String, Value>,
+    pub cells: SortedMap<String, Value>,
     /// True if the record has no value.
     pub is_tombstone: bool,
 }
@@ -48,7 +47,7 @@ impl Row {
 
 /// Lists the `rows` that are left when each of `others` has taken an equal one.
 pub fn unmatched<'a>(rows: &'a [Row], others: &[Row]) -> Vec<&'a Row> {
-    let mut free: BTreeMap<&Row, usize> = BTreeMap::new();
+    let mut free: SortedMap<&Row, usize> = SortedMap::new();
     for other in others {
         *free.entry(other).or_default() += 1;
     }
@@ -101,7 +100,7 @@ impl Source {
         let read = |codec: &Codec, bytes, id_header| {
             codec.read(bytes, Header::last(headers, id_header), schemas).map_err(|error| error.to_string())
         };
-        let mut cells = BTreeMap::from([(ROWTIME.to_owned(), Value::BigInt(timestamp))]);
+        let mut cells = SortedMap::from([(ROWTIME.to_owned(), Value::BigInt(timestamp))]);
         if let (Some(kind), Some(bytes)) = (self.window, key) {
             let (bare, window) = kind.split(bytes).ok_or("its key is too short to end with a window")?;
             cells.extend(

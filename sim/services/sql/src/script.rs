@@ -1,6 +1,6 @@
 //! Splits a script into statements. It accepts any text, so that a mistake spoils only its own statement.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 use crate::SqlError;
 use crate::error::Mistake;
@@ -33,7 +33,7 @@ impl<'a> StatementText<'a> {
     }
 
     /// Returns the text with each `${name}` replaced. It stops replacing once the text is too long.
-    pub(crate) fn expand(&self, variables: &BTreeMap<String, String>) -> String {
+    pub(crate) fn expand(&self, variables: &SortedMap<String, String>) -> String {
         let mut parts = self.text().split("${");
         let mut text = parts.next().unwrap_or_default().to_owned();
         for part in parts {

@@ -3,9 +3,8 @@
 //! It reads neither `__remote_log_metadata` nor any broker's idea of what is uploaded. Whether a log may start later
 //! is for `unwarranted-deletion` to judge; all from its earliest offset on must be local or in the store.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Offset, Property, PropertyInfo, ServiceProperty};
+use trial_sorted::SortedMap;
 
 pub(crate) const LOCAL_DELETION: Property = Property::Service(&ServiceProperty {
     name: "local-deletion",
@@ -56,7 +55,7 @@ pub(crate) struct Print {
 }
 
 /// The number of objects that have each batch of a partition.
-pub(crate) type Copies = BTreeMap<Print, u32>;
+pub(crate) type Copies = SortedMap<Print, u32>;
 
 /// A tiered partition, according to the brokers' logs.
 #[derive(Clone, Debug, Default)]
@@ -64,12 +63,12 @@ pub(crate) struct Ledger {
     /// The newest leader's epoch.
     pub epoch: LeaderEpoch,
     /// Its committed batches from `earliest` on, by their last offsets.
-    committed: BTreeMap<Offset, Print>,
+    committed: SortedMap<Offset, Print>,
     /// The end of those.
     pub read_to: Offset,
     /// The highest earliest offset of any replica.
     earliest: Offset,
-    local_starts: BTreeMap<NodeId, Offset>,
+    local_starts: SortedMap<NodeId, Offset>,
     /// The end of the segments that the leader has to upload.
     pub upload_due: Offset,
 }

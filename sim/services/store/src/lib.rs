@@ -8,7 +8,6 @@ mod record;
 mod table;
 mod watcher;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_broker::OBJECT_STORE_PORT;
@@ -17,6 +16,7 @@ use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioTopic, ScenarioView, Service,
     ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
+use trial_sorted::SortedMap;
 
 use node::Store;
 pub use record::StoreRecord;
@@ -112,7 +112,7 @@ impl Deployment for StoreDeployment {
         Inventory {
             // A store keeps many copies, so disk faults do not reach it.
             hosts: vec![ServiceHost { name: self.host.clone(), has_disk: false }],
-            broker_configs: BTreeMap::from(configs.map(|(name, value)| (name.to_owned(), value))),
+            broker_configs: SortedMap::from(configs.map(|(name, value)| (name.to_owned(), value))),
             serves_brokers: true,
             recovery: self.catch_up.unwrap_or_default(),
             ..Inventory::default()

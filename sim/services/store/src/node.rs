@@ -6,13 +6,12 @@
 //! | `GET /KEY` | returns the object, or the part in the header `range: bytes=FIRST-LAST` |
 //! | `DELETE /KEY` | removes the object, if it exists |
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::{
     ConnId, Disk, DiskError, FileId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time, path_in,
 };
 use trial_service::http::Target;
+use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 
 /// The number of names in a key: a topic, a partition and a file.
@@ -46,7 +45,7 @@ pub(crate) enum Event {
 pub(crate) struct Store {
     speed: Speed,
     /// The responses that are under way. A broker has one request at a time on each connection.
-    responses: BTreeMap<(Time, ConnId), HttpResponse>,
+    responses: SortedMap<(Time, ConnId), HttpResponse>,
     pub event: Option<Event>,
 }
 
@@ -66,7 +65,7 @@ impl Node for Store {
             let content = with_file(io.disk, &key, false, |disk, file| disk.read(file, 0, disk.len(file)))?;
             objects.push((key, content));
         }
-        Ok(Store { speed, responses: BTreeMap::new(), event: Some(Event::Opened(objects)) })
+        Ok(Store { speed, responses: SortedMap::new(), event: Some(Event::Opened(objects)) })
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {

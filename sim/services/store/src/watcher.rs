@@ -3,7 +3,6 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -14,6 +13,7 @@ use trial_node::{
 };
 use trial_reports::ServiceRecord;
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_sorted::SortedMap;
 use trial_wire::{Batches, Uuid};
 
 use crate::ledger::{Copies, LOCAL_DELETION, Ledger, Print, REMOTE_COPY, REMOTE_DELETION};
@@ -30,10 +30,10 @@ pub(crate) struct StoreWatcher {
 struct Judge {
     now: Time,
     /// The partitions that are tiered now, with their names.
-    ledgers: BTreeMap<TopicIdPartition, (TopicPartition, Ledger)>,
-    copies: BTreeMap<TopicIdPartition, Copies>,
+    ledgers: SortedMap<TopicIdPartition, (TopicPartition, Ledger)>,
+    copies: SortedMap<TopicIdPartition, Copies>,
     /// Each object's size and batches.
-    objects: BTreeMap<String, (u64, Vec<Print>)>,
+    objects: SortedMap<String, (u64, Vec<Print>)>,
     /// The first violation of each property in each partition.
     violations: Vec<ServiceViolation>,
     record: StoreRecord,
@@ -50,7 +50,7 @@ impl Judge {
         match event {
             Event::Opened(objects) => {
                 let before = Vec::from_iter(self.objects.keys().cloned());
-                let found = BTreeMap::from_iter(objects.iter().map(|(key, content)| (key, content)));
+                let found = SortedMap::from_iter(objects.iter().map(|(key, content)| (key, content)));
                 for key in before.iter().filter(|key| !found.contains_key(key)) {
                     self.removed(key);
                 }

@@ -1,9 +1,9 @@
 //! The parts of a record that say how to read it: its headers, and the ids of its schemas.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, SchemaType, Shape, VALUE_SCHEMA_HEADER};
+use trial_sorted::SortedMap;
 
 use crate::format::Subject;
 
@@ -78,9 +78,9 @@ pub struct KnownSchemas(Option<Arc<Tables>>);
 #[derive(Clone, Debug, Default)]
 struct Tables {
     /// An error is the reason why Trial cannot use the registry's schema.
-    by_id: BTreeMap<SchemaId, Result<WriterSchema, String>>,
+    by_id: SortedMap<SchemaId, Result<WriterSchema, String>>,
     /// The ids of the schemas to write with, by [`Subject::fingerprint`].
-    registered: BTreeMap<u64, u32>,
+    registered: SortedMap<u64, u32>,
 }
 
 /// The schema that a record was written with.

@@ -1,7 +1,6 @@
 //! State stores. [`Store::apply`] is the only way to change one, for a live task and a restoring one alike.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::serdes::{Blob, concat, leading_time};
@@ -54,7 +53,7 @@ impl Layout {
     /// Scans the keys with `prefix` whose rest is at least `from`, in order.
     pub fn scan<'a, T>(
         self,
-        map: &'a BTreeMap<Slot, T>,
+        map: &'a SortedMap<Slot, T>,
         prefix: &'a [u8],
         from: &[u8],
     ) -> impl Iterator<Item = (&'a [u8], &'a T)> + use<'a, T> {
@@ -99,9 +98,9 @@ impl Entry {
 #[derive(Clone, Debug)]
 pub struct Store {
     layout: Layout,
-    entries: BTreeMap<Slot, Entry>,
+    entries: SortedMap<Slot, Entry>,
     /// The keys in the order in which they expire or are released.
-    by_time: BTreeSet<(i64, Blob)>,
+    by_time: SortedSet<(i64, Blob)>,
     /// The latest window ever written. Retention counts back from it, so expiry needs no tombstones.
     newest: Option<(i64, Blob)>,
     bytes: usize,
@@ -112,8 +111,8 @@ impl Store {
     pub fn new(spec: &StoreSpec) -> Self {
         Self {
             layout: spec.layout,
-            entries: BTreeMap::new(),
-            by_time: BTreeSet::new(),
+            entries: SortedMap::new(),
+            by_time: SortedSet::new(),
             newest: None,
             bytes: 0,
         }

@@ -1,6 +1,5 @@
 //! The bank workload: transfers money between accounts, one transaction per transfer.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -8,6 +7,7 @@ use trial_client::producer::{ProducerConfig, partition_for_key};
 use trial_client::properties::invalid;
 use trial_node::config::Value;
 use trial_node::{ConnId, Content, Input, Io, Now, OpenError, ProducerEpoch, Time};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 use super::app::App;
@@ -50,7 +50,7 @@ pub struct BankEntry {
     pub first_epoch: i16,
     /// Kafka producer configs.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 fn ten() -> u32 {
@@ -139,7 +139,7 @@ pub struct BankWorkload {
     /// The producer epoch to reach before the first transaction.
     pub first_epoch: ProducerEpoch,
     /// Kafka producer configs. Client `i` appends `-<i>` to the `transactional.id`, which defaults to `bank`.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for BankWorkload {

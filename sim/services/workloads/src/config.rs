@@ -1,6 +1,5 @@
 //! Configuration of a client process, and settings shared by its workloads.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -10,6 +9,7 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::invalid;
 use trial_node::{Behavior, Endpoint, Io, OpenError, RunMark, Span, Time};
+use trial_sorted::SortedMap;
 use trial_text::quantity::parse_rate;
 use trial_wire::StrBytes;
 
@@ -196,20 +196,20 @@ impl Corpus {
 }
 
 /// Parses a workload's consumer config, defaulting `auto.offset.reset` to `earliest`.
-pub(super) fn consumer_config(mut config: BTreeMap<String, String>) -> Result<ConsumerConfig, OpenError> {
+pub(super) fn consumer_config(mut config: SortedMap<String, String>) -> Result<ConsumerConfig, OpenError> {
     config.entry("auto.offset.reset".to_owned()).or_insert("earliest".to_owned());
     ConsumerConfig::from_properties(&config)
 }
 
 /// Appends `-<index>` to the value of `key`, making it unique per client.
-pub(super) fn number(config: &mut BTreeMap<String, String>, key: &str, index: u32) {
+pub(super) fn number(config: &mut SortedMap<String, String>, key: &str, index: u32) {
     if let Some(name) = config.get_mut(key) {
         *name = format!("{name}-{index}");
     }
 }
 
 pub(super) fn transactional(
-    config: &BTreeMap<String, String>,
+    config: &SortedMap<String, String>,
     default_id: &str,
     index: u32,
 ) -> Result<ProducerConfig, OpenError> {

@@ -1,6 +1,5 @@
 //! The consume workload: each client reads its share of a topic's partitions.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -8,6 +7,7 @@ use trial_client::consumer::{CommitId, ConsumerConfig, MembershipConfig};
 use trial_client::timeout;
 use trial_node::config::Value;
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
+use trial_sorted::SortedMap;
 use trial_text::quantity;
 use trial_wire::{StrBytes, TopicName};
 
@@ -54,7 +54,7 @@ pub struct ConsumeEntry {
     pub written_with_schemas: KeyAndValue<bool>,
     /// Kafka consumer configs.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 impl ConsumeEntry {
@@ -144,7 +144,7 @@ pub struct ConsumeWorkload {
     /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `-<client>` is appended to any
     /// `group.instance.id`. With `enable.auto.commit` off, group members commit manually every
     /// `auto.commit.interval.ms` and on revocation, or after each poll if they have no listener.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for ConsumeWorkload {

@@ -1,9 +1,8 @@
 //! The benchmark consumer: drains a topic and reports a measurement for each batch.
 
-use std::collections::BTreeMap;
-
 use trial_client::timeout;
 use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
 use super::app::App;
@@ -32,7 +31,7 @@ pub struct DrainWorkload {
     pub processing_time: Span,
     /// Kafka consumer configs; see [`ConsumeWorkload::config`]. `auto.offset.reset` selects existing records
     /// (`earliest`, the default) or only new ones (`latest`).
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for DrainWorkload {

@@ -1,6 +1,5 @@
 //! The workload kinds a scenario file can use, and the trait they all implement.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
@@ -8,6 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 use trial_node::config::{Value, properties};
 use trial_node::{Endpoint, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
 use super::bank::BankEntry;
@@ -250,7 +250,7 @@ impl From<RateError> for InvalidField {
 #[derive(Clone, Copy, Debug)]
 pub struct ProducerRole<'a> {
     /// Kafka producer configs.
-    pub config: &'a BTreeMap<String, Value>,
+    pub config: &'a SortedMap<String, Value>,
     /// The default `transactional.id` prefix, if the producer is transactional. Each client appends
     /// `-<client>`.
     pub transactional_id: Option<&'a str>,
@@ -268,7 +268,7 @@ impl ProducerRole<'_> {
 #[derive(Clone, Copy, Debug)]
 pub struct ConsumerRole<'a> {
     /// Kafka consumer configs.
-    pub config: &'a BTreeMap<String, Value>,
+    pub config: &'a SortedMap<String, Value>,
     /// The consumer group, if any.
     pub group: Option<&'a str>,
     /// True if `isolation.level` defaults to `read_committed`.
@@ -287,7 +287,7 @@ impl ConsumerRole<'_> {
 #[derive(Clone, Copy, Debug)]
 pub struct WorkerRole<'a> {
     /// Kafka share consumer configs.
-    pub config: &'a BTreeMap<String, Value>,
+    pub config: &'a SortedMap<String, Value>,
     /// The share group.
     pub group: &'a str,
 }
@@ -319,7 +319,7 @@ pub struct ClientContext<'a> {
     /// Record values, each [`Kind::value_bytes`] long.
     pub corpus: &'a Corpus,
     /// The client's authentication configs.
-    pub login: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
     /// The instances of the schema registry, if there is one.
     pub registry: Vec<Endpoint>,
     /// The default `group.protocol`.
@@ -330,7 +330,7 @@ pub struct ClientContext<'a> {
 
 impl ClientContext<'_> {
     /// Returns the properties for a producer or a standalone consumer.
-    pub fn properties(&self, config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
+    pub fn properties(&self, config: &SortedMap<String, Value>) -> SortedMap<String, String> {
         let mut properties_of_client = self.login.clone();
         properties_of_client.extend(properties(config));
         let in_flight = properties_of_client.get("max.in.flight.requests.per.connection");
@@ -341,7 +341,7 @@ impl ClientContext<'_> {
     }
 
     /// Returns the properties for a consumer group member.
-    pub fn member_properties(&self, config: &BTreeMap<String, Value>) -> BTreeMap<String, String> {
+    pub fn member_properties(&self, config: &SortedMap<String, Value>) -> SortedMap<String, String> {
         let mut properties = self.properties(config);
         if let Some(protocol) = self.group_protocol {
             properties.entry("group.protocol".to_owned()).or_insert_with(|| protocol.to_owned());

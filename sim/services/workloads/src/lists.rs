@@ -1,7 +1,6 @@
 //! The list-append workload: each partition is a list, and each transaction reads all lists and appends to
 //! some.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -9,6 +8,7 @@ use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::config::Value;
 use trial_node::{ConnId, Content, Input, Io, Now, OpenError, Time};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 use super::app::App;
@@ -47,10 +47,10 @@ pub struct ListsEntry {
     pub abort_percent: u8,
     /// Kafka consumer configs.
     #[serde(default)]
-    pub consumer: BTreeMap<String, Value>,
+    pub consumer: SortedMap<String, Value>,
     /// Kafka producer configs.
     #[serde(default)]
-    pub producer: BTreeMap<String, Value>,
+    pub producer: SortedMap<String, Value>,
 }
 
 impl Kind for ListsEntry {
@@ -124,10 +124,10 @@ pub struct ListsWorkload {
     pub abort_percent: u8,
     /// Kafka consumer configs. `auto.offset.reset` defaults to `earliest`, and `isolation.level` to
     /// `read_committed`.
-    pub consumer: BTreeMap<String, String>,
+    pub consumer: SortedMap<String, String>,
     /// Kafka producer configs. Client `i` appends `-<i>` to the `transactional.id`, which defaults to
     /// `lists`.
-    pub producer: BTreeMap<String, String>,
+    pub producer: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for ListsWorkload {

@@ -1,8 +1,7 @@
 //! Prefixes a run's resource names so that it can share a cluster with other users.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::config::Value;
+use trial_sorted::{SortedMap, SortedSet};
 
 /// Keeps a run's topics, groups and transactional ids separate from everyone else's.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -10,7 +9,7 @@ pub struct Namespace {
     /// The prefix for all names the run uses.
     pub prefix: String,
     /// Existing topics, which keep their names. The run starts at their end offsets.
-    pub existing: BTreeSet<String>,
+    pub existing: SortedSet<String>,
 }
 
 impl Namespace {
@@ -30,14 +29,14 @@ impl Namespace {
     }
 
     /// Prefixes the `transactional.id` in `config`, using `default` if it is unset.
-    pub(super) fn move_transactional_id(&self, config: &mut BTreeMap<String, Value>, default: &str) {
+    pub(super) fn move_transactional_id(&self, config: &mut SortedMap<String, Value>, default: &str) {
         let id = config.get("transactional.id").map_or(default.to_owned(), Value::text);
         config.insert("transactional.id".to_owned(), Value::Text(self.id(&id)));
     }
 
     /// Makes a standalone consumer skip the records already in an existing topic. Groups start from their
     /// committed offsets instead.
-    pub(super) fn begin_at_the_end(&self, topic: &str, config: &mut BTreeMap<String, Value>) {
+    pub(super) fn begin_at_the_end(&self, topic: &str, config: &mut SortedMap<String, Value>) {
         if self.existing.contains(topic) {
             let reset = "auto.offset.reset".to_owned();
             config.entry(reset).or_insert_with(|| Value::Text("latest".to_owned()));

@@ -1,9 +1,8 @@
 //! The node that hosts workload clients and routes inputs and timeouts to them.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ClientEvent, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
 use trial_serdes::RegistryClient;
+use trial_sorted::SortedMap;
 
 use super::app::App;
 use super::config::{ClientConfig, HostedClients, WorkloadConfig};
@@ -18,7 +17,7 @@ const STARTED: &str = "started";
 pub struct ClientNode {
     apps: Vec<Box<dyn App>>,
     /// The app that owns each connection.
-    owners: BTreeMap<ConnId, usize>,
+    owners: SortedMap<ConnId, usize>,
     /// Each app's next timeout.
     wake_of: Vec<Option<Time>>,
     /// The earliest timeout and its app.
@@ -43,7 +42,7 @@ impl Node for ClientNode {
         let mut node = ClientNode {
             wake_of: vec![None; apps.len()],
             apps,
-            owners: BTreeMap::new(),
+            owners: SortedMap::new(),
             wake: None,
             stop_at: config.stop_at,
             stop_passed: config.stop_at.is_some_and(|at| at <= now.mono),

@@ -1,10 +1,11 @@
 //! The operator workload: makes admin calls at scheduled times.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::admin::{Admin, AdminCall, AdminConfig, ElectionType, OffsetReset, Resetter};
 use trial_client::errors;
 use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, OpenError, Span, Time, TraceEvent};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::app::App;
@@ -17,7 +18,7 @@ pub struct OperateWorkload {
     /// The calls and their times. Calls run one at a time, so a slow call delays the next.
     pub calls: Vec<ScheduledCall>,
     /// Kafka admin client configs.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 /// The job of a command-line tool.
@@ -83,7 +84,7 @@ pub(super) struct Operator {
 impl Operator {
     pub fn new(process: &ClientConfig, plan: &OperateWorkload) -> Result<Operator, OpenError> {
         let mut calls = plan.calls.clone();
-        calls.sort_by_key(|call| call.at);
+        calls.stable_sort_by_key(|call| call.at);
         let client_id = StrBytes::from_string(format!("{}-admin", process.client_id.as_str()));
         let mut config = plan.admin_config()?;
         config.network.set_behavior(process.behavior);

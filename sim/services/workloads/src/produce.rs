@@ -1,6 +1,5 @@
 //! The produce workload: sends records at a steady rate and logs each outcome in the history.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -14,6 +13,7 @@ use trial_node::{
     ClientEvent, ConnId, Content, Input, Io, Now, OpenError, RecordId, RunMark, Time, TopicPartition,
     TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::app::App;
@@ -75,7 +75,7 @@ pub struct ProduceEntry {
     pub records_per_producer: Option<u64>,
     /// Kafka producer configs.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 impl ProduceEntry {
@@ -203,11 +203,11 @@ pub struct ProduceWorkload {
     /// The schemas in which the records are encoded, if they have any.
     pub schemas: Option<WriterSchemas>,
     /// The numbers of the records that the hosted producers leave out.
-    pub skipped: BTreeSet<u64>,
+    pub skipped: SortedSet<u64>,
     /// The number of records after which a client replaces its producer.
     pub records_per_producer: Option<u64>,
     /// Kafka producer configs.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for ProduceWorkload {

@@ -1,11 +1,10 @@
 //! The setup workload: creates the topics that the other workloads use.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::{Admin, AdminCall, AdminConfig, AlterConfig, ConfigTarget, NewTopic};
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{ConnId, HaltReason, Input, Io, Now, OpenError, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::app::App;
@@ -24,9 +23,9 @@ pub struct SetupWorkload {
     /// The topics to create.
     pub topics: Vec<NewTopic>,
     /// Group configs, by group. They are set first, so that no member finds a topic before they hold.
-    pub group_configs: BTreeMap<String, BTreeMap<String, String>>,
+    pub group_configs: SortedMap<String, SortedMap<String, String>>,
     /// Kafka admin client configs.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for SetupWorkload {

@@ -1,6 +1,6 @@
 //! The share workload: workers that take a topic's records as jobs from a share group (KIP-932).
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -11,6 +11,7 @@ use trial_client::share::{
 use trial_client::{errors, timeout};
 use trial_node::config::Value;
 use trial_node::{ConnId, Decision, HaltReason, Input, Io, Measure, Now, OpenError, Rng, Span, Time};
+use trial_sorted::SortedMap;
 use trial_text::quantity;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -53,7 +54,7 @@ pub struct ShareEntry {
     pub renew_every: Option<Span>,
     /// Kafka share consumer configs.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 /// A worker's answer to a record on which it has failed.
@@ -136,7 +137,7 @@ pub struct ShareWorkload {
     /// True to report each run of accepted records as a [`Measure::Read`], whose size is that of keys and values.
     pub measures: bool,
     /// Kafka share consumer configs. Acknowledgement defaults to explicit if the job can fail or renews.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
 }
 
 /// The work on a record. The fields are those of [`ShareEntry`].

@@ -1,7 +1,5 @@
 //! The benchmark producer: sends records at a given pace and reports a measurement for each batch.
 
-use std::collections::BTreeMap;
-
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_client::producer::{
@@ -14,6 +12,7 @@ use trial_node::{
     ConnId, Endpoint, Input, Intended, Io, Measure, Now, OpenError, Rng, Span, Time, TopicPartition,
     TraceEvent, TransactionId,
 };
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::app::App;
@@ -48,7 +47,7 @@ pub struct StreamWorkload {
     /// The records' values.
     pub corpus: Corpus,
     /// Kafka producer configs.
-    pub config: BTreeMap<String, String>,
+    pub config: SortedMap<String, String>,
     /// Enables transactions, each committed this long after it begins. Client `i` appends `-<i>` to the
     /// `transactional.id`, which defaults to `stream`.
     pub transaction: Option<Span>,

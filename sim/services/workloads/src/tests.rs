@@ -1,6 +1,5 @@
 //! Tests a whole client process against a mock cluster.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -10,6 +9,7 @@ use trial_node::{
     ClientEvent, HaltReason, Input, Io, Node, Now, Offset, OpenError, PolledRecord, RecordId, RunMark,
     Signal, Span, Time, TopicPartition,
 };
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::StrBytes;
 
 use super::*;
@@ -49,7 +49,7 @@ fn produce(share: Share, config: &[(&str, &str)]) -> Arc<dyn WorkloadConfig> {
 }
 
 fn consume(share: Share) -> Arc<dyn WorkloadConfig> {
-    let config = BTreeMap::new();
+    let config = SortedMap::new();
     Arc::new(ConsumeWorkload {
         more_topics: Vec::new(),
         schemas: None,
@@ -90,9 +90,9 @@ fn everything_sent_is_acknowledged_and_read_once() {
     let mut bench = bench(serving(), vec![produce(Share::whole(0, 4), &[]), consume(Share::whole(0, 2))]);
     bench.run_until(seconds(5));
     let history = bench.history();
-    let mut invoked: BTreeMap<RecordId, Time> = BTreeMap::new();
-    let mut acked: BTreeMap<RecordId, (TopicPartition, Offset)> = BTreeMap::new();
-    let mut read: BTreeMap<RecordId, (TopicPartition, Offset)> = BTreeMap::new();
+    let mut invoked: SortedMap<RecordId, Time> = SortedMap::new();
+    let mut acked: SortedMap<RecordId, (TopicPartition, Offset)> = SortedMap::new();
+    let mut read: SortedMap<RecordId, (TopicPartition, Offset)> = SortedMap::new();
     let mut resets = Vec::new();
     for event in &history {
         match event.clone() {
@@ -131,7 +131,7 @@ fn everything_sent_is_acknowledged_and_read_once() {
     }
     assert_eq!(acked.len(), 2_000);
     assert_eq!(read, acked);
-    resets.sort_unstable();
+    resets.stable_sort();
     assert_eq!(resets, [(0, 0), (0, 2), (0, 4), (1, 1), (1, 3), (1, 5)]);
     assert!(bench.machine.is_done());
     let view = bench.machine.view();
@@ -207,8 +207,8 @@ fn setup_waits_for_brokers_then_creates_topics_and_waits_for_leaders() {
     let plan = SetupWorkload {
         brokers: 3,
         topics: vec![topic],
-        group_configs: BTreeMap::new(),
-        config: BTreeMap::new(),
+        group_configs: SortedMap::new(),
+        config: SortedMap::new(),
     };
     let mut bench = bench(cluster, vec![Arc::new(plan)]);
     bench.run_until(seconds(5));

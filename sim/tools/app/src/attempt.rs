@@ -6,6 +6,7 @@ use std::time::Instant;
 use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
 use trial_node::Span;
 use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
+use trial_sorted::Sort;
 use trial_text::format::listed;
 
 use crate::TestPlan;
@@ -100,7 +101,7 @@ pub(crate) fn attempt(
     let (cluster, seen) = rig.close()?;
 
     events.extend(seen.events.iter().cloned());
-    events.sort_by_key(|event| event.at_ns);
+    events.stable_sort_by_key(|event| event.at_ns);
     let inputs = if shared.plan.input_topic.is_some() {
         findings.delivered.inputs.len()
     } else {
@@ -186,7 +187,7 @@ fn find(
         harms.extend(judge_order(&caught.delivered));
     }
     harms.retain(|harm| harm.kind.breaks(plan.promise));
-    harms.sort_by_key(|harm| harm.kind);
+    harms.stable_sort_by_key(|harm| harm.kind);
 
     let idle_faults = rig.run().spans.iter().filter(|span| span.had_no_effect).map(|span| span.what.clone());
     let last_offsets = &rig.clients.feeder.last_offsets;

@@ -3,11 +3,11 @@
 //! An output that is missing may only be late. It counts as lost once the application has moved past its input
 //! and fallen silent; short of that, the application is stuck.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use trial_delivery::{Comparison, Delivered, Entry, Expected, Harm, HarmKind, Promise};
 use trial_node::Span;
+use trial_sorted::SortedMap;
 
 use crate::Sink;
 use crate::conduct::LONG_ABSENCE_MIN;
@@ -158,8 +158,8 @@ impl<T: PartialEq> Watched<T> {
 
 fn settle(rig: &mut Rig<'_>, goal: Option<Goal<'_>>) -> Result<Ending, Halt> {
     let mut outputs = Watched { value: Vec::new(), since: rig.mark() };
-    let mut activity = Watched { value: (BTreeMap::new(), 0), since: rig.mark() };
-    let mut progress = Watched { value: (BTreeMap::new(), 0), since: rig.mark() };
+    let mut activity = Watched { value: (SortedMap::new(), 0), since: rig.mark() };
+    let mut progress = Watched { value: (SortedMap::new(), 0), since: rig.mark() };
     let mut crashes_before = rig.seen.crashes();
     let mut harms = None;
     let mut fewest_missing = usize::MAX;

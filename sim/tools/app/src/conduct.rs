@@ -1,9 +1,8 @@
 //! Collects what an application's requests show about it. That chooses the tries and the waits, and explains
 //! harm and stalls. It never decides whether records were harmed.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Span;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::messages::{FetchRequest, ProduceRequest, ShareFetchResponse};
 use trial_wire::{ApiKey, Batch, RequestKind, ResponseKind, TopicName, Uuid};
@@ -35,10 +34,10 @@ pub(crate) struct Conduct {
     pub group: Option<String>,
     pub transactional_id: Option<String>,
     /// The topics that it has fetched or asked about.
-    pub named_topics: BTreeSet<String>,
+    pub named_topics: SortedSet<String>,
     /// The offset that it last fetched from, for each partition of the input. In a share group, it is the end of
     /// what was delivered.
-    pub positions: BTreeMap<i32, i64>,
+    pub positions: SortedMap<i32, i64>,
     /// The number of responses that brought it input.
     pub deliveries: u64,
     pub aborts: u64,
@@ -57,7 +56,7 @@ pub(crate) struct Conduct {
     /// True between its AddOffsetsToTxn and the next request about that transaction.
     owes_offsets: bool,
     input_topic: Option<String>,
-    topic_names: BTreeMap<Uuid, String>,
+    topic_names: SortedMap<Uuid, String>,
     /// The index of the latest write, unless input has arrived since.
     last_write: Option<usize>,
 }

@@ -1,10 +1,11 @@
 //! Feeds the input in waves, so that a fault finds the application in the middle of its work.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::errors;
 use trial_client::producer::ProducerTransactionState as State;
 use trial_node::{Span, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 
 use crate::input::Prepared;
 use crate::obstacle::Halt;
@@ -35,7 +36,7 @@ impl Feed {
         let mut size = input.len().div_ceil(WAVES).max(1);
         if is_varied {
             for block in input.chunks_mut(size * 3) {
-                block.sort_by_key(|record| -record.partition);
+                block.stable_sort_by_key(|record| -record.partition);
             }
             size += size / 2 + 1;
         }
@@ -155,7 +156,7 @@ pub(crate) fn has_committed_all(rig: &Rig<'_>) -> bool {
 
 /// Returns the offsets that the application has committed in the input, by partition. A share group has one from
 /// the moment at which it starts in a partition.
-pub(crate) fn committed(rig: &Rig<'_>) -> BTreeMap<i32, i64> {
+pub(crate) fn committed(rig: &Rig<'_>) -> SortedMap<i32, i64> {
     if rig.conduct().is_in_share_group()
         && let Some((group, topic)) = rig.conduct().group.as_ref().zip(rig.plan.input_topic.as_ref())
     {

@@ -1,11 +1,11 @@
 //! Makes the runs without faults, and then all tries.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use trial_reports::app::{TestRecord, TryOutcome, TryRecord};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::attempt::{Attempt, Shared, attempt, blank_record};
 use crate::baseline::Baseline;
@@ -32,7 +32,7 @@ struct Sweep<'a> {
     /// The number of tries that were begun or planned, which numbers their recordings.
     numbered: usize,
     total: Option<usize>,
-    oddities: BTreeSet<Oddity>,
+    oddities: SortedSet<Oddity>,
     /// The reason why the first unfinished try broke off.
     blocked: Option<String>,
 }
@@ -54,7 +54,7 @@ pub(crate) fn run(
         numbered: 0,
         total: None,
         blocked: None,
-        oddities: BTreeSet::new(),
+        oddities: SortedSet::new(),
     };
 
     let (baseline, may_overlap) = match sweep.learn() {
@@ -101,7 +101,7 @@ impl Sweep<'_> {
         // Two at once show whether they get in each other's way, through a port or a file.
         let tries_overlap = self.plan.jobs.map_or(!rig::shares_state(self.plan), |jobs| jobs.get() > 1);
         if tries_overlap {
-            let mut pair = BTreeMap::new();
+            let mut pair = SortedMap::new();
             self.make(&[varied.clone(), plain], Some(&baseline), 2, |_, index, result| {
                 drop(pair.insert(index, result))
             });
@@ -137,7 +137,7 @@ impl Sweep<'_> {
 
     fn try_all(&mut self, tries: &[Try], baseline: &Baseline, jobs: usize) {
         let known = self.records.len();
-        let mut made = BTreeMap::new();
+        let mut made = SortedMap::new();
         let mut doubtful = Vec::new();
         self.make(tries, Some(baseline), jobs, |sweep, index, result| match result {
             Ok(attempt) if attempt.record.outcome != TryOutcome::Stuck || jobs == 1 => {

@@ -1,9 +1,8 @@
 //! Sums the tries up in a verdict that claims only what they have shown.
 
-use std::collections::BTreeSet;
-
 use trial_delivery::{Comparison, Expected, Promise};
 use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
 use trial_wire::ApiKey;
 
@@ -21,7 +20,7 @@ pub(crate) struct Coverage<'a> {
     pub baseline: &'a Baseline,
     /// The number of tries that the user left out.
     pub left_out: usize,
-    pub oddities: &'a BTreeSet<Oddity>,
+    pub oddities: &'a SortedSet<Oddity>,
     /// The reason why a try broke off. It may hide harm, so it rules out green.
     pub blocked: Option<String>,
     /// False if the user stopped it.

@@ -4,13 +4,13 @@ mod label;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Property, Symptom};
 use trial_reports::{Chain, RunRecord, ViolationRecord};
 use trial_runner::RunError;
+use trial_sorted::SortedSet;
 use trial_world::WorldError;
 
 use crate::job::{Breakdown, JobResult};
@@ -165,7 +165,7 @@ impl RunFailure {
 
     /// Lists the settings that set this failure apart from others of its kind: a power failure that loses records
     /// with any settings must not hide one that needs `min.insync.replicas=1`.
-    pub(crate) fn settings(&self, answer: &JobResult) -> BTreeSet<String> {
+    pub(crate) fn settings(&self, answer: &JobResult) -> SortedSet<String> {
         self.chain(answer)
             .filter(|_| self.depends_on_settings())
             .iter()
@@ -185,7 +185,7 @@ impl RunFailure {
     }
 
     /// Names the group of the runs that fail in this way because of these settings.
-    pub(crate) fn group_with(&self, settings: &BTreeSet<String>) -> String {
+    pub(crate) fn group_with(&self, settings: &SortedSet<String>) -> String {
         match Vec::from_iter(settings.iter().map(String::as_str)).join(" ") {
             settings if settings.is_empty() => self.group(),
             settings => format!("{}-with-{}", self.group(), slug(&settings)),

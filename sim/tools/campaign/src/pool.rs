@@ -1,6 +1,6 @@
 //! Runs jobs in worker processes and returns their answers in order.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, Write};
 use std::num::NonZeroUsize;
 use std::process::{Child, Command, Stdio};
@@ -9,6 +9,7 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
 use trial_runner::Beginnings;
+use trial_sorted::SortedMap;
 
 use crate::CampaignError;
 use crate::job::{Breakdown, Completed, Job, JobOutput, JobResult, OUT_OF_MEMORY, Reply};
@@ -28,7 +29,7 @@ pub struct Pool {
     command: Command,
     size: usize,
     hang_after: Duration,
-    workers: BTreeMap<WorkerId, Worker>,
+    workers: SortedMap<WorkerId, Worker>,
     started: WorkerId,
     /// The jobs whose answers have not been taken, oldest first.
     tasks: VecDeque<Task>,
@@ -74,7 +75,7 @@ impl Pool {
             command,
             size,
             hang_after,
-            workers: BTreeMap::new(),
+            workers: SortedMap::new(),
             started: 0,
             tasks: VecDeque::new(),
             sender,

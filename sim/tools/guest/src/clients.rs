@@ -1,11 +1,11 @@
 //! Builds the client configs for a run against a real cluster.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::{Behavior, Endpoint, KafkaFault, RunMark, Time};
 use trial_scenarios::Scenario;
 use trial_scenarios::plan::{ClientNumbers, host_names};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_workloads::{
     ClientConfig, ClientContext, ConsumeWorkload, Corpus, InvalidField, Share, ValueSize, WorkloadConfig,
@@ -24,7 +24,7 @@ pub(crate) struct ClientSettings {
     /// Empty if the scenario has no schema registry.
     pub registry: Vec<Endpoint>,
     /// Authentication configs.
-    pub login: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
     pub mark: RunMark,
     /// The `client.id` prefix.
     pub prefix: String,

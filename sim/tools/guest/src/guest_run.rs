@@ -1,6 +1,5 @@
 //! Drives a run against a real cluster: load, faults, drain, audit and verdict.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use trial_faults::{Fault, FaultAction, FaultEntry, Hosts, Moment, Roles};
@@ -8,6 +7,7 @@ use trial_net::engine::Driver;
 use trial_node::{Offset, Pending, Span, Symptom, Time, TopicPartition};
 use trial_remote::{ClusterAddress, ClusterAdmin, ClusterError, Pushback, Refusal, Remote};
 use trial_reports::{Expectation, FaultSpan, RunRecord, Verdict};
+use trial_sorted::SortedMap;
 use trial_world::{ClusterId, Engine, HostId, Ignore, Observer, Platform};
 
 use trial_runner::Member;
@@ -72,7 +72,7 @@ pub(crate) struct GuestRun<'a> {
     pub broken_off: bool,
     pub failed_commands: Vec<String>,
     /// Connection errors and when each was last logged.
-    pub connection_errors: BTreeMap<String, Time>,
+    pub connection_errors: SortedMap<String, Time>,
     /// The latest throttle.
     pub throttled: Option<QuotaDelay>,
     /// True once the cluster has acknowledged a record.
@@ -130,7 +130,7 @@ impl GuestRun<'_> {
 
         let groups = self.groups.clone();
         let committed = self.ask(timeout, move |admin| {
-            let mut all = BTreeMap::new();
+            let mut all = SortedMap::new();
             for group in &groups {
                 let offsets = admin.committed_offsets(group)?;
                 all.extend(offsets.into_iter().map(|(tp, offset)| ((group.clone(), tp), offset)));
@@ -431,7 +431,7 @@ impl GuestRun<'_> {
     }
 
     /// Returns the partitions the auditor has read to the end.
-    fn audited(&self, host: HostId, ends: &BTreeMap<TopicPartition, Offset>) -> Vec<TopicPartition> {
+    fn audited(&self, host: HostId, ends: &SortedMap<TopicPartition, Offset>) -> Vec<TopicPartition> {
         let Some(Member::Client(auditor)) = self.run.world.node(host) else { return Vec::new() };
         let partitions = auditor.view().consumers.into_iter().flat_map(|consumer| consumer.partitions);
         let read = partitions.filter(|p| p.position.is_some() && p.position >= ends.get(&p.tp).copied());

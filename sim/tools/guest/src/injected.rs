@@ -182,6 +182,8 @@ fn either(
 
 #[cfg(all(test, unix))]
 mod tests {
+    use trial_sorted::Sort;
+
     use trial_faults::FaultAction;
 
     use super::*;
@@ -250,7 +252,7 @@ mod tests {
         assert!(all.list()[0].heal_task.is_some());
         all.leave(Time::ZERO);
         let mut all = told(&mut all, 3);
-        all.sort_unstable();
+        all.stable_sort();
         assert_eq!(
             all,
             ["`echo healed` with exit status: 0: healed", "`sleep 60` because the fault expired", "over"]

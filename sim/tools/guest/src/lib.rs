@@ -25,7 +25,6 @@ mod readers;
 mod shell;
 mod space;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -35,6 +34,7 @@ use trial_reports::GuestRecord;
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_serdes::subject_of;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Namespace;
 
 use trial_runner::hosts;
@@ -52,7 +52,7 @@ const CLEANUP_PATIENCE: Duration = Duration::from_secs(60);
 #[derive(Clone, Debug)]
 pub struct GuestOptions {
     /// Scenario topics that already exist on the cluster. They are used as is and not deleted.
-    pub existing: BTreeSet<String>,
+    pub existing: SortedSet<String>,
     /// A unique run id, used in resource names and in records.
     pub mark: RunMark,
     /// Seed for the clients' randomness.
@@ -197,7 +197,7 @@ fn set_up<'a>(
         listener,
         broken_off: false,
         failed_commands: Vec::new(),
-        connection_errors: BTreeMap::new(),
+        connection_errors: SortedMap::new(),
         throttled: None,
         has_acknowledged: false,
         refusal: None,

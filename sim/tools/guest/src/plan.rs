@@ -1,7 +1,5 @@
 //! Adapts a scenario to a real cluster: prefixes its names and drops anything that needs the simulator.
 
-use std::collections::BTreeMap;
-
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_metadata::config::{ConfigLink, MIN_SEGMENT_BYTES, TOPIC_CONFIGS};
 use trial_node::Span;
@@ -11,6 +9,7 @@ use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
 use trial_scenarios::{
     CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
 };
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_text::quantity::format_span;
 use trial_workloads::{Kind, Namespace, Workload};
@@ -191,8 +190,8 @@ fn existing_topics(
     scenario: &Scenario,
     namespace: &Namespace,
     cluster: &ClusterInfo,
-) -> Result<BTreeMap<String, TopicInfo>, String> {
-    let mut existing = BTreeMap::new();
+) -> Result<SortedMap<String, TopicInfo>, String> {
+    let mut existing = SortedMap::new();
     for name in &namespace.existing {
         let known = || scenario.topics.iter().map(|topic| topic.get_ref().name.as_str());
         let meant = |near: Option<&str>| near.map_or(String::new(), |near| format!("; did you mean {near}?"));
@@ -218,7 +217,7 @@ fn existing_topics(
 }
 
 /// Returns an error message if retention or compaction could delete records before they are checked.
-pub(crate) fn retention_risk(topic: &str, configs: &BTreeMap<String, String>, run: Span) -> Option<String> {
+pub(crate) fn retention_risk(topic: &str, configs: &SortedMap<String, String>, run: Span) -> Option<String> {
     let number = |name: &str| configs.get(name)?.parse::<u64>().ok();
     let name = if configs.get("cleanup.policy").is_some_and(|policy| policy.contains("compact")) {
         "cleanup.policy"
@@ -339,7 +338,7 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
 }
 
 /// Converts the scenario's broker-level defaults to topic configs.
-fn topic_defaults(scenario: &Scenario) -> BTreeMap<String, Value> {
+fn topic_defaults(scenario: &Scenario) -> SortedMap<String, Value> {
     let of_brokers = |link: &ConfigLink| match link {
         ConfigLink::Broker(name) => scenario.cluster.config.get(*name).cloned(),
         _ => None,
@@ -350,7 +349,7 @@ fn topic_defaults(scenario: &Scenario) -> BTreeMap<String, Value> {
 fn new_topic(
     topic: &mut Topic,
     namespace: &Namespace,
-    defaults: &BTreeMap<String, Value>,
+    defaults: &SortedMap<String, Value>,
     cluster: &ClusterInfo,
     skipped: &mut Vec<String>,
 ) -> Result<TopicSpec, String> {

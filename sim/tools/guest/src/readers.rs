@@ -1,8 +1,7 @@
 //! Checks whether consumers have caught up, using only their own view of the end offsets.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_scenarios::plan::ClientNumbers;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::ConsumerView;
 use trial_world::{Engine, Role};
 
@@ -12,15 +11,15 @@ use crate::guest_run::ClientRun;
 
 /// Lists the partitions that each group, or each workload without a group, has not read to the end.
 pub(crate) fn behind(run: &ClientRun) -> Vec<String> {
-    let mut consumers: BTreeMap<u32, ConsumerView> = BTreeMap::new();
+    let mut consumers: SortedMap<u32, ConsumerView> = SortedMap::new();
     for (host, _) in run.watch.hosts.all() {
         if let Some(Member::Client(client)) = run.world.node(host) {
             consumers.extend(client.view().consumers.into_iter().map(|consumer| (consumer.number, consumer)));
         }
     }
 
-    let mut missing: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
-    let mut read: BTreeMap<(String, &str), BTreeSet<i32>> = BTreeMap::new();
+    let mut missing: SortedMap<(String, &str), SortedSet<i32>> = SortedMap::new();
+    let mut read: SortedMap<(String, &str), SortedSet<i32>> = SortedMap::new();
 
     let workloads = run.scenario.workloads.iter().map(|workload| workload.get_ref());
     for (index, (workload, numbers)) in workloads.zip(ClientNumbers::of(&run.scenario).0).enumerate() {

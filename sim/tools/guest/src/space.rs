@@ -1,9 +1,8 @@
 //! Estimates the disk space that a run needs.
 
-use std::collections::BTreeMap;
-
 use trial_remote::BrokerSpace;
 use trial_scenarios::Scenario;
+use trial_sorted::SortedMap;
 use trial_text::format::bytes;
 
 /// Bytes per record besides the value: id, key, lengths and a share of the batch header.
@@ -15,7 +14,7 @@ const TRANSACTION_RECORDS: u64 = 4;
 
 /// Returns an upper bound on the bytes written across all brokers, assuming no compression.
 pub(crate) fn planned(scenario: &Scenario) -> u64 {
-    let mut of_topic: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut of_topic: SortedMap<&str, u64> = SortedMap::new();
     let workloads = || scenario.workloads.iter().map(|workload| workload.get_ref());
     for workload in workloads() {
         let records = workload.scheduled(scenario.warmup, scenario.duration);

@@ -1,11 +1,10 @@
 //! A cluster as its source describes it, before anything is adapted to the simulator.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_metadata::feature::features;
 use trial_node::{Behavior, KafkaVersion};
 use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::{ImportError, ImportOptions};
 
@@ -37,11 +36,11 @@ pub(crate) struct Description {
     /// The major and minor number of the oldest Kafka release among the nodes, if the source shows one.
     pub release: Option<(u32, u32)>,
     /// The feature levels that the source shows.
-    pub features: BTreeMap<&'static str, i16>,
+    pub features: SortedMap<&'static str, i16>,
     pub topics: Vec<Topic>,
     pub groups: Vec<Group>,
     /// Limits by client id, as `[[admin]]` takes them.
-    pub quotas: BTreeMap<String, Configs>,
+    pub quotas: SortedMap<String, Configs>,
     pub machine: Option<Machine>,
     /// The policy that starts a node again after it has exited.
     pub supervisor: Option<Supervisor>,
@@ -89,7 +88,7 @@ pub(crate) struct Group {
     pub members: u32,
     /// True for `group.protocol=consumer`.
     pub consumer_protocol: bool,
-    pub topics: BTreeSet<String>,
+    pub topics: SortedSet<String>,
 }
 
 impl Description {
@@ -123,7 +122,7 @@ impl Description {
     }
 
     /// Lists the feature levels that differ from those of a new cluster of the scenario's version.
-    pub fn own_features(&self) -> BTreeMap<String, i16> {
+    pub fn own_features(&self) -> SortedMap<String, i16> {
         let defaults = features(Behavior::default().with_kafka(self.kafka().unwrap_or_default()));
         let own = defaults.filter_map(|def| {
             let level = (*self.features.get(def.name)?).min(def.max);

@@ -3,13 +3,14 @@
 //! Files name each other at any depth of the readers, so their contents stand in for the disk while the import runs.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+
+use trial_sorted::{Sort, SortedMap};
 
 use crate::{ImportError, ImportOptions, Imported};
 
 thread_local! {
-    static DROPPED: RefCell<BTreeMap<String, String>> = const { RefCell::new(BTreeMap::new()) };
+    static DROPPED: RefCell<SortedMap<String, String>> = const { RefCell::new(SortedMap::new()) };
 }
 
 /// Imports the texts of files, by their names. A compose file finds its `.env` and mounted files among them.
@@ -17,13 +18,13 @@ thread_local! {
 /// # Errors
 /// [`ImportError`].
 pub fn from_contents(
-    files: BTreeMap<String, String>,
+    files: SortedMap<String, String>,
     options: &ImportOptions,
 ) -> Result<Imported, ImportError> {
     let is_companion = |name: &&String| files.len() > 1 && (name.ends_with(".env") || name.ends_with(".sh"));
     let mut names = Vec::from_iter(files.keys().filter(|name| !is_companion(name)));
     // A drop has no order, and later files win.
-    names.sort_by_key(|name| (name.contains(".override."), name.len()));
+    names.stable_sort_by_key(|name| (name.contains(".override."), name.len()));
     let paths = Vec::from_iter(names.into_iter().map(PathBuf::from));
 
     DROPPED.set(files);

@@ -1,12 +1,12 @@
 //! Finds and reads the files of an import, and tells their formats apart by content.
 
-use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::{self, Configs};
+use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
@@ -127,7 +127,7 @@ impl Sources {
         }
 
         properties::check_ids(&cluster.nodes)?;
-        let mut kinds = BTreeSet::new();
+        let mut kinds = SortedSet::new();
         for ImportError { place, what } in self.foreign {
             if kinds.insert(what.clone()) {
                 cluster.notes.push(format!("left out {place}: it {what}"))
@@ -238,7 +238,7 @@ impl Sources {
         }
 
         let is_override = |file: &Document| shown(&file.path).contains(".override.");
-        found.sort_by_key(is_override);
+        found.stable_sort_by_key(is_override);
         let mut projects: Vec<String> =
             found.iter().filter(|file| !is_override(file)).map(|file| shown(&file.path)).collect();
         projects.dedup();

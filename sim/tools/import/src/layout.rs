@@ -1,9 +1,8 @@
 //! Turns a source's nodes into a scenario's `[cluster]`, filling the gaps with stated assumptions.
 
-use std::collections::BTreeSet;
-
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{Configs, LeftOut};
+use trial_sorted::{Sort, SortedSet};
 
 use crate::description::{BROKERS_MAX, Description, Node, counted, listed, number};
 use crate::{FailingPart, ImportError, ImportOptions};
@@ -35,7 +34,7 @@ impl Layout {
         left_out: &mut LeftOut,
     ) -> Result<Layout, ImportError> {
         let mut nodes = std::mem::take(&mut cluster.nodes);
-        nodes.sort_by_key(|node| (!node.is_controller, node.id.is_none(), node.id));
+        nodes.stable_sort_by_key(|node| (!node.is_controller, node.id.is_none(), node.id));
         let config = shared_config(&nodes, &mut cluster.notes, left_out)?;
         let (brokers, controllers) = nodes.into_iter().partition(|node| node.is_broker);
         let mut layout = Layout { brokers, controllers, config };
@@ -50,7 +49,7 @@ impl Layout {
         self.brokers.iter().chain(&self.controllers)
     }
 
-    pub fn zones(&self) -> BTreeSet<String> {
+    pub fn zones(&self) -> SortedSet<String> {
         self.nodes().filter_map(|node| node.rack.clone()).collect()
     }
 
@@ -176,7 +175,7 @@ fn shared_config(
     }
 
     let mut shared = Configs::new();
-    for name in usable.iter().flat_map(|(_, config)| config.keys()).collect::<BTreeSet<_>>() {
+    for name in usable.iter().flat_map(|(_, config)| config.keys()).collect::<SortedSet<_>>() {
         let of_controllers = OF_CONTROLLERS.iter().any(|prefix| name.starts_with(prefix));
         let decides = |node: &Node| if of_controllers { node.is_controller } else { node.is_broker };
         let any_decides = usable.iter().any(|(node, _)| decides(node));

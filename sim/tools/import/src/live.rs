@@ -1,8 +1,7 @@
 //! Describes a running cluster from its survey.
 
-use std::collections::BTreeSet;
-
 use trial_remote::{ClusterError, GroupInfo, QuotaInfo, Survey};
+use trial_sorted::SortedSet;
 
 use crate::description::{Description, FEATURES, Group, Node, Topic, counted, release};
 use crate::properties::{self, QUORUM_LISTS};
@@ -74,7 +73,7 @@ fn add_nodes(survey: &Survey, cluster: &mut Description) {
     });
     let mut nodes: Vec<Node> = brokers.collect();
 
-    let holders: BTreeSet<i32> = survey.assignments.values().flatten().flatten().copied().collect();
+    let holders: SortedSet<i32> = survey.assignments.values().flatten().flatten().copied().collect();
     for id in holders.iter().chain(&survey.voters) {
         if !nodes.iter().any(|node| node.id == Some(*id)) {
             let is_broker = holders.contains(id);

@@ -1,7 +1,8 @@
 //! The choices that an import leaves to the user.
 
-use std::collections::BTreeMap;
 use std::str::FromStr;
+
+use trial_sorted::SortedMap;
 
 /// The default limit on partitions, which keeps a run within seconds.
 pub const PARTITIONS_DEFAULT: u32 = 2_000;
@@ -28,7 +29,7 @@ pub struct ImportOptions {
     /// The active profiles of compose files. Defaults to `COMPOSE_PROFILES`.
     pub profiles: Vec<String>,
     /// The shell's variables, for `${NAME}` in compose files and for Terraform's `TF_VAR_name`.
-    pub variables: BTreeMap<String, String>,
+    pub variables: SortedMap<String, String>,
 }
 
 /// The part of the cluster that loses power.

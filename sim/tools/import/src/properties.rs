@@ -1,9 +1,8 @@
 //! Derives a cluster's nodes from their properties, including the controllers that they only mention.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{self, Configs};
+use trial_sorted::SortedMap;
 
 use crate::ImportError;
 use crate::description::{Description, Node};
@@ -44,7 +43,7 @@ pub(crate) fn embedded(place: &str, text: &str) -> Result<Configs, ImportError> 
 
 /// Refuses nodes that share an id.
 pub(crate) fn check_ids(nodes: &[Node]) -> Result<(), ImportError> {
-    let mut names = BTreeMap::new();
+    let mut names = SortedMap::new();
     for node in nodes {
         if let Some((id, other)) = node.id.zip(names.insert(node.id, &node.name)) {
             let what = format!("node id {id} is also that of {other}; import each node of one cluster once");

@@ -1,8 +1,7 @@
 //! Applies the calls of `kafka-topics` and `kafka-configs` in a script to a cluster.
 
-use std::collections::BTreeSet;
-
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedSet;
 
 use crate::description::{Description, Topic, listed};
 use crate::shell::{Invocation, Trace, is_known, name_length};
@@ -278,7 +277,8 @@ fn unusable(value: &str) -> String {
 fn assignments(text: &str) -> Option<Vec<Vec<i32>>> {
     let row = |row: &str| row.split(':').map(|id| id.trim().parse().ok()).collect::<Option<Vec<i32>>>();
     let rows: Vec<Vec<i32>> = text.split(',').map(row).collect::<Option<_>>()?;
-    let is_valid = |row: &Vec<i32>| row.len() == rows[0].len() && BTreeSet::from_iter(row).len() == row.len();
+    let is_valid =
+        |row: &Vec<i32>| row.len() == rows[0].len() && SortedSet::from_iter(row).len() == row.len();
     rows.iter().all(is_valid).then_some(rows)
 }
 

@@ -1,9 +1,8 @@
 //! Chooses the topics of a scenario, and orders them so that the load on the first few says the most.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::LeftOut;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::description::{Description, Topic, number};
 use crate::layout::Layout;
@@ -94,8 +93,8 @@ fn select(cluster: &mut Description, patterns: &[String]) -> Result<(), ImportEr
 
 /// Keeps the first definition of each name, since Kafka refuses to create a topic again.
 fn drop_repeated(cluster: &mut Description) {
-    let mut first: BTreeMap<String, Topic> = BTreeMap::new();
-    let mut differing = BTreeSet::new();
+    let mut first: SortedMap<String, Topic> = SortedMap::new();
+    let mut differing = SortedSet::new();
     cluster.topics.retain(|topic| match first.get(&topic.name) {
         Some(earlier) => {
             differing.extend((earlier != topic).then(|| topic.name.clone()));
@@ -118,9 +117,9 @@ pub(crate) fn matches(pattern: &str, name: &str) -> bool {
 
 /// Puts one topic of each durability first, then those that groups read, and tools' topics last.
 fn rank(cluster: &mut Description) {
-    let read: BTreeSet<&String> = cluster.groups.iter().flat_map(|group| &group.topics).collect();
-    cluster.topics.sort_by_key(|topic| (topic.name.starts_with('_'), !read.contains(&topic.name)));
-    let mut seen = BTreeSet::new();
+    let read: SortedSet<&String> = cluster.groups.iter().flat_map(|group| &group.topics).collect();
+    cluster.topics.stable_sort_by_key(|topic| (topic.name.starts_with('_'), !read.contains(&topic.name)));
+    let mut seen = SortedSet::new();
     let is_new =
         |topic: &Topic| seen.insert((topic.replicas, DURABILITY.map(|name| topic.config.get(name).cloned())));
     let (first, rest): (Vec<_>, Vec<_>) = cluster.topics.drain(..).partition(is_new);

@@ -1,10 +1,9 @@
 //! Drafts the scenario file, with a modest load and the chosen failure.
 
-use std::collections::BTreeSet;
-
 use trial_node::Span;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, FaultTarget};
+use trial_sorted::{Sort, SortedSet};
 
 use crate::description::{Description, Group, Node, Topic, counted, listed, number};
 use crate::layout::Layout;
@@ -64,7 +63,7 @@ impl Outline {
 
     pub fn finish(self, left_out: &LeftOut) -> Imported {
         let mut draft = self.draft();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let notes = self.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
         draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();
         Imported { toml: draft.to_string(), summary: self.summary, notes: draft.notes }
@@ -171,7 +170,7 @@ pub(crate) fn workloads(
 ) -> Vec<DraftSection> {
     let loaded = &cluster.topics[..cluster.topics.len().min(LOADED_MAX)];
     let mut tables = Vec::new();
-    let mut used = BTreeSet::new();
+    let mut used = SortedSet::new();
     for topic in loaded {
         tables.push(DraftSection::producer(&topic.name, RATE / loaded.len() as u32, KEYS));
 
@@ -179,7 +178,7 @@ pub(crate) fn workloads(
         let readers =
             cluster.groups.iter().filter(|group| group.topics.contains(&topic.name) && !group.id.is_empty());
         let mut readers: Vec<&Group> = readers.collect();
-        readers.sort_by_key(|group| group.members == 0);
+        readers.stable_sort_by_key(|group| group.members == 0);
         readers.resize(readers.len().clamp(1, GROUPS_PER_TOPIC_MAX), &stand_in);
         used.extend(readers.iter().map(|group| group.id.clone()));
         tables.extend(readers.into_iter().map(|group| consumers(topic, group, &layout.config, shared)));

@@ -1,11 +1,10 @@
 //! Turns a run into one that needs no file and gives away no secret.
 
-use std::collections::BTreeMap;
-
 use trial_runner::spec::{EngineKind, ScenarioSource};
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{Scenario, Setting, Variant};
+use trial_sorted::SortedMap;
 
 use crate::address::{NAME_CHARS_MAX, is_plain};
 use crate::{Choices, Link, LinkError, VERSION};
@@ -69,7 +68,7 @@ fn by_name(spec: &RunSpec) -> Option<Link> {
 fn written_out(spec: &RunSpec, scenario: &Scenario) -> Link {
     let passwords = scenario.each_cluster().flat_map(|it| it.cluster.users.values().cloned());
     // Clusters may have users of the same name.
-    let numbered = BTreeMap::from_iter(passwords.enumerate().map(|(index, it)| (index.to_string(), it)));
+    let numbered = SortedMap::from_iter(passwords.enumerate().map(|(index, it)| (index.to_string(), it)));
     let text = scenario.masked_text(&Mask::standing_in(&numbered));
     let has_stand_ins = text != scenario.masked_text(&scenario.mask());
 

@@ -1,10 +1,11 @@
 //! Tells whether any thread of a tree has work to do, cheaply enough to ask every millisecond.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
+
+use trial_sorted::SortedMap;
 
 use crate::clock::{Phase, Waits};
 use crate::tree::{HAS_PROCFS, Tree, procfs};
@@ -24,7 +25,7 @@ static OPEN_FILES: AtomicUsize = AtomicUsize::new(0);
 
 #[derive(Default)]
 pub(crate) struct Activity {
-    threads: BTreeMap<i32, Thread>,
+    threads: SortedMap<i32, Thread>,
     calls: u64,
     /// The resting thread that was looked at last.
     cursor: i32,

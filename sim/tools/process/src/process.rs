@@ -1,6 +1,5 @@
 //! A running command, with all the processes that it starts.
 
-use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -8,6 +7,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use rustix::process::Signal;
+use trial_sorted::SortedSet;
 
 use crate::activity::Activity;
 use crate::clock::{self, Waits};
@@ -29,7 +29,7 @@ pub struct Process {
     reader: Option<JoinHandle<()>>,
     is_paused: bool,
     cpu_time: Duration,
-    known_sockets: BTreeSet<u64>,
+    known_sockets: SortedSet<u64>,
 }
 
 impl Process {
@@ -55,7 +55,7 @@ impl Process {
             output,
             reader: Some(reader.map_err(StartError::Keeper)?),
             is_paused: false,
-            known_sockets: BTreeSet::new(),
+            known_sockets: SortedSet::new(),
             cpu_time: Duration::ZERO,
         })
     }

@@ -1,10 +1,11 @@
 //! Finds the TCP sockets of a process, through `/proc`.
 
-use std::collections::BTreeMap;
 use std::fs;
 
+use trial_sorted::SortedMap;
+
 /// Returns the TCP sockets of the machine by inode, each with the port that it is connected to, or 0.
-pub(crate) fn tcp_sockets() -> BTreeMap<u64, u16> {
+pub(crate) fn tcp_sockets() -> SortedMap<u64, u16> {
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"].map(|path| fs::read_to_string(path).unwrap_or_default());
     let socket = |row: &str| {
         let fields = Vec::from_iter(row.split_whitespace());

@@ -1,11 +1,11 @@
 //! Rewrites simulated broker addresses in responses to the real addresses that clients connect to.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 use std::str::FromStr;
 
 use trial_node::Endpoint;
+use trial_sorted::SortedMap;
 use trial_wire::{ResponseKind, StrBytes};
 
 use crate::peers::BrokerListeners;
@@ -84,13 +84,13 @@ impl fmt::Display for AdvertisedAddress {
 /// Maps each broker's simulated host and port to its real address.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Advertised {
-    addresses: BTreeMap<(StrBytes, u16), (StrBytes, u16)>,
+    addresses: SortedMap<(StrBytes, u16), (StrBytes, u16)>,
 }
 
 impl Advertised {
     /// `addresses` holds one real address per broker, in broker order.
     pub(crate) fn new(broker_listeners: &BrokerListeners, addresses: &[Endpoint]) -> Advertised {
-        let mut known = BTreeMap::new();
+        let mut known = SortedMap::new();
         for (broker, address) in broker_listeners.brokers.iter().zip(addresses) {
             for port in broker_listeners.other_ports.iter().chain([&broker.port]) {
                 known.insert((broker.host.clone(), *port), (address.host.clone(), address.port));

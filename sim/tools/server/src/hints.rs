@@ -4,9 +4,8 @@
 //! a word. A share consumer or a Streams application has by then found its group's coordinator and connected to it,
 //! so it shows as a client that does this and then never speaks of a group.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, KafkaVersion, Request, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api};
 
@@ -41,11 +40,11 @@ const GROUP_APIS: [ApiKey; 11] = [
 /// Watches the traffic of external clients, and changes nothing in it.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct VersionHints {
-    connections: BTreeMap<ConnId, Connection>,
+    connections: SortedMap<ConnId, Connection>,
     /// By client id.
-    clients: BTreeMap<StrBytes, Progress>,
+    clients: SortedMap<StrBytes, Progress>,
     /// The clients that have reached a coordinator and not used it yet, with the time and the cluster's version.
-    silent: BTreeMap<StrBytes, (Time, KafkaVersion)>,
+    silent: SortedMap<StrBytes, (Time, KafkaVersion)>,
     due: Vec<String>,
 }
 

@@ -1,9 +1,9 @@
 //! Connection limits for broker listeners.
 
-use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
 use tokio::sync::watch;
+use trial_sorted::SortedMap;
 
 /// The limits of one broker's listener. Lowering one closes no connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,12 +36,12 @@ impl Limits {
 
 /// Counts the open connections of one listener by address.
 #[derive(Debug, Default)]
-pub(crate) struct ConnectionLimiter(watch::Sender<BTreeMap<IpAddr, usize>>);
+pub(crate) struct ConnectionLimiter(watch::Sender<SortedMap<IpAddr, usize>>);
 
 /// Counts a connection against its listener's limits until dropped.
 #[derive(Debug)]
 pub(crate) struct ConnectionPermit {
-    counts: watch::Sender<BTreeMap<IpAddr, usize>>,
+    counts: watch::Sender<SortedMap<IpAddr, usize>>,
     from: IpAddr,
 }
 

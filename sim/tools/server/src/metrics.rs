@@ -1,7 +1,6 @@
 //! The ports that Prometheus scrapes: `GET /metrics` for a target's series, and `GET /targets` for the list of
 //! targets in the format of HTTP service discovery.
 
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,6 +11,7 @@ use hyper::{Method, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
+use trial_sorted::SortedMap;
 
 use crate::http::{self, Answer, respond};
 use crate::socket::Event;
@@ -21,7 +21,7 @@ const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 const SILENCE: Duration = Duration::from_secs(30);
 
 /// The labels of a target.
-pub type TargetLabels = BTreeMap<String, String>;
+pub type TargetLabels = SortedMap<String, String>;
 
 /// A target's reaction to a scrape.
 #[derive(Clone, Debug, PartialEq, Eq)]

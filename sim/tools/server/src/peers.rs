@@ -1,10 +1,11 @@
 //! Maps client sockets to simulated connections and tracks their outstanding requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{ConnId, Endpoint, Input, Request};
 use trial_runner::OutsideHost;
+use trial_sorted::SortedMap;
 use trial_wire::frame::encode_request_frame;
 
 use crate::cluster::ServedCluster;
@@ -65,8 +66,8 @@ impl BrokerListeners {
 /// All client sockets and their simulated connections.
 #[derive(Debug, Default)]
 pub(crate) struct Peers {
-    peers: BTreeMap<PeerId, Peer>,
-    by_conn: BTreeMap<ConnId, PeerId>,
+    peers: SortedMap<PeerId, Peer>,
+    by_conn: SortedMap<ConnId, PeerId>,
     /// Peers with outstanding `acks=0` requests.
     silent: Vec<PeerId>,
     /// Queue permits of the requests submitted since the cluster last ran.

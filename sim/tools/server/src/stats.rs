@@ -1,6 +1,6 @@
 //! Counts the server's connections, requests and errors.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 /// Totals over a server's lifetime.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -12,9 +12,9 @@ pub struct ServerStats {
     /// Responses returned to clients.
     pub responses: u64,
     /// Connections closed for invalid input or an exceeded limit, by reason.
-    pub refused: BTreeMap<String, u64>,
+    pub refused: SortedMap<String, u64>,
     /// Connections closed because a response could not be encoded, by reason.
-    pub unsent: BTreeMap<String, u64>,
+    pub unsent: SortedMap<String, u64>,
     /// Connections refused or closed by the cluster.
     pub ended: u64,
 }
@@ -34,7 +34,7 @@ impl ServerStats {
     }
 }
 
-fn count(reasons: &mut BTreeMap<String, u64>, why: String) {
+fn count(reasons: &mut SortedMap<String, u64>, why: String) {
     let known = reasons.len() < REASONS_MAX || reasons.contains_key(&why);
     let why = if known { why } else { "other reasons".to_owned() };
     *reasons.entry(why).or_default() += 1;

@@ -1,6 +1,6 @@
 //! A scenario in virtual time. The session's node is an external client of its run.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{
     CloseReason, ConnId, Effect, Endpoint, Input, Io, KafkaVersion, Message, Node, Now, Span, Time,
@@ -10,6 +10,7 @@ use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
 use trial_service::{ServiceConfig, ServiceNode};
+use trial_sorted::SortedSet;
 use trial_sql::Catalog;
 use trial_world::{HostCore, WorldConfig};
 
@@ -78,7 +79,7 @@ struct OwnRegistry {
     config: ServiceConfig,
     node: Option<ServiceNode>,
     /// Those of the console. Both ends know them by the same id.
-    connections: BTreeSet<ConnId>,
+    connections: SortedSet<ConnId>,
 }
 
 /// A node on the session's host.
@@ -116,7 +117,7 @@ impl Simulated {
         let registry = endpoints.is_empty().then(|| {
             let (address, config) = trial_registry::lone_instance(&scenario, bootstrap.clone());
             endpoints.push(address.clone());
-            OwnRegistry { address, config, node: None, connections: BTreeSet::new() }
+            OwnRegistry { address, config, node: None, connections: SortedSet::new() }
         });
 
         let seed = options.seed;

@@ -1,7 +1,6 @@
 //! Compares the rows of a run with those of the reference, in the columns that the test asserts.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_sql::{Row, Source, SourceKind, unmatched};
 use trial_streams::{RowColumn, Value};
 use trial_text::format::counted;
@@ -29,7 +28,7 @@ pub(crate) struct Difference {
 #[derive(Default)]
 pub(crate) struct Comparison {
     /// The rows of each table by key: the reference's, and the run's.
-    tables: BTreeMap<String, [BTreeMap<Row, Row>; 2]>,
+    tables: SortedMap<String, [SortedMap<Row, Row>; 2]>,
 }
 
 impl Comparison {
@@ -37,7 +36,7 @@ impl Comparison {
     pub fn check(
         &mut self,
         source: &Source,
-        asserted: &BTreeSet<String>,
+        asserted: &SortedSet<String>,
         reference: &[Row],
         found: &[Row],
     ) -> Result<Option<Leeway>, Difference> {
@@ -64,7 +63,7 @@ impl Comparison {
 
     fn update_table(&mut self, view: &View<'_>, sides: &[Vec<Row>; 2]) -> Result<(), Difference> {
         let tables = self.tables.entry(view.name.to_owned()).or_default();
-        let mut touched = BTreeSet::new();
+        let mut touched = SortedSet::new();
         for (table, rows) in tables.iter_mut().zip(sides) {
             for row in rows {
                 let key = view.key_of(row);
@@ -96,7 +95,7 @@ struct View<'a> {
     columns: &'a [RowColumn],
 }
 
-type RowsByKey<'a> = BTreeMap<Row, Vec<&'a Row>>;
+type RowsByKey<'a> = SortedMap<Row, Vec<&'a Row>>;
 
 impl View<'_> {
     fn key_of(&self, row: &Row) -> Row {
@@ -110,13 +109,13 @@ impl View<'_> {
             by_key.entry(self.key_of(row)).or_default().push(row);
         }
         for (_, rows) in by_key.iter_mut().filter(|(key, _)| key.cells.values().all(Value::is_null)) {
-            rows.sort();
+            rows.stable_sort();
         }
         by_key
     }
 
     fn other_rows(&self, [reference, found]: &[Vec<Row>; 2]) -> Option<Difference> {
-        let known = BTreeSet::from_iter(reference);
+        let known = SortedSet::from_iter(reference);
         let (repeated, other) = unmatched(found, reference).into_iter().partition(|row| known.contains(row));
 
         let mut counts = Vec::new();

@@ -1,10 +1,10 @@
 //! Reads a file of tests: its directives, its statements, and the scripts that they run.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use trial_sorted::SortedMap;
 use trial_text::nearest;
 
 const SCRIPT_DEPTH_MAX: usize = 8;
@@ -115,7 +115,7 @@ impl TestFile {
     pub fn read(path: &Path, read: ReadFile<'_>) -> Result<TestFile, FileError> {
         let text = read(path).map_err(|what| FileError { place: path.display().to_string(), what })?;
         let items = items(&text, path)?;
-        let mut loader = Loader { read, file: TestFile::default(), statements: 0, names: BTreeMap::new() };
+        let mut loader = Loader { read, file: TestFile::default(), statements: 0, names: SortedMap::new() };
         if items.iter().any(|(_, item)| matches!(item, Item::Directive(_))) {
             items.iter().try_for_each(|(place, item)| loader.add(place, item, 0))?;
         }
@@ -128,7 +128,7 @@ struct Loader<'a> {
     file: TestFile,
     statements: usize,
     /// The number of tests with each name.
-    names: BTreeMap<String, u32>,
+    names: SortedMap<String, u32>,
 }
 
 impl Loader<'_> {

@@ -1,8 +1,9 @@
 //! The run that checks a test's assertions: on one partition, without faults, and one row at a time.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_prompt::PromptError;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_sql::{Assertion, Catalog, ExpectedRow, Row, Source};
 use trial_text::format::counted;
 
@@ -16,7 +17,7 @@ use crate::{Failure, FailureKind, Outcome, Plan, Test};
 pub(crate) struct Reference {
     pub checkpoints: Vec<Checkpoint>,
     /// The columns that any assertion names, by source.
-    pub asserted: BTreeMap<String, BTreeSet<String>>,
+    pub asserted: SortedMap<String, SortedSet<String>>,
     /// True if a query ran without exactly-once.
     pub has_at_least_once: bool,
 }
@@ -81,8 +82,12 @@ pub(crate) fn run(test: &Test, outcome: &mut Outcome) -> Reference {
             return Reference::default();
         }
     };
-    let mut checker =
-        Checker { stage, reference: Reference::default(), unread: BTreeMap::new(), current: BTreeSet::new() };
+    let mut checker = Checker {
+        stage,
+        reference: Reference::default(),
+        unread: SortedMap::new(),
+        current: SortedSet::new(),
+    };
     let mut steps = test.steps.iter().enumerate();
     let stopped = steps.find_map(|(index, step)| Some((index, checker.step(index, step).err()?)));
 
@@ -184,9 +189,9 @@ struct Checker<'a> {
     stage: Stage<'a>,
     reference: Reference,
     /// The rows that no assertion has taken yet, by source.
-    unread: BTreeMap<String, VecDeque<Row>>,
+    unread: SortedMap<String, VecDeque<Row>>,
     /// The sources that have been read since the last statement that could write.
-    current: BTreeSet<String>,
+    current: SortedSet<String>,
 }
 
 impl Checker<'_> {
@@ -228,7 +233,7 @@ impl Checker<'_> {
     }
 
     fn check_row(&mut self, step: usize, expected: &ExpectedRow) -> Result<(), Stop> {
-        let mut listed = BTreeSet::new();
+        let mut listed = SortedSet::new();
         for (column, _) in &expected.cells {
             if !listed.insert(&column.name) {
                 return Err(Stop::refused(format!(

@@ -2,13 +2,13 @@
 
 use std::any::Any;
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use trial_node::Span;
 use trial_prompt::{OutputFormat, PromptError, PromptOptions, ReadOffsets, SqlSession, Terminal};
 use trial_scenarios::Scenario;
 use trial_shell::Simulated;
+use trial_sorted::SortedMap;
 use trial_sql::Row;
 
 use crate::Test;
@@ -67,7 +67,7 @@ pub(crate) struct Stage<'a> {
     /// The faults that have struck, likewise.
     pub struck: Vec<(usize, Fault)>,
     /// The progress of [`Stage::new_rows`], by source and topic.
-    read: BTreeMap<(String, String), ReadOffsets>,
+    read: SortedMap<(String, String), ReadOffsets>,
 }
 
 impl<'a> Stage<'a> {
@@ -96,7 +96,7 @@ impl<'a> Stage<'a> {
         let is_insert = |index: &usize| matches!(test.steps[*index].kind, StepKind::Insert(_));
         let inserts = (0..step_count).filter(is_insert).filter(|_| conditions.has_faults);
         let planned = Fault::draw(conditions.seed, inserts.collect());
-        Ok(Stage { test, conditions, session, warnings, planned, struck: Vec::new(), read: BTreeMap::new() })
+        Ok(Stage { test, conditions, session, warnings, planned, struck: Vec::new(), read: SortedMap::new() })
     }
 
     /// Executes a statement other than `ASSERT`, and lets the queries do all that follows from it.

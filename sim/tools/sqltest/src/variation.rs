@@ -1,8 +1,8 @@
 //! Runs a test again on several partitions and under faults, and finds out what a difference depends on.
 
-use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
 use crate::compare::{Comparison, Leeway};
@@ -60,7 +60,7 @@ pub fn run(test: &Test, plan: &Plan) -> Outcome {
 #[derive(Default)]
 struct Course {
     /// The harmless differences, each with its source.
-    leeways: BTreeSet<(Leeway, String)>,
+    leeways: SortedSet<(Leeway, String)>,
     struck: Vec<(usize, Fault)>,
     deviation: Option<Deviation>,
 }
@@ -82,7 +82,7 @@ struct Runs<'a> {
 impl Runs<'_> {
     /// Returns true if the result is the same in every seed.
     fn on_partitions(&mut self, partitions: u32) -> bool {
-        let mut leeways = BTreeSet::new();
+        let mut leeways = SortedSet::new();
         for seed in self.plan.seeds.clone() {
             let conditions = Conditions { seed, partitions, in_batches: true, ..Conditions::REFERENCE };
             let course = self.run(conditions);
@@ -99,7 +99,7 @@ impl Runs<'_> {
     }
 
     fn under_faults(&mut self, partitions: Option<u32>) {
-        let mut leeways = BTreeSet::new();
+        let mut leeways = SortedSet::new();
         for seed in self.plan.seeds.clone() {
             let conditions = Conditions {
                 seed,
@@ -225,7 +225,7 @@ impl Runs<'_> {
         Deviation { lines: [vec![first], details].concat(), is_unfinished: true }
     }
 
-    fn note_leeways(&mut self, circumstance: &str, leeways: &BTreeSet<(Leeway, String)>) {
+    fn note_leeways(&mut self, circumstance: &str, leeways: &SortedSet<(Leeway, String)>) {
         for (leeway, name) in leeways {
             match leeway {
                 Leeway::OrderBetweenKeys if leeways.contains(&(Leeway::Updates, name.clone())) => {}

@@ -1,12 +1,11 @@
 //! The places from which the editor gets a scenario: the catalog, a link and dropped files.
 
-use std::collections::BTreeMap;
-
 use serde_json::json;
 use trial_import::{FailingPart, ImportOptions};
 use trial_link::Link;
 use trial_node::{KafkaFault, KafkaVersion};
 use trial_runner::spec::ScenarioSource;
+use trial_sorted::SortedMap;
 use trial_text::decode_text;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -53,7 +52,7 @@ pub fn open_link(address: &str) -> Result<String, Refusal> {
 #[wasm_bindgen]
 #[derive(Default)]
 pub struct Dropped {
-    texts: BTreeMap<String, String>,
+    texts: SortedMap<String, String>,
 }
 
 #[wasm_bindgen]

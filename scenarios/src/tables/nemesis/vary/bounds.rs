@@ -52,7 +52,8 @@ pub(super) fn drop_and_attack_producers(file: &mut Table) {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
+
+    use trial_sorted::SortedSet;
 
     use super::*;
 
@@ -68,7 +69,7 @@ mod tests {
     #[test]
     fn a_seed_either_keeps_the_bound_or_attacks_the_producers() {
         let drawn = (1..=10).map(|seed| under_nemesis("produce").varied(seed, true));
-        let kinds: BTreeSet<_> =
+        let kinds: SortedSet<_> =
             drawn.map(|it| (it.expect.acked_min, it.nemesis_config().unwrap().clients.len())).collect();
 
         assert_eq!(kinds, [(Some(40), 0), (None, 1)].into());

@@ -1,7 +1,6 @@
 //! Authorizes operations against ACLs, like Kafka's `StandardAuthorizer` (KIP-801).
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, Uuid};
 
 use super::{Acl, AclOperation, AclPermission, PatternType, ResourceType, WILDCARD};
@@ -16,22 +15,22 @@ const ANY_NAME: &str = "hardcode";
 #[derive(Clone, Debug, Default)]
 pub struct Authorizer {
     /// `super.users`: principals that bypass all ACLs.
-    super_users: BTreeSet<StrBytes>,
+    super_users: SortedSet<StrBytes>,
     /// `allow.everyone.if.no.acl.found`.
     allow_without_acl: bool,
-    acls: BTreeMap<Uuid, Acl>,
-    patterns: BTreeMap<ResourceType, Patterns>,
+    acls: SortedMap<Uuid, Acl>,
+    patterns: SortedMap<ResourceType, Patterns>,
 }
 
 /// The ACLs for one resource type, indexed by resource name or prefix.
 #[derive(Clone, Debug, Default)]
 struct Patterns {
-    literal: BTreeMap<StrBytes, Vec<Uuid>>,
-    prefixed: BTreeMap<StrBytes, Vec<Uuid>>,
+    literal: SortedMap<StrBytes, Vec<Uuid>>,
+    prefixed: SortedMap<StrBytes, Vec<Uuid>>,
 }
 
 impl Patterns {
-    fn of(&mut self, pattern: PatternType) -> &mut BTreeMap<StrBytes, Vec<Uuid>> {
+    fn of(&mut self, pattern: PatternType) -> &mut SortedMap<StrBytes, Vec<Uuid>> {
         match pattern {
             PatternType::Literal => &mut self.literal,
             PatternType::Prefixed => &mut self.prefixed,

@@ -5,13 +5,13 @@
 mod outputs;
 mod stored;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
 use trial_scenarios::{Scenario, catalog};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::harness::{Cluster, folder, text, trial_in};
 
@@ -92,7 +92,7 @@ fn scenario_files_load_and_run_as_they_expect() {
 
 #[test]
 fn flags_exist() {
-    let mut helps = BTreeMap::new();
+    let mut helps = SortedMap::new();
     for release in RELEASES {
         let folder = release.unpack("flags");
         for line in read_to_string(folder.join("flags.txt")).unwrap().lines() {
@@ -107,7 +107,7 @@ fn flags_exist() {
 }
 
 /// Collects the path of every value, as in `.lanes[].name`.
-fn collect_paths(value: &Value, path: String, paths: &mut BTreeSet<String>) {
+fn collect_paths(value: &Value, path: String, paths: &mut SortedSet<String>) {
     match value {
         Value::Array(items) => {
             for item in items {
@@ -128,7 +128,7 @@ fn collect_paths(value: &Value, path: String, paths: &mut BTreeSet<String>) {
 fn json_keys_exist() {
     for release in RELEASES {
         let folder = release.unpack("json");
-        let mut paths = BTreeSet::new();
+        let mut paths = SortedSet::new();
         collect_paths(&answer(&folder, "run catalog/pipeline-broker-kill.toml"), String::new(), &mut paths);
 
         let keys = read_to_string(folder.join("json-keys.txt")).unwrap();

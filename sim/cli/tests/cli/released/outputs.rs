@@ -2,10 +2,11 @@
 //!
 //! The archive's `commands.sh` has a function for each file in `lists`. It needs bash, Python and curl.
 
-use std::collections::BTreeSet;
 use std::fs::read_to_string;
 use std::net::TcpListener;
 use std::process::Command;
+
+use trial_sorted::SortedSet;
 
 use super::V0_2;
 use crate::harness::{binary, text};
@@ -31,7 +32,7 @@ fn assert_still_listed(list: &str) {
     let output = bash.args(["-c", &script]).env("trial", binary()).current_dir(&folder).output().unwrap();
     let stdout = text(&output.stdout);
 
-    let found: BTreeSet<_> = stdout.lines().collect();
+    let found: SortedSet<_> = stdout.lines().collect();
     let expected = read(&format!("lists/{list}.txt"));
     let missing: Vec<_> = expected.lines().filter(|line| !found.contains(line)).collect();
     assert_eq!(missing, [""; 0], "{}", text(&output.stderr));

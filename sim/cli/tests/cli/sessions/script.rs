@@ -1,6 +1,5 @@
 //! Records a session of scripted external clients in simulated time, without sockets. The cluster has one broker.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -11,6 +10,7 @@ use trial_runner::{Capture, OutsideHost, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::RemovedFaults;
 use trial_server::session::{Journal, Recorded, SessionEntry, SessionHeader, SessionOutcome};
 use trial_server::{ControlCommand, ServedCluster, ServedRun};
+use trial_sorted::SortedMap;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -49,7 +49,7 @@ macro_rules! ask {
 
 pub struct Script {
     cluster: Recorded<ServedRun>,
-    connections: BTreeMap<OutsideHost, ConnId>,
+    connections: SortedMap<OutsideHost, ConnId>,
     requests: i32,
 }
 
@@ -59,7 +59,7 @@ pub struct Producer {
     id: ProducerId,
     epoch: i16,
     is_transactional: bool,
-    sequences: BTreeMap<&'static str, i32>,
+    sequences: SortedMap<&'static str, i32>,
 }
 
 fn name(topic: &'static str) -> TopicName {
@@ -111,8 +111,8 @@ impl Script {
         served.run_until(served.run.warm()).unwrap();
 
         let brokers = served.run.bootstrap();
-        let cluster = Recorded::new(served, journal, brokers, BTreeMap::new());
-        Script { cluster, connections: BTreeMap::new(), requests: 0 }
+        let cluster = Recorded::new(served, journal, brokers, SortedMap::new());
+        Script { cluster, connections: SortedMap::new(), requests: 0 }
     }
 
     /// Ends the session as `trial serve` does, and returns its record.
@@ -254,7 +254,7 @@ impl Script {
             id: it.producer_id,
             epoch: it.producer_epoch,
             is_transactional,
-            sequences: BTreeMap::new(),
+            sequences: SortedMap::new(),
         }
     }
 

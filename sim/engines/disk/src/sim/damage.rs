@@ -1,10 +1,10 @@
 //! Damages the content of a simulated disk: torn writes, corrupted bytes, lost files and lost syncs.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{Disk, FileId, Rng};
+use trial_sorted::{Sort, SortedSet};
 
 use super::{File, Kind, NameOp, SimDisk};
 use crate::fault::{DiskPart, EVERY_FILE};
@@ -76,7 +76,7 @@ impl SimDisk {
                 }
             }
         }
-        files.sort_unstable();
+        files.stable_sort();
         files
     }
 
@@ -213,8 +213,8 @@ impl SimDisk {
 
     /// Returns the files and folders whose syncs are dropped. Skips unlinked nodes, which never survive a
     /// power loss.
-    fn nodes_that_lose_syncs(&self) -> BTreeSet<u32> {
-        let mut lost = BTreeSet::new();
+    fn nodes_that_lose_syncs(&self) -> SortedSet<u32> {
+        let mut lost = SortedSet::new();
         let Some(faults) = self.faults() else { return lost };
         let mut found = vec![(String::new(), 0)];
         while let Some((path, id)) = found.pop() {
@@ -230,7 +230,7 @@ impl SimDisk {
     }
 
     /// Returns the nodes affected by a torn-write fault.
-    pub(super) fn torn_nodes(&self) -> BTreeSet<u32> {
+    pub(super) fn torn_nodes(&self) -> SortedSet<u32> {
         let folders = self.faults.iter().flat_map(|faults| faults.torn());
         folders.flat_map(|folder| self.files_in(folder)).map(|(_, id)| id).collect()
     }

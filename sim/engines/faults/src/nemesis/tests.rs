@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 use super::*;
 use crate::{Fault, Links};
@@ -50,8 +50,8 @@ fn attacks_keep_their_limits_and_survive_toml() {
 
 #[test]
 fn each_seed_uses_some_kinds_and_all_seeds_use_every_kind() {
-    let kinds = |seed| faults(seed).map(|fault| fault.kind().name()).collect::<BTreeSet<_>>();
-    let every_kind: BTreeSet<_> = (0..30).flat_map(kinds).collect();
+    let kinds = |seed| faults(seed).map(|fault| fault.kind().name()).collect::<SortedSet<_>>();
+    let every_kind: SortedSet<_> = (0..30).flat_map(kinds).collect();
     assert_eq!(every_kind.len(), crate::FaultKind::ALL.len() - 6, "all but exec and the faults of a request");
     assert!((0..30).any(|seed| kinds(seed).len() < every_kind.len() / 3));
     assert_eq!(attacks(7), attacks(7));
@@ -63,7 +63,7 @@ fn a_slow_follower_is_slow_towards_every_other_broker_for_long() {
     let mut nemesis = Nemesis::new(config, 1, |_| true);
     let mut decisions = std::iter::from_fn(|| Some(nemesis.handle_timeout(nemesis.poll_timeout()?)));
 
-    let mut hosts = BTreeSet::new();
+    let mut hosts = SortedSet::new();
     for entry in decisions.find(|entries| !entries.is_empty()).unwrap() {
         let Fault::LinkDelay { on: Links::Between(pair), .. } = entry.fault else { panic!("{entry:?}") };
         assert!(pair[0] != pair[1] && entry.lasts >= Some(Span::from_secs(5)));
@@ -75,7 +75,7 @@ fn a_slow_follower_is_slow_towards_every_other_broker_for_long() {
 #[test]
 fn clocks_run_fast_and_slow() {
     let drift = |fault| if let Fault::ClockSkew { ppm, .. } = fault { Some(ppm.signum()) } else { None };
-    assert_eq!((0..30).flat_map(faults).filter_map(drift).collect::<BTreeSet<_>>(), [-1, 1].into());
+    assert_eq!((0..30).flat_map(faults).filter_map(drift).collect::<SortedSet<_>>(), [-1, 1].into());
 }
 
 #[test]
@@ -97,7 +97,7 @@ fn a_cue_draws_an_attack_on_its_host_within_milliseconds() {
 
 #[test]
 fn a_late_write_waits_for_a_client_and_outlasts_its_own_fault() {
-    let mut shapes = BTreeSet::new();
+    let mut shapes = SortedSet::new();
     for seed in 0..20 {
         let config = NemesisConfig { attacks: vec![Attack::LateWrite], ..config() };
         let (mut nemesis, mut now) = (Nemesis::new(config, seed, |_| true), Time::ZERO);

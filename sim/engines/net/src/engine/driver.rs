@@ -1,11 +1,10 @@
 //! The driver owns the nodes, feeds them socket events and timeouts, and applies their effects.
 
-use std::collections::BTreeMap;
-
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use trial_disk::SimDisk;
 use trial_faults::{Commands, Fault};
 use trial_node::{CloseReason, Effect, Node, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_world::{
     Checkpoint, Counters, Engine, EventRecord, HashedKind, HostControl, HostId, HostSpec, Observer, RunEnd,
     TraceHash, WorldConfig, WorldError,
@@ -29,7 +28,7 @@ pub struct Driver<N: Node, F> {
     events: UnboundedReceiver<KernelEvent>,
     pub(super) now: Time,
     pub(super) hosts: Vec<Host<N>>,
-    names: BTreeMap<String, u32>,
+    names: SortedMap<String, u32>,
     pub(super) links: LinkTable,
     pub(super) trace: TraceHash,
     pub(super) counters: Counters,
@@ -57,7 +56,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
             to_driver: ToDriver { events: sender, ids: SocketIds::default() },
             events,
             hosts: Vec::new(),
-            names: BTreeMap::new(),
+            names: SortedMap::new(),
             links: LinkTable::default(),
             counters: Counters::default(),
             effects: Vec::new(),

@@ -1,9 +1,10 @@
 //! Per-host driver state: node, disk, clock and connections.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tokio::sync::mpsc::UnboundedSender;
 use trial_node::{CloseReason, ConnId, Endpoint, Node, Signal, Time};
+use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
 use trial_world::{HostCore, HostSpec, WorldConfig};
 
@@ -40,8 +41,8 @@ pub(super) struct InFlightRequest {
 /// The connections of one process.
 #[derive(Debug, Default)]
 pub(super) struct Ends {
-    ends: BTreeMap<ConnId, End>,
-    names: BTreeMap<SocketId, ConnId>,
+    ends: SortedMap<ConnId, End>,
+    names: SortedMap<SocketId, ConnId>,
 }
 
 impl Ends {

@@ -4,7 +4,6 @@
 //! address book maps one to the other. Connections to unlisted endpoints are refused.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::rc::Rc;
@@ -17,6 +16,7 @@ use tokio::task::{LocalSet, yield_now};
 use tokio::time::timeout;
 use trial_faults::Fault;
 use trial_node::{Endpoint, Time};
+use trial_sorted::SortedMap;
 
 use super::fabric::{Fabric, ToDriver};
 use super::kernel::{Call, Kernel, KernelEvent, Stack};
@@ -35,7 +35,7 @@ pub struct Tcp {
 }
 
 /// Maps simulated endpoints to real listener addresses.
-type AddressBook = Rc<RefCell<BTreeMap<Endpoint, SocketAddr>>>;
+type AddressBook = Rc<RefCell<SortedMap<Endpoint, SocketAddr>>>;
 
 /// The sockets of one host.
 pub struct LoopbackSockets {

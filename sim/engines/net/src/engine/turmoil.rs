@@ -8,7 +8,6 @@
 //! on.
 
 use std::cell::RefCell;
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 use std::rc::Rc;
@@ -17,6 +16,7 @@ use std::time::Duration;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use trial_faults::{Fault, Links as FaultLinks};
 use trial_node::{Endpoint, Rng, Span, Time};
+use trial_sorted::SortedMap;
 use trial_world::{Latency, WorldConfig};
 use turmoil::net::{TcpListener, TcpStream};
 use turmoil::{Builder, Sim};
@@ -43,7 +43,7 @@ pub struct Turmoil {
     /// Startup state for each host's next boot.
     boots: Vec<Rc<RefCell<Option<Boot>>>>,
     /// Links that have been affected by faults.
-    links: BTreeMap<(u32, u32), Link>,
+    links: SortedMap<(u32, u32), Link>,
     /// The shortest latency of a link without faults.
     min_latency: Span,
     /// The most that such a link adds to `min_latency`.
@@ -100,7 +100,7 @@ impl Turmoil {
             names: Vec::new(),
             addresses: Vec::new(),
             boots: Vec::new(),
-            links: BTreeMap::new(),
+            links: SortedMap::new(),
             min_latency,
             latency_spread,
         }

@@ -1,11 +1,11 @@
 //! SASL OAUTHBEARER (RFC 7628).
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
+use trial_sorted::SortedMap;
 use trial_wire::messages::SaslAuthenticateResponse;
 
 use super::aws::{self, Iam};
@@ -50,18 +50,18 @@ enum Tokens {
 /// An OAUTHBEARER login.
 pub(crate) struct Bearer {
     tokens: Tokens,
-    extensions: BTreeMap<String, String>,
+    extensions: SortedMap<String, String>,
 }
 
 impl Bearer {
-    pub fn new(source: TokenSource, refresh: Refresh, extensions: BTreeMap<String, String>) -> Bearer {
+    pub fn new(source: TokenSource, refresh: Refresh, extensions: SortedMap<String, String>) -> Bearer {
         let tokens = Tokens::Fetched { source: Arc::new(source), refresh, latest: OnceLock::new() };
         Bearer { tokens, extensions }
     }
 
     /// A login to MSK with IAM.
     pub fn signed(iam: Iam) -> Bearer {
-        Bearer { tokens: Tokens::Signed(iam), extensions: BTreeMap::new() }
+        Bearer { tokens: Tokens::Signed(iam), extensions: SortedMap::new() }
     }
 
     pub(super) fn principal(&self) -> String {

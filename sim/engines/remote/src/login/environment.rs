@@ -1,10 +1,10 @@
 //! The environment variables that a login may read.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 /// A copy of the environment, so that tests can supply their own.
 #[derive(Clone, Default)]
-pub(crate) struct Environment(BTreeMap<String, String>);
+pub(crate) struct Environment(SortedMap<String, String>);
 
 impl Environment {
     /// Copies this process's variables, except those that are not Unicode.

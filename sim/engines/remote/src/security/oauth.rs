@@ -1,11 +1,11 @@
 //! Reads the OAUTHBEARER settings of Kafka's Java client, Strimzi's callback handler and librdkafka.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use percent_encoding::percent_decode_str;
 use serde_json::{Map, Value};
+use trial_sorted::SortedMap;
 use trial_text::properties::{Entry, Malformed};
 
 use super::sasl::{self, CLIENT_HANDLER, LOGIN_HANDLER, class, missing};
@@ -168,7 +168,7 @@ impl Settings<'_> {
         };
 
         let pairs = config.value.split_whitespace().map(|word| word.split_once('='));
-        let pairs: Option<BTreeMap<&str, &str>> = pairs.collect();
+        let pairs: Option<SortedMap<&str, &str>> = pairs.collect();
         let pairs = pairs.ok_or_else(|| at(&config, "write it as principal=NAME lifeSeconds=600"))?;
         let claim = |name, otherwise| pairs.get(name).copied().unwrap_or(otherwise);
         for (&name, &value) in &pairs {
@@ -378,7 +378,7 @@ impl Settings<'_> {
         Ok(Refresh { share, life_max: duration(life_max)?.filter(|life| !life.is_zero()) })
     }
 
-    fn extensions(&mut self) -> Result<BTreeMap<String, String>, Malformed> {
+    fn extensions(&mut self) -> Result<SortedMap<String, String>, Malformed> {
         let mut given = Vec::new();
         for (name, entry) in &self.options.0 {
             let prefixes = ["extension_", "unsecuredLoginExtension_", "oauth.sasl.extension."];
@@ -394,7 +394,7 @@ impl Settings<'_> {
             }
         }
 
-        let mut extensions = BTreeMap::new();
+        let mut extensions = SortedMap::new();
         for (entry, name, value) in given {
             super::check_literal(&Entry { value: value.to_owned(), ..entry.clone() })?;
             let is_name =

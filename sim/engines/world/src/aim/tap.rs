@@ -2,10 +2,11 @@
 //!
 //! Kafka answers in order on a connection, so whatever happens to one message also holds up those behind it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_faults::{Point, RequestFault};
 use trial_node::{CloseReason, ConnId, Effect, Input, Message, Request, Response, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::produce_response::TopicProduceResponse;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind};
 
@@ -21,7 +22,7 @@ use crate::world::HostId;
 /// The state of a tapped host's connections.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Tap {
-    lines: BTreeMap<ConnId, Line>,
+    lines: SortedMap<ConnId, Line>,
     /// The verdict on the request at which the host is held. The triggers must not count it again.
     held: Option<Verdict>,
 }

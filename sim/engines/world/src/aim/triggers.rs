@@ -1,9 +1,10 @@
 //! Counts the messages that match each armed trigger.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_faults::{Point, RequestFault, Trigger};
 use trial_node::Request;
+use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
 use trial_wire::messages::MetadataResponse;
 use trial_wire::{ApiKey, StrBytes, TopicName, Uuid};
@@ -36,13 +37,13 @@ pub struct Firing {
 /// All triggers of a world.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Triggers {
-    armed: BTreeMap<usize, Armed>,
-    hits: BTreeMap<usize, u64>,
+    armed: SortedMap<usize, Armed>,
+    hits: SortedMap<usize, u64>,
     pub(crate) firings: VecDeque<Firing>,
     /// The distinct kinds of request that each host has sent, until somebody takes them.
     pub(crate) sent: Vec<(HostId, ApiKey)>,
     /// A client learns a topic's id from a Metadata response, so the taps see every id before it is used.
-    topics: BTreeMap<Uuid, TopicName>,
+    topics: SortedMap<Uuid, TopicName>,
 }
 
 #[derive(Clone, Debug)]
@@ -82,7 +83,7 @@ pub(super) struct Verdict {
 #[derive(Clone, Copy)]
 pub(super) struct TopicFilter<'a> {
     wanted: Option<&'a str>,
-    names: &'a BTreeMap<Uuid, TopicName>,
+    names: &'a SortedMap<Uuid, TopicName>,
 }
 
 impl TopicFilter<'_> {

@@ -6,10 +6,11 @@
 
 mod inbound;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_disk::DiskUsage;
 use trial_node::{Input, Now, Rng, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind};
 
 use super::cargo::Scales;
@@ -60,7 +61,7 @@ pub(crate) struct BrokerThreads {
     network_threads: Vec<PoolId>,
     accepted: usize,
     handlers: PoolId,
-    channels: BTreeMap<u32, Channel>,
+    channels: SortedMap<u32, Channel>,
     jobs: Jobs,
     /// The job whose step the node is taking, and the time at which its disk work ends.
     stepping: Option<(u32, Time)>,
@@ -82,7 +83,7 @@ impl BrokerThreads {
             accepted: 0,
             handlers: scheduler.add_pool(process.handlers),
             scheduler,
-            channels: BTreeMap::new(),
+            channels: SortedMap::new(),
             jobs: Jobs::default(),
             stepping: None,
             answering: Span::ZERO,

@@ -5,9 +5,8 @@
 //!
 //! The I/O thread is a loop: it visits all of its partitions to build requests, then reads what has arrived.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, Effect, Input, Message, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind};
 
 use super::scheduler::Gauge;
@@ -28,8 +27,8 @@ struct Window {
 pub(crate) struct ClientThreads {
     model: Model,
     in_flight_max: u32,
-    windows: BTreeMap<ConnId, Window>,
-    sessions: BTreeMap<ConnId, FetchSession>,
+    windows: SortedMap<ConnId, Window>,
+    sessions: SortedMap<ConnId, FetchSession>,
     /// The partitions of the topics in use.
     partitions: u64,
     /// The end of the last pass over the partitions.
@@ -46,8 +45,8 @@ impl ClientThreads {
         ClientThreads {
             model,
             in_flight_max,
-            windows: BTreeMap::new(),
-            sessions: BTreeMap::new(),
+            windows: SortedMap::new(),
+            sessions: SortedMap::new(),
             partitions: 0,
             polled_at: Time::ZERO,
             same_turn: false,

@@ -1,14 +1,13 @@
 //! The logs of a broker, as far as messages reveal them.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
+use trial_sorted::SortedMap;
 
 use super::session::PartitionKey;
 
 /// Maps each log to the time at which its lock is free.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Replicas(BTreeMap<PartitionKey, Time>);
+pub(super) struct Replicas(SortedMap<PartitionKey, Time>);
 
 impl Replicas {
     pub(super) fn add(&mut self, key: PartitionKey) {

@@ -1,14 +1,13 @@
 //! Follows a fetch session (KIP-227), whose idle partitions cost CPU time although no message names them.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::SortedSet;
 use trial_wire::messages::FetchRequest;
 
 /// A partition's index and its topic's id.
 pub(super) type PartitionKey = (i32, u128);
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct FetchSession(BTreeSet<PartitionKey>);
+pub(super) struct FetchSession(SortedSet<PartitionKey>);
 
 impl FetchSession {
     /// Applies a request, and calls `added` for each new partition.

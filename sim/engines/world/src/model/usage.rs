@@ -1,8 +1,7 @@
 //! The resources that can limit a cluster, and the time for which each was busy.
 
-use std::collections::BTreeMap;
-
 use trial_node::Span;
+use trial_sorted::SortedMap;
 
 macro_rules! resources {
     ($($name:ident $key:literal $describe:literal $remedy:literal,)*) => {
@@ -58,7 +57,7 @@ resources! {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
     /// The busy time of each instance of a resource, such as each network thread.
-    busy: BTreeMap<(Resource, u64), Span>,
+    busy: SortedMap<(Resource, u64), Span>,
     /// Bytes sent to other zones.
     pub cross_zone_bytes: u64,
 }
@@ -77,8 +76,8 @@ impl Usage {
 
     /// Returns the utilization of each resource's busiest instance since `before`, taken `length` earlier.
     /// Network and disk count demand against their baseline, so they can exceed 1,000.
-    pub fn permille_since(&self, before: &Usage, length: Span) -> BTreeMap<Resource, u64> {
-        let mut highest = BTreeMap::new();
+    pub fn permille_since(&self, before: &Usage, length: Span) -> SortedMap<Resource, u64> {
+        let mut highest = SortedMap::new();
         for (key, busy) in &self.busy {
             let used = busy.0.saturating_sub(before.busy.get(key).map_or(0, |busy| busy.0));
             let permille = highest.entry(key.0).or_insert(0);

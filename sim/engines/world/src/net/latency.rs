@@ -44,6 +44,8 @@ impl Latency {
 
 #[cfg(test)]
 mod tests {
+    use trial_sorted::Sort;
+
     use super::*;
 
     #[test]
@@ -51,7 +53,7 @@ mod tests {
         let mut rng = Rng::named(1, "tail");
         let latency = Latency::LongTail { median: Span(1_000_000) };
         let mut drawn: Vec<u64> = (0..100_000).map(|_| latency.draw(&mut rng).0).collect();
-        drawn.sort_unstable();
+        drawn.stable_sort();
         let mean = drawn.iter().sum::<u64>() / 100_000;
         assert!((1_120_000..1_150_000).contains(&mean), "{mean}");
         assert!((985_000..1_015_000).contains(&drawn[50_000]), "{}", drawn[50_000]);
@@ -64,7 +66,7 @@ mod tests {
     fn uniform_reaches_both_ends() {
         let mut rng = Rng::named(1, "uniform");
         let latency = Latency::Uniform { low: Span(5), high: Span(7) };
-        let drawn: std::collections::BTreeSet<u64> = (0..100).map(|_| latency.draw(&mut rng).0).collect();
+        let drawn: trial_sorted::SortedSet<u64> = (0..100).map(|_| latency.draw(&mut rng).0).collect();
         assert_eq!(drawn.into_iter().collect::<Vec<_>>(), [5, 6, 7]);
     }
 }

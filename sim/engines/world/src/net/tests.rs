@@ -3,6 +3,7 @@
 use proptest::prelude::*;
 use trial_faults::{Fault, Hosts, Links, ResolvedFault};
 use trial_node::{Endpoint, Input, Io, Node, Now, OpenError, Request, Response, Span, Time};
+use trial_sorted::Sort;
 use trial_wire::messages::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
@@ -115,7 +116,7 @@ proptest! {
             moments.push((at, true, fault(kind, host)));
             moments.push((at + lasts, false, fault(kind, host)));
         }
-        moments.sort_by_key(|(at, inject, _)| (*at, *inject));
+        moments.stable_sort_by_key(|(at, inject, _)| (*at, *inject));
         for (at, inject, fault) in moments {
             world.run_until(Time(at * 1_000_000), &mut Ignore).unwrap();
             match inject {

@@ -1,8 +1,7 @@
 //! Checks that bank transfers neither create nor destroy money.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Content, RecordId, Time};
+use trial_sorted::SortedSet;
 
 use crate::client::{EventKinds, History};
 use crate::violation::Findings;
@@ -30,13 +29,13 @@ impl ClientProperty for Conservation {
         let removable = |(slot, offset)| history.partition(slot).1.removable.has(offset);
         let sent = transfers.clone().filter_map(|(id, _)| history.sent(id));
         let removed = sent.filter(|sent| sent.audited().is_none() && sent.acked().is_some_and(removable));
-        let halved: BTreeSet<u32> = removed.filter_map(|sent| sent.transaction()).collect();
+        let halved: SortedSet<u32> = removed.filter_map(|sent| sent.transaction()).collect();
         let is_whole = |id: &RecordId| {
             history.sent(*id).and_then(|sent| sent.transaction()).is_none_or(|t| !halved.contains(&t))
         };
 
         let topics = transfers.filter_map(|(id, _)| history.sent(id)?.acked());
-        let topics: BTreeSet<&str> =
+        let topics: SortedSet<&str> =
             topics.map(|(slot, _)| history.partition(slot).0.topic.as_str()).collect();
 
         for topic in topics {

@@ -1,8 +1,7 @@
 //! Checks that each consume-transform-produce pipeline meets its delivery guarantee.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Content, Offset, Time};
+use trial_sorted::{Sort, SortedMap};
 
 use crate::client::readers::Jump;
 use crate::client::transactions::{State, Transaction};
@@ -47,14 +46,14 @@ impl Input {
 }
 
 /// A pipeline's inputs, by partition slot.
-type Inputs = BTreeMap<u32, PartitionInputs>;
+type Inputs = SortedMap<u32, PartitionInputs>;
 
 /// The inputs from one partition, by offset.
 #[derive(Default)]
 struct PartitionInputs {
     /// Those that the audit found, in order. As a rule there are no others.
     audited: Vec<(Offset, Input)>,
-    others: BTreeMap<Offset, Input>,
+    others: SortedMap<Offset, Input>,
 }
 
 impl PartitionInputs {
@@ -68,7 +67,7 @@ impl PartitionInputs {
 
     fn in_order(mut self) -> Vec<(Offset, Input)> {
         self.audited.extend(self.others);
-        self.audited.sort_by_key(|(offset, _)| *offset);
+        self.audited.stable_sort_by_key(|(offset, _)| *offset);
         self.audited
     }
 }

@@ -3,13 +3,12 @@
 //! A coordinator replaces an empty group when a member of the other protocol joins, and deletes one that has no
 //! offsets. The next group of that name counts from zero. A member that was removed without noticing still holds an epoch of the old one.
 
-use std::collections::BTreeMap;
-
 use trial_node::Time;
 use trial_node::view::CoordinatorEntry;
+use trial_sorted::SortedMap;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct GroupEpochs(BTreeMap<String, Counting>);
+pub(crate) struct GroupEpochs(SortedMap<String, Counting>);
 
 #[derive(Clone, Copy, Debug)]
 struct Counting {

@@ -1,9 +1,9 @@
 //! Checks that a consumer group resumes from its committed offsets.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::{ClientEvent, GroupEvent, Offset, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::cause::Scope;
@@ -37,18 +37,18 @@ struct PendingCommit {
 
 #[derive(Clone, Default)]
 pub(crate) struct GroupPosition {
-    committed: BTreeMap<(StrBytes, TopicPartition), Committed>,
+    committed: SortedMap<(StrBytes, TopicPartition), Committed>,
     /// Keyed by consumer and commit number.
-    in_flight: BTreeMap<(u32, u64), PendingCommit>,
+    in_flight: SortedMap<(u32, u64), PendingCommit>,
     /// Assigned partitions for which the consumer has no position yet, with the group and its commits at the
     /// time of assignment.
-    begins: BTreeMap<(u32, TopicPartition), (StrBytes, Committed)>,
+    begins: SortedMap<(u32, TopicPartition), (StrBytes, Committed)>,
     /// The furthest position set by `auto.offset.reset`. A consumer may commit it without having read that far.
-    reset_to: BTreeMap<(StrBytes, TopicPartition), Offset>,
+    reset_to: SortedMap<(StrBytes, TopicPartition), Offset>,
     /// The group of each consumer that has had an assignment.
-    groups: BTreeMap<u32, StrBytes>,
+    groups: SortedMap<u32, StrBytes>,
     /// The highest offset that a member tried to commit.
-    offered: BTreeMap<(StrBytes, TopicPartition), Offset>,
+    offered: SortedMap<(StrBytes, TopicPartition), Offset>,
     /// Offsets that a group committed past without reading them, by partition slot. They may only hold
     /// markers, aborted records and removed records, which is known at the end.
     gaps: Vec<(Time, StrBytes, u32, Range<Offset>)>,

@@ -3,9 +3,8 @@
 mod contents;
 mod topics;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{ClientEvent, Content, GroupEvent, Offset, PolledRecord, RecordId, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{TopicName, Uuid};
 
 use crate::chunked::Chunked;
@@ -237,27 +236,27 @@ pub(crate) fn for_each_record<'a>(event: &'a ClientEvent, mut each: impl FnMut(E
 #[derive(Clone, Debug, Default)]
 pub(crate) struct History {
     sent: Vec<Chunked<SentRecord>>,
-    slots: BTreeMap<TopicPartition, u32>,
+    slots: SortedMap<TopicPartition, u32>,
     names: Vec<TopicPartition>,
     partitions: Vec<PartitionHistory>,
     /// Cache of recently used slots.
     recent: SlotCache,
-    lineages: BTreeMap<TopicName, topics::Lineage>,
+    lineages: SortedMap<TopicName, topics::Lineage>,
     /// True once any topic has been created again.
     has_successors: bool,
     positions: Positions,
     pub(crate) readers: Readers,
     pub(crate) group_epochs: GroupEpochs,
-    consumed: BTreeMap<TopicName, BTreeSet<u32>>,
+    consumed: SortedMap<TopicName, SortedSet<u32>>,
     acked_unread: u64,
     auditors: Option<u32>,
-    audited: BTreeSet<TopicPartition>,
+    audited: SortedSet<TopicPartition>,
     transactions: Transactions,
     /// The contents of all records other than `Content::Plain` ones.
     contents: contents::Contents,
     load: DeclaredLoad,
     /// The groups' final committed offsets.
-    committed_offsets: BTreeMap<(String, TopicPartition), Offset>,
+    committed_offsets: SortedMap<(String, TopicPartition), Offset>,
 }
 
 impl History {
@@ -315,7 +314,7 @@ impl History {
         read.chain(unread).filter(|id| !self.may_be_hidden(*id)).count()
     }
 
-    pub(crate) fn commit_offsets(&mut self, offsets: BTreeMap<(String, TopicPartition), Offset>) {
+    pub(crate) fn commit_offsets(&mut self, offsets: SortedMap<(String, TopicPartition), Offset>) {
         self.committed_offsets = offsets;
     }
 

@@ -1,8 +1,7 @@
 //! Checks that a partition has at most one owner per group epoch.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::StrBytes;
 
 use crate::client::{Event, EventKinds, History, ObservedEvent};
@@ -20,13 +19,13 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Default)]
 pub(crate) struct OneOwner {
     /// For each group and partition, the consumers that claim it.
-    owners: BTreeMap<(StrBytes, TopicPartition), BTreeMap<u32, Claim>>,
+    owners: SortedMap<(StrBytes, TopicPartition), SortedMap<u32, Claim>>,
     /// The keys of `owners` that each consumer claims, so that its events need no look at the others.
-    claimed: BTreeMap<u32, BTreeSet<(StrBytes, TopicPartition)>>,
+    claimed: SortedMap<u32, SortedSet<(StrBytes, TopicPartition)>>,
     /// The epoch and time of each consumer's latest assignment.
-    epochs: BTreeMap<u32, (i32, Time)>,
+    epochs: SortedMap<u32, (i32, Time)>,
     /// The time of each consumer's assignment before that. The latest may have been under way since then.
-    earlier: BTreeMap<u32, Time>,
+    earlier: SortedMap<u32, Time>,
 }
 
 #[derive(Clone)]
@@ -96,7 +95,7 @@ impl ClientProperty for OneOwner {
             Event::Single(ClientEvent::Group(
                 GroupEvent::Revoked { consumer, partitions } | GroupEvent::Lost { consumer, partitions },
             )) => {
-                let gone = BTreeSet::from_iter(partitions);
+                let gone = SortedSet::from_iter(partitions);
                 self.release(*consumer, |tp| gone.contains(tp));
             }
             Event::Single(ClientEvent::ClientStarted { consumers: true, first, count }) => {

@@ -1,10 +1,10 @@
 //! Follows each consumer group through its partitions, to find the jumps that settings allow: past expired
 //! records, to the end of the log, back after its offsets expired, and to where an operator put it.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::{GroupEvent, Offset, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::allowed::Allowed;
 use crate::client::History;
@@ -56,11 +56,11 @@ struct Progress {
 pub(crate) struct Readers {
     readers: Vec<DeclaredReader>,
     /// Each consumer's index in `readers`.
-    index: BTreeMap<u32, usize>,
+    index: SortedMap<u32, usize>,
     /// Keyed by reader index and partition slot.
-    progress: BTreeMap<(usize, u32), Progress>,
+    progress: SortedMap<(usize, u32), Progress>,
     /// The send time, `clock_behind` then, and offsets of unanswered commits, by consumer and commit number.
-    commits: BTreeMap<(u32, u64), (Time, Span, SlotOffsets)>,
+    commits: SortedMap<(u32, u64), (Time, Span, SlotOffsets)>,
     /// `offsets.retention.minutes`.
     pub(crate) offsets_retention: Option<Span>,
     /// The time by which the slowest broker's clock is behind now.
@@ -145,7 +145,7 @@ impl Readers {
         &mut self,
         at: Time,
         event: &GroupEvent,
-        slots: &BTreeMap<TopicPartition, u32>,
+        slots: &SortedMap<TopicPartition, u32>,
     ) {
         match event {
             GroupEvent::CommitInvoked { consumer, commit, offsets, .. } => {

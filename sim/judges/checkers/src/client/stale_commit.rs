@@ -1,8 +1,7 @@
 //! Checks that a member cannot commit offsets for a partition it has lost.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ClientEvent, GroupEvent, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::client::{Event, EventKinds, History, ObservedEvent};
@@ -25,7 +24,7 @@ struct Owner {
     /// The members that were assigned the partition earlier but may still own it, with their epochs. If its epoch
     /// is later, one is the true owner if this assignment arrived late, and not if the group began anew; either may
     /// commit. Any epoch will do if this assignment may come from a group that has been replaced.
-    rivals: BTreeMap<u32, i32>,
+    rivals: SortedMap<u32, i32>,
 }
 
 /// A commit sent after the partition was reassigned.
@@ -40,11 +39,11 @@ struct Stale {
 
 #[derive(Clone, Default)]
 pub(crate) struct StaleCommit {
-    owners: BTreeMap<(StrBytes, TopicPartition), Owner>,
+    owners: SortedMap<(StrBytes, TopicPartition), Owner>,
     /// The time of each consumer's latest assignment.
-    assigned: BTreeMap<u32, Time>,
+    assigned: SortedMap<u32, Time>,
     /// Keyed by consumer and commit number.
-    pending: BTreeMap<(u32, u64), Stale>,
+    pending: SortedMap<(u32, u64), Stale>,
 }
 
 impl ClientProperty for StaleCommit {
@@ -71,7 +70,7 @@ impl ClientProperty for StaleCommit {
 
                 for tp in partitions {
                     let key = (group.clone(), tp.clone());
-                    let mut rivals = BTreeMap::new();
+                    let mut rivals = SortedMap::new();
                     if let Some(before) = self.owners.remove(&key) {
                         rivals = before.rivals;
                         rivals.insert(before.consumer, before.epoch);

@@ -1,12 +1,11 @@
 //! Tests that each transaction and group property accepts a valid history and rejects a broken one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{
     ClientEvent, Content, GroupEvent, Offset, PolledRecord, Property, RecordId, Time, TopicPartition,
     TransactionEvent, TransactionId, TransactionOutcome,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 
 use crate::testing::{evidence, only};
@@ -96,7 +95,7 @@ fn check(
     }
     checkers.audited(TopicPartition::new("orders", 0));
     let group = ("billing".to_owned(), TopicPartition::new("orders", 0));
-    checkers.committed_offsets(BTreeMap::from([(group, Offset(committed))]));
+    checkers.committed_offsets(SortedMap::from([(group, Offset(committed))]));
     checkers.finish(Time(3), &[]);
     checkers
 }
@@ -123,7 +122,7 @@ fn detects_an_aborted_read() {
     let broken = with(transaction(false), &[aborted, seen]);
     let what = "consumer 3 read lists-0 offset 0: record 0 of producer 0, whose transaction 0 was aborted";
     fires(Property::AbortedRead, &broken, &[], what);
-    let load = DeclaredLoad { read_uncommitted: BTreeSet::from([3]), ..DeclaredLoad::default() };
+    let load = DeclaredLoad { read_uncommitted: SortedSet::from([3]), ..DeclaredLoad::default() };
     assert_eq!(evidence(&check(Property::AbortedRead, load, &broken, &[], 0)), Vec::<&str>::new());
     // Crashing before the commit request also aborts the transaction.
     let died = ClientEvent::ClientStarted { consumers: false, first: 0, count: 1 };

@@ -1,9 +1,9 @@
 //! Tracks the state and outcome of each client transaction.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::{RecordId, TransactionEvent, TransactionId, TransactionOutcome};
+use trial_sorted::SortedMap;
 
 /// A transaction's state, as known to its client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,9 +41,9 @@ impl Transaction {
 pub(crate) struct Transactions {
     list: Vec<Transaction>,
     /// The transaction that each producer has open.
-    open: BTreeMap<u32, u32>,
+    open: SortedMap<u32, u32>,
     /// Each consumer's current transaction.
-    reading: BTreeMap<u32, u32>,
+    reading: SortedMap<u32, u32>,
 }
 
 impl Transactions {

@@ -81,7 +81,7 @@ mod tests {
     fn behaves_like_a_map() {
         let mut rng = trial_node::Rng::named(1, "unread");
         let mut unread = Unread::default();
-        let mut map = std::collections::BTreeMap::new();
+        let mut map = trial_sorted::SortedMap::new();
         for sequence in 0..5_000 {
             let offset = Offset(rng.below(60) as i64);
             if rng.chance(2, 5) {

@@ -1,8 +1,7 @@
 //! Checks that transactions never read each other's writes in a cycle (G1c).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Time;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::client::transactions::State;
 use crate::client::{Event, EventKinds, History, ObservedEvent, SentRecord};
@@ -19,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Default)]
 pub(crate) struct WriteReadCycle {
     /// For each transaction, the transactions that read its writes.
-    readers: BTreeMap<u32, BTreeSet<u32>>,
+    readers: SortedMap<u32, SortedSet<u32>>,
 }
 
 impl ClientProperty for WriteReadCycle {
@@ -63,8 +62,8 @@ impl ClientProperty for WriteReadCycle {
 }
 
 /// Finds a cycle in a directed graph and returns its nodes in edge order.
-fn find_cycle(edges: &BTreeMap<u32, BTreeSet<u32>>) -> Option<Vec<u32>> {
-    let mut done = BTreeSet::new();
+fn find_cycle(edges: &SortedMap<u32, SortedSet<u32>>) -> Option<Vec<u32>> {
+    let mut done = SortedSet::new();
     for &root in edges.keys() {
         // The path from the root, with each node's unexplored edges.
         let next = |node: &u32| edges.get(node).into_iter().flatten().copied().collect::<Vec<u32>>();

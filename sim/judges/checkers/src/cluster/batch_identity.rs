@@ -1,9 +1,8 @@
 //! Checks that an offset and a leader epoch identify the same batch on every replica.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BatchView;
 use trial_node::{LeaderEpoch, Offset, Time};
+use trial_sorted::SortedMap;
 
 use crate::chunked::Chunked;
 use crate::model::{Change, ClusterModel, PerSlot, ReplicaChanges, first_from, same_batch, show};
@@ -18,7 +17,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct BatchIdentity {
-    seen: PerSlot<BTreeMap<LeaderEpoch, Chunked<BatchView>>>,
+    seen: PerSlot<SortedMap<LeaderEpoch, Chunked<BatchView>>>,
 }
 
 impl ClusterProperty for BatchIdentity {

@@ -1,8 +1,7 @@
 //! Checks that a partition has at most one leader per leader epoch.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Time};
+use trial_sorted::SortedMap;
 
 use crate::model::{Change, ClusterModel, ReplicaChanges, Slot};
 use crate::violation::Findings;
@@ -16,7 +15,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct OneLeader {
-    leaders: BTreeMap<(Slot, LeaderEpoch), NodeId>,
+    leaders: SortedMap<(Slot, LeaderEpoch), NodeId>,
 }
 
 impl ClusterProperty for OneLeader {

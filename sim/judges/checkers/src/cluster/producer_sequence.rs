@@ -1,9 +1,8 @@
 //! Checks that each producer's sequence numbers appear in the log without gaps or repeats.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BatchView;
 use trial_node::{Offset, ProducerEpoch, ProducerId, Time};
+use trial_sorted::SortedMap;
 
 use crate::cause::Scope;
 use crate::model::{Change, ClusterModel, PerReplica, ReplicaChanges, show};
@@ -18,7 +17,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 };
 
 /// The epoch, sequence and offset of each producer's last record.
-type LastSequences = BTreeMap<ProducerId, (ProducerEpoch, i32, Offset)>;
+type LastSequences = SortedMap<ProducerId, (ProducerEpoch, i32, Offset)>;
 
 #[derive(Clone, Default)]
 pub(crate) struct ProducerSequence {

@@ -4,12 +4,11 @@
 mod batches;
 mod quorum;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 
 pub(crate) use batches::{Batches, first_difference, first_from, same_batch, show};
@@ -78,7 +77,7 @@ pub(crate) struct Committed {
     pub(crate) batches: Batches,
     pub(crate) end: Offset,
     /// The end of the prefix as last extended in each leader epoch.
-    ends: BTreeMap<LeaderEpoch, Offset>,
+    ends: SortedMap<LeaderEpoch, Offset>,
 }
 
 impl Committed {
@@ -120,9 +119,9 @@ pub(crate) struct ClusterModel {
     /// The other results of that update.
     found: ReplicaUpdate,
     /// The partitions in which each broker has at some time led with uncommitted records. An idle one is not looked at.
-    written: BTreeMap<NodeId, BTreeSet<Slot>>,
+    written: SortedMap<NodeId, SortedSet<Slot>>,
     /// The newest partition of each name.
-    named: BTreeMap<TopicPartition, Slot>,
+    named: SortedMap<TopicPartition, Slot>,
     /// Brokers started with logs that predate the run.
     pub(crate) began_with_data: bool,
     /// The newest metadata any broker has applied: its offset, digest and partition states.

@@ -1,9 +1,8 @@
 //! Models the metadata quorum for the checkers.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::{BatchView, BrokerView, QuorumView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset};
+use trial_sorted::SortedMap;
 
 use super::{Batches, Committed};
 
@@ -23,8 +22,8 @@ pub(crate) struct QuorumNode {
 /// The metadata quorum: every node's log and the committed prefix.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct QuorumModel {
-    nodes: BTreeMap<NodeId, QuorumNode>,
-    pub(crate) observers: std::collections::BTreeSet<NodeId>,
+    nodes: SortedMap<NodeId, QuorumNode>,
+    pub(crate) observers: trial_sorted::SortedSet<NodeId>,
     committed: Committed,
 }
 

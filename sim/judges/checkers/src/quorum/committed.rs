@@ -1,8 +1,7 @@
 //! Checks that committed metadata is never changed or lost.
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, Offset, Time};
+use trial_sorted::SortedMap;
 
 use crate::model::{QuorumChange, QuorumModel, first_difference, show};
 use crate::violation::Findings;
@@ -17,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct QuorumCommitted {
-    matched: BTreeMap<NodeId, Offset>,
+    matched: SortedMap<NodeId, Offset>,
 }
 
 impl QuorumProperty for QuorumCommitted {

@@ -1,8 +1,7 @@
 //! Checks that commits and votes would survive a power failure, without waiting for one at the wrong moment.
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, Offset, Time};
+use trial_sorted::SortedMap;
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
@@ -18,7 +17,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 #[derive(Clone, Default)]
 pub(crate) struct QuorumDurable {
     /// The end of each voter's flushed log.
-    flushed: BTreeMap<NodeId, Offset>,
+    flushed: SortedMap<NodeId, Offset>,
 }
 
 impl QuorumProperty for QuorumDurable {

@@ -1,9 +1,8 @@
 //! Checks that brokers at the same metadata offset have the same metadata image.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::MetadataView;
 use trial_node::{NodeId, Offset, Time};
+use trial_sorted::SortedMap;
 
 use crate::violation::Findings;
 use crate::{Property, PropertyInfo};
@@ -17,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 /// Remembers the first digest seen at each offset and the node that reported it.
 #[derive(Clone, Default)]
 pub(crate) struct MetadataAgreement {
-    digests: BTreeMap<Offset, (u128, NodeId)>,
+    digests: SortedMap<Offset, (u128, NodeId)>,
 }
 
 impl MetadataAgreement {

@@ -1,8 +1,7 @@
 //! Checks that a node's quorum epoch and high watermark never decrease.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Time};
+use trial_sorted::SortedMap;
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
@@ -17,7 +16,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct QuorumMonotonic {
-    epochs: BTreeMap<NodeId, LeaderEpoch>,
+    epochs: SortedMap<NodeId, LeaderEpoch>,
 }
 
 impl QuorumProperty for QuorumMonotonic {

@@ -1,8 +1,7 @@
 //! Checks that each quorum epoch has at most one leader and one vote per node.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Time};
+use trial_sorted::SortedMap;
 
 use crate::model::{QuorumChange, QuorumModel};
 use crate::violation::Findings;
@@ -17,8 +16,8 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 #[derive(Clone, Default)]
 pub(crate) struct OneQuorumLeader {
-    leaders: BTreeMap<LeaderEpoch, NodeId>,
-    votes: BTreeMap<(NodeId, LeaderEpoch), NodeId>,
+    leaders: SortedMap<LeaderEpoch, NodeId>,
+    votes: SortedMap<(NodeId, LeaderEpoch), NodeId>,
 }
 
 impl QuorumProperty for OneQuorumLeader {

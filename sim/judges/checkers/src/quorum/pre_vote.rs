@@ -1,9 +1,8 @@
 //! Checks that a voter stands by a leader that it hears from. Otherwise one cut-off node could force an election.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BrokerView;
 use trial_node::{LeaderEpoch, NodeId, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::VoteResponse;
 
 use crate::model::QuorumChange;
@@ -19,7 +18,7 @@ pub(crate) const INFO: PropertyInfo = PropertyInfo {
 
 /// The epoch and time in which each follower's log last grew.
 #[derive(Clone, Default)]
-pub(crate) struct PreVote(BTreeMap<NodeId, (LeaderEpoch, Time)>);
+pub(crate) struct PreVote(SortedMap<NodeId, (LeaderEpoch, Time)>);
 
 impl PreVote {
     pub(crate) fn changed(&mut self, at: Time, change: &QuorumChange<'_>) {

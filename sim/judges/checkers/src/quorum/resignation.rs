@@ -1,9 +1,8 @@
 //! Checks that a quorum leader without a majority gives up, so that brokers look for the real one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{RequestKind, Uuid};
 
 use crate::model::{QuorumChange, QuorumModel};
@@ -24,14 +23,14 @@ const TIMEOUTS_MAX: u64 = 2;
 
 #[derive(Clone, Default)]
 pub(crate) struct Resignation {
-    replaced: BTreeMap<NodeId, Support>,
+    replaced: SortedMap<NodeId, Support>,
 }
 
 /// The fetches that a replaced leader has had since a write.
 #[derive(Clone)]
 struct Support {
     since: Time,
-    fetchers: BTreeSet<NodeId>,
+    fetchers: SortedSet<NodeId>,
 }
 
 impl Resignation {
@@ -60,7 +59,7 @@ impl Resignation {
             return;
         }
 
-        let anew = || Support { since: at, fetchers: BTreeSet::new() };
+        let anew = || Support { since: at, fetchers: SortedSet::new() };
         let support = self.replaced.entry(node).or_insert_with(anew);
         let followers = model.voters().filter(|voter| support.fetchers.contains(voter)).count();
         let voters = model.voters().count();

@@ -1,9 +1,8 @@
 //! One share group: its settings, its members' sessions, and a ledger for each partition.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::ledger::Ledger;
@@ -12,7 +11,7 @@ use super::ledger::Ledger;
 pub(super) struct Group {
     pub settings: Settings,
     pub members: Members,
-    pub ledgers: BTreeMap<TopicIdPartition, Ledger>,
+    pub ledgers: SortedMap<TopicIdPartition, Ledger>,
     /// The ledgers from before the offsets were moved or deleted.
     pub retired: Vec<(TopicIdPartition, Ledger)>,
     /// The requests to move or delete the offsets that were not refused.
@@ -44,7 +43,7 @@ impl Group {
         Group {
             settings: Settings::read(id, broker),
             members: Members::default(),
-            ledgers: BTreeMap::new(),
+            ledgers: SortedMap::new(),
             retired: Vec::new(),
             resets_asked: 0,
             lost_fetches: 0,
@@ -135,7 +134,7 @@ pub(super) struct Session {
 pub(super) struct Members {
     sessions: Vec<Session>,
     /// The latest session of each member with each broker, until the connections that it used are closed.
-    latest: BTreeMap<(StrBytes, NodeId), (SessionId, Vec<ConnId>)>,
+    latest: SortedMap<(StrBytes, NodeId), (SessionId, Vec<ConnId>)>,
     /// The numbers of members with a session, and of those that hold records.
     present: u64,
     busy: u64,

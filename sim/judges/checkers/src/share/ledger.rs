@@ -1,8 +1,9 @@
 //! Everything that was said about each record of one partition in one share group.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{LeaderEpoch, Offset, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::group::SessionId;
@@ -25,7 +26,7 @@ pub(super) struct Ledger {
     pub loader: Option<StrBytes>,
     /// The brokers whose writes were refused for their leader epoch, and that have not loaded twice in a row since,
     /// with the time of the refusal.
-    pub fenced: BTreeMap<StrBytes, Time>,
+    pub fenced: SortedMap<StrBytes, Time>,
     /// The time of the last such second load.
     pub reloaded_at: Option<Time>,
     /// A client's reset has reached the share coordinator. It takes effect when a leader next loads the state.

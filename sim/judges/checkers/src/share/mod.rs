@@ -14,13 +14,12 @@ mod state;
 mod tests;
 mod verdict;
 
-use std::collections::BTreeMap;
-
 use trial_node::trace::ShareChange;
 use trial_node::view::BrokerView;
 use trial_node::{
     ConnId, NodeId, Offset, Request, Response, Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use crate::model::{Change, ClusterModel};
@@ -70,11 +69,11 @@ pub fn is_about_share_groups(property: Property) -> bool {
 /// All share groups of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ShareGroups {
-    groups: BTreeMap<StrBytes, Group>,
+    groups: SortedMap<StrBytes, Group>,
     /// The unanswered requests, by broker, connection and correlation id.
-    unanswered: BTreeMap<(NodeId, ConnId, i32), Unanswered>,
+    unanswered: SortedMap<(NodeId, ConnId, i32), Unanswered>,
     /// The time at which each replica last saw its leader epoch change.
-    epoch_changed_at: BTreeMap<(NodeId, TopicIdPartition), Time>,
+    epoch_changed_at: SortedMap<(NodeId, TopicIdPartition), Time>,
     /// False if `share.version` starts too low for dead letter queues.
     has_dead_letter_queues: bool,
     /// The requests to make it too low that were not refused.

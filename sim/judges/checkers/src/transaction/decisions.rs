@@ -1,10 +1,9 @@
 //! Tracks the transaction coordinators' decisions by reading their committed logs.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_coordinator::transaction::record::{decode_key, decode_value};
 use trial_node::view::{BrokerView, TransactionState};
 use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 /// The latest logged state of a producer's transaction.
 #[derive(Clone, Debug)]
@@ -12,29 +11,29 @@ pub(crate) struct LoggedTransaction {
     pub(crate) transactional_id: String,
     pub(crate) producer_epoch: ProducerEpoch,
     pub(crate) state: TransactionState,
-    pub(crate) partitions: BTreeSet<TopicPartition>,
+    pub(crate) partitions: SortedSet<TopicPartition>,
 }
 
 /// A decision to commit or abort a transaction.
 #[derive(Clone, Debug)]
 pub(crate) struct Decision {
     pub(crate) commit: bool,
-    pub(crate) partitions: BTreeSet<TopicPartition>,
+    pub(crate) partitions: SortedSet<TopicPartition>,
 }
 
 /// A transaction that its coordinator has logged as complete.
 #[derive(Clone, Debug)]
 pub(crate) struct Completed {
     pub(crate) producer_id: ProducerId,
-    pub(crate) partitions: BTreeSet<TopicPartition>,
+    pub(crate) partitions: SortedSet<TopicPartition>,
 }
 
 /// The decisions of all transaction coordinators.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Decisions {
-    current: BTreeMap<ProducerId, LoggedTransaction>,
+    current: SortedMap<ProducerId, LoggedTransaction>,
     /// Keyed by the producer id and epoch in the markers.
-    decided: BTreeMap<(ProducerId, ProducerEpoch), Decision>,
+    decided: SortedMap<(ProducerId, ProducerEpoch), Decision>,
 }
 
 impl Decisions {
@@ -54,7 +53,7 @@ impl Decisions {
         commit: bool,
         tp: TopicPartition,
     ) {
-        let none = Decision { commit, partitions: BTreeSet::new() };
+        let none = Decision { commit, partitions: SortedSet::new() };
         let decision = self.decided.entry((producer_id, epoch)).or_insert(none);
         if decision.commit == commit {
             decision.partitions.insert(tp);

@@ -1,9 +1,8 @@
 //! Derives the open, ended and aborted transactions from a log's batches.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::{AbortedTransactionView, BatchView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::ControlType;
 
 /// A transaction marker in a log.
@@ -49,7 +48,7 @@ pub(crate) struct OpenTransaction {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LogTransactions {
     name: Option<(TopicPartition, TopicIdPartition)>,
-    open: BTreeMap<ProducerId, OpenTransaction>,
+    open: SortedMap<ProducerId, OpenTransaction>,
     /// First offset and marker of transactions that ended, in the order of their markers.
     ended: Vec<(Offset, Offset)>,
     /// Aborted transactions in the order of their markers.
@@ -61,7 +60,7 @@ impl LogTransactions {
         self.open.get(&producer_id).copied()
     }
 
-    pub(crate) fn all_open(&self) -> &BTreeMap<ProducerId, OpenTransaction> {
+    pub(crate) fn all_open(&self) -> &SortedMap<ProducerId, OpenTransaction> {
         &self.open
     }
 
@@ -73,7 +72,7 @@ impl LogTransactions {
     pub(crate) fn replace_aborted(&mut self, from: Offset, left: Vec<AbortedTransactionView>) {
         self.aborted.retain(|aborted| aborted.last_offset < from);
         self.aborted.extend(left);
-        self.aborted.sort_unstable_by_key(|aborted| aborted.last_offset);
+        self.aborted.stable_sort_by_key(|aborted| aborted.last_offset);
     }
 
     /// Sets the partition that this log belongs to.

@@ -8,14 +8,13 @@ pub(crate) mod stable_offset;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::TRANSACTION_STATE;
 use trial_node::view::BrokerView;
 use trial_node::{
     Disk, DiskError, NodeId, Offset, ProducerEpoch, ProducerId, Property, Time, TopicIdPartition,
     TopicPartition,
 };
+use trial_sorted::SortedMap;
 
 use crate::model::{Change, PerSlot, Slot};
 use crate::violation::Findings;
@@ -30,11 +29,11 @@ pub(crate) struct TransactionChecks {
     registered: bool,
     one_marker: bool,
     /// Transaction state of each replica's log.
-    replicas: PerSlot<BTreeMap<NodeId, LogTransactions>>,
+    replicas: PerSlot<SortedMap<NodeId, LogTransactions>>,
     /// True once any log has had a transaction.
     has_transactions: bool,
     /// Transaction state of each partition's committed prefix.
-    committed: BTreeMap<Slot, LogTransactions>,
+    committed: SortedMap<Slot, LogTransactions>,
     /// The coordinators' committed decisions.
     decisions: Decisions,
 }
@@ -47,7 +46,7 @@ impl TransactionChecks {
             one_marker: wanted(one_marker::INFO.property),
             replicas: PerSlot::default(),
             has_transactions: false,
-            committed: BTreeMap::new(),
+            committed: SortedMap::new(),
             decisions: Decisions::default(),
         }
     }

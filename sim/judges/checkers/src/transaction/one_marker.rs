@@ -1,9 +1,8 @@
 //! Checks that a transaction's markers match its coordinator's decision in every partition.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::BrokerView;
 use trial_node::{Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::model::Slot;
 use crate::transaction::decisions::{Completed, Decisions};
@@ -63,7 +62,7 @@ pub(crate) fn check_completed(
     at: Time,
     coordinator: &dyn BrokerView,
     completed: &[Completed],
-    committed: &BTreeMap<Slot, LogTransactions>,
+    committed: &SortedMap<Slot, LogTransactions>,
     out: &mut Findings,
 ) {
     for Completed { producer_id, partitions } in completed {

@@ -1,9 +1,8 @@
 //! Checks that a replica's last stable offset, open transactions and aborted transaction index match its log.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::{AbortedTransactionView, BrokerView};
 use trial_node::{Disk, DiskError, Offset, ProducerId, Time, TopicIdPartition};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::model::Change;
 use crate::transaction::log_transactions::{LogTransactions, Marker, OpenTransaction};
@@ -109,9 +108,9 @@ pub(crate) fn check(
     broker
         .open_transactions(tp, &mut |t| is_same &= unmatched.next() == Some((t.producer_id, t.first_offset)));
     if !is_same || unmatched.next().is_some() {
-        let mut open = BTreeMap::new();
+        let mut open = SortedMap::new();
         broker.open_transactions(tp, &mut |t| _ = open.insert(t.producer_id, t.first_offset));
-        let expected: BTreeMap<ProducerId, Offset> = in_log().collect();
+        let expected: SortedMap<ProducerId, Offset> = in_log().collect();
         out.about(name, None).report(
             at,
             vec![format!(
@@ -136,10 +135,10 @@ pub(crate) fn check(
     broker.aborted_transactions(disk, tp, from, view.log_end_offset, &mut |aborted| {
         indexed.extend(undeleted(change, aborted));
     })?;
-    indexed.sort_unstable();
+    indexed.stable_sort();
     let recent = fold.aborted().iter().filter(|aborted| aborted.last_offset >= from);
     let mut expected: Vec<_> = recent.filter_map(|aborted| undeleted(change, *aborted)).collect();
-    expected.sort_unstable();
+    expected.stable_sort();
 
     if indexed == expected {
         return Ok(());
@@ -168,7 +167,7 @@ pub(crate) fn check(
 /// Returns true if an uncommitted marker may end a transaction that began before the log start.
 fn start_may_be_unstable(change: &Change<'_>) -> bool {
     let head = &change.now.head;
-    let mut producers = BTreeSet::new();
+    let mut producers = SortedSet::new();
     let mut markers = change.now.batches.from(head.log_start_offset).filter(|batch| batch.control);
     head.log_start_offset > Offset::ZERO
         && markers
@@ -201,7 +200,7 @@ fn matches_compacted_log(
     broker.batches(disk, tp, start, &mut |batch| batches.push(batch))?;
 
     let mut left = LogTransactions::default();
-    let mut others = BTreeMap::new();
+    let mut others = SortedMap::new();
     for batch in batches.iter().filter(|batch| batch.transactional) {
         if !batch.control {
             left.data(batch);
@@ -241,7 +240,7 @@ fn show_missing(aborted: &[AbortedTransactionView], others: &[AbortedTransaction
     if list.is_empty() { "none".to_owned() } else { list.join(", ") }
 }
 
-fn show(open: &BTreeMap<ProducerId, Offset>) -> String {
+fn show(open: &SortedMap<ProducerId, Offset>) -> String {
     let list: Vec<String> = open.iter().map(|(id, first)| format!("{id} from {first}")).collect();
     format!("[{}]", list.join(", "))
 }

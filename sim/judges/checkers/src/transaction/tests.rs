@@ -1,7 +1,5 @@
 //! Tests that each broker-side transaction property accepts a healthy cluster and rejects a broken one.
 
-use std::collections::BTreeSet;
-
 use trial_coordinator::transaction::record::{TransactionLogValue, encode};
 use trial_coordinator::transaction::{TransactionConfig, TransactionCoordinator};
 use trial_coordinator::{Coordinator, LogRecord};
@@ -10,6 +8,7 @@ use trial_node::{
     ConnId, Effect, LeaderEpoch, Message, Offset, PolledRecord, ProducerEpoch, ProducerId, Property, Request,
     Response, Time, TopicIdPartition, TopicPartition,
 };
+use trial_sorted::SortedSet;
 use trial_wire::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, TransactionalId};
 use trial_wire::{TopicName, Uuid};
 
@@ -164,7 +163,7 @@ fn a_truncated_transaction_is_forgotten() {
     assert_eq!(evidence(&checkers), nothing());
 }
 
-fn log_value(state: TransactionState, partitions: BTreeSet<TopicPartition>) -> TransactionLogValue {
+fn log_value(state: TransactionState, partitions: SortedSet<TopicPartition>) -> TransactionLogValue {
     TransactionLogValue {
         producer_id: PRODUCER,
         previous_producer_id: ProducerId::NONE,
@@ -371,7 +370,7 @@ fn detects_a_coordinator_that_lost_state() {
     assert_eq!(evidence(&checkers), [what]);
 
     let mut one = cluster().0;
-    let value = log_value(TransactionState::Ongoing, BTreeSet::from([TopicPartition::new("orders", 0)]));
+    let value = log_value(TransactionState::Ongoing, SortedSet::from([TopicPartition::new("orders", 0)]));
     let record = encode("billing-0", Some(&value), 2);
     let mut knows = TransactionCoordinator::new(TransactionConfig::default());
     let key = &record.key[..];
@@ -416,7 +415,7 @@ fn a_stale_request_is_not_held_against_the_next_coordinator() {
     for (is_loaded_again, violations) in [(false, 1), (true, 0)] {
         let bumped = TransactionLogValue {
             producer_epoch: ProducerEpoch(1),
-            ..log_value(TransactionState::Empty, BTreeSet::new())
+            ..log_value(TransactionState::Empty, SortedSet::new())
         };
         let record = encode("billing-0", Some(&bumped), 2);
         let mut knows = TransactionCoordinator::new(TransactionConfig::default());

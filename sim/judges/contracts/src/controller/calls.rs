@@ -1,15 +1,14 @@
 //! Follows the requests on a node's controller listener. A connection serves one at a time, and the rest wait.
 
-use std::collections::BTreeMap;
-
 use trial_broker::CONTROLLER_PORT;
 use trial_node::{ConnId, Effect, Input, Message, Request, Response};
+use trial_sorted::SortedMap;
 use trial_wire::ResponseKind;
 
 #[derive(Clone, Default)]
 pub(super) struct Calls {
     /// The number of unanswered requests on each connection.
-    open: BTreeMap<ConnId, usize>,
+    open: SortedMap<ConnId, usize>,
 }
 
 impl Calls {

@@ -7,12 +7,12 @@ mod active;
 mod calls;
 mod quorum;
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use crate::{Breaches, Contract, Moment, Step};
@@ -22,7 +22,7 @@ use quorum::QuorumWatch;
 
 #[derive(Clone, Default)]
 pub(crate) struct ControllerRules {
-    nodes: BTreeMap<NodeId, Watched>,
+    nodes: SortedMap<NodeId, Watched>,
     /// False if the input in hand cannot concern the quorum or the controller.
     is_relevant: bool,
 }

@@ -1,16 +1,15 @@
 //! Puts the responses of all group APIs into one form, in which they can be merged and compared.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use trial_node::TopicIdPartition;
+use trial_sorted::SortedSet;
 use trial_wire::messages::{
     ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatResponse, DescribeGroupsResponse, JoinGroupResponse,
     OffsetFetchResponse, consumer_group_describe_response,
 };
 use trial_wire::{ErrorCode, ResponseKind, StrBytes, Uuid};
 
-pub(super) type Partitions = BTreeSet<TopicIdPartition>;
+pub(super) type Partitions = SortedSet<TopicIdPartition>;
 
 /// One statement of a response.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

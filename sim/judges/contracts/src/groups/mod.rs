@@ -12,12 +12,11 @@ mod shard;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_broker::{Broker, CoordinatorEvent};
 use trial_coordinator::ClusterMetadata;
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, Message, NodeId, Now, Offset};
+use trial_sorted::SortedMap;
 use trial_wire::{TopicName, Uuid};
 use trial_world::StepInput;
 
@@ -28,7 +27,7 @@ use shard::{Occasion, Shard};
 
 #[derive(Clone, Default)]
 pub(crate) struct GroupRules {
-    brokers: BTreeMap<NodeId, Coordinators>,
+    brokers: SortedMap<NodeId, Coordinators>,
     memory: Memory,
 }
 
@@ -37,9 +36,9 @@ pub(crate) struct GroupRules {
 struct Coordinators {
     requests: Requests,
     /// The loaded ones, by partition.
-    shards: BTreeMap<i32, Shard>,
+    shards: SortedMap<i32, Shard>,
     /// The id and partition count of each topic, as of `metadata_offset`.
-    topics: BTreeMap<TopicName, (Uuid, i32)>,
+    topics: SortedMap<TopicName, (Uuid, i32)>,
     metadata_offset: Option<Offset>,
 }
 
@@ -89,7 +88,7 @@ impl Coordinators {
             self.check_notifications(broker, is_timeout.then_some(now), &news, out);
         }
 
-        let mut events: BTreeMap<i32, Vec<CoordinatorEvent>> = BTreeMap::new();
+        let mut events: SortedMap<i32, Vec<CoordinatorEvent>> = SortedMap::new();
         for (partition, event) in broker.group_events() {
             events.entry(*partition).or_default().push(*event);
         }
@@ -119,7 +118,7 @@ impl Coordinators {
             return News::default();
         }
 
-        let mut topics = BTreeMap::new();
+        let mut topics = SortedMap::new();
         metadata.topic_names(&mut |name| {
             topics.extend(
                 metadata.topic_id(name).zip(metadata.partition_count(name)).map(|it| (name.clone(), it)),

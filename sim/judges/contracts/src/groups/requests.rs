@@ -1,9 +1,8 @@
 //! Follows each request to a group coordinator until it is answered, and holds the answer against the model's.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::CoordinatorCallId;
 use trial_node::{ConnId, Request, Response};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, ErrorCode, RequestKind};
 
@@ -22,7 +21,7 @@ pub(super) type Key = (ConnId, i32);
 
 /// The unanswered requests of one broker.
 #[derive(Clone, Default)]
-pub(super) struct Requests(BTreeMap<Key, Open>);
+pub(super) struct Requests(SortedMap<Key, Open>);
 
 #[derive(Clone)]
 struct Open {
@@ -180,8 +179,8 @@ fn compare(api: ApiKey, mut given: Vec<Item>, mut due: Vec<Item>) -> Option<Stri
         !(is_group && is_unasked(item)) || due.iter().any(|due| due.subject == item.subject)
     });
 
-    given.sort();
-    due.sort();
+    given.stable_sort();
+    due.stable_sort();
     let same = given.iter().zip(&due).take_while(|(given, due)| given == due).count();
     let in_words = |item: Option<&Item>| item.map_or("nothing more".to_owned(), shortened);
     (given != due)

@@ -7,6 +7,7 @@ use trial_coordinator::group::inspect::{
 };
 use trial_node::view::CoordinatorEntry;
 use trial_node::{Node, Now, Time};
+use trial_sorted::Sort;
 use trial_wire::RequestKind;
 
 use super::News;
@@ -142,7 +143,7 @@ pub(super) fn compare(found: &CoordinatorFacts, due: &CoordinatorFacts, was_refu
     let comparable = |facts: &CoordinatorFacts| {
         let mut facts = facts.clone();
         facts.timers.retain(|(_, timer)| !(was_refused && matches!(timer, TimerFacts::Consumer(..))));
-        facts.timers.sort_by(|(_, a), (_, b)| a.cmp(b));
+        facts.timers.stable_sort_by(|(_, a), (_, b)| a.cmp(b));
         facts
     };
     let (found, due) = (comparable(found), comparable(due));

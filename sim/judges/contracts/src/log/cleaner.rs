@@ -1,9 +1,8 @@
 //! The rules for a round of the cleaner: which logs it compacts, how far, and exactly what is left (KIP-534).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::KafkaFault;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::LogConfig;
 use trial_wire::{Batch, ControlType, Header, Record};
 
@@ -21,11 +20,11 @@ pub(super) struct Round<'a> {
 /// The facts that decide on each batch.
 struct Facts {
     /// The base offsets of aborted batches.
-    aborted: BTreeSet<i64>,
+    aborted: SortedSet<i64>,
     /// The last offset of each key in the dirty range.
-    latest: BTreeMap<Bytes, i64>,
+    latest: SortedMap<Bytes, i64>,
     /// The base offsets of the batches that carry the state of a producer that has not expired.
-    carry_state: BTreeSet<i64>,
+    carry_state: SortedSet<i64>,
 }
 
 /// The part of a batch that a cleaning leaves.
@@ -54,7 +53,7 @@ impl Round<'_> {
     }
 
     /// Judges the segments after a cleaning up to `end`, in a log that knows these producers.
-    pub fn check_result(&self, after: &[Segment], end: i64, producers: &BTreeSet<i64>) -> Verdict {
+    pub fn check_result(&self, after: &[Segment], end: i64, producers: &SortedSet<i64>) -> Verdict {
         let (cleaned, untouched) = self.segments.split_at(self.segments.partition_point(|it| it.base < end));
         let groups = groups(cleaned, self.config.segment_bytes.into());
         let due: Vec<i64> = groups.iter().map(|group| &group[0]).chain(untouched).map(|it| it.base).collect();
@@ -64,7 +63,7 @@ impl Round<'_> {
 
         let facts = Facts::of(self, end, producers);
         let mut found = stored::batches(&after[..groups.len()]).map(Remains::of);
-        let mut with_records = BTreeSet::new();
+        let mut with_records = SortedSet::new();
         for group in groups {
             let group_end = group.last().map(Segment::end);
             for batch in stored::batches(group) {
@@ -148,9 +147,9 @@ impl Round<'_> {
 }
 
 impl Facts {
-    fn of(round: &Round<'_>, end: i64, producers: &BTreeSet<i64>) -> Facts {
-        let mut aborted = BTreeSet::new();
-        let mut outcomes = BTreeMap::new();
+    fn of(round: &Round<'_>, end: i64, producers: &SortedSet<i64>) -> Facts {
+        let mut aborted = SortedSet::new();
+        let mut outcomes = SortedMap::new();
         for batch in stored::batches(round.segments).rev().filter(|batch| batch.header().is_transactional()) {
             let header = batch.header();
             if header.is_control() {
@@ -160,8 +159,8 @@ impl Facts {
             }
         }
 
-        let mut latest = BTreeMap::new();
-        let mut by_producer: BTreeMap<i64, Vec<&Header>> = BTreeMap::new();
+        let mut latest = SortedMap::new();
+        let mut by_producer: SortedMap<i64, Vec<&Header>> = SortedMap::new();
         for batch in stored::batches(round.segments).take_while(|batch| batch.header().base_offset < end) {
             let header = batch.header();
             let is_dirty = header.next_offset() > round.head.cleaned_to;

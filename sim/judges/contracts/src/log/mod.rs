@@ -26,13 +26,12 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{
     Disk, Effect, HaltReason, Input, NodeId, Now, Rng, Span, Time, TopicIdPartition, TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_storage::UnifiedLog;
 use trial_world::StepInput;
 
@@ -52,20 +51,20 @@ type Verdict<T = ()> = Result<T, String>;
 
 #[derive(Clone, Default)]
 pub(crate) struct LogRules {
-    brokers: BTreeMap<NodeId, Logs>,
+    brokers: SortedMap<NodeId, Logs>,
     /// The highest log start offset that any replica of a partition has had. A crash can take a start back, but not
     /// restore what the log had forgotten.
     deleted_to: DeletedTo,
 }
 
-type DeletedTo = BTreeMap<TopicIdPartition, i64>;
+type DeletedTo = SortedMap<TopicIdPartition, i64>;
 
 /// One broker's logs.
 #[derive(Clone, Default)]
 struct Logs {
-    open: BTreeMap<TopicIdPartition, Replica>,
+    open: SortedMap<TopicIdPartition, Replica>,
     /// The logs of an earlier process that this one has not opened yet.
-    closed: BTreeMap<TopicIdPartition, (Replica, Stop)>,
+    closed: SortedMap<TopicIdPartition, (Replica, Stop)>,
     /// The periodic tasks that are due in the step under way.
     due: Tasks,
     /// The number of producers before a step in which the cleaner is due.
@@ -244,7 +243,7 @@ impl Logs {
 
     /// Judges the checkpoints of all logs, and drills one of them.
     fn inspect(&mut self, step: &mut Step<'_>, now: Now, deleted_to: &DeletedTo) -> Verdict {
-        let mut directories = BTreeMap::new();
+        let mut directories = SortedMap::new();
         let mut candidates = Vec::new();
         // A node that shuts down closes its logs before its controller has finished.
         for (id, replica) in self.open.iter_mut().filter(|(id, _)| step.broker.stored_log(**id).is_some()) {

@@ -2,8 +2,7 @@
 //!
 //! A log may know more than its batches tell, since snapshots outlive records. It may know less of deleted records.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_storage::{IndexedAbort, ProducerDescription, UnifiedLog};
 use trial_wire::{Batch, ControlType, Header};
 
@@ -49,7 +48,7 @@ pub(super) fn check(log: &UnifiedLog, segments: &[Segment], circumstances: Circu
 /// Requires a log that was just opened or truncated to hide every transaction whose marker is not committed.
 pub(super) fn check_stable_offset(log: &UnifiedLog, segments: &[Segment], deleted_to: i64) -> Verdict {
     let stable = log.last_stable_offset().0;
-    let mut open = BTreeMap::new();
+    let mut open = SortedMap::new();
     for header in stored::batches(segments).map(Batch::header).filter(|it| it.base_offset >= deleted_to) {
         if header.is_control() && header.base_offset < log.high_watermark().0 {
             open.remove(&header.producer_id);
@@ -83,8 +82,8 @@ fn replay<'a>(
     index: &[IndexedAbort],
     segments: &'a [Segment],
     deleted_to: i64,
-) -> Verdict<BTreeMap<i64, Traces<'a>>> {
-    let mut producers: BTreeMap<i64, Traces<'_>> = BTreeMap::new();
+) -> Verdict<SortedMap<i64, Traces<'a>>> {
+    let mut producers: SortedMap<i64, Traces<'_>> = SortedMap::new();
     for batch in stored::batches(segments) {
         let header = batch.header();
         if header.producer_id < 0 || header.base_offset < deleted_to {

@@ -1,9 +1,8 @@
 //! Follows one replica's log from step to step, and calls the rules that each change falls under.
 
-use std::collections::BTreeSet;
-
 use trial_metadata::BrokerConfig;
 use trial_node::{Disk, KafkaFault, Now};
+use trial_sorted::SortedSet;
 use trial_storage::{LogConfig, UnifiedLog};
 use trial_wire::Batch;
 
@@ -214,7 +213,7 @@ impl Replica {
         if !is_whole || look.tasks.producers_changed {
             return Ok(());
         }
-        let mut producers = BTreeSet::new();
+        let mut producers = SortedSet::new();
         log.producers(&mut |producer| producers.extend([producer.producer_id.0]));
         self.round(look.now.wall_ms).check_result(segments, after.cleaned_to, &producers)
     }

@@ -2,9 +2,8 @@
 
 mod answer;
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, Disk, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, TopicName};
 
@@ -22,7 +21,7 @@ const METADATA_TOPIC_ID: u128 = 1;
 #[derive(Clone, Default)]
 pub(super) struct Fetches {
     /// The sessions without a fetch in progress. One whose course was not seen is left out.
-    idle: BTreeMap<i32, Session>,
+    idle: SortedMap<i32, Session>,
     pending: Vec<Pending>,
     /// The cache that this step's full fetch must leave.
     cache: Option<CacheDue>,

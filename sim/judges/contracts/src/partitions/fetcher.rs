@@ -1,10 +1,9 @@
 //! The rules for a follower's fetchers: what they ask for, and when they pause.
 
-use std::collections::BTreeMap;
-
 use trial_broker::replica::inspect::{FetchPhase, FetcherStatus};
 use trial_metadata::ConfigResource;
 use trial_node::{ConnId, Effect, Message, NodeId, Offset, TopicIdPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::{FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 use trial_world::StepInput;
@@ -18,15 +17,15 @@ use crate::{Breaches, Step};
 
 #[derive(Clone, Default)]
 pub(super) struct Fetchers {
-    links: BTreeMap<NodeId, Link>,
+    links: SortedMap<NodeId, Link>,
     /// The partitions that are not being fetched.
-    resting: BTreeMap<TopicIdPartition, FetchPhase>,
+    resting: SortedMap<TopicIdPartition, FetchPhase>,
     /// The leader that answered in this step.
     answered_by: Option<NodeId>,
     /// The consequences of its answer.
     due: Vec<(TopicIdPartition, Due)>,
     /// True for each partition that had reached the high watermark at its last answer in this epoch.
-    is_level: BTreeMap<TopicIdPartition, bool>,
+    is_level: SortedMap<TopicIdPartition, bool>,
     throttle: Meter,
 }
 
@@ -35,7 +34,7 @@ pub(super) struct Fetchers {
 struct Link {
     status: Option<FetcherStatus>,
     /// The content of the leader's session, as the requests have built it.
-    told: BTreeMap<TopicIdPartition, Position>,
+    told: SortedMap<TopicIdPartition, Position>,
     /// The session id and epoch of the last fetch.
     sent: (i32, i32),
     /// Those of the next one, if they are known.
@@ -407,7 +406,7 @@ fn is_throttled(scene: &Scene<'_>, tp: TopicIdPartition) -> bool {
 pub(super) fn check_members(scene: &Scene<'_>, out: &mut Breaches) {
     let following = scene.replicas.all().iter().filter(|it| !it.leads && it.leader != NodeId::NONE);
     let mut due = Vec::from_iter(following.map(|replica| (replica.leader, replica.tp)));
-    due.sort_unstable();
+    due.stable_sort();
 
     let mut members = Vec::with_capacity(due.len());
     for fetcher in scene.broker.fetchers() {

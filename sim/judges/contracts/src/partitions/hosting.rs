@@ -1,10 +1,9 @@
 //! The rules for which replicas a broker has, in which role, with which settings, and in which directory (KIP-858).
 
-use std::collections::BTreeSet;
-
 use trial_broker::replica::inspect::{DirectoryStatus, Inspector};
 use trial_metadata::{PartitionRegistration, RESERVED_DIRECTORIES};
 use trial_node::{Effect, Message, TopicIdPartition};
+use trial_sorted::SortedSet;
 use trial_storage::TimestampType;
 use trial_wire::{RequestKind, ResponseKind, Uuid};
 
@@ -21,7 +20,7 @@ pub(super) struct Folders(Vec<(usize, String, Option<Uuid>)>);
 #[derive(Clone, Default)]
 pub(super) struct Hosting {
     /// The replicas whose directory the controller has yet to accept.
-    unreported: BTreeSet<TopicIdPartition>,
+    unreported: SortedSet<TopicIdPartition>,
 }
 
 impl Folders {

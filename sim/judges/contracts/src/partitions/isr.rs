@@ -1,9 +1,8 @@
 //! The rules for a leader's proposals to change the ISR (KIP-497): neither early nor late, and kept until they are decided.
 
-use std::collections::BTreeMap;
-
 use trial_broker::replica::inspect::FollowerStatus;
 use trial_node::{Effect, KafkaFault, Message, NodeId, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::AlterPartitionRequest;
 use trial_wire::messages::alter_partition_response::PartitionData;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
@@ -19,9 +18,9 @@ pub(super) struct Proposals {
     /// The controller's answers in this step's input.
     answers: Vec<(TopicIdPartition, PartitionData)>,
     /// The leader and partition epochs at which each proposal was queued.
-    queued: BTreeMap<TopicIdPartition, (i32, i32)>,
+    queued: SortedMap<TopicIdPartition, (i32, i32)>,
     /// The ISR members that have lagged for too long, with the time at which that was first seen.
-    overdue: BTreeMap<TopicIdPartition, (NodeId, Option<Time>, Time)>,
+    overdue: SortedMap<TopicIdPartition, (NodeId, Option<Time>, Time)>,
 }
 
 impl Proposals {

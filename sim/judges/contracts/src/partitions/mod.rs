@@ -21,11 +21,10 @@ mod sessions;
 mod tests;
 mod throttle;
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, Input, Message, NodeId, Offset, Request, Response, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind};
 use trial_world::StepInput;
 
@@ -42,9 +41,9 @@ type Call = (ConnId, i32);
 #[derive(Clone, Default)]
 pub(crate) struct PartitionRules {
     /// The brokers that have loaded their replicas.
-    running: BTreeMap<NodeId, Box<Watch>>,
+    running: SortedMap<NodeId, Box<Watch>>,
     /// The folders of the others.
-    starting: BTreeMap<NodeId, hosting::Folders>,
+    starting: SortedMap<NodeId, hosting::Folders>,
 }
 
 /// The knowledge about one broker.

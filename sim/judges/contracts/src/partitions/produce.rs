@@ -3,6 +3,7 @@
 //! Requests with a transactional id wait for a verification, and are left to the rules for transactions.
 
 use trial_node::{ConnId, Disk, Effect, KafkaFault, Offset, Time, TopicIdPartition};
+use trial_sorted::Sort;
 use trial_wire::messages::produce_request::PartitionProduceData;
 use trial_wire::messages::produce_response::PartitionProduceResponse;
 use trial_wire::messages::{ProduceRequest, ProduceResponse};
@@ -248,10 +249,10 @@ impl Pending {
             leaders.extend(state.and_then(|state| scene.image.broker(state.leader)).map(|it| it.broker_id.0));
         }
 
-        leaders.sort_unstable();
+        leaders.stable_sort();
         leaders.dedup();
         let mut named = Vec::from_iter(response.node_endpoints.iter().map(|node| node.node_id.0));
-        named.sort_unstable();
+        named.stable_sort();
         if named != leaders {
             out.push(format!("told a producer the endpoints of {named:?}; due: {leaders:?}"));
         }

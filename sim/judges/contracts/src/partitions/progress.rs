@@ -1,9 +1,8 @@
 //! The rules for a leader's record of its followers (KIP-16), and for the high watermark that follows from it.
 
-use std::collections::BTreeMap;
-
 use trial_broker::replica::inspect::FollowerStatus;
 use trial_node::{KafkaFault, NodeId, Offset, Span, Time};
+use trial_sorted::SortedMap;
 
 use super::fetch::{Fetches, FollowerFetch};
 use super::replicas::Replica;
@@ -14,7 +13,7 @@ use crate::Breaches;
 #[derive(Clone, Default)]
 pub(super) struct Progress {
     /// The last time at which each follower may have fetched.
-    heard: BTreeMap<NodeId, Time>,
+    heard: SortedMap<NodeId, Time>,
     /// The last time at which any may have, unseen.
     blurred: Time,
 }

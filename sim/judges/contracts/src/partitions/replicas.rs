@@ -1,12 +1,12 @@
 //! Remembers a broker's replicas from one step to the next, and the configs of their topics.
 
-use std::collections::BTreeMap;
 use std::ops::Deref;
 
 use trial_broker::replica::inspect::{FollowerStatus, InspectedReplica, Inspector, ReplicaStatus};
 use trial_metadata::ConfigResource;
 use trial_metadata::config::TopicConfig;
 use trial_node::{NodeId, Offset, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, Uuid};
 
 /// A replica between two steps.
@@ -26,9 +26,9 @@ pub(super) struct Replicas {
     current: Vec<Replica>,
     /// The replicas that this step has changed, as they were before. `None` for a new one.
     earlier: Vec<(TopicIdPartition, Option<Replica>)>,
-    configs: BTreeMap<Uuid, TopicConfig>,
+    configs: SortedMap<Uuid, TopicConfig>,
     /// The overrides from which `configs` was resolved.
-    overrides: BTreeMap<ConfigResource, BTreeMap<StrBytes, StrBytes>>,
+    overrides: SortedMap<ConfigResource, SortedMap<StrBytes, StrBytes>>,
     /// The topics whose configs this step has resolved.
     pub resolved: Vec<Uuid>,
 }

@@ -1,9 +1,8 @@
 //! A model of fetch sessions and their cache (KIP-227), kept from the requests.
 
-use std::collections::BTreeMap;
-
 use trial_broker::replica::inspect::SessionStatus;
 use trial_node::{NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_wire::messages::FetchRequest;
 
@@ -18,7 +17,7 @@ pub(super) struct Session {
     pub by_name: bool,
     pub next_epoch: i32,
     pub last_used: Time,
-    pub partitions: BTreeMap<TopicIdPartition, Wanted>,
+    pub partitions: SortedMap<TopicIdPartition, Wanted>,
     /// True if a response was withheld, so that the broker may repeat what the client knows.
     pub may_repeat: bool,
 }

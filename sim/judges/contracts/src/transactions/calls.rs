@@ -1,11 +1,10 @@
 //! Judges the answers to InitProducerId, AddPartitionsToTxn, AddOffsetsToTxn and EndTxn.
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
 use trial_node::view::{BrokerView, CoordinatorKind};
 use trial_node::{ConnId, Effect, Now, Request, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -22,7 +21,7 @@ const BATCHED: i16 = 4;
 pub(super) struct Calls(Vec<Call>);
 
 /// The transactional id to which each producer id of the cluster was given, if any.
-pub(super) type Issued = BTreeMap<i64, Option<StrBytes>>;
+pub(super) type Issued = SortedMap<i64, Option<StrBytes>>;
 
 #[derive(Clone)]
 struct Call {

@@ -1,10 +1,9 @@
 //! Writes a value of `__transaction_state` as Kafka's TransactionLogValue schema prescribes.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::transaction::record::TransactionLogValue;
 use trial_node::ProducerId;
 use trial_node::view::TransactionState;
+use trial_sorted::SortedMap;
 use trial_wire::primitive::put_uvarint;
 
 /// Encodes version 1 if `is_flexible`, and otherwise version 0.
@@ -29,7 +28,7 @@ fn put_partitions(out: &mut Vec<u8>, value: &TransactionLogValue, is_flexible: b
         true => put_uvarint(out, (length + 1).cast_unsigned()),
         false => out.extend(&length.to_be_bytes()[4 - width..]),
     };
-    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    let mut topics: SortedMap<&str, Vec<i32>> = SortedMap::new();
     for tp in &value.partitions {
         topics.entry(tp.topic.as_str()).or_default().push(tp.partition);
     }

@@ -1,13 +1,12 @@
 //! Follows the log of one transaction coordinator. Every record needs a reason, and every timeout its record.
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
 use trial_coordinator::transaction::record::{decode_key, decode_value};
 use trial_coordinator::transaction::{TransactionCoordinator, marker_transaction_version};
 use trial_node::view::{BrokerView, TransactionState};
 use trial_node::{Disk, KafkaFault, LeaderEpoch, Now, Offset, Span, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::WriteTxnMarkersResponse;
 use trial_wire::messages::write_txn_markers_request::WritableTxnMarker;
@@ -21,7 +20,7 @@ use crate::Breaches;
 const RETRY_WITHIN: Span = Span::from_millis(100);
 
 /// The ledgers of a broker's loaded coordinators. A coordinator whose log is unreadable has none.
-pub(super) type Ledgers = BTreeMap<TopicIdPartition, Ledger>;
+pub(super) type Ledgers = SortedMap<TopicIdPartition, Ledger>;
 
 #[derive(Clone)]
 pub(super) struct Ledger {
@@ -30,7 +29,7 @@ pub(super) struct Ledger {
     pub read_to: Offset,
     /// The end of the loaded log, if that had an open transaction.
     loaded_open_to: Option<Offset>,
-    pub ids: BTreeMap<String, Tracked>,
+    pub ids: SortedMap<String, Tracked>,
     /// The ids that the scans of the present step must abort or remove.
     overdue: Vec<String>,
     /// True if one of the coordinator's timers is due in the present step.
@@ -45,7 +44,7 @@ pub(super) struct Tracked {
     /// The offset of the last change, unless that was loaded.
     pub written_at: Option<Offset>,
     /// The partitions that have yet to confirm a marker.
-    unmarked: BTreeMap<TopicPartition, TopicIdPartition>,
+    unmarked: SortedMap<TopicPartition, TopicIdPartition>,
 }
 
 /// A record's id, offset and value.
@@ -68,11 +67,11 @@ impl Ledger {
             leader_epoch: broker.coordinator(tp)?.leader_epoch,
             read_to: Offset::ZERO,
             loaded_open_to: None,
-            ids: BTreeMap::new(),
+            ids: SortedMap::new(),
             overdue: Vec::new(),
             is_waking: false,
         };
-        let last_records: BTreeMap<_, _> =
+        let last_records: SortedMap<_, _> =
             ledger.read(broker, disk)?.into_iter().map(|record| (record.id, record.value)).collect();
 
         for (id, value) in last_records {

@@ -1,12 +1,11 @@
 //! Judges DescribeTransactions, ListTransactions and DescribeProducers (KIP-664, KIP-994, KIP-1152).
 
-use std::collections::BTreeSet;
-
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
 use trial_coordinator::TRANSACTION_STATE;
 use trial_node::view::BrokerView;
 use trial_node::{Now, TopicPartition};
+use trial_sorted::{Sort, SortedSet};
 use trial_wire::messages::describe_producers_response::PartitionResponse;
 use trial_wire::messages::describe_transactions_response::TransactionState as Described;
 use trial_wire::messages::{ListTransactionsRequest, ListTransactionsResponse};
@@ -80,11 +79,11 @@ fn check_description(
 
 pub(super) fn describes(described: &Described, state: &IdState) -> bool {
     let log = &state.log;
-    let topics: BTreeSet<_> = described.topics.iter().map(|it| &it.topic).collect();
+    let topics: SortedSet<_> = described.topics.iter().map(|it| &it.topic).collect();
     let partitions = described.topics.iter().flat_map(|it| {
         it.partitions.iter().map(|index| TopicPartition { topic: it.topic.clone(), partition: *index })
     });
-    let partitions: BTreeSet<_> = partitions.collect();
+    let partitions: SortedSet<_> = partitions.collect();
 
     // A prepared transaction drops each partition that has its marker.
     let has_partitions = if state.is_prepared() {
@@ -133,8 +132,8 @@ fn check_list(
     let mut listed: Vec<_> = listed
         .map(|it| (it.transactional_id.as_str(), it.producer_id.0, it.transaction_state.as_str()))
         .collect();
-    listed.sort_unstable();
-    due.sort_unstable();
+    listed.stable_sort();
+    due.stable_sort();
 
     let unknown: Vec<_> =
         request.state_filters.iter().filter(|it| !STATES.contains(&it.as_str())).cloned().collect();

@@ -1,10 +1,9 @@
 //! The state machine of one transactional id, as functions of plain facts (KIP-98, KIP-360, KIP-890).
 
-use std::collections::BTreeSet;
-
 use trial_coordinator::transaction::record::TransactionLogValue;
 use trial_node::view::TransactionState::{self, *};
 use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
+use trial_sorted::SortedSet;
 use trial_wire::ErrorCode;
 
 /// Stands for a producer id that the coordinator has yet to allocate.
@@ -185,7 +184,7 @@ pub(super) fn first_state(timeout_ms: i32, now_ms: i64) -> IdState {
         producer_epoch: ProducerEpoch(0),
         timeout_ms,
         state: Empty,
-        partitions: BTreeSet::new(),
+        partitions: SortedSet::new(),
         last_update_ms: now_ms,
         start_ms: -1,
         client_transaction_version: 0,

@@ -18,12 +18,11 @@ mod tests;
 mod write;
 mod writes;
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_broker::replica::TransactionsView;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, Input, LeaderEpoch, Message, NodeId, Now, Request, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind};
 
 use crate::{Breaches, Contract, Moment, Step};
@@ -36,7 +35,7 @@ use writes::Writes;
 
 #[derive(Clone, Default)]
 pub(crate) struct TransactionRules {
-    brokers: BTreeMap<NodeId, Watch>,
+    brokers: SortedMap<NodeId, Watch>,
     issued: Issued,
 }
 
@@ -44,7 +43,7 @@ pub(crate) struct TransactionRules {
 #[derive(Clone, Default)]
 struct Watch {
     /// The epoch in which each transaction coordinator was loaded.
-    loaded: BTreeMap<TopicIdPartition, LeaderEpoch>,
+    loaded: SortedMap<TopicIdPartition, LeaderEpoch>,
     ledgers: Ledgers,
     calls: Calls,
     writes: Writes,

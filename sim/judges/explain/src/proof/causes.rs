@@ -8,6 +8,7 @@
 use std::rc::Rc;
 
 use trial_reports::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
+use trial_sorted::Sort;
 
 use super::harm::{Effect, Harm};
 use super::lab::{Lab, Outcome, World};
@@ -90,7 +91,7 @@ impl<'a> Investigation<'a> {
             Tested { suspect, is_late, screening: None, was_doubted: false }
         });
         let mut tested = Vec::from_iter(tested);
-        tested.sort_by_key(|it| (it.suspect.standing, !it.suspect.kind.is_event()));
+        tested.stable_sort_by_key(|it| (it.suspect.standing, !it.suspect.kind.is_event()));
 
         let base = RunEdit::default();
         Investigation {

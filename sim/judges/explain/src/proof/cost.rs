@@ -1,6 +1,7 @@
 //! Finds what gets worse with a change.
 
 use trial_reports::RunRecord;
+use trial_sorted::Sort;
 use trial_text::format::{counted, span};
 
 use super::harm::{duplicated, group_outage_ns, lost, write_outage_ns};
@@ -43,7 +44,7 @@ pub(super) fn costs(before: &[&RunRecord], after: &[&RunRecord]) -> Vec<String> 
         FIGURES.iter().filter_map(|Figure { measure, pick, noticeable, amount, words: [start, end] }| {
             let [was, is] = [before, after].map(|runs| {
                 let mut values = Vec::from_iter(runs.iter().map(|run| measure(run)));
-                values.sort_unstable();
+                values.stable_sort();
                 pick(&values).copied().unwrap_or(0)
             });
             let earlier = if was == 0 { String::new() } else { format!(" (before: {})", amount(was)) };

@@ -3,6 +3,7 @@
 use std::rc::Rc;
 
 use trial_reports::{CauseRole, Cure, CutShort, RunEdit, RunRecord, SuspectKind};
+use trial_sorted::Sort;
 
 use super::causes::Investigation;
 use super::cost::costs;
@@ -62,7 +63,7 @@ impl<'a> Search<'a> {
 
         let mut candidates = self.of_causes();
         candidates.extend(self.of_remedies(lab)?);
-        candidates.sort_by_key(|it| (it.change.trades_safety, it.rank));
+        candidates.stable_sort_by_key(|it| (it.change.trades_safety, it.rank));
         if candidates.is_empty() {
             return Ok(());
         }

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use trial_node::Time;
 use trial_reports::{Chain, FaultWeight, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{AdminEntry, Scenario};
+use trial_sorted::Sort;
 
 use super::suspect::{Change, Standing, Suspect};
 use crate::describe::{list, when};
@@ -21,7 +22,7 @@ pub(super) fn suspects(
     let steps = steps.map(|((cluster, index), number)| of_step(cluster.admin[index].get_ref(), number));
 
     let mut suspects = Vec::from_iter(faults.chain(steps));
-    suspects.sort_by_key(|suspect| (suspect.standing, Reverse(suspect.at_ns)));
+    suspects.stable_sort_by_key(|suspect| (suspect.standing, Reverse(suspect.at_ns)));
     suspects
 }
 

@@ -1,11 +1,11 @@
 //! Repeats a run with changes, within a limit, and never makes the same run twice.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use trial_node::Span;
 use trial_reports::{CutShort, RunEdit, RunRecord};
 use trial_scenarios::Scenario;
+use trial_sorted::{Sort, SortedMap};
 use trial_text::quantity::format_span;
 
 /// The jitter that each retimed world has more than the one before it.
@@ -54,14 +54,14 @@ pub(super) struct Lab<'a> {
     scenario: &'a Scenario,
     seed: u64,
     repeater: &'a mut dyn Repeater,
-    known: BTreeMap<Repetition, Outcome>,
+    known: SortedMap<Repetition, Outcome>,
     /// The number of repetitions at which it refuses more.
     pub(super) limit: u32,
 }
 
 impl<'a> Lab<'a> {
     pub(super) fn new(scenario: &'a Scenario, seed: u64, repeater: &'a mut dyn Repeater) -> Lab<'a> {
-        Lab { scenario, seed, repeater, known: BTreeMap::new(), limit: 0 }
+        Lab { scenario, seed, repeater, known: SortedMap::new(), limit: 0 }
     }
 
     pub(super) fn used(&self) -> u32 {
@@ -76,7 +76,7 @@ impl<'a> Lab<'a> {
     pub(super) fn run(&mut self, runs: &[(World, RunEdit)]) -> Result<Vec<Outcome>, CutShort> {
         let wanted = Vec::from_iter(runs.iter().map(|(world, edit)| self.repetition(*world, edit)));
         let mut new = Vec::from_iter(wanted.iter().filter(|it| !self.known.contains_key(it)).cloned());
-        new.sort();
+        new.stable_sort();
         new.dedup();
         if new.len() > self.left() {
             return Err(CutShort::Limit);

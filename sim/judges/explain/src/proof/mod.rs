@@ -26,6 +26,7 @@ mod verdict;
 
 use trial_reports::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
+use trial_sorted::Sort;
 
 use causes::Investigation;
 use harm::Harm;
@@ -134,7 +135,7 @@ impl ChainProver<'_> {
         suspects.extend(remedies::suspects(cluster, self.record, chain, harm));
 
         // Of two suspects with the same change, the one with the better standing stays.
-        suspects.sort_by_key(|suspect| suspect.standing);
+        suspects.stable_sort_by_key(|suspect| suspect.standing);
         suspect::keep_usable(self.scenario, &mut suspects);
         suspects
     }

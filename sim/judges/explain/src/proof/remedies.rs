@@ -7,6 +7,7 @@ use trial_faults::Fault;
 use trial_node::{CauseKind, Span};
 use trial_reports::{Chain, RunEdit, RunRecord, SuspectKind};
 use trial_scenarios::{Scenario, Topic};
+use trial_sorted::Sort;
 use trial_text::format::span;
 use trial_text::quantity::{format_bandwidth, format_span};
 
@@ -139,7 +140,7 @@ fn slower_restarts(scenario: &Scenario) -> Vec<Change> {
     let faults = scenario.faults.iter().map(|fault| fault.get_ref()).zip(1..);
     let mut restarts =
         Vec::from_iter(faults.filter(|(it, _)| matches!(it.fault, Fault::Restart(_)) && it.when.is_none()));
-    restarts.sort_by_key(|(fault, _)| fault.at);
+    restarts.stable_sort_by_key(|(fault, _)| fault.at);
     // `--set` and the report would number the faults differently.
     if restarts.len() < 2 || scenario.removed_faults != Default::default() {
         return Vec::new();

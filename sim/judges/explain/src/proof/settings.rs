@@ -1,14 +1,13 @@
 //! Proposes settings as suspects: those that the chain names, those that decided something, and those that the
 //! scenario changes from their default.
 
-use std::collections::BTreeSet;
-
 use toml::Table;
 use trial_node::{DecisionEffect, Span};
 use trial_reports::{Chain, DecidedSetting, RunEdit, SuspectKind};
 use trial_scenarios::secret::is_secret;
 use trial_scenarios::write::tables;
 use trial_scenarios::{ConfigKind, ConfigLink, Scenario, TOPIC_CONFIGS, UNSET, broker_configs};
+use trial_sorted::{Sort, SortedSet};
 use trial_text::quantity::{format_span, parse_span};
 
 use super::harm::Harm;
@@ -77,7 +76,7 @@ pub(super) fn suspects(scenario: &Scenario, chain: &Chain, harm: &Harm<'_>) -> V
 impl Lead {
     /// Splits off the changes that weaken a safeguard. They may be cures, but a safeguard is no cause.
     fn into_suspects(self, scenario: &Scenario, harm: &Harm<'_>) -> [Suspect; 2] {
-        let mut seen = BTreeSet::from([self.value.clone()]);
+        let mut seen = SortedSet::from([self.value.clone()]);
         let others = self.others.iter().filter(|other| seen.insert((*other).clone()));
         // The prerequisites prevent losses and failures by themselves, which says nothing about this setting.
         let is_its_effect = !harm.is_loss() && !harm.is_about_availability();
@@ -199,7 +198,7 @@ fn of_decision(scenario: &Scenario, decided: &DecidedSetting, harm: &Harm<'_>, i
     let is_incidental = is_timer && is_of_brokers && !harm.is_about_availability();
 
     let hosts = trial_scenarios::plan::host_names(scenario);
-    let workloads = BTreeSet::from_iter(
+    let workloads = SortedSet::from_iter(
         clients.iter().filter(|host| hosts.contains(host)).map(|host| scenario.workload_of_host(host)),
     );
     let (key, owners) = match Vec::from_iter(workloads)[..] {
@@ -247,7 +246,7 @@ fn written(scenario: &Scenario) -> Vec<Lead> {
     }
 
     // Clients and topics differ from case to case more than brokers do.
-    leads.sort_by_key(|lead| broker_configs().iter().any(|def| def.name == lead.name));
+    leads.stable_sort_by_key(|lead| broker_configs().iter().any(|def| def.name == lead.name));
     leads
 }
 

@@ -1,6 +1,7 @@
 //! Writes the findings of a search into a chain and into the table of faults.
 
 use trial_reports::{CauseRole, Chain, FaultWeight, Proof, ProvedCause, SuspectKind};
+use trial_sorted::Sort;
 
 use super::causes::{Investigation, Proved, Tested};
 use super::harm::Effect;
@@ -29,7 +30,7 @@ impl Investigation<'_> {
             settings: names(SuspectKind::Setting).filter(|name| name.contains('=')).cloned().collect(),
             faults: names(SuspectKind::Fault)
                 .filter_map(|name| name.parse().ok())
-                .collect::<std::collections::BTreeSet<_>>()
+                .collect::<trial_sorted::SortedSet<_>>()
                 .into_iter()
                 .collect(),
             proof: Some(Proof {
@@ -110,13 +111,13 @@ impl Investigation<'_> {
             .iter()
             .flat_map(|finding| self.members(finding).into_iter().filter(|it| is_wanted(it, finding.role)));
         let mut suspects = Vec::from_iter(wanted);
-        suspects.sort_by_key(|it| it.at_ns.filter(|_| it.kind.is_event()));
+        suspects.stable_sort_by_key(|it| it.at_ns.filter(|_| it.kind.is_event()));
         suspects
     }
 
     fn members(&self, finding: &Proved) -> Vec<&Suspect> {
         let mut members = Vec::from_iter(finding.suspects.iter().map(|index| &self.tested[*index].suspect));
-        members.sort_by_key(|it| it.at_ns);
+        members.stable_sort_by_key(|it| it.at_ns);
         members
     }
 
@@ -202,7 +203,7 @@ impl Investigation<'_> {
     fn left_out(&self) -> Vec<String> {
         let late = self.tested.iter().filter(|it| it.is_late && self.base != Default::default());
         let mut late = Vec::from_iter(late.map(|it| &it.suspect));
-        late.sort_by_key(|it| it.at_ns);
+        late.stable_sort_by_key(|it| it.at_ns);
         late.iter().map(|it| it.title.clone()).collect()
     }
 

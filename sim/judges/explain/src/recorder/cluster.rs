@@ -1,12 +1,11 @@
 //! Records the changes in what brokers show: metadata and logs.
 
-use std::collections::BTreeMap;
-
 use crate::{
     Append, Assignment, BatchId, BatchKind, ConfigSetting, Cut, Fact, HostIndex, Log, Offsets, PartitionIndex,
 };
 use trial_node::view::{BrokerView, MetadataView};
 use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_world::HostId;
 
@@ -31,17 +30,17 @@ const SAMPLES_PER_RUN: u64 = 60;
 /// The state as last recorded, so that only changes become events.
 #[derive(Clone, Default)]
 pub(super) struct Known {
-    pub(super) ids: BTreeMap<TopicIdPartition, PartitionIndex>,
+    pub(super) ids: SortedMap<TopicIdPartition, PartitionIndex>,
     metadata: MetadataView,
-    assignments: BTreeMap<TopicIdPartition, Assignment>,
-    settings: BTreeMap<(Option<TopicName>, &'static str), String>,
+    assignments: SortedMap<TopicIdPartition, Assignment>,
+    settings: SortedMap<(Option<TopicName>, &'static str), String>,
     brokers: Vec<KnownBroker>,
 }
 
 #[derive(Clone, Default)]
 struct KnownBroker {
     controls: Option<LeaderEpoch>,
-    replicas: BTreeMap<TopicIdPartition, KnownReplica>,
+    replicas: SortedMap<TopicIdPartition, KnownReplica>,
 }
 
 #[derive(Clone, Copy, Default)]

@@ -2,11 +2,10 @@
 //!
 //! A coordinator lists all of its entries after every change, so an unchanged offset must not allocate.
 
-use std::collections::BTreeMap;
-
 use crate::{Fact, Group, HostIndex, PartitionIndex, Protocol, Transaction};
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind};
 use trial_node::{LeaderEpoch, Offset, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 
 use super::Recorder;
 
@@ -14,10 +13,10 @@ use super::Recorder;
 #[derive(Clone, Default)]
 pub(super) struct Known {
     /// The leader epoch of each partition's newest coordinator, and the offset that it has applied.
-    progress: BTreeMap<TopicIdPartition, (LeaderEpoch, Offset)>,
-    groups: BTreeMap<String, (HostIndex, Group)>,
-    committed: BTreeMap<String, BTreeMap<PartitionIndex, Offset>>,
-    transactions: BTreeMap<String, (HostIndex, Transaction)>,
+    progress: SortedMap<TopicIdPartition, (LeaderEpoch, Offset)>,
+    groups: SortedMap<String, (HostIndex, Group)>,
+    committed: SortedMap<String, SortedMap<PartitionIndex, Offset>>,
+    transactions: SortedMap<String, (HostIndex, Transaction)>,
 }
 
 impl Recorder {
@@ -134,7 +133,7 @@ impl Recorder {
 }
 
 /// Stores a value. Returns true if it differs from the one before.
-fn is_news<V: Clone + PartialEq>(known: &mut BTreeMap<String, V>, key: &str, value: &V) -> bool {
+fn is_news<V: Clone + PartialEq>(known: &mut SortedMap<String, V>, key: &str, value: &V) -> bool {
     match known.get_mut(key) {
         Some(before) if before == value => return false,
         Some(before) => before.clone_from(value),

@@ -1,15 +1,14 @@
 //! Records the settings that decided a branch or a wait.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Decision, DecisionEffect, DecisionPace, Time};
+use trial_sorted::SortedMap;
 
 use super::Recorder;
 use crate::{Decided, Fact, HostIndex, PartitionIndex};
 
 /// The pace of each kind of note.
 pub(super) type Paces =
-    BTreeMap<(HostIndex, &'static str, DecisionEffect, Option<PartitionIndex>), DecisionPace>;
+    SortedMap<(HostIndex, &'static str, DecisionEffect, Option<PartitionIndex>), DecisionPace>;
 
 impl Recorder {
     pub(super) fn decided(&mut self, at: Time, host: HostIndex, decision: &Decision) {

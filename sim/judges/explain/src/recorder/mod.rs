@@ -9,14 +9,13 @@ mod requests;
 mod roster;
 mod share;
 
-use std::collections::BTreeMap;
-
 use crate::{Event, Fact, HostIndex, Partition, PartitionIndex, ProcessState, Recording, TextFact};
 use trial_checkers::Violation;
 use trial_node::view::BrokerView;
 use trial_node::{
     Disk, DiskError, Effect, HaltReason, Message, NodeId, Span, Time, TopicPartition, TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_world::{HostId, Lifecycle, StepFacts};
 
 /// The shortest step that is recorded as busy.
@@ -40,9 +39,9 @@ pub struct Recorder {
     recording: Recording,
     /// The time of the latest event.
     now: Time,
-    nodes: BTreeMap<NodeId, HostIndex>,
+    nodes: SortedMap<NodeId, HostIndex>,
     /// The partitions, by topic and number.
-    partitions: BTreeMap<String, BTreeMap<i32, PartitionIndex>>,
+    partitions: SortedMap<String, SortedMap<i32, PartitionIndex>>,
     cluster: cluster::Known,
     coordinators: coordinators::Known,
     requests: requests::InFlight,

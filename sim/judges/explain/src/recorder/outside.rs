@@ -1,8 +1,7 @@
 //! Reads what external clients write, fetch and commit from their requests, since they have no history.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, Offset, Request, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::primitive::Reader;
 use trial_wire::{Batch, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
@@ -14,7 +13,7 @@ use crate::{
 };
 
 /// The offsets that each connection last asked for. In a fetch session, a request omits those that are unchanged.
-pub(super) type FetchOffsets = BTreeMap<ConnId, BTreeMap<PartitionIndex, Offset>>;
+pub(super) type FetchOffsets = SortedMap<ConnId, SortedMap<PartitionIndex, Offset>>;
 
 /// A request of an external client that awaits its response.
 #[derive(Clone)]

@@ -1,9 +1,10 @@
 //! Records requests from their senders' side. This needs only the protocol, so it covers external clients too.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use crate::{Attempt, BatchId, Fact, HostIndex, PartitionIndex, RequestOutcome, SentRequest};
 use trial_node::{ConnId, Endpoint, Input, Offset, Request, Response, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
 use trial_wire::messages::ProduceResponse;
 use trial_wire::{Batch, RequestKind, ResponseKind, TopicName, Uuid};
@@ -17,7 +18,7 @@ use super::{Recorder, slot};
 #[derive(Clone, Default)]
 pub(super) struct InFlight {
     /// The connections that each host has opened.
-    connections: Vec<BTreeMap<ConnId, Connection>>,
+    connections: Vec<SortedMap<ConnId, Connection>>,
     /// The number of requests so far.
     count: u32,
 }
@@ -183,7 +184,7 @@ impl Recorder {
         by_id.copied().or_else(|| self.find_partition(topic, partition))
     }
 
-    fn connections(&mut self, host: HostId) -> &mut BTreeMap<ConnId, Connection> {
+    fn connections(&mut self, host: HostId) -> &mut SortedMap<ConnId, Connection> {
         slot(&mut self.requests.connections, host.0 as usize)
     }
 }

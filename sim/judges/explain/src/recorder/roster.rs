@@ -1,12 +1,11 @@
 //! Records the hosts of a run, their settings, and the faults that strike them.
 
-use std::collections::BTreeMap;
-
 use crate::{Fact, Harm, Host, HostIndex, Injection, ProcessState};
 use trial_client::producer::ProducerConfig;
 use trial_faults::{DiskFault, Fault, RequestFault, ResolvedFault};
 use trial_node::Time;
 use trial_scenarios::{Scenario, Workload, properties};
+use trial_sorted::SortedMap;
 use trial_text::quantity::format_span;
 use trial_world::{ClusterId, HostRow, HostTable, Role};
 
@@ -109,7 +108,7 @@ impl Recorder {
 }
 
 /// The effective settings of a workload's clients.
-fn settings(workload: &Workload, kafka: trial_node::KafkaVersion) -> BTreeMap<String, String> {
+fn settings(workload: &Workload, kafka: trial_node::KafkaVersion) -> SortedMap<String, String> {
     let mut settings =
         Vec::from_iter(workload.pipeline().map(|it| ("semantics", it.semantics.name().to_owned())));
     if let Some(Ok(config)) =

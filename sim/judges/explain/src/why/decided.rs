@@ -3,6 +3,7 @@
 use trial_node::{DecisionEffect, Span, Time};
 use trial_reports::{Chain, DecidedSetting};
 use trial_scenarios::broker_configs;
+use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
 use crate::{Decided, Event, Fact};
@@ -30,7 +31,7 @@ impl Facts<'_> {
         };
         let notes = pick!(self.during(Time::ZERO, Time::MAX), Fact::Decided(_, it) => it);
         let mut notes = Vec::from_iter(notes.filter(|(event, note)| !is_routine(event, note)));
-        notes.sort_by_key(|(event, note)| distance(event, note));
+        notes.stable_sort_by_key(|(event, note)| distance(event, note));
 
         let mut settings: Vec<DecidedSetting> = Vec::new();
         for (event, note) in notes {

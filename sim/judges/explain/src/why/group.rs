@@ -2,6 +2,7 @@
 
 use trial_node::{Offset, Time};
 use trial_reports::Trouble;
+use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
@@ -269,6 +270,6 @@ impl<'a> Inquiry<'a> {
 
 fn sorted(ranges: &mut dyn Iterator<Item = (&Event, Offsets)>) -> Vec<Offsets> {
     let mut ranges: Vec<Offsets> = ranges.map(|(_, offsets)| offsets).collect();
-    ranges.sort_unstable_by_key(|offsets| offsets.first);
+    ranges.stable_sort_by_key(|offsets| offsets.first);
     ranges
 }

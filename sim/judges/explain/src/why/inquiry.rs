@@ -1,9 +1,8 @@
 //! Builds one chain of causes, and links hosts that were held up to the faults that did it.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Span, Time};
 use trial_reports::{Blame, Chain, ChainStep, SuspectRecord, Trouble};
+use trial_sorted::{Sort, SortedSet};
 
 use super::facts::{Facts, before};
 use crate::describe::{list, printable, when};
@@ -22,15 +21,21 @@ pub(super) struct Inquiry<'a> {
     pub(super) roster: &'a Roster,
     chain: Chain,
     /// The injections that the steps name.
-    cited: BTreeSet<usize>,
+    cited: SortedSet<usize>,
     /// The injections that came shortly before the harm, although no rule ties them to it.
-    circumstances: BTreeSet<usize>,
+    circumstances: SortedSet<usize>,
 }
 
 impl<'a> Inquiry<'a> {
     pub(super) fn new(facts: &'a Facts<'a>) -> Inquiry<'a> {
         let chain = Chain { complete: true, ..Chain::default() };
-        Inquiry { facts, roster: facts.roster, chain, cited: BTreeSet::new(), circumstances: BTreeSet::new() }
+        Inquiry {
+            facts,
+            roster: facts.roster,
+            chain,
+            cited: SortedSet::new(),
+            circumstances: SortedSet::new(),
+        }
     }
 
     /// Adds a sentence, unless the chain has it already.
@@ -134,7 +139,7 @@ impl<'a> Inquiry<'a> {
     /// Describes the faults that meet a condition, and counts those that came in time as root causes.
     pub(super) fn cite(&mut self, condition: &dyn Fn(&Injection) -> bool) -> Option<String> {
         let faults = &self.roster.faults;
-        let found: BTreeSet<usize> = (0..faults.len()).filter(|index| condition(&faults[*index])).collect();
+        let found: SortedSet<usize> = (0..faults.len()).filter(|index| condition(&faults[*index])).collect();
         let causes = Vec::from_iter(found.iter().filter(|index| self.is_in_time(faults[**index].from)));
         self.cited.extend(causes);
         (!found.is_empty()).then(|| self.injections(&found))
@@ -235,13 +240,13 @@ impl<'a> Inquiry<'a> {
             faults.filter(|(_, it)| it.overlaps(before(at, CIRCUMSTANCES), at) && self.is_in_time(it.from));
         self.circumstances = recent.map(|(index, _)| index).take(CITED_MAX).collect();
         for index in self.circumstances.clone() {
-            self.say(self.roster.faults[index].from, self.injections(&BTreeSet::from([index])));
+            self.say(self.roster.faults[index].from, self.injections(&SortedSet::from([index])));
         }
     }
 
     /// Describes injections. Repetitions of one fault are described once.
-    fn injections(&self, indexes: &BTreeSet<usize>) -> String {
-        let mut numbers = BTreeSet::new();
+    fn injections(&self, indexes: &SortedSet<usize>) -> String {
+        let mut numbers = SortedSet::new();
         let faults = indexes.iter().map(|index| &self.roster.faults[*index]);
         let faults: Vec<_> = faults.filter(|it| numbers.insert(it.number)).collect();
         let named = faults.iter().take(CITED_MAX).map(|it| {
@@ -281,8 +286,8 @@ impl<'a> Inquiry<'a> {
 
     /// Ends the chain with a first sentence that needs no cause.
     pub(super) fn report(mut self, headline: &str) -> Chain {
-        self.chain.steps.sort_by_key(|step| step.at_ns);
-        let faults: BTreeSet<usize> =
+        self.chain.steps.stable_sort_by_key(|step| step.at_ns);
+        let faults: SortedSet<usize> =
             self.cited.iter().map(|index| self.roster.faults[*index].number).collect();
         Chain { headline: sentence(self.roster, headline), faults: Vec::from_iter(faults), ..self.chain }
     }

@@ -1,9 +1,8 @@
 //! Names the known faults of Apache Kafka that struck.
 
-use std::collections::BTreeSet;
-
 use trial_node::{KafkaFault, Time};
 use trial_reports::{CauseRecord, Chain};
+use trial_sorted::SortedSet;
 
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
@@ -13,7 +12,7 @@ use crate::{Event, Fact, HostIndex, TextFact};
 impl<'a> Facts<'a> {
     /// Reports the first strike of each fault that none of `chains` blames.
     pub(super) fn other_kafka_faults(&'a self, chains: &[Chain]) -> Vec<Chain> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let struck =
             pick!(self.rare(Time::MAX), Fact::KafkaFault(_, note) if seen.insert(&note.kind) => &**note);
         let others =

@@ -1,9 +1,8 @@
 //! Explains lost records. A batch is lost when a later leader does not have it.
 
-use std::collections::BTreeSet;
-
 use trial_node::{LeaderEpoch, Offset, Time};
 use trial_reports::Trouble;
+use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
 use super::facts::{Facts, Found, pick};
@@ -107,8 +106,8 @@ impl<'a> Facts<'a> {
         let first =
             self.loss_at(loss.partition, end).filter(|first| first.epoch == epoch).unwrap_or(*loss).append;
 
-        let mut dropped = BTreeSet::new();
-        let mut one_way = BTreeSet::new();
+        let mut dropped = SortedSet::new();
+        let mut one_way = SortedSet::new();
         let mut count = 0;
         for event in self.lifetime(loss.partition, loss.appended.at) {
             match &event.fact {
@@ -322,7 +321,7 @@ impl<'a> Inquiry<'a> {
             facts.attempts(partition).filter(|(_, it)| it.outcome == RequestOutcome::OneWay).collect();
         missing.retain(|(event, _)| !self.roster.hosts[event.host.0 as usize].is_probe);
         missing.first()?;
-        let appended: BTreeSet<_> = facts.appends(partition).map(|(_, it)| it.batch).collect();
+        let appended: SortedSet<_> = facts.appends(partition).map(|(_, it)| it.batch).collect();
         missing.retain(|(_, it)| !appended.contains(&it.batch));
         let &(event, attempt) = missing.first()?;
         self.dropped(event.host, attempt);

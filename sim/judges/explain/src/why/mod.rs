@@ -29,10 +29,9 @@ mod tests;
 mod transaction;
 mod violation;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Span, Time};
 use trial_reports::{Chain, Expectation, Explanation, FaultWeight, Mishandling, RunRecord, Subject, Trouble};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::describe::when;
 use crate::{Fact, LookupError, Recording};
@@ -84,7 +83,7 @@ pub enum WhyQuestion {
 /// its summary shows, and the faults of Kafka that it met.
 pub fn explain(recording: &Recording, record: &RunRecord) -> Explanation {
     let facts = Facts::new(recording, record);
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut violations = |expected, has_cause| {
         let mut is_first = |index: usize| {
             let it = &record.violations[index];
@@ -155,7 +154,7 @@ pub fn answer(
                 |index: usize| names[index] == trial_text::dashed(name) || name.parse() == Ok(index + 1);
             let chains = Some(facts.violations(record, &mut is_meant)).filter(|chains| !chains.is_empty());
             chains.ok_or_else(|| {
-                LookupError::unknown("violation", name, &Vec::from_iter(BTreeSet::from_iter(names)))
+                LookupError::unknown("violation", name, &Vec::from_iter(SortedSet::from_iter(names)))
             })?
         }
         WhyQuestion::Record(name) => facts.follow(name)?,
@@ -258,7 +257,7 @@ fn explanation(facts: &Facts<'_>, found: Vec<Chain>) -> Explanation {
         }
     }
 
-    let mut faults = BTreeMap::new();
+    let mut faults = SortedMap::new();
     for fault in &facts.roster.faults {
         let first = || FaultWeight {
             number: fault.number,

@@ -2,6 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_reports::{Outage, OutageKind, ReasonKind, Trouble};
+use trial_sorted::Sort;
 
 use super::facts::before;
 use super::inquiry::Inquiry;
@@ -129,9 +130,9 @@ impl Inquiry<'_> {
             history.iter().zip(ends).map(|((event, it), end)| (event.at.max(from), end, *it)).collect();
         phases
             .retain(|(start, end, _)| start <= end && end.since(*start).times(PHASE_SHARE) >= to.since(from));
-        phases.sort_by_key(|(start, end, _)| std::cmp::Reverse(end.since(*start)));
+        phases.stable_sort_by_key(|(start, end, _)| std::cmp::Reverse(end.since(*start)));
         phases.truncate(PHASES_MAX);
-        phases.sort_by_key(|(start, ..)| *start);
+        phases.stable_sort_by_key(|(start, ..)| *start);
 
         for (start, end, assignment) in phases {
             let last = before(end, Span(1)).max(start);

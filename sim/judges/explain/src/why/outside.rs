@@ -3,10 +3,9 @@
 //! Only their requests are known. A fetch does not show that the application saw the record, and nothing links an
 //! output to its input, so this tells events and blames nobody.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, Time};
 use trial_reports::Chain;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
 use super::facts::{Facts, Found, pick};
@@ -36,7 +35,7 @@ struct Commits<'a> {
     /// The stored offsets with which a group passed it, or went back before it.
     moves: Vec<&'a Event>,
     /// The groups that are past it, each with the time since when.
-    passed: BTreeMap<&'a str, Time>,
+    passed: SortedMap<&'a str, Time>,
 }
 
 impl<'a> Facts<'a> {
@@ -170,7 +169,7 @@ impl<'a> Facts<'a> {
             return "No external client fetched it".to_owned();
         }
 
-        let hosts = Vec::from_iter(BTreeSet::from_iter(fetches.iter().map(|(event, _)| event.host)));
+        let hosts = Vec::from_iter(SortedSet::from_iter(fetches.iter().map(|(event, _)| event.host)));
         let times = if fetches.len() == 1 { "once".to_owned() } else { format!("{} times", fetches.len()) };
         let is_aborted = transaction.is_some_and(|it| matches!(it.decided, Some((_, false))));
         let is_dirty =
@@ -256,7 +255,7 @@ impl<'a> Inquiry<'a> {
         let from = events.iter().map(|event| start(event)).min().unwrap_or_default();
         let to = events.iter().map(|event| event.at).max().unwrap_or_default();
 
-        let mut hosts = BTreeSet::from_iter(events.iter().map(|event| event.host));
+        let mut hosts = SortedSet::from_iter(events.iter().map(|event| event.host));
         hosts.extend(pick!(events.iter(), Fact::Outside(call) => call.request.to).map(|(_, broker)| broker));
         let hits = |fault: &Injection, host: HostIndex| hosts.iter().any(|peer| fault.hits(host, *peer));
         let hits_any = |fault: &&Injection| hosts.iter().any(|host| hits(fault, *host));

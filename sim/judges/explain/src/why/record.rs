@@ -2,6 +2,7 @@
 
 use trial_node::{Offset, RecordId, Time};
 use trial_reports::Chain;
+use trial_sorted::Sort;
 
 use super::facts::{Facts, Found, pick};
 use super::group::GroupInput;
@@ -91,7 +92,7 @@ impl<'a> Facts<'a> {
             let more = self.outside_story(&record, &place).into_iter().flat_map(|story| story.steps);
             let more = Vec::from_iter(more.filter(|step| !chain.steps.contains(step)));
             let mut steps = [chain.steps, more].concat();
-            steps.sort_by_key(|step| step.at_ns);
+            steps.stable_sort_by_key(|step| step.at_ns);
             return Chain { steps, ..chain };
         }
         if let Some(story) = self.outside_story(&record, &place) {

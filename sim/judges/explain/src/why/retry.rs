@@ -1,9 +1,8 @@
 //! Explains what retries did: batches that were written twice or out of order, and records that failed.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, Time};
 use trial_reports::Trouble;
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use super::facts::Found;
@@ -20,7 +19,7 @@ impl<'a> Inquiry<'a> {
         let facts = self.facts;
         let retried = self.retried(partition);
 
-        let mut seen = BTreeMap::new();
+        let mut seen = SortedMap::new();
         let copies = facts.appends(partition).filter(|(_, it)| retried.contains_key(&it.batch));
         let mut pairs = copies.filter_map(|again @ (_, it)| Some((seen.insert(it.batch, again)?, again)));
         let ((written, first), (rewritten, again)) = pairs.find(|&(found @ (_, first), (_, again))| {
@@ -66,12 +65,12 @@ impl<'a> Inquiry<'a> {
         let facts = self.facts;
         let retried = Some(self.retried(partition)).filter(|retried| !retried.is_empty())?;
 
-        let mut first_sent = BTreeMap::new();
+        let mut first_sent = SortedMap::new();
         for (event, attempt) in facts.attempts(partition) {
             first_sent.entry(attempt.batch).or_insert((event.host, attempt.sent));
         }
 
-        let mut newest = BTreeMap::new();
+        let mut newest = SortedMap::new();
         let (appended, late, early) = facts.appends(partition).find_map(|(event, append)| {
             let (host, sent) = first_sent.remove(&append.batch)?;
             let (newest_sent, overtaker) = newest.entry(host).or_insert((sent, append));
@@ -189,7 +188,7 @@ impl<'a> Inquiry<'a> {
     }
 
     /// The batches with a failed attempt.
-    fn retried(&self, partition: PartitionIndex) -> BTreeMap<BatchId, &'a Attempt> {
+    fn retried(&self, partition: PartitionIndex) -> SortedMap<BatchId, &'a Attempt> {
         self.facts
             .attempts(partition)
             .filter(|(_, it)| has_failed(it))

@@ -1,9 +1,8 @@
 //! Picks the example of a harm to explain, when the question does not name one.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Offset, Span, Time};
 use trial_reports::{Chain, OutageKind, RunRecord};
+use trial_sorted::SortedSet;
 use trial_wire::ApiKey;
 
 use super::facts::{Facts, pick};
@@ -12,7 +11,7 @@ use super::inquiry::Inquiry;
 use crate::{Fact, PartitionIndex};
 
 impl<'a> Facts<'a> {
-    pub(super) fn groups(&self) -> BTreeSet<&'a str> {
+    pub(super) fn groups(&self) -> SortedSet<&'a str> {
         self.roster.hosts.iter().filter_map(|host| host.group.as_deref()).collect()
     }
 

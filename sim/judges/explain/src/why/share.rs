@@ -1,9 +1,8 @@
 //! Tells what share groups did with a record, and why they delivered records again or gave up on them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, Span, Time};
 use trial_reports::{Chain, Mishandling, ShareGroupRecord};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, listed};
 
 use super::facts::{Facts, Found, before, pick};
@@ -32,7 +31,7 @@ impl<'a> Facts<'a> {
             let own = || steps.iter().filter(|(_, it)| it.group == *group);
             let deliveries = own().filter(|(_, it)| matches!(it.deed, ShareDeed::Delivered(_)));
             let hosts = Vec::from_iter(deliveries.map(|(event, _)| event.host));
-            let workers = self.roster.names(&Vec::from_iter(BTreeSet::from_iter(hosts.iter().copied())));
+            let workers = self.roster.names(&Vec::from_iter(SortedSet::from_iter(hosts.iter().copied())));
             let got = match hosts.len() {
                 0 => "reached no worker".to_owned(),
                 1 => format!("was delivered once, to {workers}"),
@@ -43,7 +42,7 @@ impl<'a> Facts<'a> {
             let end = endings.max_by_key(|(weight, _)| *weight).map(|(_, clause)| clause);
             format!("In share group {group} it {got}, and {}", end.as_deref().unwrap_or("was not finished"))
         };
-        BTreeSet::from_iter(steps.iter().map(|(_, it)| &it.group)).into_iter().map(summary).collect()
+        SortedSet::from_iter(steps.iter().map(|(_, it)| &it.group)).into_iter().map(summary).collect()
     }
 
     /// Tells of the first records that left the log before a share group was done with them.
@@ -122,7 +121,7 @@ impl<'a> Inquiry<'a> {
     pub(super) fn share_mishandling(&mut self, figures: &ShareGroupRecord, how: Mishandling) -> String {
         let steps = self.facts.of_share_group(&figures.group);
         // A release or an expiry matters if it came no later than this.
-        let mut harmed_at = BTreeMap::new();
+        let mut harmed_at = SortedMap::new();
         for ((event, records), partition) in &steps {
             let at = match (how, &records.deed) {
                 // A worker may release a record in the instant in which it gets it.
@@ -149,7 +148,7 @@ impl<'a> Inquiry<'a> {
         });
 
         let mut reasons = Vec::from_iter(self.expiries(&expired).into_iter().chain(self.releases(&released)));
-        reasons.sort_by_key(|(times, _)| std::cmp::Reverse(*times));
+        reasons.stable_sort_by_key(|(times, _)| std::cmp::Reverse(*times));
         reasons.into_iter().for_each(|(_, clause)| self.reason(clause));
         if let Some((first, _)) = expired.first() {
             self.tell(first);
@@ -174,12 +173,12 @@ impl<'a> Inquiry<'a> {
     /// Counts and describes releases, with the settings that make simulated workers fail.
     fn releases(&self, events: &[(&Event, u64)]) -> Option<(u64, String)> {
         let times = Some(events.iter().map(|(_, records)| records).sum()).filter(|times: &u64| *times > 0)?;
-        let hosts = BTreeSet::from_iter(events.iter().map(|(event, _)| event.host));
+        let hosts = SortedSet::from_iter(events.iter().map(|(event, _)| event.host));
         let settings = hosts.iter().flat_map(|host| {
             ["fail_percent", "poison_percent"]
                 .map(|name| self.facts.client_setting(*host, name).map(|value| format!("{name}={value}")))
         });
-        let settings = Vec::from_iter(BTreeSet::from_iter(settings.flatten())).join(", ");
+        let settings = Vec::from_iter(SortedSet::from_iter(settings.flatten())).join(", ");
         let settings = if settings.is_empty() { settings } else { format!(" ({settings})") };
 
         let workers = Vec::from_iter(hosts.iter().map(|host| self.roster.host(*host).to_owned()));

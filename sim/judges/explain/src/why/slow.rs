@@ -47,7 +47,7 @@ impl Write<'_> {
 impl<'a> Facts<'a> {
     /// Lists the writes of the workloads, and the batches of external clients from their first attempt on.
     pub(super) fn writes(&self, partition: PartitionIndex) -> impl Iterator<Item = Write<'a>> {
-        let mut first_sent = std::collections::BTreeMap::new();
+        let mut first_sent = trial_sorted::SortedMap::new();
         self.of(partition, Time::MAX).filter_map(move |acked| match acked.fact {
             Fact::Acked(_, records, offset) => {
                 Some(Write { partition, offset, from: records.intended, acked })

@@ -2,6 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_reports::{Chain, GroupFigures, Outage, OutageKind, ShareGroupRecord, Trouble};
+use trial_sorted::Sort;
 
 use super::facts::{Facts, pick};
 use super::inquiry::Inquiry;
@@ -116,7 +117,7 @@ impl Inquiry<'_> {
             group.busy.iter().map(|it| (Time(it.to_ns).min(to).since(Time(it.from_ns).max(from)), it)),
         );
         busy.retain(|(shared, it)| shared.times(4) > to.since(from) && self.is_in_time(Time(it.from_ns)));
-        busy.sort_by_key(|(shared, _)| std::cmp::Reverse(*shared));
+        busy.stable_sort_by_key(|(shared, _)| std::cmp::Reverse(*shared));
 
         for (_, period) in busy.into_iter().take(BUSY_MAX) {
             let Some(host) = facts.host_named(&period.host) else { continue };

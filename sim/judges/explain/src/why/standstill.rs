@@ -1,10 +1,11 @@
 //! Finds the longest wait of the groups for which the run's record lists no stalls: share groups by their deliveries,
 //! and those of services and external clients by their commits.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{DecisionEffect, Offset, Span, Time};
 use trial_reports::Chain;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::MOMENT;
 use super::facts::{Facts, before, pick};
@@ -63,18 +64,18 @@ impl Standstill<'_> {
 
 impl<'a> Facts<'a> {
     /// Lists the groups that are not those of the scenario's consumers, whose reads the record follows.
-    pub(super) fn other_groups(&self) -> BTreeSet<&'a str> {
+    pub(super) fn other_groups(&self) -> SortedSet<&'a str> {
         let all = pick!(self.rare(Time::MAX), Fact::Group(it) => it.name.as_str()).map(|(_, name)| name);
         all.filter(|name| self.record.groups.iter().all(|it| it.group.as_deref() != Some(*name))).collect()
     }
 
-    pub(super) fn longest_standstill(&self, groups: &BTreeSet<&str>) -> Option<Standstill<'a>> {
+    pub(super) fn longest_standstill(&self, groups: &SortedSet<&str>) -> Option<Standstill<'a>> {
         let all = self.roster.all_partitions().into_iter().flat_map(|it| self.standstills(it, groups));
         all.max_by_key(Standstill::length)
     }
 
     /// Lists the waits in a partition, from each group's first delivery or commit there.
-    fn standstills(&self, partition: PartitionIndex, groups: &BTreeSet<&str>) -> Vec<Standstill<'a>> {
+    fn standstills(&self, partition: PartitionIndex, groups: &SortedSet<&str>) -> Vec<Standstill<'a>> {
         let mut found = Vec::new();
         let mut end_wait = |group, position: &Position, to: Time| {
             let from = position.behind_since.filter(|from| to.since(*from) > LENGTH_MIN);
@@ -82,7 +83,7 @@ impl<'a> Facts<'a> {
             found.extend(from.map(|from| Standstill { group, is_of_share_group, partition, from, to }));
         };
 
-        let mut positions: BTreeMap<&'a str, Position> = BTreeMap::new();
+        let mut positions: SortedMap<&'a str, Position> = SortedMap::new();
         // The ends and kinds of the batches above the high watermark.
         let mut uncommitted: VecDeque<(Offset, BatchKind)> = VecDeque::new();
         let mut available = Available::default();

@@ -1,11 +1,11 @@
 //! Lists a run's outages, and holds the reasons that producers and consumers share.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use trial_coordinator::{TRANSACTION_STATE, is_of_brokers};
 use trial_node::{Span, Time, TopicPartition};
 use trial_reports::{Leaderless, Outage, OutageKind, ReasonKind, RunRecord, Timeline, Unavailability};
+use trial_sorted::{Sort, SortedMap};
 use trial_world::HostId;
 
 use super::blame::{Faults, Harm};
@@ -28,10 +28,10 @@ pub(super) struct Analysis<'a> {
     pub run: Period,
     pub quorum: Vec<Explanation>,
     /// For each leader, the periods in which it held Produce requests for a follower that was gone.
-    pub held_requests: BTreeMap<HostId, Vec<Explanation>>,
+    pub held_requests: SortedMap<HostId, Vec<Explanation>>,
     /// For each producer, the periods in which one partition's records filled its buffer.
-    pub backlogs: BTreeMap<HostId, Vec<Backlog>>,
-    pub partitions: BTreeMap<TopicPartition, Vec<Explanation>>,
+    pub backlogs: SortedMap<HostId, Vec<Backlog>>,
+    pub partitions: SortedMap<TopicPartition, Vec<Explanation>>,
 }
 
 impl<'a> Analysis<'a> {
@@ -49,9 +49,9 @@ impl<'a> Analysis<'a> {
             faults,
             run,
             quorum: Vec::new(),
-            held_requests: BTreeMap::new(),
-            backlogs: BTreeMap::new(),
-            partitions: BTreeMap::new(),
+            held_requests: SortedMap::new(),
+            backlogs: SortedMap::new(),
+            partitions: SortedMap::new(),
         };
 
         analysis.quorum = analysis.quorum_outages(timeline);
@@ -108,7 +108,7 @@ impl<'a> Analysis<'a> {
             record.outages.push(Outage { unnoticed, ..outage });
         }
 
-        record.outages.sort_by_key(|outage| (outage.from_ns, outage.kind));
+        record.outages.stable_sort_by_key(|outage| (outage.from_ns, outage.kind));
         record.unavailability = self.unavailability(&record.timeline);
         record.leaderless = self.longest_leaderless();
     }
@@ -207,9 +207,9 @@ impl<'a> Analysis<'a> {
             .iter()
             .flat_map(|(tp, outages)| outages.iter().map(move |outage| (tp, outage)))
             .collect();
-        each.sort_by_key(|(_, outage)| Reverse(outage.period.length()));
+        each.stable_sort_by_key(|(_, outage)| Reverse(outage.period.length()));
         let near = |a: u64, b: u64| a.abs_diff(b) <= SAME_TIME.0;
-        let mut alike: BTreeMap<(&str, Vec<usize>), Vec<Outage>> = BTreeMap::new();
+        let mut alike: SortedMap<(&str, Vec<usize>), Vec<Outage>> = SortedMap::new();
         for (tp, explanation) in each {
             let topic = tp.topic.as_str();
             let kind = if is_of_brokers(topic) { OutageKind::InternalTopic } else { OutageKind::Topic };

@@ -1,10 +1,9 @@
 //! Says where, when and why records were lost, duplicated or reordered.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_checkers::{Checkers, LostRange};
 use trial_node::{RecordId, Span, Time, TopicPartition};
 use trial_reports::{Anomaly, AnomalyKind, RunRecord};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::analysis::Analysis;
 use super::blame::Harm;
@@ -17,7 +16,7 @@ const HANDOVER: Span = Span::from_secs(1);
 
 impl Analysis<'_> {
     pub(super) fn add_anomalies(&self, record: &mut RunRecord, lost: &[LostRange], checkers: &Checkers) {
-        let mut by_partition: BTreeMap<&TopicPartition, Vec<RecordId>> = BTreeMap::new();
+        let mut by_partition: SortedMap<&TopicPartition, Vec<RecordId>> = SortedMap::new();
         for LostRange { first, count, tp, .. } in lost {
             let ids =
                 (first.sequence..first.sequence + count).map(|sequence| RecordId { sequence, ..*first });
@@ -32,13 +31,13 @@ impl Analysis<'_> {
             record.anomalies.extend(self.incidents(AnomalyKind::Duplicated, tp, &found.duplicated));
             record.anomalies.extend(self.incidents(AnomalyKind::OutOfOrder, tp, &found.out_of_order));
         }
-        record.anomalies.sort_by_key(|anomaly| anomaly.from_ns);
+        record.anomalies.stable_sort_by_key(|anomaly| anomaly.from_ns);
     }
 
     fn incidents(&self, kind: AnomalyKind, tp: &TopicPartition, ids: &[RecordId]) -> Vec<Anomaly> {
         let mut writes: Vec<Period> =
             ids.iter().map(|id| self.load.under_way(*id)).map(|(from, to)| Period::new(from, to)).collect();
-        writes.sort_unstable();
+        writes.stable_sort();
         let mut rest = writes.as_slice();
         let incident = |period: Period| {
             let (own, later) = rest.split_at(rest.partition_point(|write| write.from <= period.to));
@@ -66,11 +65,11 @@ impl Analysis<'_> {
 
     /// Returns the faults that ended the term of the leader that had `acknowledged` the records, and those that
     /// had left it alone in the ISR.
-    fn behind_loss(&self, tp: &TopicPartition, acknowledged: Period) -> BTreeSet<usize> {
-        let Some(partition) = self.notes.partitions.get(tp) else { return BTreeSet::new() };
+    fn behind_loss(&self, tp: &TopicPartition, acknowledged: Period) -> SortedSet<usize> {
+        let Some(partition) = self.notes.partitions.get(tp) else { return SortedSet::new() };
         let window = acknowledged.with_lead(HANDOVER);
         let mut states = partition.states(Period::new(window.from, Time::MAX)).peekable();
-        let mut faults = BTreeSet::new();
+        let mut faults = SortedSet::new();
         while let Some((part, state)) = states.next() {
             let goes_on = states.peek().is_none_or(|(_, next)| next.leader == state.leader);
             let Some(leader) = state.leader.filter(|_| !goes_on) else { continue };
@@ -103,7 +102,7 @@ impl Analysis<'_> {
         faults
     }
 
-    fn behind_retries(&self, tp: &TopicPartition, period: Period) -> BTreeSet<usize> {
+    fn behind_retries(&self, tp: &TopicPartition, period: Period) -> SortedSet<usize> {
         let faults = self.outages_of(tp, period).into_iter().flat_map(|outage| outage.faults());
         faults.filter(|fault| self.faults.began(*fault) < period.to).collect()
     }

@@ -1,10 +1,9 @@
 //! Finds the faults that kept a host or a link from working.
 
-use std::collections::BTreeMap;
-
 use trial_faults::{Fault, FaultPlan, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, Time, TopicPartition};
 use trial_reports::Timeline;
+use trial_sorted::SortedMap;
 use trial_world::HostId;
 
 use super::period::Period;
@@ -34,7 +33,7 @@ pub(super) struct Suspect {
     pub period: Period,
     pub harm: Harm,
     /// The hosts that the fault names, each with the number of its side.
-    sides: BTreeMap<HostId, usize>,
+    sides: SortedMap<HostId, usize>,
     /// The side of all other hosts, if their links are affected.
     others: Option<usize>,
 }
@@ -44,7 +43,7 @@ pub(super) struct Faults {
     suspects: Vec<Suspect>,
     /// For each suspect, the latest end of any up to it.
     ended_by: Vec<Time>,
-    ids: BTreeMap<String, HostId>,
+    ids: SortedMap<String, HostId>,
     /// The brokers and controllers.
     servers: Vec<HostId>,
 }
@@ -69,7 +68,7 @@ impl Suspect {
 impl Faults {
     pub fn new(timeline: &Timeline, injected: &FaultPlan<Hosts>) -> Faults {
         let hosts = || (0..).map(HostId).zip(&timeline.lanes);
-        let ids: BTreeMap<String, HostId> = hosts().map(|(id, lane)| (lane.host.clone(), id)).collect();
+        let ids: SortedMap<String, HostId> = hosts().map(|(id, lane)| (lane.host.clone(), id)).collect();
         let servers = hosts().filter(|(_, lane)| lane.broker).map(|(id, _)| id).collect();
         let struck = timeline.faults.iter().enumerate().filter(|(_, span)| !span.had_no_effect);
         let mut faults = Faults { suspects: Vec::new(), ended_by: Vec::new(), ids, servers };

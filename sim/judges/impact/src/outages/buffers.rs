@@ -1,10 +1,9 @@
 //! Explains why healthy partitions get no writes: all partitions share a producer's buffer, so records that one
 //! of them does not take make `send()` block for the others.
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicPartition;
 use trial_reports::ReasonKind;
+use trial_sorted::SortedMap;
 use trial_world::HostId;
 
 use super::analysis::Analysis;
@@ -19,8 +18,8 @@ pub(super) struct Backlog {
 }
 
 impl Analysis<'_> {
-    pub(super) fn find_backlogs(&self) -> BTreeMap<HostId, Vec<Backlog>> {
-        let mut backlogs: BTreeMap<HostId, Vec<Backlog>> = BTreeMap::new();
+    pub(super) fn find_backlogs(&self) -> SortedMap<HostId, Vec<Backlog>> {
+        let mut backlogs: SortedMap<HostId, Vec<Backlog>> = SortedMap::new();
         for (producer, periods) in &self.load.blocked {
             for backlog in
                 periods.iter().filter_map(|(from, to)| self.backlog(*producer, Period::new(*from, *to)))

@@ -1,9 +1,8 @@
 //! Collects the reasons for one outage.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Span, Time};
 use trial_reports::{Outage, OutageKind, Reason, ReasonKind};
+use trial_sorted::{Sort, SortedSet};
 
 use super::blame::Faults;
 use super::period::{Period, Periods};
@@ -86,7 +85,7 @@ impl Explanation {
     }
 
     pub fn faults(&self) -> Vec<usize> {
-        let faults: BTreeSet<usize> =
+        let faults: SortedSet<usize> =
             self.findings.iter().flat_map(|finding| &finding.faults).copied().collect();
         faults.into_iter().collect()
     }
@@ -95,7 +94,7 @@ impl Explanation {
     pub fn reasons(&self) -> Vec<Reason> {
         let mut reasons: Vec<Reason> = Vec::new();
         let mut findings: Vec<&Finding> = self.findings.iter().collect();
-        findings.sort_by_key(|finding| finding.period.from);
+        findings.stable_sort_by_key(|finding| finding.period.from);
         for Finding { kind, what, period: Period { from, to }, .. } in findings {
             let known = reasons.iter_mut().rfind(|known| known.what == *what);
             match known.filter(|known| from.since(Time(known.to_ns)) <= RELAPSE) {

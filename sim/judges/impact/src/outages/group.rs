@@ -1,9 +1,8 @@
 //! Follows one consumer group: its members, its lag, and the records it reads late or twice.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, PolledRecord, RecordId, Span, Time, TopicPartition};
 use trial_reports::GroupFigures;
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, TopicName};
 use trial_world::HostId;
 
@@ -72,7 +71,7 @@ pub(super) struct GroupMember {
 pub(super) struct Group {
     pub record: GroupFigures,
     pub reads_committed: bool,
-    pub members: BTreeMap<HostId, GroupMember>,
+    pub members: SortedMap<HostId, GroupMember>,
     pub stalls: Vec<Stall>,
     /// From the first request for a coordinator until a member had partitions.
     pub first_join: Option<Period>,
@@ -80,7 +79,7 @@ pub(super) struct Group {
     pub reading: Vec<Period>,
     /// True once a member has stopped or lost its partitions.
     disturbed: bool,
-    progress: BTreeMap<TopicName, Vec<Progress>>,
+    progress: SortedMap<TopicName, Vec<Progress>>,
     /// One bit per record that was read, by producer.
     seen: Vec<Vec<u64>>,
     lag: u64,

@@ -1,10 +1,9 @@
 //! Finds and explains the outages of one consumer group.
 
-use std::collections::BTreeSet;
-
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::{Span, Time, TopicPartition};
 use trial_reports::{Outage, OutageKind, ReasonKind};
+use trial_sorted::{Sort, SortedSet};
 use trial_world::HostId;
 
 use super::analysis::Analysis;
@@ -37,9 +36,9 @@ impl Analysis<'_> {
         let whole =
             of_group.without_coordinator().into_iter().chain(of_group.first_join()).map(|part| (part, None));
         let stalls = group.stalls.iter().filter_map(|stall| Some((of_group.stall(stall)?, Some(&stall.tp))));
-        let mut parts: Vec<(Explanation, BTreeSet<&TopicPartition>)> =
+        let mut parts: Vec<(Explanation, SortedSet<&TopicPartition>)> =
             whole.chain(stalls).map(|(part, tp)| (part, tp.into_iter().collect())).collect();
-        parts.sort_by_key(|(part, _)| part.period);
+        parts.stable_sort_by_key(|(part, _)| part.period);
         parts.dedup_by(|(next, more), (kept, partitions)| {
             let joins = next.period.from <= kept.period.to;
             if joins {
@@ -169,7 +168,7 @@ impl GroupAnalysis<'_> {
             self.explain_busy_members(outage, part, reader);
         }
 
-        let mut expired = BTreeSet::new();
+        let mut expired = SortedSet::new();
         for part in outage.unexplained() {
             self.explain_old_session(outage, part, reader, &mut expired);
         }
@@ -204,7 +203,7 @@ impl GroupAnalysis<'_> {
         outage: &mut Explanation,
         part: Period,
         reader: HostId,
-        expired: &mut BTreeSet<HostId>,
+        expired: &mut SortedSet<HostId>,
     ) {
         let since = self.since_last_rebalance(outage, part.to);
         let vanished = self.group.members.iter().find_map(|(host, member)| {

@@ -1,6 +1,5 @@
 //! Routes the client history to the consumer groups that it concerns.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::{
@@ -8,6 +7,7 @@ use trial_node::{
 };
 use trial_scenarios::Scenario;
 use trial_scenarios::plan::{ClientNumbers, topic_name};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 use trial_world::HostId;
 
@@ -21,7 +21,7 @@ use crate::load::LoadFigures;
 pub(super) struct Transaction {
     pub host: HostId,
     pub period: Period,
-    pub written: BTreeMap<TopicPartition, Range<Offset>>,
+    pub written: SortedMap<TopicPartition, Range<Offset>>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -29,10 +29,10 @@ pub(super) struct Groups {
     pub all: Vec<Group>,
     /// The transactions that were open for long enough to stall a group.
     pub long_transactions: Vec<Transaction>,
-    open_transactions: BTreeMap<HostId, Transaction>,
-    by_consumer: BTreeMap<u32, (usize, MemberSettings)>,
+    open_transactions: SortedMap<HostId, Transaction>,
+    by_consumer: SortedMap<u32, (usize, MemberSettings)>,
     by_host: Vec<Option<usize>>,
-    by_topic: BTreeMap<TopicName, Vec<usize>>,
+    by_topic: SortedMap<TopicName, Vec<usize>>,
 }
 
 impl Groups {
@@ -122,7 +122,7 @@ impl Groups {
             (ClientEvent::Transaction(TransactionEvent::Begun { .. }), _) => {
                 self.end_transaction(at, host, false);
                 let period = Period::new(at, Time::MAX);
-                self.open_transactions.insert(host, Transaction { host, period, written: BTreeMap::new() });
+                self.open_transactions.insert(host, Transaction { host, period, written: SortedMap::new() });
             }
             (ClientEvent::Transaction(TransactionEvent::Ended { outcome, .. }), _) => {
                 self.end_transaction(at, host, *outcome == TransactionOutcome::Committed);

@@ -21,8 +21,6 @@ mod queues;
 mod quorum;
 mod share_outages;
 
-use std::collections::BTreeMap;
-
 use trial_checkers::Checkers;
 use trial_client::errors;
 use trial_faults::{FaultPlan, Hosts};
@@ -31,6 +29,7 @@ use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Effect, Message, NodeId, RecordId, Time, TraceEvent};
 use trial_reports::{BrokerError, ClientPeriod, Fencing, RunRecord};
 use trial_scenarios::Scenario;
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 use trial_workloads::ClientNode;
 use trial_world::{ClusterId, HostId, HostTable, Lifecycle, Role, StepFacts, StepInput};
@@ -74,15 +73,15 @@ pub struct Impact {
     partitions: Partitions,
     groups: Groups,
     /// The times at which locks of a share group expired in a partition.
-    lock_expiries: BTreeMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
+    lock_expiries: SortedMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
     /// The times at which a leader finished or gave up writing the dead letters of a share group's partition.
-    dead_letter_ends: BTreeMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
+    dead_letter_ends: SortedMap<(trial_wire::StrBytes, trial_node::TopicPartition), Vec<Time>>,
     /// The dead letter queue that the scenario gives each share group.
-    dead_letter_topics: BTreeMap<String, String>,
+    dead_letter_topics: SortedMap<String, String>,
     /// True if two workloads have the same `transactional.id`.
     pub has_rival_producers: bool,
     /// Failed records, by the producer's error and the broker's.
-    broker_errors: BTreeMap<(&'static str, &'static str), u64>,
+    broker_errors: SortedMap<(&'static str, &'static str), u64>,
 }
 
 impl Impact {
@@ -340,7 +339,7 @@ impl Impact {
     }
 
     fn fenced(&self) -> Vec<Fencing> {
-        let mut by_id = BTreeMap::new();
+        let mut by_id = SortedMap::new();
         for host in &self.hosts {
             let Some(id) = &host.transactional_id else { continue };
             let new = || Fencing { transactional_id: id.clone(), hosts: Vec::new(), count: 0 };
@@ -354,7 +353,7 @@ impl Impact {
 
 /// The hosts of one cluster's brokers and controllers.
 #[derive(Clone, Debug, Default)]
-struct ServerHosts(BTreeMap<NodeId, HostId>);
+struct ServerHosts(SortedMap<NodeId, HostId>);
 
 impl ServerHosts {
     /// Returns `None` for [`NodeId::NONE`].

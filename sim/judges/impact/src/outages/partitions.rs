@@ -1,10 +1,9 @@
 //! Keeps the history of every partition's leader and ISR, and of the errors that brokers gave its producers.
 
-use std::collections::BTreeMap;
-
 use trial_client::errors;
 use trial_node::view::{BrokerView, MetadataView, PartitionView};
 use trial_node::{Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::ProduceResponse;
 use trial_wire::{ErrorCode, TopicName, Uuid};
 
@@ -46,8 +45,8 @@ struct Topic {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Partitions {
     topics: Vec<Topic>,
-    by_name: BTreeMap<TopicName, usize>,
-    by_id: BTreeMap<Uuid, usize>,
+    by_name: SortedMap<TopicName, usize>,
+    by_id: SortedMap<Uuid, usize>,
     newest: MetadataView,
     counts: Vec<ReplicaCounts>,
 }

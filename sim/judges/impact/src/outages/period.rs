@@ -1,6 +1,7 @@
 //! Periods of time, and sets of them.
 
 use trial_node::{Span, Time};
+use trial_sorted::Sort;
 
 /// The time from `from` up to `to`, which is [`Time::MAX`] while the period lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -42,7 +43,7 @@ pub(super) struct Periods(Vec<Period>);
 impl Periods {
     /// Sorts `periods` and joins those that are at most `gap` apart.
     pub fn joined(mut periods: Vec<Period>, gap: Span) -> Periods {
-        periods.sort_unstable();
+        periods.stable_sort();
         periods.dedup_by(|next, kept| {
             let joins = next.from.since(kept.to) <= gap;
             if joins {

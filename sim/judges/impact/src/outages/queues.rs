@@ -1,9 +1,8 @@
 //! Explains why healthy partitions wait: a broker answers the requests of one connection in order, so a
 //! write that waits for a follower holds up the producer's other writes to that broker.
 
-use std::collections::BTreeMap;
-
 use trial_reports::ReasonKind;
+use trial_sorted::{Sort, SortedMap};
 use trial_world::HostId;
 
 use super::analysis::Analysis;
@@ -12,8 +11,8 @@ use super::partitions::State;
 use super::period::Period;
 
 impl Analysis<'_> {
-    pub(super) fn find_held_requests(&self) -> BTreeMap<HostId, Vec<Explanation>> {
-        let mut by_leader: BTreeMap<HostId, Vec<Explanation>> = BTreeMap::new();
+    pub(super) fn find_held_requests(&self) -> SortedMap<HostId, Vec<Explanation>> {
+        let mut by_leader: SortedMap<HostId, Vec<Explanation>> = SortedMap::new();
         for tp in self.load.acks().keys() {
             let Some(partition) = self.notes.partitions.get(tp) else { continue };
             for (part, state) in self.write_gaps(tp).into_iter().flat_map(|gap| partition.states(gap)) {
@@ -28,7 +27,7 @@ impl Analysis<'_> {
             }
         }
         for held in by_leader.values_mut() {
-            held.sort_by_key(|held| held.period);
+            held.stable_sort_by_key(|held| held.period);
             // Many partitions wait for the same follower.
             held.dedup_by(|next, kept| next.period.to <= kept.period.to && next.faults() == kept.faults());
             held.dedup_by(|next, kept| {

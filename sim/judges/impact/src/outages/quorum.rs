@@ -1,9 +1,8 @@
 //! Finds the periods without a working metadata quorum.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
 use trial_reports::{ReasonKind, Timeline};
+use trial_sorted::{Sort, SortedMap};
 use trial_text::format::moment;
 use trial_world::HostId;
 
@@ -50,7 +49,7 @@ impl Analysis<'_> {
         let stops = voters.iter().flat_map(|voter| self.host(*voter).stopped.within(window));
         let mut changes: Vec<(Time, bool)> =
             stops.flat_map(|stop| [(stop.from, true), (stop.to, false)]).collect();
-        changes.sort_unstable();
+        changes.stable_sort();
 
         changes.into_iter().scan(0, |gone, (at, stops)| {
             *gone = if stops { *gone + 1 } else { *gone - 1 };
@@ -69,7 +68,7 @@ impl Analysis<'_> {
     /// Says how many voters were stopped at the same time: one number, or a range if it changed during `part`.
     fn gone_in_words(&self, voters: &[HostId], part: Period) -> String {
         // If several voters change in one instant, the map keeps the count after all of them.
-        let counts = BTreeMap::from_iter(self.gone_counts(voters, part).filter(|(at, _)| *at < part.to));
+        let counts = SortedMap::from_iter(self.gone_counts(voters, part).filter(|(at, _)| *at < part.to));
         let (fewest, most) = (counts.values().min().unwrap_or(&0), counts.values().max().unwrap_or(&0));
         if fewest == most { most.to_string() } else { format!("{fewest} to {most}") }
     }

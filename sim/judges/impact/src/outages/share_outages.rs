@@ -1,11 +1,10 @@
 //! Explains the periods in which a share group got none of the records that were waiting for it.
 
-use std::collections::BTreeSet;
-
 use trial_checkers::ShareStall;
 use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, share_key};
 use trial_node::TopicPartition;
 use trial_reports::{Outage, OutageKind, ReasonKind, ShareGroupRecord};
+use trial_sorted::{Sort, SortedSet};
 use trial_world::HostId;
 
 use super::Host;
@@ -18,10 +17,10 @@ impl Analysis<'_> {
     pub(super) fn share_outages(&self, stalls: &[ShareStall]) -> Vec<Outage> {
         let explained = stalls.iter().filter_map(|stall| {
             let outage = self.explain_stall(stall);
-            Some((&stall.group, outage.within(outage.explained()?)?, BTreeSet::from([stall.tp.to_string()])))
+            Some((&stall.group, outage.within(outage.explained()?)?, SortedSet::from([stall.tp.to_string()])))
         });
         let mut parts = Vec::from_iter(explained);
-        parts.sort_by_key(|(group, part, _)| (*group, part.period));
+        parts.stable_sort_by_key(|(group, part, _)| (*group, part.period));
         parts.dedup_by(|(group, next, more), (same, kept, partitions)| {
             let joins = group == same && next.period.from <= kept.period.to;
             if joins {

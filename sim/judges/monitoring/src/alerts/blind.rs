@@ -1,8 +1,7 @@
 //! Explains why a rule cannot see a run.
 
-use std::collections::BTreeSet;
-
 use trial_client::errors;
+use trial_sorted::SortedSet;
 use trial_text::nearest;
 
 use super::Rules;
@@ -67,8 +66,8 @@ fn awaits_event(metric: &str, matcher: &[&str]) -> bool {
 
 /// Lists the problems of a rule, and of the recording rules that it builds on.
 pub(super) fn reasons(rules: &Rules, index: usize, evaluation: &Evaluation, naming: &Naming) -> Vec<String> {
-    let mut reasons = BTreeSet::new();
-    let mut visited = BTreeSet::from([index]);
+    let mut reasons = SortedSet::new();
+    let mut visited = SortedSet::from([index]);
     let mut to_visit = vec![index];
     while let Some(index) = to_visit.pop() {
         let rule = &rules.all[index];

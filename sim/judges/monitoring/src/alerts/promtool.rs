@@ -3,12 +3,12 @@
 //! promtool only prints the result of a query that misses its expectation. So every query here expects
 //! nothing, and the failures are the answers.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::ErrorKind;
 use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::blind::without_events;
 use super::firings::State;
@@ -25,21 +25,21 @@ const QUERY_LABEL: &str = "trial_query";
 const SUBJECT_LABELS: [&str; 6] =
     ["consumergroup", "group", "topic", "persistentvolumeclaim", "pod", "instance"];
 
-type Labels = BTreeMap<String, String>;
+type Labels = SortedMap<String, String>;
 
 /// The results for a whole run.
 pub(super) struct Evaluation {
     /// In the order of [`Rules::all`].
     pub rules: Vec<Outcome>,
     /// The selectors that never matched a series.
-    pub unmatched: BTreeSet<String>,
+    pub unmatched: SortedSet<String>,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Outcome {
     /// The state at each scrape.
     pub states: Vec<State>,
-    pub subjects: BTreeSet<String>,
+    pub subjects: SortedSet<String>,
     pub error: Option<String>,
 }
 
@@ -104,10 +104,10 @@ pub(super) fn evaluate(rules: &Rules, samples: &Samples) -> Result<Evaluation, A
 
     let silent = Outcome {
         states: vec![State::Inactive; samples.scrapes as usize],
-        subjects: BTreeSet::new(),
+        subjects: SortedSet::new(),
         error: None,
     };
-    let mut evaluation = Evaluation { rules: vec![silent; rules.all.len()], unmatched: BTreeSet::new() };
+    let mut evaluation = Evaluation { rules: vec![silent; rules.all.len()], unmatched: SortedSet::new() };
     let test_with = |chosen: &[usize]| -> Result<String, AlertError> {
         write_rules(folder.path(), rules, chosen.iter().copied())?;
         let (_, output) = run(folder.path(), &["test", "rules", "test.yml"])?;
@@ -179,7 +179,7 @@ fn error_of(name: &str, output: &str) -> Option<String> {
 }
 
 fn queries<'a>(rules: &'a Rules, samples: &Samples) -> Vec<Query<'a>> {
-    let selectors: BTreeSet<_> = rules.all.iter().flat_map(|rule| &rule.selectors).collect();
+    let selectors: SortedSet<_> = rules.all.iter().flat_map(|rule| &rule.selectors).collect();
     let mut queries = vec![Query::Proof];
     queries.extend((0..samples.scrapes).map(|scrape| Query::States { scrape }));
     queries.extend((0..rules.all.len()).map(|rule| Query::Subjects { rule }));

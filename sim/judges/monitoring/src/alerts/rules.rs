@@ -1,10 +1,10 @@
 //! Reads rules from Prometheus's files and from Kubernetes resources.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde_json::{Map, Value};
 use trial_scenarios::corpus::read_text;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::nearest;
 use trial_text::yaml::{Yaml, YamlValue};
 
@@ -88,12 +88,12 @@ impl Rules {
     }
 
     /// Returns the names that the rules expect from exporters, each with the words of the rules that use it.
-    pub(crate) fn requests(&self) -> BTreeMap<&str, BTreeSet<&str>> {
-        let mut requests: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    pub(crate) fn requests(&self) -> SortedMap<&str, SortedSet<&str>> {
+        let mut requests: SortedMap<_, SortedSet<_>> = SortedMap::new();
         for rule in &self.all {
             for Selector { metric, text } in &rule.selectors {
                 // Without a name in front, one may be among the values, as in `{__name__="up"}`.
-                let names = if metric.is_empty() { words(text) } else { BTreeSet::from([metric.as_str()]) };
+                let names = if metric.is_empty() { words(text) } else { SortedSet::from([metric.as_str()]) };
                 for name in names.into_iter().filter(|name| self.recorders(name).next().is_none()) {
                     requests.entry(name).or_default().extend(words(&rule.expression));
                 }
@@ -210,7 +210,7 @@ fn files(path: &Path) -> std::io::Result<Vec<PathBuf>> {
     files.retain(|file| {
         file.extension().is_some_and(|found| EXTENSIONS.iter().any(|known| found.eq_ignore_ascii_case(known)))
     });
-    files.sort();
+    files.stable_sort();
     Ok(files)
 }
 

@@ -1,6 +1,6 @@
 //! Finds the series selectors in a PromQL expression. It only splits text; promtool parses and evaluates.
 
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 /// Words that a list of labels can follow.
 const GROUPINGS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
@@ -44,7 +44,7 @@ pub(super) fn selectors(expression: &str) -> Vec<Selector> {
 }
 
 /// Returns the names in an expression, and the values that it compares labels with.
-pub(super) fn words(expression: &str) -> BTreeSet<&str> {
+pub(super) fn words(expression: &str) -> SortedSet<&str> {
     let is_word = |token: &&str| token.starts_with(|c: char| c.is_ascii_alphabetic() || QUOTES.contains(&c));
     tokens(expression)
         .into_iter()

@@ -1,9 +1,10 @@
 //! Derives the counters of one process from the messages and trace events that pass through it.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_broker::{Broker, CONTROLLER_PORT};
 use trial_node::{ConnId, Effect, Input, Message, Request, Response, Span, Time, TraceEvent};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::{request_api, throttle_time_ms};
 use trial_wire::{ApiKey, RequestKind, ResponseKind, Uuid};
 use trial_world::{StepFacts, StepInput};
@@ -27,9 +28,9 @@ pub(super) struct Counters {
     pub busy_until: Time,
     /// The start of a step that waits for a stalled fsync.
     pub stalled_since: Option<Time>,
-    connections: BTreeMap<ConnId, Connection>,
+    connections: SortedMap<ConnId, Connection>,
     /// The partitions for which the node has asked for a new ISR.
-    proposed: BTreeSet<(Uuid, i32)>,
+    proposed: SortedSet<(Uuid, i32)>,
     /// An empty list, reused to avoid allocations.
     spare: Vec<Append>,
 }
@@ -64,8 +65,8 @@ impl Counters {
     }
 
     /// Returns the number of open connections on each port.
-    pub fn connections(&self) -> BTreeMap<u16, u32> {
-        let mut counts = BTreeMap::new();
+    pub fn connections(&self) -> SortedMap<u16, u32> {
+        let mut counts = SortedMap::new();
         for connection in self.connections.values() {
             *counts.entry(connection.port).or_default() += 1;
         }

@@ -1,12 +1,11 @@
 //! The cluster as a monitoring client sees it: partition ends, groups and their lag.
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_coordinator::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
 use trial_metadata::{MetadataImage, TopicImage};
 use trial_node::view::{BrokerView, CoordinatorEntry, ReplicaView};
 use trial_node::{NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
 /// The number of points at which the older half of a partition's history is thinned out.
@@ -15,7 +14,7 @@ const POINTS_MAX: usize = 128;
 /// The brokers that answer, and the newest metadata among them.
 pub(crate) struct Survey<'a> {
     pub image: &'a MetadataImage,
-    brokers: BTreeMap<NodeId, &'a Broker>,
+    brokers: SortedMap<NodeId, &'a Broker>,
 }
 
 /// A consumer group, as its coordinator describes it.
@@ -25,13 +24,13 @@ pub(crate) struct Group {
     pub members: usize,
     pub rebalancing: bool,
     /// The committed offsets, by topic and partition.
-    pub topics: BTreeMap<String, Vec<(i32, Offset)>>,
+    pub topics: SortedMap<String, Vec<(i32, Offset)>>,
 }
 
 impl<'a> Survey<'a> {
     /// Returns `None` if no broker answers.
     pub fn new(brokers: impl Iterator<Item = &'a Broker>) -> Option<Survey<'a>> {
-        let brokers: BTreeMap<_, _> = brokers.map(|broker| (broker.node_id(), broker)).collect();
+        let brokers: SortedMap<_, _> = brokers.map(|broker| (broker.node_id(), broker)).collect();
         let newest = brokers.values().copied().max_by_key(|broker| broker.metadata().offset)?;
         Some(Survey { image: newest.image(), brokers })
     }
@@ -47,8 +46,8 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the groups whose coordinator answers.
-    pub fn groups(&self) -> BTreeMap<String, Group> {
-        let mut groups: BTreeMap<String, Group> = BTreeMap::new();
+    pub fn groups(&self) -> SortedMap<String, Group> {
+        let mut groups: SortedMap<String, Group> = SortedMap::new();
         let Some(offsets) = self.topic(CONSUMER_OFFSETS) else { return groups };
         for (&partition, state) in offsets.partitions.iter() {
             let Some(broker) = self.brokers.get(&state.leader) else { continue };
@@ -72,8 +71,8 @@ impl<'a> Survey<'a> {
 
     /// Returns the lag of each share group in each topic, by partition, as DescribeShareGroupOffsets gives it
     /// (KIP-1226). A partition has one if its start offset is stored, and its leader and share coordinator answer.
-    pub fn share_lags(&self) -> BTreeMap<(String, &'a str), BTreeMap<i32, i64>> {
-        let mut lags: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+    pub fn share_lags(&self) -> SortedMap<(String, &'a str), SortedMap<i32, i64>> {
+        let mut lags: SortedMap<_, SortedMap<_, _>> = SortedMap::new();
         let Some(states) = self.topic(SHARE_GROUP_STATE) else { return lags };
         for (&partition, state) in states.partitions.iter() {
             let Some(broker) = self.brokers.get(&state.leader) else { continue };
@@ -109,7 +108,7 @@ pub(super) fn group_entries(broker: &Broker, each: &mut dyn FnMut(CoordinatorEnt
 
 /// Past high watermarks, from which the age of an offset is interpolated.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct OffsetHistory(BTreeMap<TopicIdPartition, Vec<(Time, Offset)>>);
+pub(crate) struct OffsetHistory(SortedMap<TopicIdPartition, Vec<(Time, Offset)>>);
 
 impl OffsetHistory {
     pub(super) fn tick(&mut self, now: Time, survey: &Survey<'_>) {

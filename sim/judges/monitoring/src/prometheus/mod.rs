@@ -23,11 +23,11 @@ mod text;
 mod topics;
 mod workers;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
 use trial_node::Span;
+use trial_sorted::SortedMap;
 
 pub use catalog::Metric;
 pub(crate) use lag::Survey;
@@ -53,7 +53,7 @@ pub struct Monitoring {
     /// Adds the labels and series of a Strimzi cluster.
     pub kubernetes: Option<Kubernetes>,
     /// Labels to set on every target.
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
     /// The rules to evaluate at the end of the run.
     pub rules: Option<Arc<Rules>>,
     /// Keeps every sample for an export if true.

@@ -1,12 +1,11 @@
 //! Watches a cluster's nodes and scrapes them.
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{Effect, Input, NodeId, Time, TraceEvent};
 use trial_scenarios::{Scenario, log_dirs};
 use trial_service::JmxExporter;
+use trial_sorted::SortedMap;
 use trial_world::{StepFacts, StepInput};
 
 use super::kubelet::{Pod, Volume};
@@ -31,11 +30,11 @@ pub struct Monitor {
 /// The state that exporters keep between scrapes.
 #[derive(Clone, Debug)]
 struct Exporters {
-    nodes: BTreeMap<NodeId, NodeExporter>,
+    nodes: SortedMap<NodeId, NodeExporter>,
     workers: Vec<WorkerExporter>,
     history: OffsetHistory,
     /// The highest epoch of each KIP-848 group on any node so far.
-    group_epochs: BTreeMap<String, i32>,
+    group_epochs: SortedMap<String, i32>,
 }
 
 #[derive(Clone, Debug)]
@@ -81,7 +80,7 @@ impl Monitor {
             nodes: nodes.iter().map(|(id, _)| (*id, node.clone())).collect(),
             workers,
             history: OffsetHistory::default(),
-            group_epochs: BTreeMap::new(),
+            group_epochs: SortedMap::new(),
         };
         Monitor { settings, samples, exporters }
     }

@@ -1,10 +1,9 @@
 //! The metrics that the JMX exporter finds in a broker or controller.
 
-use std::collections::BTreeMap;
-
 use trial_broker::{BROKER_PORT, Broker, CONTROLLER_PORT, Gauges, TLS_PORT};
 use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{NodeId, Span, Time};
+use trial_sorted::SortedMap;
 use trial_world::{Model, ProcessModel, Resource, Usage, Work};
 
 use super::counters::Counters;
@@ -54,7 +53,7 @@ pub(super) struct NodeMetrics {
     last_tick: Tick,
     network_busy: f64,
     /// The epochs of the KIP-848 groups at the last tick.
-    group_epochs: BTreeMap<String, i32>,
+    group_epochs: SortedMap<String, i32>,
     consumer_rebalances: u64,
 }
 
@@ -76,7 +75,7 @@ impl NodeMetrics {
         now: Time,
         busy: Busy,
         broker: Option<&Broker>,
-        counted_epochs: &mut BTreeMap<String, i32>,
+        counted_epochs: &mut SortedMap<String, i32>,
     ) {
         let before = std::mem::replace(&mut self.last_tick, Tick { at: now, busy });
         self.network_busy = share(busy.network - before.busy.network, now.since(before.at));

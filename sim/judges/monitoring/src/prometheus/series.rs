@@ -1,7 +1,8 @@
 //! Groups the stored samples into families of series, under the names that an exporter gives them.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::catalog::Kind;
 use super::naming::{Attribute, Exporter, Named, Role, Value, is_of_jmx};
@@ -98,8 +99,8 @@ impl Samples {
         is_chosen: &dyn Fn(Metric) -> bool,
         spelled: &dyn Fn(&str) -> Option<String>,
     ) -> Vec<Family<'_>> {
-        let mut known: BTreeMap<Attribute, Option<Named>> = BTreeMap::new();
-        let mut by_name: BTreeMap<String, Vec<Series<'_>>> = BTreeMap::new();
+        let mut known: SortedMap<Attribute, Option<Named>> = SortedMap::new();
+        let mut by_name: SortedMap<String, Vec<Series<'_>>> = SortedMap::new();
         for (row, column) in self.columns().filter(|(_, column)| is_chosen(column.metric)) {
             for attribute in Attribute::of(column.metric, &row.labels) {
                 // One scrape shows no rate.
@@ -122,7 +123,7 @@ impl Samples {
 fn cached_name(
     exporter: &Exporter,
     attribute: &Attribute,
-    known: &mut BTreeMap<Attribute, Option<Named>>,
+    known: &mut SortedMap<Attribute, Option<Named>>,
 ) -> Option<Named> {
     let mut general = attribute.clone();
     let partition = general.tags.iter_mut().find(|(name, _)| *name == "partition");
@@ -137,7 +138,7 @@ fn cached_name(
     }
 
     // Prometheus refuses a label that comes twice, or that has a colon.
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (label, _) in &mut named.labels {
         *label = label.replace(':', "_");
     }
@@ -149,14 +150,14 @@ impl<'a> Family<'a> {
     fn new(name: String, mut series: Vec<Series<'a>>, keeps_duplicates: bool) -> Family<'a> {
         let identity = |series: &Series<'_>| {
             let labels = series.renamed.iter().flat_map(|renamed| renamed.named.labels.clone());
-            (series.row.key.target, labels.collect::<BTreeSet<_>>())
+            (series.row.key.target, labels.collect::<SortedSet<_>>())
         };
-        if keeps_duplicates && series.iter().map(identity).collect::<BTreeSet<_>>().len() < series.len() {
+        if keeps_duplicates && series.iter().map(identity).collect::<SortedSet<_>>().len() < series.len() {
             for Renamed { named, attribute } in series.iter_mut().filter_map(|it| it.renamed.as_deref_mut()) {
                 named.labels.push(("_objectname".to_owned(), attribute.pattern_text() + &attribute.name));
             }
         }
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         series.retain(|series| seen.insert(identity(series)));
 
         let renamed = || series.iter().filter_map(|series| series.renamed.as_deref());

@@ -1,9 +1,9 @@
 //! Keeps the samples of all scrapes. A value takes space only when it changes.
 
-use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use trial_node::{Span, Time};
+use trial_sorted::SortedMap;
 
 use super::{Metric, Naming, ScrapeTarget};
 
@@ -41,7 +41,7 @@ pub struct Samples {
     pub(crate) naming: Naming,
     /// True at the index of each metric that is kept.
     wanted: Vec<bool>,
-    index: BTreeMap<RowKey, usize>,
+    index: SortedMap<RowKey, usize>,
     /// The row that was written last.
     cursor: usize,
     /// The key being looked up, reused to avoid allocations.
@@ -113,7 +113,7 @@ impl Samples {
             rows: Vec::new(),
             naming: Naming::default(),
             wanted: Metric::ALL.iter().copied().map(wants).collect(),
-            index: BTreeMap::new(),
+            index: SortedMap::new(),
             cursor: 0,
             key: RowKey { target: 0, first_metric: Metric::Up, labels: String::new() },
         }

@@ -1,11 +1,11 @@
 //! The targets that Prometheus scrapes, and the labels that it gives their series.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
 use trial_node::NodeId;
 use trial_scenarios::Cluster;
+use trial_sorted::SortedMap;
 
 use super::Monitoring;
 use super::workers::WorkerExporter;
@@ -110,7 +110,7 @@ pub struct ScrapeTarget {
     /// The host's name.
     pub name: String,
     /// The labels of all its series, including `job` and `instance`.
-    pub labels: BTreeMap<String, String>,
+    pub labels: SortedMap<String, String>,
 }
 
 /// Lists the exporter, then the nodes, then the kubelet if there is one, then the workers.

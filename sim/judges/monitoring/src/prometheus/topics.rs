@@ -1,8 +1,7 @@
 //! Kafka's `BrokerTopicMetrics`: records and bytes in and out.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::MetadataImage;
+use trial_sorted::SortedMap;
 use trial_wire::messages::{FetchResponse, ProduceRequest, ProduceResponse};
 use trial_wire::{ErrorCode, TopicName, Uuid};
 
@@ -22,7 +21,7 @@ pub(super) struct Append {
 /// The metrics of one broker.
 #[derive(Clone, Debug, Default)]
 pub(super) struct TopicMetrics {
-    by_id: BTreeMap<u128, Totals>,
+    by_id: SortedMap<u128, Totals>,
     replication_in: u64,
     replication_out: u64,
 }

@@ -1,10 +1,11 @@
 //! The JMX exporters inside the workers of Connect and MirrorMaker.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_faults::ResolvedFault;
 use trial_node::{Span, Time};
 use trial_service::{JmxExporter, ReadBeans, Reading, ReadingValue, ServiceNode};
+use trial_sorted::SortedMap;
 use trial_world::HostState;
 
 use super::naming::metric_of_worker;
@@ -55,7 +56,7 @@ pub(super) struct WorkerExporter {
     pub number: usize,
     read: ReadBeans,
     /// The recent values of each count that has a rate, oldest first.
-    counts: BTreeMap<CountKey, VecDeque<(Time, f64)>>,
+    counts: SortedMap<CountKey, VecDeque<(Time, f64)>>,
 }
 
 impl WorkerExporter {
@@ -64,7 +65,7 @@ impl WorkerExporter {
         for JmxExporter { component, hosts, read } in exporters {
             for host in hosts {
                 let number = all.iter().filter(|other| other.component == component).count();
-                all.push(WorkerExporter { host, component, number, read, counts: BTreeMap::new() });
+                all.push(WorkerExporter { host, component, number, read, counts: SortedMap::new() });
             }
         }
         all

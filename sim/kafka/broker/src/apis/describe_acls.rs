@@ -1,10 +1,9 @@
 //! DescribeAcls (KIP-140): lists the ACLs that match a filter.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::MetadataImage;
 use trial_node::Io;
 use trial_security::acl::AclFilter;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use trial_wire::messages::{DescribeAclsRequest, DescribeAclsResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
@@ -37,7 +36,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
 
 /// Returns the matching ACLs, grouped by resource.
 fn matching(image: &MetadataImage, filter: &AclFilter) -> Vec<DescribeAclsResource> {
-    let mut resources: BTreeMap<_, Vec<AclDescription>> = BTreeMap::new();
+    let mut resources: SortedMap<_, Vec<AclDescription>> = SortedMap::new();
     for acl in image.acls().values().filter(|acl| filter.matches(acl)) {
         resources.entry((acl.resource_type, &acl.resource_name, acl.pattern_type)).or_default().push(
             AclDescription::default()

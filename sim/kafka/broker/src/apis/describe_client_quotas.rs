@@ -1,9 +1,8 @@
 //! DescribeClientQuotas (KIP-546): lists the quotas of entities that match a filter.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::{QuotaEntity, QuotaName};
 use trial_node::Io;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_client_quotas_response::{EntityData, EntryData, ValueData};
 use trial_wire::messages::{DescribeClientQuotasRequest, DescribeClientQuotasResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
@@ -45,9 +44,9 @@ pub(super) fn serve(
 }
 
 /// Validates the request's filters and indexes them by entity type.
-fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFilter>, (ErrorCode, String)> {
+fn filter(request: &DescribeClientQuotasRequest) -> Result<SortedMap<&str, NameFilter>, (ErrorCode, String)> {
     let invalid = |what: String| Err((ErrorCode::InvalidRequest, what));
-    let mut wanted = BTreeMap::new();
+    let mut wanted = SortedMap::new();
     for component in &request.components {
         let entity_type = component.entity_type.as_str();
         if QuotaEntity::default().part_mut(entity_type).is_none() {
@@ -88,7 +87,7 @@ fn filter(request: &DescribeClientQuotasRequest) -> Result<BTreeMap<&str, NameFi
     Ok(wanted)
 }
 
-fn matches(entity: &QuotaEntity, wanted: &BTreeMap<&str, NameFilter>, strict: bool) -> bool {
+fn matches(entity: &QuotaEntity, wanted: &SortedMap<&str, NameFilter>, strict: bool) -> bool {
     if strict && entity.parts().count() != wanted.len() {
         return false;
     }

@@ -1,10 +1,9 @@
 //! DescribeConfigs (KIP-133): returns a resource's configs and the source of each value.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::ConfigResource;
 use trial_metadata::config::{self, ConfigEntry};
 use trial_node::Io;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
@@ -78,10 +77,10 @@ fn describe(
 
 /// Returns the configs that identify this node. Addresses are cluster-internal, because the broker does not
 /// know the ones external clients use.
-fn identity(broker: &Broker) -> BTreeMap<&'static str, String> {
+fn identity(broker: &Broker) -> SortedMap<&'static str, String> {
     let config = &broker.config;
     let node = config.node_id.to_string();
-    let mut identity = BTreeMap::from([("node.id", node.clone()), ("broker.id", node)]);
+    let mut identity = SortedMap::from([("node.id", node.clone()), ("broker.id", node)]);
     if let Ok(endpoint) = config.broker_endpoint() {
         let listener = format!("{LISTENER}://{}:{BROKER_PORT}", endpoint.host.as_str());
         identity.insert("advertised.listeners", listener.clone());

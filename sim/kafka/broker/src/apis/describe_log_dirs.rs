@@ -3,9 +3,8 @@
 //! A node cannot query its volume size, so total and usable bytes (KIP-827) are always unknown. Kafka does
 //! the same when the size is unavailable.
 
-use std::collections::BTreeMap;
-
 use trial_node::Io;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_log_dirs_response::{
     DescribeLogDirsPartition, DescribeLogDirsResult, DescribeLogDirsTopic,
 };
@@ -35,7 +34,7 @@ pub(super) fn serve(broker: &mut Broker, io: &mut Io<'_>, caller: Caller, reques
             return result.with_error_code(ErrorCode::KafkaStorageError.code());
         }
 
-        let mut topics: BTreeMap<&TopicName, Vec<DescribeLogDirsPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<&TopicName, Vec<DescribeLogDirsPartition>> = SortedMap::new();
         for (id, log) in directory.logs {
             let Some(topic) = broker.published.image.topic(id.topic_id) else { continue };
             if !wanted(&topic.name, id.partition) {

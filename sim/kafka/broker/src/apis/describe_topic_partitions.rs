@@ -1,10 +1,9 @@
 //! DescribeTopicPartitions (KIP-966): returns partition leaders and replicas, one page at a time.
 
-use std::collections::BTreeSet;
-
 use trial_metadata::{PartitionRegistration, TopicImage};
 use trial_node::{Io, NodeId};
 use trial_security::acl::AclOperation;
+use trial_sorted::SortedSet;
 use trial_wire::messages::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
@@ -40,7 +39,7 @@ fn describe(
 ) -> DescribeTopicPartitionsResponse {
     let image = &published.image;
     let all = request.topics.is_empty();
-    let mut names: BTreeSet<&TopicName> = match all {
+    let mut names: SortedSet<&TopicName> = match all {
         true => {
             let may_see = |name: &&TopicName| access.is_none_or(|it| it.topic(AclOperation::Describe, name));
             image.topic_ids().keys().filter(may_see).collect()

@@ -1,10 +1,9 @@
 //! DescribeUserScramCredentials (KIP-554): lists the users with SCRAM credentials, without revealing any
 //! secrets.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::MetadataImage;
 use trial_node::Io;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_user_scram_credentials_response::{
     CredentialInfo, DescribeUserScramCredentialsResult,
 };
@@ -22,7 +21,7 @@ pub(super) fn serve(
 ) {
     let image = &broker.published.image;
     // Count each user to detect duplicates.
-    let mut users: BTreeMap<&StrBytes, usize> = BTreeMap::new();
+    let mut users: SortedMap<&StrBytes, usize> = SortedMap::new();
     for user in request.users.iter().flatten() {
         *users.entry(&user.name).or_default() += 1;
     }

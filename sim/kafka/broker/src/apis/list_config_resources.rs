@@ -1,10 +1,9 @@
 //! ListConfigResources (KIP-1142): lists the resources that have configs. Version 0 lists only client metrics
 //! subscriptions (KIP-714).
 
-use std::collections::BTreeSet;
-
 use trial_metadata::ConfigResource;
 use trial_node::Io;
+use trial_sorted::SortedSet;
 use trial_wire::messages::list_config_resources_response::ConfigResource as Listed;
 use trial_wire::messages::{ListConfigResourcesRequest, ListConfigResourcesResponse};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
@@ -35,9 +34,9 @@ pub(super) fn serve(
 fn list(broker: &Broker, version: i16, request: &ListConfigResourcesRequest) -> ListConfigResourcesResponse {
     let image = &broker.published.image;
     // The set drops duplicate types.
-    let types: BTreeSet<i8> = match version {
-        0 => BTreeSet::from([ConfigResource::CLIENT_METRICS]),
-        _ if request.resource_types.is_empty() => BTreeSet::from(ALL),
+    let types: SortedSet<i8> = match version {
+        0 => SortedSet::from([ConfigResource::CLIENT_METRICS]),
+        _ if request.resource_types.is_empty() => SortedSet::from(ALL),
         _ => request.resource_types.iter().copied().collect(),
     };
 

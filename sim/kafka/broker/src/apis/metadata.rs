@@ -1,9 +1,8 @@
 //! Metadata: returns the live brokers and each partition's leader and replicas.
 
-use std::collections::BTreeSet;
-
 use trial_metadata::{PartitionRegistration, TopicImage};
 use trial_node::{Decision, Io, NodeId, Now};
+use trial_sorted::SortedSet;
 use trial_wire::messages::metadata_response::{
     MetadataResponseBroker, MetadataResponsePartition, MetadataResponseTopic,
 };
@@ -99,7 +98,7 @@ fn topics(
     let mut found = Vec::with_capacity(asked.len());
     let mut missing = Vec::new();
     let by_id = asked.iter().any(|topic| !topic.topic_id.is_nil());
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for topic in asked {
         let name = topic.name.as_ref().filter(|_| !by_id);
         if !seen.insert((topic.topic_id, name)) {

@@ -6,6 +6,7 @@ use trial_metadata::check_topic_name;
 use trial_metadata::feature::STREAMS_VERSION_FEATURE;
 use trial_node::view::CoordinatorKind;
 use trial_node::{Io, Now};
+use trial_sorted::Sort;
 use trial_wire::messages::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -50,7 +51,7 @@ pub(super) fn refuse_names(request: &StreamsGroupHeartbeatRequest) -> Option<Str
     let listed = |is_wrong: fn(&str) -> bool| {
         let mut names =
             Vec::from_iter(topics(request).map(|name| name.as_str()).filter(|name| is_wrong(name)));
-        names.sort_unstable();
+        names.stable_sort();
         names.dedup();
         (!names.is_empty()).then(|| names.join(","))
     };

@@ -1,8 +1,7 @@
 //! Matches coordinator responses to client requests, and merges the responses to split requests.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::CoordinatorCallId;
+use trial_sorted::SortedMap;
 use trial_wire::ResponseKind;
 
 use crate::Token;
@@ -52,8 +51,8 @@ enum Destination {
 /// Coordinator calls awaiting a response.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Calls {
-    waiting: BTreeMap<CoordinatorCallId, Destination>,
-    partials: BTreeMap<u64, PartialResponse>,
+    waiting: SortedMap<CoordinatorCallId, Destination>,
+    partials: SortedMap<u64, PartialResponse>,
 }
 
 impl Calls {

@@ -1,8 +1,6 @@
 //! Connects the coordinators to the rest of the broker: passes in requests and events, and executes their
 //! outputs.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::group::{
     GroupConfig, GroupCoordinator, MigrationPolicy, ServerAssignor, ShareConfig, StreamsConfig,
 };
@@ -15,6 +13,7 @@ use trial_metadata::{BrokerConfig, MetadataDelta};
 use trial_node::view::{CoordinatorEntry, CoordinatorKind, CoordinatorView};
 use trial_node::{Io, KafkaFault, KafkaVersion, LeaderEpoch, NodeId, Now, Span, Time, TopicIdPartition};
 use trial_security::acl::AclOperation;
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::runtime::RuntimeOutput;
@@ -51,7 +50,7 @@ pub(crate) struct Coordinators {
     /// The connections on which producers started, by transactional id.
     pub starting_producers: Senders,
     /// Transactional offset commits waiting for their partition to be verified as part of the transaction.
-    pub unverified: BTreeMap<Waiter, UnverifiedCommit>,
+    pub unverified: SortedMap<Waiter, UnverifiedCommit>,
     /// The partitions whose coordinators were loaded, changed or removed by the last call.
     pub changed: Vec<TopicIdPartition>,
 }
@@ -111,7 +110,7 @@ impl Coordinators {
             streams_topics: StreamsTopics::default(),
             marker_senders: Senders::default(),
             starting_producers: Senders::default(),
-            unverified: BTreeMap::new(),
+            unverified: SortedMap::new(),
             changed: Vec::new(),
         }
     }
@@ -182,7 +181,7 @@ impl Coordinators {
         self.calls = Calls::default();
         self.markers = Markers::default();
         self.verifier = Verifier::default();
-        self.unverified = BTreeMap::new();
+        self.unverified = SortedMap::new();
     }
 
     pub fn clear_changed(&mut self) {

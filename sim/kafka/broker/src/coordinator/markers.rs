@@ -1,7 +1,6 @@
 //! Tracks WriteTxnMarkers requests until each of their markers has been committed or has failed.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::messages::WriteTxnMarkersResponse;
 use trial_wire::{ErrorCode, ResponseKind};
 
@@ -27,8 +26,8 @@ struct Delayed {
 /// WriteTxnMarkers requests in progress.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Markers {
-    requests: BTreeMap<u64, Delayed>,
-    waits: BTreeMap<Waiter, (u64, MarkerIndex)>,
+    requests: SortedMap<u64, Delayed>,
+    waits: SortedMap<Waiter, (u64, MarkerIndex)>,
 }
 
 impl Markers {

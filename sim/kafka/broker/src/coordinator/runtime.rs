@@ -3,7 +3,7 @@
 
 pub(super) mod inspect;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_coordinator::{
     Coordinator, CoordinatorCall, CoordinatorCallId, CoordinatorContext, CoordinatorOutput, Marker, SendId,
@@ -14,6 +14,7 @@ use trial_node::{
     Io, KafkaFault, KnownBug, LeaderEpoch, NodeId, Now, Offset, Span, Time, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
 
@@ -122,15 +123,15 @@ pub(crate) struct Runtime<C: Coordinator> {
     config: C::Config,
     /// The topic's partition count at startup, if the broker relies on it never changing.
     pub pinned_partitions: Option<i32>,
-    shards: BTreeMap<i32, Shard<C>>,
+    shards: SortedMap<i32, Shard<C>>,
     /// Partitions queued for loading, one at a time. The next chunk is read at `load_at`.
     loading: VecDeque<i32>,
     load_at: Time,
-    deadlines: BTreeSet<(Time, i32)>,
-    waits: BTreeMap<Waiter, (i32, Wait)>,
-    sends: BTreeMap<u64, (i32, SendId)>,
+    deadlines: SortedSet<(Time, i32)>,
+    waits: SortedMap<Waiter, (i32, Wait)>,
+    sends: SortedMap<u64, (i32, SendId)>,
     outputs: VecDeque<RuntimeOutput>,
-    changed: BTreeSet<TopicIdPartition>,
+    changed: SortedSet<TopicIdPartition>,
     /// The events of this step with their partitions, for observers.
     pub events: Vec<(i32, Event)>,
 }
@@ -141,14 +142,14 @@ impl<C: Coordinator> Runtime<C> {
             settings,
             config,
             pinned_partitions: None,
-            shards: BTreeMap::new(),
+            shards: SortedMap::new(),
             loading: VecDeque::new(),
             load_at: Time::MAX,
-            deadlines: BTreeSet::new(),
-            waits: BTreeMap::new(),
-            sends: BTreeMap::new(),
+            deadlines: SortedSet::new(),
+            waits: SortedMap::new(),
+            sends: SortedMap::new(),
             outputs: VecDeque::new(),
-            changed: BTreeSet::new(),
+            changed: SortedSet::new(),
             events: Vec::new(),
         }
     }

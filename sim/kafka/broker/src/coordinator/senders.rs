@@ -2,9 +2,8 @@
 //!
 //! A request can still arrive after its sender has given up on the connection or died.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
+use trial_sorted::SortedMap;
 
 /// The longest that a request can be under way: Linux stops retransmitting after about this time.
 const DELAY_MAX: Span = Span::from_secs(15 * 60);
@@ -13,7 +12,7 @@ const DELAY_MAX: Span = Span::from_secs(15 * 60);
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Senders {
     /// Each sender's highest connection serial, and the time of its last request.
-    newest: BTreeMap<String, (u64, Time)>,
+    newest: SortedMap<String, (u64, Time)>,
     swept: Time,
 }
 

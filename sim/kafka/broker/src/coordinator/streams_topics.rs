@@ -1,10 +1,9 @@
 //! Creates the internal topics of streams groups (KIP-1071), and tells their members why that fails.
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::CoordinatorCallId;
 use trial_node::{Now, Span, Time};
 use trial_security::acl::AclOperation::Create;
+use trial_sorted::SortedMap;
 use trial_wire::messages::CreateTopicsRequest;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, ResponseKind, TopicName};
@@ -20,9 +19,9 @@ const FAILURES_SHOWN: usize = 3;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StreamsTopics {
     /// The last error of each topic, and the time until which it is not tried again.
-    failures: BTreeMap<TopicName, (String, Time)>,
+    failures: SortedMap<TopicName, (String, Time)>,
     /// The text to add to the status of each heartbeat that waits for its response.
-    remarks: BTreeMap<CoordinatorCallId, String>,
+    remarks: SortedMap<CoordinatorCallId, String>,
 }
 
 impl StreamsTopics {

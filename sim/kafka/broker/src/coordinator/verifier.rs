@@ -5,9 +5,8 @@
 
 mod inspect;
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, ProducerEpoch, ProducerId, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -45,13 +44,13 @@ impl Verification {
 #[derive(Clone, Debug, Default)]
 struct Queue {
     in_flight: Option<Vec<Verification>>,
-    next: BTreeMap<StrBytes, Verification>,
+    next: SortedMap<StrBytes, Verification>,
 }
 
 /// Batches verifications by broker, with at most one request in flight to each.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Verifier {
-    queues: BTreeMap<NodeId, Queue>,
+    queues: SortedMap<NodeId, Queue>,
 }
 
 impl Verifier {

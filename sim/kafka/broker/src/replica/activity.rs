@@ -3,9 +3,8 @@
 //! A replica that changes is listed as touched, and the next task brings the summary up to date from that list. Debug
 //! builds compare each answer with a visit to all replicas.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::log_dir::CheckpointText;
 
 use super::partition::Partition;
@@ -16,11 +15,11 @@ use super::{PendingWork, ReplicaManager};
 pub(super) struct Activity {
     /// The replicas whose log has grown past offset 0. The others have nothing to flush, clean or expire.
     /// One that is truncated to 0 stays, because it may still have files to delete.
-    pub written: BTreeSet<TopicIdPartition>,
+    pub written: SortedSet<TopicIdPartition>,
     /// The sum of [`Partition::counted_producer_ids`].
     producer_ids: usize,
     /// By directory. An entry is dropped when its directory gains or loses a replica.
-    high_watermarks: BTreeMap<usize, HighWatermarks>,
+    high_watermarks: SortedMap<usize, HighWatermarks>,
 }
 
 #[derive(Clone, Debug)]

@@ -1,10 +1,8 @@
 //! Sends ISR change proposals to the controller (KIP-497). Proposals are batched, with one request in flight
 //! at a time.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
 use trial_node::{LeaderEpoch, NodeId, Span, TopicIdPartition, TopicPartition, TraceEvent};
+use trial_sorted::{Entry, SortedMap};
 use trial_wire::messages::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use trial_wire::messages::{AlterPartitionRequest, AlterPartitionResponse, ApiKey, BrokerId};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, api};
@@ -21,7 +19,7 @@ const RETRY_BACKOFF: Span = Span::from_millis(50);
 #[derive(Clone, Debug, Default)]
 pub(super) struct AlterPartitionQueue {
     /// At most one proposal per partition, sent or not.
-    pub unanswered: BTreeMap<TopicIdPartition, Proposal>,
+    pub unanswered: SortedMap<TopicIdPartition, Proposal>,
     /// The partitions in the in-flight request.
     in_flight: Vec<TopicIdPartition>,
     pub backing_off: bool,

@@ -2,13 +2,13 @@
 //! or followers.
 
 use std::cell::OnceCell;
-use std::collections::BTreeMap;
 
 use trial_metadata::config::{BrokerConfig, TopicConfig};
 use trial_node::{
     KafkaFault, KnownBug, LeaderEpoch, NodeId, Offset, OpenError, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_storage::{LogConfig, LogOpen, Tiering, TimestampType, UnifiedLog, log_dir};
 use trial_wire::{Compression, TopicName, Uuid};
 
@@ -112,7 +112,7 @@ impl ReplicaManager {
     pub(super) fn stop(&mut self) {
         self.stopped = true;
         self.requests = Vec::new();
-        self.fetchers = BTreeMap::new();
+        self.fetchers = SortedMap::new();
         self.alter_partition = super::AlterPartitionQueue::default();
         self.lagging = Vec::new();
         self.timers = super::Deadlines::default();
@@ -122,8 +122,8 @@ impl ReplicaManager {
         self.deletions = super::Purgatory::new();
         self.verifications = super::Verifications::default();
         self.tier = super::Tier::new();
-        self.remote_fetches = BTreeMap::new();
-        self.remote_lookups = BTreeMap::new();
+        self.remote_fetches = SortedMap::new();
+        self.remote_lookups = SortedMap::new();
     }
 
     fn host(

@@ -4,9 +4,8 @@
 //! This happens when a broker with several directories places a new replica, or after a directory was
 //! replaced with an empty one.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::assign_replicas_to_dirs_request::{DirectoryData, PartitionData, TopicData};
 use trial_wire::messages::{ApiKey, AssignReplicasToDirsRequest, AssignReplicasToDirsResponse, BrokerId};
 use trial_wire::{RequestKind, ResponseKind, Uuid, api};
@@ -26,10 +25,10 @@ const MAX_BACKOFF: Span = Span::from_secs(10);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Assignments {
     /// Queued assignments. Skipped if the metadata matches by the time they are sent.
-    pub waiting: BTreeMap<TopicIdPartition, Uuid>,
-    pub in_flight: BTreeMap<TopicIdPartition, Uuid>,
+    pub waiting: SortedMap<TopicIdPartition, Uuid>,
+    pub in_flight: SortedMap<TopicIdPartition, Uuid>,
     /// Rejected assignments. They are retried after the backoff and do not block the others.
-    pub refused: BTreeMap<TopicIdPartition, Uuid>,
+    pub refused: SortedMap<TopicIdPartition, Uuid>,
     /// True if the last request failed entirely, so all assignments back off.
     pub failed: bool,
     backing_off: bool,
@@ -65,7 +64,7 @@ impl ReplicaManager {
             return;
         }
 
-        let mut directories: BTreeMap<Uuid, Vec<TopicData>> = BTreeMap::new();
+        let mut directories: SortedMap<Uuid, Vec<TopicData>> = SortedMap::new();
         while let Some((tp, id)) = self.assignments.waiting.pop_first() {
             let state = ctx.metadata.partition(tp);
             let news = |state: PartitionState<'_>| {

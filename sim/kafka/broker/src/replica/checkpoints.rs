@@ -1,9 +1,8 @@
 //! Reads and writes the checkpoint files: high watermarks, recovery points, log start offsets and cleaner
 //! offsets.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Disk, DiskError, KafkaFault, Offset, OpenError, Span, Time};
+use trial_sorted::SortedMap;
 use trial_storage::log_dir::{self, CheckpointFile, OffsetCheckpoint};
 use trial_wire::Uuid;
 
@@ -24,7 +23,7 @@ pub(super) struct Checkpoints {
     pub log_starts: OffsetCheckpoint,
     pub cleaned_to: OffsetCheckpoint,
     /// Folders not yet claimed by a replica, with their topic ids.
-    pub folders: BTreeMap<String, Option<Uuid>>,
+    pub folders: SortedMap<String, Option<Uuid>>,
     recovery_points_went_back: bool,
     log_starts_moved: bool,
     /// DeleteRecords moved a log start offset, whose checkpoint waits for the next tick.

@@ -4,11 +4,10 @@
 //! in an unknown state until recovery checks them. Its replicas return KAFKA_STORAGE_ERROR, and the broker
 //! reports the directory id to the controller, which elects new leaders (KIP-858).
 
-use std::collections::BTreeSet;
-
 use trial_metadata::RESERVED_DIRECTORIES;
 use trial_node::path_in;
 use trial_node::{Disk, DiskError, NodeId, OpenError, TopicIdPartition, TraceEvent};
+use trial_sorted::SortedSet;
 use trial_storage::log_dir::{self};
 use trial_storage::{LogReadError, UnifiedLog};
 use trial_wire::{ErrorCode, Uuid};
@@ -90,7 +89,7 @@ pub struct DirectoryView<'a> {
 /// The error for a partition this broker does not serve. `offline` lists the partitions in offline
 /// directories.
 pub(super) fn not_hosted(
-    offline: &BTreeSet<TopicIdPartition>,
+    offline: &SortedSet<TopicIdPartition>,
     ctx: &ReplicaContext<'_>,
     tp: TopicIdPartition,
 ) -> ErrorCode {
@@ -101,7 +100,7 @@ pub(super) fn not_hosted(
 }
 
 /// Like [`not_hosted`], for a partition known to exist or to have existed.
-pub(super) fn not_served(offline: &BTreeSet<TopicIdPartition>, tp: TopicIdPartition) -> ErrorCode {
+pub(super) fn not_served(offline: &SortedSet<TopicIdPartition>, tp: TopicIdPartition) -> ErrorCode {
     match offline.contains(&tp) {
         true => ErrorCode::KafkaStorageError,
         false => ErrorCode::NotLeaderOrFollower,

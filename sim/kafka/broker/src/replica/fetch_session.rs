@@ -4,10 +4,11 @@
 //! whenever it changes, and a fetch reads only the queue. The cost of a fetch therefore depends on the number
 //! of changes, not on the size of the session.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::mem;
 
 use trial_node::{Behavior, NodeId, Offset, Rng, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::fetch_request::FetchPartition;
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ErrorCode, StrBytes, Uuid};
@@ -205,7 +206,7 @@ pub(super) struct EndedSession {
 /// The broker's fetch session cache.
 #[derive(Clone, Debug)]
 pub(super) struct FetchSessions {
-    pub sessions: BTreeMap<FetchKey, FetchSession>,
+    pub sessions: SortedMap<FetchKey, FetchSession>,
     slots: usize,
     /// The number of sessions, excluding temporary ones.
     pub cached: usize,
@@ -221,7 +222,7 @@ impl FetchSessions {
 
     /// Creates a cache for up to `slots` sessions, not counting temporary ones.
     pub fn new(slots: usize, behavior: Behavior) -> FetchSessions {
-        FetchSessions { sessions: BTreeMap::new(), slots, cached: 0, last_temporary: 0, behavior }
+        FetchSessions { sessions: SortedMap::new(), slots, cached: 0, last_temporary: 0, behavior }
     }
 
     pub fn get_mut(&mut self, key: FetchKey) -> Option<&mut FetchSession> {

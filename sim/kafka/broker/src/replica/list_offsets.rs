@@ -2,9 +2,8 @@
 
 mod remote;
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, Offset, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_storage::{LogReadError, TimestampAndOffset};
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
 use trial_wire::messages::list_offsets_response::{ListOffsetsPartitionResponse, ListOffsetsTopicResponse};
@@ -92,7 +91,7 @@ impl ReplicaManager {
             version,
         };
 
-        let mut mentions: BTreeMap<_, u32> = BTreeMap::new();
+        let mut mentions: SortedMap<_, u32> = SortedMap::new();
         for topic in &request.topics {
             for wanted in &topic.partitions {
                 *mentions.entry((&topic.name, wanted.partition_index)).or_default() += 1;
@@ -101,7 +100,7 @@ impl ReplicaManager {
 
         self.last_lookup += 1;
         let number = self.last_lookup;
-        let mut open = BTreeMap::new();
+        let mut open = SortedMap::new();
         let mut topics = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
             let mut answers = Vec::with_capacity(topic.partitions.len());

@@ -55,7 +55,7 @@ mod transactions;
 mod verification;
 mod views;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_metadata::BrokerConfig;
 use trial_node::view::{BatchView, ReplicaView};
@@ -63,6 +63,7 @@ use trial_node::{
     Deadlines, Decision, Disk, DiskError, KafkaFault, LeaderEpoch, NodeId, Now, Offset, PartitionMap,
     ProducerEpoch, ProducerId, Rng, Time, TopicIdPartition, TopicPartition, TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes, Uuid};
 
 use crate::Token;
@@ -245,7 +246,7 @@ pub struct ReplicaManager {
     commits: Purgatory<TopicIdPartition, CommitWait>,
     deletions: Purgatory<TopicIdPartition, DelayedDeleteRecords>,
     verifications: Verifications,
-    fetchers: BTreeMap<NodeId, Fetcher>,
+    fetchers: SortedMap<NodeId, Fetcher>,
     alter_partition: AlterPartitionQueue,
     producer_ids: ProducerIds,
     /// Outbound requests awaiting a response.
@@ -255,7 +256,7 @@ pub struct ReplicaManager {
     lagging: Vec<TopicIdPartition>,
     directories: Vec<Directory>,
     /// The partitions whose replica is, or may be, in a directory that is offline.
-    offline: BTreeSet<TopicIdPartition>,
+    offline: SortedSet<TopicIdPartition>,
     /// Leader replicas that changed and then went offline in this step. Kept so that observers can see the
     /// change.
     lost: Vec<Partition>,
@@ -272,8 +273,8 @@ pub struct ReplicaManager {
     follower_throttle: Throttle,
     tier: Tier,
     /// The fetches and ListOffsets requests that wait for the object store.
-    remote_fetches: BTreeMap<FetchKey, RemoteFetch>,
-    remote_lookups: BTreeMap<u64, DelayedLookup>,
+    remote_fetches: SortedMap<FetchKey, RemoteFetch>,
+    remote_lookups: SortedMap<u64, DelayedLookup>,
     last_lookup: u64,
     /// All logs are closed.
     stopped: bool,
@@ -305,7 +306,7 @@ struct PendingWork {
     /// Incremented whenever `changed` is cleared. Replicas in the list are stamped with this value.
     generation: u64,
     /// Replicas that changed since the last periodic task. Unlike the other lists, it outlasts the step.
-    touched: BTreeSet<TopicIdPartition>,
+    touched: SortedSet<TopicIdPartition>,
     /// Partitions whose delayed produces, commit waits and deletions need rechecking.
     acknowledged: Vec<TopicIdPartition>,
     /// Delayed fetches that may now complete.
@@ -315,7 +316,7 @@ struct PendingWork {
     /// Directories that had a disk error.
     failed: Vec<(usize, DiskError)>,
     /// The faults of Kafka that this process has reported.
-    reported: BTreeSet<(KafkaFault, TopicIdPartition)>,
+    reported: SortedSet<(KafkaFault, TopicIdPartition)>,
 }
 
 /// Flags for the parts of a replica that changed.
@@ -415,14 +416,14 @@ impl ReplicaManager {
             commits: Purgatory::new(),
             deletions: Purgatory::new(),
             verifications: Verifications::default(),
-            fetchers: BTreeMap::new(),
+            fetchers: SortedMap::new(),
             alter_partition: AlterPartitionQueue::default(),
             producer_ids: ProducerIds::default(),
             requests: Vec::new(),
             last_request: 0,
             lagging: Vec::new(),
             directories: Vec::new(),
-            offline: BTreeSet::new(),
+            offline: SortedSet::new(),
             lost: Vec::new(),
             loaded: false,
             assignments: Assignments::default(),
@@ -434,8 +435,8 @@ impl ReplicaManager {
             leader_throttle: Throttle::new(),
             follower_throttle: Throttle::new(),
             tier: Tier::new(),
-            remote_fetches: BTreeMap::new(),
-            remote_lookups: BTreeMap::new(),
+            remote_fetches: SortedMap::new(),
+            remote_lookups: SortedMap::new(),
             last_lookup: 0,
             stopped: false,
             reads: Vec::new(),

@@ -2,10 +2,10 @@
 //! records.
 
 use std::cell::LazyCell;
-use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use trial_node::{Offset, Span, TopicIdPartition, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::{AppendError, AppendInfo, AppendOrigin, RecordFault, RejectedRecord};
 use trial_wire::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse, TopicProduceResponse,
@@ -64,7 +64,7 @@ pub(super) struct Rejection {
 }
 
 /// Partitions whose records must not be appended, and why.
-pub(super) type Refused = BTreeMap<TopicIdPartition, Rejection>;
+pub(super) type Refused = SortedMap<TopicIdPartition, Rejection>;
 
 impl Rejection {
     pub fn new(code: ErrorCode, message: String) -> Rejection {
@@ -143,7 +143,7 @@ impl ReplicaManager {
         delayed.response.responses = Vec::with_capacity(request.topic_data.len());
         let mut failed = false;
         // Kafka keeps its refusals in a map, so a partition that is named twice gets one answer.
-        let mut answered_refusals = BTreeSet::new();
+        let mut answered_refusals = SortedSet::new();
 
         for topic in request.topic_data {
             let by_id = version >= TOPIC_ID_VERSION;

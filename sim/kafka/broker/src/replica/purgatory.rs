@@ -1,8 +1,9 @@
 //! Holds delayed operations until they can complete or time out.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Deadlines, Time};
+use trial_sorted::SortedMap;
 
 /// Identifies a delayed operation. Ids are assigned in arrival order and never reused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,8 +24,8 @@ pub enum WatchStatus {
 /// nothing.
 #[derive(Clone, Debug)]
 pub struct Purgatory<K, T> {
-    operations: BTreeMap<OperationId, (Time, T)>,
-    watchers: BTreeMap<K, VecDeque<OperationId>>,
+    operations: SortedMap<OperationId, (Time, T)>,
+    watchers: SortedMap<K, VecDeque<OperationId>>,
     deadlines: Deadlines<OperationId>,
     last_id: u64,
     /// A spare watcher list, reused to avoid allocations. A key usually has one watcher, soon followed by
@@ -40,8 +41,8 @@ impl<K: Ord + Copy, T> Purgatory<K, T> {
 
     pub fn new() -> Purgatory<K, T> {
         Purgatory {
-            operations: BTreeMap::new(),
-            watchers: BTreeMap::new(),
+            operations: SortedMap::new(),
+            watchers: SortedMap::new(),
             deadlines: Deadlines::default(),
             last_id: 0,
             unwatched: VecDeque::new(),

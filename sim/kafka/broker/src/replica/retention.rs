@@ -1,8 +1,7 @@
 //! Runs the periodic log retention and compaction tasks.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Decision, DecisionEffect, DiskError, Span, TopicPartition, TraceEvent};
+use trial_sorted::SortedSet;
 use trial_storage::{CleanError, LogConfig};
 
 use super::partition::Partition;
@@ -28,7 +27,7 @@ impl ReplicaManager {
     /// Compacts the logs that are due for cleaning under their `cleanup.policy`, then enforces retention on
     /// compacted logs.
     pub(super) fn clean_logs(&mut self, ctx: &mut ReplicaContext<'_>) {
-        let mut cleaned = BTreeSet::new();
+        let mut cleaned = SortedSet::new();
         self.update_activity();
         for tp in &self.activity.written {
             let Some(partition) = self.partitions.get_mut(tp) else { continue };

@@ -3,6 +3,7 @@
 mod inspect;
 
 use trial_node::{Decision, NodeId, Span, Time, TopicIdPartition};
+use trial_sorted::Sort;
 
 use super::verification::VerificationId;
 use super::{ReplicaContext, ReplicaManager};
@@ -127,7 +128,7 @@ impl ReplicaManager {
         let partition_ctx = self.partition_context(ctx);
         let mut lagging = std::mem::take(&mut self.lagging);
         // A partition is listed twice if leadership was lost and regained since the last check.
-        lagging.sort_unstable();
+        lagging.stable_sort();
         lagging.dedup();
         lagging.retain(|tp| {
             let Some(partition) = self.partitions.get_mut(tp) else { return false };

@@ -5,9 +5,8 @@
 
 pub(super) mod inspect;
 
-use std::collections::BTreeMap;
-
 use trial_node::{Behavior, KnownBug, ProducerEpoch, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_storage::{FirstWrite, VerificationGuard};
 use trial_wire::messages::ProduceRequest;
 use trial_wire::{Batch, ErrorCode, StrBytes};
@@ -57,7 +56,7 @@ impl TransactionSupport {
 /// Verifications awaiting a result.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Verifications {
-    waiting: BTreeMap<VerificationId, PendingVerification>,
+    waiting: SortedMap<VerificationId, PendingVerification>,
     last_id: u64,
 }
 

@@ -8,7 +8,6 @@ mod access;
 mod amendment;
 mod session;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_metadata::{MetadataDelta, MetadataImage, MetadataRecord};
@@ -16,6 +15,7 @@ use trial_node::{ConnId, Io, Now, Request};
 use trial_security::acl::Authorizer;
 use trial_security::scram::MIN_ITERATIONS;
 use trial_security::{Credentials, KafkaPrincipal, SaslMechanism, ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::api::latest;
 use trial_wire::messages::{SaslAuthenticateRequest, SaslHandshakeRequest};
 use trial_wire::{ApiKey, RequestKind, StrBytes};
@@ -42,13 +42,13 @@ pub(crate) fn trusts(port: u16) -> bool {
 
 impl BrokerConfig {
     /// Returns true if SASL or an authorizer is enabled, which gives clients separate listeners.
-    pub fn is_secured(properties: &BTreeMap<String, String>) -> bool {
+    pub fn is_secured(properties: &SortedMap<String, String>) -> bool {
         let names = ["authorizer.class.name", "sasl.enabled.mechanisms"];
         names.iter().any(|name| properties.get(*name).is_some_and(|value| !value.trim().is_empty()))
     }
 
     /// The ports that a broker with these properties listens on.
-    pub fn ports(properties: &BTreeMap<String, String>) -> Vec<u16> {
+    pub fn ports(properties: &SortedMap<String, String>) -> Vec<u16> {
         let mut ports = vec![BROKER_PORT, CONTROLLER_PORT];
         if BrokerConfig::is_secured(properties) {
             ports.extend([CLIENT_PORT, TLS_PORT]);
@@ -57,7 +57,7 @@ impl BrokerConfig {
     }
 
     /// The port for clients of a broker with these properties.
-    pub fn client_port(properties: &BTreeMap<String, String>) -> u16 {
+    pub fn client_port(properties: &SortedMap<String, String>) -> u16 {
         if BrokerConfig::is_secured(properties) { CLIENT_PORT } else { BROKER_PORT }
     }
 }
@@ -132,7 +132,7 @@ impl Security {
 
 /// PLAIN passwords from the broker config, and SCRAM credentials from the metadata.
 struct Users<'a> {
-    passwords: &'a BTreeMap<String, String>,
+    passwords: &'a SortedMap<String, String>,
     image: &'a MetadataImage,
 }
 

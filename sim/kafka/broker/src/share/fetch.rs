@@ -1,10 +1,10 @@
 //! Lets a ShareFetch wait for records, and then acquires them (`DelayedShareFetch` in Kafka).
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use bytes::Bytes;
 use trial_node::{ConnId, Decision, Io, KafkaFault, Now, Offset, Time, TopicIdPartition};
+use trial_sorted::{Sort, SortedSet};
 use trial_wire::messages::ShareFetchRequest;
 use trial_wire::{Batches, ErrorCode, TopicName};
 
@@ -363,8 +363,8 @@ fn is_enough(reads: &[PartitionRead], min_bytes: usize) -> bool {
 /// Lists the batches of a read, and their places in its bytes.
 fn list_batches(read: &SharedRecords) -> (Vec<LogBatch>, Vec<Range<usize>>) {
     let mut aborted = read.aborted.clone();
-    aborted.sort_by_key(|txn| std::cmp::Reverse(txn.first_offset));
-    let mut aborting = BTreeSet::new();
+    aborted.stable_sort_by_key(|txn| std::cmp::Reverse(txn.first_offset));
+    let mut aborting = SortedSet::new();
 
     let (mut batches, mut places) = (Vec::new(), Vec::new());
     let mut rest = Batches::new(read.records.clone());

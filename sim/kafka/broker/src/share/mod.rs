@@ -16,12 +16,13 @@ mod responses;
 mod retries;
 mod sessions;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_metadata::MetadataDelta;
 use trial_metadata::config::ShareGroupConfig;
 use trial_metadata::feature::SHARE_VERSION_FEATURE;
 use trial_node::{ConnId, Deadlines, Io, Now, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::Broker;
@@ -61,19 +62,19 @@ enum RemoteReader {
 pub(crate) struct Shares {
     sessions: Sessions,
     /// The requests in progress. A connection has at most one.
-    requests: BTreeMap<ConnId, ShareRequest>,
+    requests: SortedMap<ConnId, ShareRequest>,
     /// The share partitions, including fenced ones that still have work under way.
-    hosted: BTreeMap<HostedId, Hosted>,
+    hosted: SortedMap<HostedId, Hosted>,
     /// The share partitions that are not fenced, by partition and group.
-    current: BTreeMap<(TopicIdPartition, StrBytes), HostedId>,
+    current: SortedMap<(TopicIdPartition, StrBytes), HostedId>,
     /// The share partitions whose waiting fetches are to be retried.
     woken: VecDeque<HostedId>,
     /// The start offsets that this broker has chosen and not stored. They serve only to report a fault of Kafka.
-    unstored_starts: BTreeMap<(TopicIdPartition, StrBytes), i64>,
-    state_calls: BTreeMap<u64, StateCall>,
-    remote_reads: BTreeMap<u64, RemoteReader>,
+    unstored_starts: SortedMap<(TopicIdPartition, StrBytes), i64>,
+    state_calls: SortedMap<u64, StateCall>,
+    remote_reads: SortedMap<u64, RemoteReader>,
     /// The configs of the groups that have sessions, parsed.
-    configs: BTreeMap<StrBytes, ShareGroupConfig>,
+    configs: SortedMap<StrBytes, ShareGroupConfig>,
     /// The level of `share.version` at the last change of the metadata.
     level: i16,
     timers: Deadlines<Timer>,

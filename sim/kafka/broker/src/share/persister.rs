@@ -3,11 +3,12 @@
 //! Each call is about one share partition. Calls that queue up behind a request to the same broker and API leave
 //! together, as one request per group.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_coordinator::share_key;
 use trial_node::view::CoordinatorKind;
 use trial_node::{Deadlines, Io, NodeId, Now, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -47,13 +48,13 @@ type LaneId = (NodeId, i16);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Persister {
-    calls: BTreeMap<u64, Call>,
+    calls: SortedMap<u64, Call>,
     /// The calls whose coordinator is to be looked up now.
     ready: VecDeque<u64>,
     backing_off: Deadlines<u64>,
-    lanes: BTreeMap<LaneId, Lane>,
+    lanes: SortedMap<LaneId, Lane>,
     /// The calls of each request in flight, by its tag.
-    in_flight: BTreeMap<u64, (LaneId, Vec<u64>)>,
+    in_flight: SortedMap<u64, (LaneId, Vec<u64>)>,
 }
 
 impl Persister {
@@ -121,7 +122,7 @@ impl Broker {
             return ready.extend(lane.queued.drain(..));
         };
 
-        let mut by_group: BTreeMap<&StrBytes, Vec<u64>> = BTreeMap::new();
+        let mut by_group: SortedMap<&StrBytes, Vec<u64>> = SortedMap::new();
         for id in lane.queued.drain(..) {
             by_group.entry(&calls[&id].group).or_default().push(id);
         }
@@ -146,7 +147,7 @@ impl Broker {
         self.shares.persister.lanes.entry(lane).and_modify(|lane| lane.requests_in_flight -= 1);
 
         // Calls about the same partition get their results in the order of the request.
-        let mut answered: BTreeMap<TopicIdPartition, usize> = BTreeMap::new();
+        let mut answered: SortedMap<TopicIdPartition, usize> = SortedMap::new();
         for id in ids {
             let persister = &mut self.shares.persister;
             let call = persister.calls.get_mut(&id).expect("a call in flight is known");

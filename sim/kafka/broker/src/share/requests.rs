@@ -3,10 +3,9 @@
 //! A ShareFetch may carry acknowledgements. They are applied first, and the response waits both for their writes and
 //! for the fetch.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, Decision, Io, Now, Span, TopicIdPartition};
 use trial_security::acl::AclOperation;
+use trial_sorted::SortedMap;
 use trial_wire::messages::{GroupId, ShareAcknowledgeRequest, ShareFetchRequest};
 use trial_wire::{ApiKey, ErrorCode, StrBytes, TopicName};
 
@@ -22,7 +21,7 @@ use crate::{Broker, Token};
 const MEMBER_ID_MAX: usize = 36;
 
 /// The acknowledgements of a request, by partition.
-type Acknowledgements = BTreeMap<TopicIdPartition, Vec<Acknowledgement>>;
+type Acknowledgements = SortedMap<TopicIdPartition, Vec<Acknowledgement>>;
 
 /// Takes the acknowledgements out of either request. Their types differ only in name.
 macro_rules! take_acknowledgements {
@@ -52,10 +51,10 @@ pub(super) struct ShareRequest {
     pub epoch: i32,
     /// The error for the whole request, if that is held back for a while.
     pub refusal: Option<ErrorCode>,
-    pub acknowledged: BTreeMap<TopicIdPartition, Result<(), AcknowledgeError>>,
+    pub acknowledged: SortedMap<TopicIdPartition, Result<(), AcknowledgeError>>,
     /// The number of partitions whose acknowledgements are being stored.
     writes: usize,
-    pub fetched: BTreeMap<TopicIdPartition, Result<Delivery, ErrorCode>>,
+    pub fetched: SortedMap<TopicIdPartition, Result<Delivery, ErrorCode>>,
     pub waiting: Option<WaitingFetch>,
     /// True if the connection has ended. Kafka does not read from it before it has responded, so it notices only then.
     is_disconnected: bool,
@@ -69,9 +68,9 @@ impl ShareRequest {
             key,
             epoch,
             refusal: None,
-            acknowledged: BTreeMap::new(),
+            acknowledged: SortedMap::new(),
             writes: 0,
-            fetched: BTreeMap::new(),
+            fetched: SortedMap::new(),
             waiting: None,
             is_disconnected: false,
         }

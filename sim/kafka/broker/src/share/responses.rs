@@ -1,9 +1,8 @@
 //! Builds the responses to ShareFetch and ShareAcknowledge.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::{Io, KafkaFault, NodeId, Now, TopicIdPartition, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::{
     BrokerId, ShareAcknowledgeResponse, ShareFetchResponse, share_acknowledge_response as acknowledge,
     share_fetch_response as fetch,
@@ -70,7 +69,7 @@ impl Broker {
     }
 
     fn share_acknowledge_response(&self, request: &ShareRequest) -> ShareAcknowledgeResponse {
-        let mut leaders = BTreeSet::new();
+        let mut leaders = SortedSet::new();
         let mut partitions = Vec::new();
         for (&tp, result) in &request.acknowledged {
             let mut data = acknowledge::PartitionData::default().with_partition_index(tp.partition);
@@ -117,8 +116,8 @@ impl Broker {
             Some(_) | None => {}
         }
 
-        let mut leaders = BTreeSet::new();
-        let mut partitions = BTreeMap::new();
+        let mut leaders = SortedSet::new();
+        let mut partitions = SortedMap::new();
         for (tp, result) in std::mem::take(&mut request.fetched) {
             let mut data = empty_partition(tp);
             match result {
@@ -165,7 +164,7 @@ impl Broker {
         &self,
         tp: TopicIdPartition,
         error: ErrorCode,
-        leaders: &mut BTreeSet<NodeId>,
+        leaders: &mut SortedSet<NodeId>,
     ) -> (i32, i32) {
         if !matches!(error, ErrorCode::NotLeaderOrFollower | ErrorCode::FencedLeaderEpoch) {
             return (0, 0);

@@ -1,9 +1,8 @@
 //! Share sessions: the partitions that each member fetches from this broker (`ShareSessionCache` in Kafka).
 
-use std::collections::BTreeMap;
-
 use trial_metadata::MetadataImage;
 use trial_node::{ConnId, TopicIdPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 /// The epoch of the request that opens a session.
@@ -34,7 +33,7 @@ pub(super) struct Session {
     pub conn: ConnId,
     /// The epoch of the next request.
     pub epoch: i32,
-    partitions: BTreeMap<TopicIdPartition, CachedPartition>,
+    partitions: SortedMap<TopicIdPartition, CachedPartition>,
     last_rank: u64,
 }
 
@@ -62,7 +61,7 @@ impl Session {
     /// Lists the partitions in the order in which they are served, with their topics' names.
     pub fn partitions(&self) -> Vec<(TopicIdPartition, Option<&TopicName>)> {
         let mut all = Vec::from_iter(&self.partitions);
-        all.sort_by_key(|(_, cached)| cached.rank);
+        all.stable_sort_by_key(|(_, cached)| cached.rank);
         all.into_iter().map(|(tp, cached)| (*tp, cached.topic.as_ref())).collect()
     }
 
@@ -87,8 +86,8 @@ pub(super) struct Opened {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sessions {
-    by_key: BTreeMap<SessionKey, Session>,
-    by_conn: BTreeMap<ConnId, Opened>,
+    by_key: SortedMap<SessionKey, Session>,
+    by_conn: SortedMap<ConnId, Opened>,
 }
 
 impl Sessions {
@@ -126,7 +125,7 @@ impl Sessions {
 
         self.by_conn.insert(conn, Opened { key: key.clone(), is_stale: false });
         let session =
-            Session { conn, epoch: next_epoch(INITIAL_EPOCH), partitions: BTreeMap::new(), last_rank: 0 };
+            Session { conn, epoch: next_epoch(INITIAL_EPOCH), partitions: SortedMap::new(), last_rank: 0 };
         Ok(self.by_key.entry(key.clone()).or_insert(session))
     }
 

@@ -1,12 +1,11 @@
 //! Tests a cluster under load with random crashes, power losses and network isolation. Afterwards it must
 //! recover with every acknowledged record.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use crate::harness::{Cluster, Received};
 use trial_broker::BROKER_PORT;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, NodeId, Rng, Span, TopicIdPartition, TraceEvent};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::api::latest;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -40,7 +39,7 @@ fn leader(cluster: &Cluster, i: usize) -> Option<usize> {
 struct Producer {
     next: u64,
     waiting: Option<(ConnId, u64)>,
-    acknowledged: BTreeMap<i64, u64>,
+    acknowledged: SortedMap<i64, u64>,
 }
 
 impl Producer {
@@ -74,9 +73,9 @@ impl Producer {
     }
 }
 
-fn read_all(cluster: &mut Cluster, topic_id: Uuid) -> BTreeMap<i64, u64> {
+fn read_all(cluster: &mut Cluster, topic_id: Uuid) -> SortedMap<i64, u64> {
     let leader = leader(cluster, 0).expect("there is a leader");
-    let mut read = BTreeMap::new();
+    let mut read = SortedMap::new();
     loop {
         let from = read.last_key_value().map_or(0, |(offset, _)| offset + 1);
         let partition = FetchPartition::default()
@@ -161,7 +160,7 @@ fn survive(seed: u64) {
         TraceEvent::PartitionLeader { leader_epoch, .. } => Some((*host, *leader_epoch)),
         _ => None,
     });
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for (host, epoch) in led {
         assert!(seen.insert((host, epoch)), "seed {seed}: broker {host} leads in epoch {epoch} again");
     }
@@ -173,7 +172,7 @@ fn survive(seed: u64) {
     for i in 0..BROKERS {
         assert_eq!(isr(&cluster, i), BROKERS, "seed {seed}:\n{}", cluster.last_traces());
     }
-    let metadata: BTreeSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
+    let metadata: SortedSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
     assert_eq!(metadata.len(), 1, "seed {seed}");
     for _ in 0..3 {
         producer.drive(&mut cluster, topic_id);
@@ -186,7 +185,7 @@ fn survive(seed: u64) {
         assert_eq!(read.get(offset), Some(value), "seed {seed}: acknowledged at offset {offset}");
     }
     let tp = TopicIdPartition { topic_id, partition: 0 };
-    let ends: BTreeSet<_> =
+    let ends: SortedSet<_> =
         cluster.up().map(|(_, broker)| broker.replica(tp).expect("a replica").log_end_offset).collect();
     assert_eq!(ends.len(), 1, "seed {seed}");
     assert_eq!(cluster.broker(0).node_id(), NodeId(0));

@@ -1,11 +1,10 @@
 //! End-to-end tests of a three-broker in-memory cluster.
 
-use std::collections::BTreeSet;
-
 use crate::harness::{Cluster, Received};
 use trial_broker::{BROKER_PORT, CONTROLLER_PORT};
 use trial_node::view::BrokerView;
 use trial_node::{Disk as _, HaltReason, NodeId, Offset, Signal, Span, TopicIdPartition, TraceEvent};
+use trial_sorted::{Sort, SortedSet};
 use trial_wire::messages::create_partitions_request::CreatePartitionsTopic;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -74,7 +73,7 @@ fn leader_and_isr(cluster: &Cluster, i: usize, topic: &str, index: i32) -> Optio
 #[track_caller]
 fn wait_for_leader(cluster: &mut Cluster, topic: &str) -> usize {
     let agreed = |cluster: &Cluster| {
-        let leaders: BTreeSet<Option<NodeId>> = cluster
+        let leaders: SortedSet<Option<NodeId>> = cluster
             .up()
             .map(|(i, _)| leader_and_isr(cluster, i, topic, 0).map(|(leader, _)| leader))
             .collect();
@@ -157,12 +156,12 @@ fn three_brokers_elect_a_controller_and_are_unfenced() {
         cluster.traces.iter().filter(|(_, _, event)| activated(event)).map(|(_, host, _)| *host).collect();
     assert_eq!(activations, [controller]);
     cluster.run(Span::from_secs(5));
-    let views: BTreeSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
+    let views: SortedSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
     assert_eq!(views.len(), 1, "all brokers have applied the same metadata");
 
     let response = metadata(&mut cluster, 1, "none");
     let mut brokers: Vec<i32> = response.brokers.iter().map(|broker| broker.node_id.0).collect();
-    brokers.sort_unstable();
+    brokers.stable_sort();
     assert_eq!(brokers, [0, 1, 2]);
     assert!((0..3).contains(&response.controller_id.0));
     assert_eq!(response.topics[0].error_code, ErrorCode::UnknownTopicOrPartition.code());
@@ -380,7 +379,7 @@ fn an_isolated_controller_gives_up() {
     cluster.heal(old);
     cluster.run_until("all are unfenced", |cluster| cluster.unfenced() == 3);
     cluster.run(Span::from_secs(20));
-    let views: BTreeSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
+    let views: SortedSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
     assert_eq!(views.len(), 1);
     assert_eq!(cluster.unfenced(), 3);
 }
@@ -415,7 +414,7 @@ fn the_metadata_log_is_replaced_by_snapshots() {
     cluster.start(2);
     cluster.run_until("the broker is back", |cluster| cluster.unfenced() == 3);
     cluster.run(Span::from_secs(2));
-    let views: BTreeSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
+    let views: SortedSet<u128> = cluster.up().map(|(_, broker)| broker.metadata().digest).collect();
     assert_eq!(views.len(), 1);
 }
 

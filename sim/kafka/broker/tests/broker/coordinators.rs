@@ -5,6 +5,7 @@ use trial_broker::BROKER_PORT;
 use trial_coordinator::partition_for;
 use trial_node::view::{BrokerView, CoordinatorEntry, CoordinatorKind, TransactionState};
 use trial_node::{NodeId, Span, TopicIdPartition, TraceEvent};
+use trial_sorted::Sort;
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
@@ -367,7 +368,7 @@ fn requests_about_several_groups_are_put_together_from_their_coordinators() {
     let names: Vec<&str> = groups.iter().map(String::as_str).collect();
     for to in 0..3 {
         let mut shown = committed(&mut cluster, to, &names);
-        shown.sort();
+        shown.stable_sort();
         let expected =
             groups.iter().zip(&homes).zip(0i64..).map(|((group, home), offset)| match *home == to {
                 true => (group.clone(), 0, offset),
@@ -548,7 +549,7 @@ fn read(cluster: &mut Cluster, partition: i32, committed: bool) -> Vec<String> {
         .flatten()
         .map(|aborted| (*aborted.producer_id, aborted.first_offset))
         .collect();
-    aborted.sort_by_key(|(_, first)| *first);
+    aborted.stable_sort_by_key(|(_, first)| *first);
     let mut skipping = Vec::new();
     let mut values = Vec::new();
     for batch in Batches::new(fetched.records.clone().unwrap_or_default()) {

@@ -1,8 +1,6 @@
 //! A small, deterministic in-memory cluster: brokers on simulated disks, a network with fixed latency, and
 //! one client driven by the test.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_broker::{Broker, BrokerConfig};
 use trial_disk::SimDisk;
 use trial_node::view::BrokerView;
@@ -10,6 +8,7 @@ use trial_node::{
     CloseReason, ConnId, Effect, Endpoint, HaltReason, Input, Io, Message, Node, NodeId, Now, Request, Rng,
     Signal, Span, Time, TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::api::latest;
 use trial_wire::message::request_api;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes};
@@ -45,10 +44,10 @@ pub enum Received {
 pub struct Cluster {
     pub now: Time,
     hosts: Vec<Host>,
-    queue: BTreeMap<(Time, u64), (usize, u64, Input)>,
+    queue: SortedMap<(Time, u64), (usize, u64, Input)>,
     sequence: u64,
-    links: BTreeMap<End, End>,
-    cut: BTreeSet<usize>,
+    links: SortedMap<End, End>,
+    cut: SortedSet<usize>,
     /// Connection ends that have not yet noticed the disconnect.
     orphans: Vec<End>,
     client_conn: u64,
@@ -66,9 +65,9 @@ impl Cluster {
     /// Like [`Cluster::new`], with the given seed.
     pub fn seeded(seed: u64, n: usize, properties: &[(&str, &str)]) -> Cluster {
         let host = |i: usize| StrBytes::from(format!("broker-{i}"));
-        let voters: BTreeMap<NodeId, StrBytes> = (0..n).map(|i| (NodeId(i as i32), host(i))).collect();
+        let voters: SortedMap<NodeId, StrBytes> = (0..n).map(|i| (NodeId(i as i32), host(i))).collect();
         let properties = properties.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned()));
-        let properties: BTreeMap<String, String> = properties.collect();
+        let properties: SortedMap<String, String> = properties.collect();
         let hosts = (0..n).map(|i| Host {
             disk: SimDisk::new(),
             rng: Rng::named(seed, &format!("broker-{i}")),
@@ -81,9 +80,9 @@ impl Cluster {
                 voters: voters.clone(),
                 rack: None,
                 properties: properties.clone(),
-                users: BTreeMap::new(),
+                users: SortedMap::new(),
                 acls: Vec::new(),
-                features: BTreeMap::new(),
+                features: SortedMap::new(),
                 metadata_pool: Default::default(),
             },
             broker: None,
@@ -93,10 +92,10 @@ impl Cluster {
         Cluster {
             now: Time::ZERO,
             hosts: hosts.collect(),
-            queue: BTreeMap::new(),
+            queue: SortedMap::new(),
             sequence: 0,
-            links: BTreeMap::new(),
-            cut: BTreeSet::new(),
+            links: SortedMap::new(),
+            cut: SortedSet::new(),
             orphans: Vec::new(),
             client_conn: 0,
             client_correlation: 0,

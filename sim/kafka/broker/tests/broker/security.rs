@@ -4,6 +4,7 @@ use crate::harness::{Cluster, Received};
 use bytes::Bytes;
 use trial_broker::{BROKER_PORT, CLIENT_PORT, TLS_PORT, tls_login};
 use trial_node::{CloseReason, ConnId, Span};
+use trial_sorted::Sort;
 use trial_wire::messages::create_acls_request::AclCreation;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::messages::delete_acls_request::DeleteAclsFilter;
@@ -234,7 +235,7 @@ fn revoking_read_access_affects_existing_fetch_sessions() {
     let first = answer!(&mut cluster, conn, 12, Fetch, fetch(0, 0, &["orders", "secrets"]));
     let refused = |topic: &str| (topic.to_owned(), REFUSED.code());
     let mut seen = told(&first);
-    seen.sort();
+    seen.stable_sort();
     assert_eq!(seen, [("orders".to_owned(), 0), refused("secrets")]);
     let filter = DeleteAclsFilter::default()
         .with_resource_type_filter(ANY)
@@ -249,13 +250,13 @@ fn revoking_read_access_affects_existing_fetch_sessions() {
     for epoch in 1..3 {
         let next = answer!(&mut cluster, conn, 12, Fetch, fetch(first.session_id, epoch, &[]));
         let mut seen = told(&next);
-        seen.sort();
+        seen.stable_sort();
         assert_eq!(seen, [refused("orders"), refused("secrets")], "every fetch reports the error");
     }
     allow(&mut cluster, READ, "orders");
     let next = answer!(&mut cluster, conn, 12, Fetch, fetch(first.session_id, 3, &[]));
     let mut seen = told(&next);
-    seen.sort();
+    seen.stable_sort();
     assert_eq!(seen, [("orders".to_owned(), 0), refused("secrets")]);
 }
 

@@ -1,8 +1,7 @@
 //! Admin calls and the Kafka requests they map to.
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, Offset, Span, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use trial_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use trial_wire::messages::create_partitions_request::CreatePartitionsTopic;
@@ -36,7 +35,7 @@ pub struct NewTopic {
     /// The replicas of each partition, preferred leader first. If empty, the controller assigns them.
     pub assignments: Vec<Vec<NodeId>>,
     /// Topic configs, as Kafka names them.
-    pub configs: BTreeMap<String, String>,
+    pub configs: SortedMap<String, String>,
 }
 
 /// A resource whose configs can be described or altered.
@@ -276,7 +275,7 @@ impl AdminCall {
                     ElectionType::Unclean => 1,
                 };
                 let topics = partitions.as_ref().map(|partitions| {
-                    let mut topics: BTreeMap<TopicName, Vec<i32>> = BTreeMap::new();
+                    let mut topics: SortedMap<TopicName, Vec<i32>> = SortedMap::new();
                     for tp in partitions {
                         topics.entry(tp.topic.clone()).or_default().push(tp.partition);
                     }
@@ -293,7 +292,7 @@ impl AdminCall {
                 )
             }
             AdminCall::Reassign(partitions) => {
-                let mut topics: BTreeMap<TopicName, Vec<ReassignablePartition>> = BTreeMap::new();
+                let mut topics: SortedMap<TopicName, Vec<ReassignablePartition>> = SortedMap::new();
                 for (tp, replicas) in partitions {
                     let partition = ReassignablePartition::default()
                         .with_partition_index(tp.partition)
@@ -354,7 +353,7 @@ fn creatable(topic: &NewTopic) -> CreatableTopic {
 
 /// Groups quota changes into one entry per client id.
 fn quota_entries(quotas: &[AlterQuota]) -> Vec<EntryData> {
-    let mut by_client: BTreeMap<Option<&StrBytes>, Vec<OpData>> = BTreeMap::new();
+    let mut by_client: SortedMap<Option<&StrBytes>, Vec<OpData>> = SortedMap::new();
     for quota in quotas {
         let op = OpData::default()
             .with_key(quota.key.clone())

@@ -4,9 +4,8 @@
 mod call;
 mod reset;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{ConnId, Endpoint, Input, Io, KafkaFault, NodeId, Now, OpenError, Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ResponseKind, StrBytes};
 
 use crate::network::{Completion, Metadata, NetworkClient, NetworkConfig, Outgoing};
@@ -36,7 +35,7 @@ impl AdminConfig {
     ///
     /// # Errors
     /// [`OpenError::Config`] for an unknown key or an invalid value.
-    pub fn from_properties(given: &BTreeMap<String, String>) -> Result<AdminConfig, OpenError> {
+    pub fn from_properties(given: &SortedMap<String, String>) -> Result<AdminConfig, OpenError> {
         let mut properties = Properties::new(given);
         let network = NetworkConfig::read(&mut properties)?;
         let mut config = AdminConfig { network, api_timeout: Span::from_secs(60), via: None };
@@ -70,9 +69,9 @@ pub enum CallError {
 pub struct Admin {
     config: AdminConfig,
     network: NetworkClient<CallId>,
-    calls: BTreeMap<CallId, Pending>,
+    calls: SortedMap<CallId, Pending>,
     /// Calls that are not in flight.
-    to_send: BTreeSet<CallId>,
+    to_send: SortedSet<CallId>,
     last_call: u64,
     answers: Vec<(CallId, Result<ResponseKind, CallError>)>,
     completions: Vec<Completion<CallId>>,
@@ -116,8 +115,8 @@ impl Admin {
         Ok(Admin {
             network: NetworkClient::new(config.network.clone(), client_id, bootstrap),
             config,
-            calls: BTreeMap::new(),
-            to_send: BTreeSet::new(),
+            calls: SortedMap::new(),
+            to_send: SortedSet::new(),
             last_call: 0,
             answers: Vec::new(),
             completions: Vec::new(),

@@ -1,8 +1,7 @@
 //! Resets a group's offsets, as `kafka-consumer-groups --reset-offsets --execute` does (KIP-122).
 
-use std::collections::BTreeMap;
-
 use trial_node::{Now, Offset, Span, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
@@ -146,8 +145,8 @@ pub enum ResetError {
 pub struct Resetter {
     reset: OffsetReset,
     /// The partition and timestamp of each unanswered ListOffsets.
-    lookups: BTreeMap<CallId, (TopicPartition, i64)>,
-    found: BTreeMap<TopicPartition, KnownOffsets>,
+    lookups: SortedMap<CallId, (TopicPartition, i64)>,
+    found: SortedMap<TopicPartition, KnownOffsets>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -165,7 +164,7 @@ impl Resetter {
         if let ResetTarget::ByDuration(age) = reset.target {
             timestamps.push((now.wall_ms - age.as_millis() as i64).max(0));
         }
-        let mut lookups = BTreeMap::new();
+        let mut lookups = SortedMap::new();
         for tp in &reset.partitions {
             for &timestamp in &timestamps {
                 let id = admin.call(now, AdminCall::Offsets(OffsetCall::List(tp.clone(), timestamp)));
@@ -173,7 +172,7 @@ impl Resetter {
             }
         }
         admin.call(now, AdminCall::Offsets(OffsetCall::Fetch(reset.group.clone())));
-        Resetter { reset, lookups, found: BTreeMap::new() }
+        Resetter { reset, lookups, found: SortedMap::new() }
     }
 
     /// Takes the admin client's answers, and commits after the last. Returns true once the offsets have moved.

@@ -1,8 +1,7 @@
 //! Consumer configuration.
 
-use std::collections::BTreeMap;
-
 use trial_node::{OpenError, Span};
+use trial_sorted::SortedMap;
 use trial_text::quantity::parse_span;
 use trial_wire::StrBytes;
 
@@ -90,7 +89,7 @@ impl ConsumerConfig {
     ///
     /// # Errors
     /// [`OpenError::Config`] for an unknown key or an invalid value.
-    pub fn from_properties(given: &BTreeMap<String, String>) -> Result<ConsumerConfig, OpenError> {
+    pub fn from_properties(given: &SortedMap<String, String>) -> Result<ConsumerConfig, OpenError> {
         let mut properties = Properties::new(given);
         let mut config =
             ConsumerConfig { network: NetworkConfig::read(&mut properties)?, ..Default::default() };

@@ -1,6 +1,7 @@
 //! Fetches records by long polling, with at most one Fetch request in flight per broker.
 
 use trial_node::{Endpoint, Io, LeaderEpoch, NodeId, Now, Offset, TopicIdPartition};
+use trial_sorted::Sort;
 use trial_wire::messages::fetch_response::{NodeEndpoint, PartitionData};
 use trial_wire::messages::{FetchRequest, FetchResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, StrBytes, TopicName, Uuid};
@@ -56,7 +57,7 @@ impl Consumer {
 
     /// Applies pending partition changes to the fetch sessions.
     fn update_sessions(&mut self, now: Now) {
-        self.dirty.sort_unstable();
+        self.dirty.stable_sort();
         self.dirty.dedup();
         for index in self.dirty.drain(..) {
             let assigned = &mut self.partitions[index];

@@ -10,11 +10,12 @@ mod partition;
 mod records;
 mod session;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{
     ConnId, Endpoint, Input, Io, KafkaFault, LeaderEpoch, NodeId, Now, Offset, OpenError, Time,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{BatchError, ErrorCode, RecordRef, ResponseKind, StrBytes, TopicName};
 
 use crate::network::{Completion, Holdup, Metadata, NetworkClient, TopicSlot};
@@ -57,14 +58,14 @@ pub struct Consumer {
     config: ConsumerConfig,
     network: NetworkClient<PendingRequest>,
     partitions: Vec<Assigned>,
-    indexes: BTreeMap<(TopicSlot, i32), usize>,
+    indexes: SortedMap<(TopicSlot, i32), usize>,
     sessions: FetchSessions,
     /// Partitions whose fetch session entry may be out of date. May contain duplicates.
     dirty: Vec<usize>,
     /// Partitions that must be reset or validated.
-    pending_lookups: BTreeSet<usize>,
+    pending_lookups: SortedSet<usize>,
     /// Partitions in backoff, ordered by expiry.
-    backing_off: BTreeSet<(Time, usize)>,
+    backing_off: SortedSet<(Time, usize)>,
     fetched: VecDeque<Fetched>,
     events: Vec<ConsumerEvent>,
     decisions: decisions::Decisions,
@@ -199,12 +200,12 @@ impl Consumer {
             closed: false,
             config,
             partitions: Vec::new(),
-            indexes: BTreeMap::new(),
+            indexes: SortedMap::new(),
             sessions: FetchSessions::default(),
             dirty: Vec::new(),
-            pending_lookups: BTreeSet::new(),
+            pending_lookups: SortedSet::new(),
             decisions: decisions::Decisions::default(),
-            backing_off: BTreeSet::new(),
+            backing_off: SortedSet::new(),
             fetched: VecDeque::new(),
             events: Vec::new(),
             completions: Vec::new(),

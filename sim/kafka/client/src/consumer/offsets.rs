@@ -1,9 +1,8 @@
 //! Resets consumer positions with ListOffsets, and checks them for log truncation with OffsetForLeaderEpoch
 //! (KIP-320).
 
-use std::collections::BTreeMap;
-
 use trial_node::{Io, LeaderEpoch, NodeId, Now, Offset};
+use trial_sorted::SortedMap;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use trial_wire::messages::{
@@ -41,7 +40,7 @@ impl Consumer {
             return;
         }
 
-        let mut by_leader: BTreeMap<(NodeId, bool), Vec<OffsetLookup>> = BTreeMap::new();
+        let mut by_leader: SortedMap<(NodeId, bool), Vec<OffsetLookup>> = SortedMap::new();
         let mut leader_unknown = false;
         for index in self.pending_lookups.clone() {
             let assigned = &self.partitions[index];
@@ -97,7 +96,7 @@ impl Consumer {
     }
 
     fn offsets_request(&self, now: Now, asked: &[OffsetLookup]) -> RequestKind {
-        let mut topics: BTreeMap<TopicName, Vec<ListOffsetsPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<TopicName, Vec<ListOffsetsPartition>> = SortedMap::new();
         for asked in asked {
             let assigned = &self.partitions[asked.index];
             let timestamp = match asked.state {
@@ -131,7 +130,7 @@ impl Consumer {
     }
 
     fn epochs_request(&self, asked: &[OffsetLookup]) -> RequestKind {
-        let mut topics: BTreeMap<TopicName, Vec<OffsetForLeaderPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<TopicName, Vec<OffsetForLeaderPartition>> = SortedMap::new();
         for asked in asked {
             let assigned = &self.partitions[asked.index];
             let current = assigned.leader.map_or(LeaderEpoch::NONE, |(_, epoch)| epoch);

@@ -1,9 +1,10 @@
 //! Decodes fetched batches for the application, skipping control batches and, under `read_committed`, aborted
 //! transactions.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{LeaderEpoch, Offset};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::batch::Header;
 use trial_wire::messages::fetch_response::AbortedTransaction;
 use trial_wire::{Batch, BatchError, Batches, ControlType, RecordRef, Records};
@@ -40,7 +41,7 @@ struct AbortedTransactions {
     /// Sorted `(first offset, producer id)` pairs.
     upcoming: VecDeque<(i64, i64)>,
     /// Producers whose records are skipped until their abort marker.
-    open: BTreeSet<i64>,
+    open: SortedSet<i64>,
 }
 
 impl Fetched {
@@ -51,10 +52,10 @@ impl Fetched {
 
     /// Filters out the records of aborted transactions.
     pub fn without_aborted(mut self, aborted: Vec<AbortedTransaction>) -> Fetched {
-        let by_offset: BTreeMap<(i64, i64), ()> =
+        let by_offset: SortedMap<(i64, i64), ()> =
             aborted.into_iter().map(|a| ((a.first_offset, a.producer_id.0), ())).collect();
         self.aborted =
-            Some(AbortedTransactions { upcoming: by_offset.into_keys().collect(), open: BTreeSet::new() });
+            Some(AbortedTransactions { upcoming: by_offset.into_keys().collect(), open: SortedSet::new() });
         self
     }
 

@@ -1,9 +1,8 @@
 //! The client side of incremental fetch sessions (KIP-227). The broker remembers the fetched partitions, so
 //! each request carries only the changes.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Offset, TopicIdPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 
@@ -28,7 +27,7 @@ pub(super) struct FetchParams {
 pub(super) struct FetchSession {
     id: i32,
     epoch: i32,
-    partitions: BTreeMap<usize, SessionPartition>,
+    partitions: SortedMap<usize, SessionPartition>,
     /// The number of partitions to fetch.
     wanted: usize,
     /// Partitions that may have changed since the last request. May contain duplicates.
@@ -113,7 +112,7 @@ impl FetchSession {
             });
         }
 
-        self.changed.sort_unstable();
+        self.changed.stable_sort();
         for index in self.changed.drain(..) {
             // A duplicate entry may already have removed the partition.
             let Some(part) = self.partitions.get_mut(&index) else { continue };

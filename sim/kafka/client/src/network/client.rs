@@ -1,11 +1,10 @@
 //! Manages broker connections, matches responses to requests, and keeps metadata up to date.
 
-use std::collections::BTreeMap;
-
 use trial_node::{
     CloseReason, ConnId, Decision, Endpoint, Input, Io, NodeId, Now, Request, Response, Span, Time,
     TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_wire::messages::ApiVersionsRequest;
 use trial_wire::messages::api_versions_response::ApiVersionsResponse;
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, api, message, older};
@@ -40,7 +39,7 @@ pub struct NetworkClient<C> {
     metadata: Metadata,
     connections: Connections<C>,
     /// The endpoints of dedicated connections, keyed by synthetic node id.
-    dedicated: BTreeMap<NodeId, Endpoint>,
+    dedicated: SortedMap<NodeId, Endpoint>,
     last_correlation_id: i32,
     metadata_in_flight: bool,
     /// The time to retry a metadata refresh that found no usable broker.
@@ -98,7 +97,7 @@ impl<C> NetworkClient<C> {
             client_id,
             metadata,
             connections: Connections::new(),
-            dedicated: BTreeMap::new(),
+            dedicated: SortedMap::new(),
             last_correlation_id: -1,
             metadata_in_flight: false,
             metadata_retry_at: None,

@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_node::{ConnId, Endpoint, NodeId, Rng, Time};
+use trial_sorted::Sort;
 use trial_wire::messages::api_versions_response::ApiVersion;
 use trial_wire::{ApiKey, KafkaVersion, api};
 
@@ -234,7 +235,7 @@ impl<C> Connection<C> {
                 self.versions.push((ours.key as i16, version));
             }
         }
-        self.versions.sort_unstable();
+        self.versions.stable_sort();
     }
 
     /// Marks the connection ready once any authentication is complete.

@@ -1,9 +1,9 @@
 //! The leaders of a topic's partitions, as one client knows them.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::{LeaderEpoch, NodeId};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 use trial_wire::messages::SharedList;
 use trial_wire::messages::metadata_response::MetadataResponsePartition;
@@ -29,7 +29,7 @@ pub struct CachedPartition {
 pub struct Leaders {
     listed: Arc<Listed>,
     /// From hints, or from earlier responses of a broker with newer metadata.
-    newer: BTreeMap<usize, CachedPartition>,
+    newer: SortedMap<usize, CachedPartition>,
 }
 
 #[derive(Debug, Default)]
@@ -88,7 +88,7 @@ impl Leaders {
 
     /// Applies a response. Returns true if any epoch in it is new.
     pub(super) fn update(&mut self, response: &SharedList<MetadataResponsePartition>) -> bool {
-        let before = std::mem::replace(self, Leaders { listed: response.summary(), newer: BTreeMap::new() });
+        let before = std::mem::replace(self, Leaders { listed: response.summary(), newer: SortedMap::new() });
 
         let mut has_news = false;
         for index in 0..before.len().max(self.len()) {

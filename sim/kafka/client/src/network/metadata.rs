@@ -1,8 +1,7 @@
 //! Caches cluster metadata and decides when to refresh it.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Endpoint, LeaderEpoch, NodeId, Rng, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::MetadataRequest;
 use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::messages::metadata_response::{MetadataResponse, MetadataResponseTopic};
@@ -51,10 +50,10 @@ pub struct LeaderHint {
 #[derive(Clone, Debug)]
 pub struct Metadata {
     bootstrap: Vec<Endpoint>,
-    nodes: BTreeMap<NodeId, Endpoint>,
+    nodes: SortedMap<NodeId, Endpoint>,
     controller: NodeId,
     topics: Vec<CachedTopic>,
-    slots_by_id: BTreeMap<Uuid, TopicSlot>,
+    slots_by_id: SortedMap<Uuid, TopicSlot>,
     lacks_topic_ids: bool,
     version: u64,
     refresh: Refresh,
@@ -84,10 +83,10 @@ impl Metadata {
     pub fn new(bootstrap: Vec<Endpoint>, max_age: Span, backoff: ExponentialBackoff) -> Metadata {
         let mut metadata = Metadata {
             bootstrap,
-            nodes: BTreeMap::new(),
+            nodes: SortedMap::new(),
             controller: NodeId::NONE,
             topics: Vec::new(),
-            slots_by_id: BTreeMap::new(),
+            slots_by_id: SortedMap::new(),
             lacks_topic_ids: false,
             version: 0,
             refresh: Refresh {
@@ -112,7 +111,7 @@ impl Metadata {
     }
 
     /// Returns the known brokers, by id.
-    pub fn nodes(&self) -> &BTreeMap<NodeId, Endpoint> {
+    pub fn nodes(&self) -> &SortedMap<NodeId, Endpoint> {
         &self.nodes
     }
 
@@ -254,7 +253,7 @@ impl Metadata {
             let port = u16::try_from(broker.port).ok()?;
             Some((NodeId(broker.node_id.0), Endpoint { host: broker.host, port }))
         });
-        let nodes: BTreeMap<_, _> = brokers.collect();
+        let nodes: SortedMap<_, _> = brokers.collect();
         if nodes.is_empty() {
             // A broker that is still starting returns an empty list.
             self.update_failed(now, rng);

@@ -129,12 +129,13 @@ fn reauthentication(session_lifetime_ms: i64, rng: &mut Rng) -> Option<Span> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
+
+    use trial_sorted::SortedMap;
 
     use super::*;
 
     fn read(given: &[(&str, &str)]) -> Result<Option<SaslLogin>, String> {
-        let given: BTreeMap<_, _> = given.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
+        let given: SortedMap<_, _> = given.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
         SaslLogin::read(&mut Properties::new(&given)).map_err(|error| error.to_string())
     }
 

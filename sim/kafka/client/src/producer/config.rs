@@ -1,8 +1,7 @@
 //! Producer configuration.
 
-use std::collections::BTreeMap;
-
 use trial_node::{OpenError, Span};
+use trial_sorted::SortedMap;
 use trial_wire::{CodecLevel, Compression, StrBytes};
 
 use crate::network::NetworkConfig;
@@ -110,7 +109,7 @@ impl ProducerConfig {
     ///
     /// # Errors
     /// [`OpenError::Config`] for an unknown key, an invalid value or conflicting settings.
-    pub fn from_properties(given: &BTreeMap<String, String>) -> Result<ProducerConfig, OpenError> {
+    pub fn from_properties(given: &SortedMap<String, String>) -> Result<ProducerConfig, OpenError> {
         let mut properties = Properties::new(given);
         let mut config =
             ProducerConfig { network: NetworkConfig::read(&mut properties)?, ..Default::default() };

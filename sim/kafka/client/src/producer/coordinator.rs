@@ -1,8 +1,7 @@
 //! Sends a transactional producer's coordinator requests and handles the responses.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Io, NodeId, Now, ProducerEpoch, ProducerId, Span, Time, TopicPartition, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_wire::messages::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use trial_wire::messages::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
@@ -143,7 +142,7 @@ impl Producer {
             ),
             TxnRequest::CommitOffsets => {
                 let PendingOffsets { group, offsets, metadata, .. } = self.offsets_to_commit();
-                let mut topics: BTreeMap<TopicName, Vec<TxnOffsetCommitRequestPartition>> = BTreeMap::new();
+                let mut topics: SortedMap<TopicName, Vec<TxnOffsetCommitRequestPartition>> = SortedMap::new();
                 for (tp, offset) in offsets {
                     let partition = TxnOffsetCommitRequestPartition::default()
                         .with_partition_index(tp.partition)

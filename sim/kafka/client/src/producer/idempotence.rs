@@ -4,9 +4,8 @@
 //! Unlike in the Java client, any abandoned batch with a sequence number marks its partition unresolved, even
 //! on its first attempt. Otherwise later batches would be rejected as out of order until they expired too.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Behavior, KafkaFault, Offset, ProducerEpoch, ProducerId, Time};
+use trial_sorted::SortedSet;
 use trial_wire::{ErrorCode, Uuid};
 
 use super::accumulator::{Accumulator, BatchId, Slot};
@@ -180,8 +179,8 @@ pub(super) struct Idempotence {
     behavior: Behavior,
     producer: Option<Producer>,
     /// Partitions whose tracked batches must be renumbered from 0 under the next epoch.
-    to_rewrite: BTreeSet<Slot>,
-    unresolved: BTreeSet<Slot>,
+    to_rewrite: SortedSet<Slot>,
+    unresolved: SortedSet<Slot>,
 }
 
 impl Idempotence {
@@ -192,8 +191,8 @@ impl Idempotence {
             behavior,
             init: if asks { InitProducerId::Needed { from: Time::ZERO } } else { InitProducerId::Settled },
             producer: None,
-            to_rewrite: BTreeSet::new(),
-            unresolved: BTreeSet::new(),
+            to_rewrite: SortedSet::new(),
+            unresolved: SortedSet::new(),
         }
     }
 

@@ -1,8 +1,7 @@
 //! Kafka's partitioning: murmur2 for keyed records and sticky partitioning for the rest, or round robin.
 
-use std::collections::BTreeMap;
-
 use trial_node::Rng;
+use trial_sorted::SortedMap;
 
 pub use trial_node::partitioning::{murmur2, partition_for_key};
 
@@ -12,7 +11,7 @@ use crate::network::{Metadata, TopicSlot};
 #[derive(Clone, Debug, Default)]
 pub(super) struct RoundRobinPartitioner {
     /// Each topic's last partition.
-    last: BTreeMap<TopicSlot, usize>,
+    last: SortedMap<TopicSlot, usize>,
 }
 
 impl RoundRobinPartitioner {

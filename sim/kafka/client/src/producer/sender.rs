@@ -4,6 +4,7 @@ use trial_node::{
     Decision, Endpoint, Io, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId,
     TopicPartition,
 };
+use trial_sorted::Sort;
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::produce_response::{NodeEndpoint, PartitionProduceResponse, ProduceResponse};
 use trial_wire::messages::{InitProducerIdRequest, InitProducerIdResponse, ProduceRequest, TransactionalId};
@@ -258,7 +259,7 @@ impl Producer {
             return false;
         }
 
-        topics.sort_unstable_by_key(|(topic, _)| *topic);
+        topics.stable_sort_by_key(|(topic, _)| *topic);
         let body = Box::new(self.produce_request(api_version, topics));
         if self.config.acks == 0 {
             self.network.send_unanswered(now, io, node, api_version, body);

@@ -1,9 +1,9 @@
 //! Generated record series that a producer accepts in bulk, and a cache of their pre-encoded batches.
 
-use std::collections::BTreeMap;
 use std::ops::Bound;
 
 use trial_node::{Now, Time};
+use trial_sorted::SortedMap;
 use trial_wire::batch::Template;
 use trial_wire::{Batch, BatchBuilder, CodecLevel};
 
@@ -53,7 +53,7 @@ pub(super) struct Templates {
     compression: CodecLevel,
     /// Each template with the index of its first value.
     templates: Vec<PlacedTemplate>,
-    by_place: BTreeMap<(TopicSlot, u64), TemplateId>,
+    by_place: SortedMap<(TopicSlot, u64), TemplateId>,
     /// The total size of the templates, in bytes.
     size: usize,
     /// The total size of built batches kept for reuse, in bytes; at most `kept_max`.
@@ -79,7 +79,7 @@ impl Templates {
         Templates {
             compression,
             templates: Vec::new(),
-            by_place: BTreeMap::new(),
+            by_place: SortedMap::new(),
             size: 0,
             kept: 0,
             kept_max: memory,

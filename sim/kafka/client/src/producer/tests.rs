@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use trial_node::{Behavior, KafkaFault, NodeId, Offset, Span, Time};
+use trial_sorted::Sort;
 use trial_wire::messages::produce_request::PartitionProduceData;
 use trial_wire::messages::produce_response::{
     LeaderIdAndEpoch, PartitionProduceResponse, ProduceResponse, TopicProduceResponse,
@@ -163,7 +164,7 @@ fn round_robin_spreads_the_records_of_one_key() {
     (0..7).for_each(|token| bench.send(1, token));
     bench.run_until(millis(5));
     let mut sent = [batches(&bench.request()), batches(&bench.request())].concat();
-    sent.sort_unstable();
+    sent.stable_sort();
     assert_eq!(sent, [(0, 0, 0, 3), (1, 0, 0, 2), (2, 0, 0, 2)]);
 }
 

@@ -5,9 +5,8 @@
 //! AddOffsetsToTxn), and the epoch changes only after an error (KIP-360). Under version 2 (KIP-890), a write
 //! adds its partition implicitly, and every EndTxn bumps the epoch.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Behavior, NodeId, Offset, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, StrBytes};
 
 use crate::consumer::GroupMetadata;
@@ -74,7 +73,7 @@ impl TxnRequest {
 pub(super) struct PendingOffsets {
     pub group: GroupMetadata,
     pub offsets: Vec<(TopicPartition, Offset)>,
-    pub metadata: BTreeMap<TopicPartition, StrBytes>,
+    pub metadata: SortedMap<TopicPartition, StrBytes>,
     /// The group's offsets partition is in the transaction, so TxnOffsetCommit may be sent.
     added: bool,
     /// AddOffsetsToTxn was sent, so the partition may have been added.
@@ -108,9 +107,9 @@ pub(super) struct Transactions {
     /// The coordinator may know of the transaction, so EndTxn is required.
     started: bool,
     /// The partitions of the transaction.
-    partitions: BTreeSet<Slot>,
+    partitions: SortedSet<Slot>,
     /// Partitions that still have to be added.
-    new: BTreeSet<Slot>,
+    new: SortedSet<Slot>,
     /// AddPartitionsToTxn was sent for `new`, so those partitions may have been added.
     new_asked: bool,
     pub offsets: Option<PendingOffsets>,
@@ -136,8 +135,8 @@ impl Transactions {
             state: ProducerTransactionState::Uninitialized,
             implicit: false,
             started: false,
-            partitions: BTreeSet::new(),
-            new: BTreeSet::new(),
+            partitions: SortedSet::new(),
+            new: SortedSet::new(),
             new_asked: false,
             offsets: None,
             bump: false,
@@ -185,7 +184,7 @@ impl Transactions {
         self.offsets = Some(PendingOffsets {
             group,
             offsets,
-            metadata: BTreeMap::new(),
+            metadata: SortedMap::new(),
             added: self.implicit,
             asked: false,
         });

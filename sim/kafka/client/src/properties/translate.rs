@@ -1,9 +1,8 @@
 //! Translates client properties as people have them into the names and values that Trial's clients read.
 
-use std::collections::BTreeMap;
-
 use trial_node::OpenError;
 use trial_node::config::plain_value;
+use trial_sorted::SortedMap;
 use trial_text::{dashed, folded};
 
 use super::names::{Meaning, meaning, suggestion};
@@ -29,7 +28,7 @@ pub enum ClientKind {
 #[derive(Clone, Debug, Default)]
 pub struct Translation {
     /// The index and value of each property that takes effect, by its Java name.
-    pub properties: BTreeMap<String, (usize, String)>,
+    pub properties: SortedMap<String, (usize, String)>,
     /// The properties that have no effect.
     pub ignored: Vec<usize>,
     /// The properties that cannot be used, with the reason.

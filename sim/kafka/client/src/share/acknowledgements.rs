@@ -1,8 +1,7 @@
 //! Acknowledgements, from the application's call to their outcome.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 /// The fate of a delivery. The discriminants are those on the wire.
@@ -33,7 +32,7 @@ pub struct CommitResult {
 
 /// Acknowledgements for one broker. A later one for an offset replaces the earlier.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Acknowledgements(BTreeMap<(TopicIdPartition, Offset), AcknowledgeType>);
+pub(super) struct Acknowledgements(SortedMap<(TopicIdPartition, Offset), AcknowledgeType>);
 
 impl Acknowledgements {
     pub fn add(&mut self, record: (TopicIdPartition, Offset), kind: AcknowledgeType) {

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, TopicIdPartition};
+use trial_sorted::Sort;
 use trial_wire::batch::RECORDS_MAX;
 use trial_wire::messages::share_fetch_response::AcquiredRecords;
 use trial_wire::{Batch, BatchError, Batches, RecordRef};
@@ -30,7 +31,7 @@ impl Acquired {
         mut ranges: Vec<AcquiredRecords>,
     ) -> Acquired {
         ranges.retain(|range| range.first_offset <= range.last_offset);
-        ranges.sort_by_key(|range| range.first_offset);
+        ranges.stable_sort_by_key(|range| range.first_offset);
         Acquired { node, partition, batches: Batches::new(records), ranges: ranges.into() }
     }
 

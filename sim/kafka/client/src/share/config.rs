@@ -1,8 +1,7 @@
 //! Share consumer configuration.
 
-use std::collections::BTreeMap;
-
 use trial_node::{OpenError, Span};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::network::NetworkConfig;
@@ -70,7 +69,7 @@ impl ShareConsumerConfig {
     /// Returns true if a share consumer takes a config of this name.
     pub fn has(name: &str) -> bool {
         let parsed =
-            ShareConsumerConfig::from_properties(&BTreeMap::from([(name.to_owned(), String::new())]));
+            ShareConsumerConfig::from_properties(&SortedMap::from([(name.to_owned(), String::new())]));
         REFUSED.iter().all(|(key, _)| *key != name) && !matches!(parsed, Err(OpenError::UnknownConfig { .. }))
     }
 
@@ -78,7 +77,7 @@ impl ShareConsumerConfig {
     ///
     /// # Errors
     /// [`OpenError::Config`] for an invalid value or a key of other consumers, and [`OpenError::UnknownConfig`].
-    pub fn from_properties(given: &BTreeMap<String, String>) -> Result<ShareConsumerConfig, OpenError> {
+    pub fn from_properties(given: &SortedMap<String, String>) -> Result<ShareConsumerConfig, OpenError> {
         if let Some((key, instead)) = REFUSED.iter().find(|(key, _)| given.contains_key(*key)) {
             let fix = instead.map_or("remove it".to_owned(), |it| format!("set {it} in a [[share_group]]"));
             return Err(invalid(key, format!("a share consumer does not take this config; {fix}")));

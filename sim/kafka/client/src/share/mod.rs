@@ -10,10 +10,11 @@ mod config;
 mod membership;
 mod session;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{ConnId, Endpoint, Input, Io, NodeId, Now, Offset, OpenError, Rng, Time};
 use trial_node::{TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RecordRef, ResponseKind, StrBytes, TopicName};
 
 use crate::network::{Completion, Holdup, NetworkClient};
@@ -33,11 +34,11 @@ pub struct ShareConsumer {
     network: NetworkClient<PendingRequest>,
     topics: Vec<TopicName>,
     membership: Membership,
-    sessions: BTreeMap<NodeId, Session>,
+    sessions: SortedMap<NodeId, Session>,
     /// The records that are locked for this member, and that the application has not taken yet.
     buffer: VecDeque<Acquired>,
     /// The records that the application has taken and not acknowledged, with the brokers that locked them.
-    taken: BTreeMap<(TopicIdPartition, Offset), NodeId>,
+    taken: SortedMap<(TopicIdPartition, Offset), NodeId>,
     /// The application has asked for records, and no broker has sent any since.
     wants_records: bool,
     /// The time at which the application last got records. `None` while it waits for some.
@@ -107,9 +108,9 @@ impl ShareConsumer {
             network,
             topics: topics.to_vec(),
             membership: Membership::new(rng),
-            sessions: BTreeMap::new(),
+            sessions: SortedMap::new(),
             buffer: VecDeque::new(),
-            taken: BTreeMap::new(),
+            taken: SortedMap::new(),
             wants_records: false,
             busy_since: None,
             turn: 0,

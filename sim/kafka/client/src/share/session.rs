@@ -1,8 +1,7 @@
 //! Share sessions: one with each broker that leads an assigned partition, and one request at a time in each.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Endpoint, Io, LeaderEpoch, NodeId, Now, Time, TopicIdPartition};
+use trial_sorted::SortedSet;
 use trial_wire::messages::share_acknowledge_request::{AcknowledgePartition, AcknowledgeTopic};
 use trial_wire::messages::share_fetch_request::{FetchPartition, FetchTopic, ForgottenTopic};
 use trial_wire::messages::{
@@ -28,7 +27,7 @@ pub(super) struct Session {
     /// The epoch of the next request.
     epoch: i32,
     /// The partitions that the broker has in the session.
-    partitions: BTreeSet<TopicIdPartition>,
+    partitions: SortedSet<TopicIdPartition>,
     unsent: Acknowledgements,
     /// The unsent acknowledgements are not to wait for a fetch.
     is_committed: bool,
@@ -182,11 +181,11 @@ impl ShareConsumer {
     fn fetch_request(
         &self,
         node: NodeId,
-        before: &BTreeSet<TopicIdPartition>,
+        before: &SortedSet<TopicIdPartition>,
         commits: &[CommitResult],
     ) -> ShareFetchRequest {
         let session = &self.sessions[&node];
-        let acknowledged = BTreeSet::from_iter(commits.iter().map(|commit| commit.partition));
+        let acknowledged = SortedSet::from_iter(commits.iter().map(|commit| commit.partition));
         let named = &(&session.partitions - before) | &acknowledged;
         // Naming a partition adds it to the session, unless it is forgotten too.
         let forgotten = &(before | &acknowledged) - &session.partitions;

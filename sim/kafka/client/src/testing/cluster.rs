@@ -1,10 +1,9 @@
 //! The mock cluster's state and automatic responses.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::group::Group;
 use bytes::{Bytes, BytesMut};
 use trial_node::{Endpoint, NodeId, Request, Span};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::api_versions_response::{ApiVersion, ApiVersionsResponse, FinalizedFeatureKey};
 use trial_wire::messages::create_topics_response::{CreatableTopicResult, CreateTopicsResponse};
 use trial_wire::messages::fetch_response::{FetchResponse, FetchableTopicResponse, PartitionData};
@@ -43,11 +42,11 @@ pub struct Partition {
 #[derive(Clone, Debug, Default)]
 pub struct Cluster {
     pub brokers: Vec<i32>,
-    pub topics: BTreeMap<TopicName, (Uuid, Vec<Partition>)>,
+    pub topics: SortedMap<TopicName, (Uuid, Vec<Partition>)>,
     /// Brokers that refuse connections.
-    pub down: BTreeSet<NodeId>,
+    pub down: SortedSet<NodeId>,
     /// Brokers that never respond.
-    pub silent: BTreeSet<NodeId>,
+    pub silent: SortedSet<NodeId>,
     /// Metadata requests get no answer.
     pub metadata_silent: bool,
     /// Produce, Fetch, ListOffsets and CreateTopics are answered too.
@@ -59,7 +58,7 @@ pub struct Cluster {
     /// The finalized level of `transaction.version`.
     pub transaction_version: i16,
     /// The producer id and epoch of each transactional id. There are no transactions, only fencing.
-    pub transactional_ids: BTreeMap<StrBytes, (i64, i16)>,
+    pub transactional_ids: SortedMap<StrBytes, (i64, i16)>,
     /// Errors for upcoming commit requests, popped from the back.
     pub commits_refused: Vec<ErrorCode>,
     pub group: Group,

@@ -1,8 +1,7 @@
 //! A mock KIP-848 coordinator for a group with at most one member.
 
-use std::collections::BTreeMap;
-
 use trial_node::Request;
+use trial_sorted::SortedMap;
 use trial_wire::messages::consumer_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
@@ -27,7 +26,7 @@ pub struct Group {
     /// Forgets the member at its next heartbeat.
     pub throw_out: bool,
     /// Committed offsets.
-    pub offsets: BTreeMap<(TopicName, i32), i64>,
+    pub offsets: SortedMap<(TopicName, i32), i64>,
     /// Offsets pending in the open transaction.
     pending: Vec<((TopicName, i32), i64)>,
     pub left: u32,

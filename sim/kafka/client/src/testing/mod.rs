@@ -9,12 +9,13 @@
 mod cluster;
 mod group;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{
     ClientEvent, CloseReason, ConnId, Disk, DiskError, Effect, FileId, HaltReason, Input, Io, Measure,
     Message, NodeId, Now, Request, Response, Rng, Span, Time, TraceEvent,
 };
+use trial_sorted::SortedMap;
 use trial_wire::messages::ListOffsetsRequest;
 use trial_wire::messages::list_offsets_response::{
     ListOffsetsPartitionResponse, ListOffsetsResponse, ListOffsetsTopicResponse,
@@ -96,12 +97,12 @@ pub struct World {
     pub halted: Option<HaltReason>,
     /// Every request sent so far.
     pub sent: Vec<(Time, NodeId, Request)>,
-    conns: BTreeMap<ConnId, NodeId>,
+    conns: SortedMap<ConnId, NodeId>,
     waiting: VecDeque<Waiting>,
     /// Outstanding requests per connection, with any responses held back to preserve order.
-    order: BTreeMap<ConnId, VecDeque<(i32, Option<Response>)>>,
+    order: SortedMap<ConnId, VecDeque<(i32, Option<Response>)>>,
     inputs: VecDeque<Input>,
-    delayed: BTreeMap<(Time, u64), (ConnId, Response)>,
+    delayed: SortedMap<(Time, u64), (ConnId, Response)>,
     last_delayed: u64,
 }
 
@@ -118,11 +119,11 @@ impl World {
             traces: Vec::new(),
             halted: None,
             sent: Vec::new(),
-            conns: BTreeMap::new(),
+            conns: SortedMap::new(),
             waiting: VecDeque::new(),
-            order: BTreeMap::new(),
+            order: SortedMap::new(),
             inputs: VecDeque::new(),
-            delayed: BTreeMap::new(),
+            delayed: SortedMap::new(),
             last_delayed: 0,
         }
     }
@@ -349,14 +350,14 @@ pub fn all_at(asked: &ListOffsetsRequest, offset: i64) -> ResponseKind {
     ListOffsetsResponse::default().with_topics(topics.collect()).into()
 }
 
-pub fn properties(entries: &[(&str, &str)]) -> BTreeMap<String, String> {
+pub fn properties(entries: &[(&str, &str)]) -> SortedMap<String, String> {
     entries.iter().map(|(k, v)| (k.to_string(), v.to_string())).collect()
 }
 
 /// An in-memory disk that never loses data.
 #[derive(Clone, Debug, Default)]
 pub struct Files {
-    files: BTreeMap<String, Vec<u8>>,
+    files: SortedMap<String, Vec<u8>>,
     open: Vec<String>,
 }
 

@@ -1,9 +1,10 @@
 //! The per-call context and output queue shared by both group protocols.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_node::{Decision, ProducerEpoch, ProducerId, Span, Time, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_wire::messages::create_topics_request::CreatableTopic;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
@@ -26,7 +27,7 @@ pub(super) struct Outbox {
     pub(super) timers: Timers,
     pub(super) share: share::Operations,
     outputs: VecDeque<CoordinatorOutput>,
-    waiting: BTreeMap<Ticket, AfterAppend>,
+    waiting: SortedMap<Ticket, AfterAppend>,
     tickets: u64,
 }
 

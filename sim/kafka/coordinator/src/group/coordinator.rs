@@ -1,9 +1,8 @@
 //! [`GroupCoordinator`] routes requests, records and timers to the groups.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{KafkaFault, KnownBug, LeaderEpoch, Offset, Time, TraceEvent};
+use trial_sorted::SortedMap;
 use trial_wire::message::request_api;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
@@ -27,7 +26,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct GroupCoordinator {
     config: GroupConfig,
-    pub(super) groups: BTreeMap<StrBytes, Group>,
+    pub(super) groups: SortedMap<StrBytes, Group>,
     pub(super) offsets: Offsets,
     pub(super) out: Outbox,
     active: bool,
@@ -80,7 +79,7 @@ impl Group {
 }
 
 /// The groups by id.
-pub(super) type Groups = BTreeMap<StrBytes, Group>;
+pub(super) type Groups = SortedMap<StrBytes, Group>;
 
 impl Coordinator for GroupCoordinator {
     type Config = GroupConfig;
@@ -88,7 +87,7 @@ impl Coordinator for GroupCoordinator {
     fn new(config: GroupConfig) -> GroupCoordinator {
         GroupCoordinator {
             config,
-            groups: BTreeMap::new(),
+            groups: SortedMap::new(),
             offsets: Offsets::default(),
             out: Outbox::default(),
             active: false,

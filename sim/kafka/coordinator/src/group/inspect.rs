@@ -1,8 +1,7 @@
 //! Copies the whole state of a group coordinator into plain facts, for observers.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{ProducerId, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::StrBytes;
 
 pub use super::classic::inspect::{ClassicFacts, ClassicMemberFacts, ClassicPhase, InitialWait};
@@ -16,11 +15,11 @@ use super::{GroupCoordinator, classic, consumer};
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct CoordinatorFacts {
     /// The groups by id.
-    pub groups: BTreeMap<StrBytes, GroupFacts>,
+    pub groups: SortedMap<StrBytes, GroupFacts>,
     /// The committed offsets, and those of open transactions.
-    pub offsets: BTreeMap<OffsetKey, OffsetFacts>,
+    pub offsets: SortedMap<OffsetKey, OffsetFacts>,
     /// The groups for which an open transaction has committed offsets, even if those were deleted since.
-    pub open_transactions: BTreeSet<(StrBytes, ProducerId)>,
+    pub open_transactions: SortedSet<(StrBytes, ProducerId)>,
     /// The groups and topics for which an empty table of offsets is kept.
     pub empty_tables: usize,
     /// The timers, in the order in which they fire.

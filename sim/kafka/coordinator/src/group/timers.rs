@@ -1,8 +1,7 @@
 //! The timer queue shared by both group protocols.
 
-use std::collections::BTreeMap;
-
 use trial_node::Time;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::{classic, consumer, share, streams};
@@ -25,8 +24,8 @@ pub(super) enum Timer {
 /// Pending timers, each with a single deadline.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
-    by_time: BTreeMap<(Time, u64), Timer>,
-    by_timer: BTreeMap<Timer, (Time, u64)>,
+    by_time: SortedMap<(Time, u64), Timer>,
+    by_timer: SortedMap<Timer, (Time, u64)>,
     scheduled: u64,
 }
 

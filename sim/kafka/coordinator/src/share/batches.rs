@@ -1,6 +1,6 @@
 //! Merges the ranges of a share partition's state (`PersisterStateBatchCombiner` in Kafka).
 
-use std::collections::BTreeMap;
+use trial_sorted::{Sort, SortedMap};
 
 /// Consecutive records with the same state and delivery count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -34,10 +34,10 @@ pub(super) fn combine(batches: impl IntoIterator<Item = StateBatch>, start_offse
             edges.extend([(first_offset.into(), 1, priority), (i128::from(last_offset) + 1, -1, priority)]);
         }
     }
-    edges.sort_unstable();
+    edges.stable_sort();
 
     let mut combined = Vec::new();
-    let mut open: BTreeMap<Priority, i32> = BTreeMap::new();
+    let mut open: SortedMap<Priority, i32> = SortedMap::new();
     let mut from = 0;
     for (offset, change, priority) in edges {
         if let Some((winner, _)) = open.last_key_value().filter(|_| offset > from) {

@@ -2,10 +2,11 @@
 
 mod requests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::view::CoordinatorEntry;
 use trial_node::{LeaderEpoch, Offset, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::message::{request_api, response_api};
 use trial_wire::{ErrorCode, ResponseKind};
 
@@ -23,14 +24,14 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct ShareCoordinator {
     config: ShareCoordinatorConfig,
-    partitions: BTreeMap<SharePartitionKey, SharePartition>,
+    partitions: SortedMap<SharePartitionKey, SharePartition>,
     /// The offset of the last snapshot or tombstone.
     last_snapshot: Option<Offset>,
     /// The times of the two periodic jobs. They start with the first record, so an unused log costs nothing.
     prune_at: Time,
     cold_snapshots_at: Time,
     outputs: VecDeque<CoordinatorOutput>,
-    waiting: BTreeMap<Ticket, Waiting>,
+    waiting: SortedMap<Ticket, Waiting>,
     tickets: u64,
 }
 
@@ -60,12 +61,12 @@ impl Coordinator for ShareCoordinator {
     fn new(config: ShareCoordinatorConfig) -> ShareCoordinator {
         ShareCoordinator {
             config,
-            partitions: BTreeMap::new(),
+            partitions: SortedMap::new(),
             last_snapshot: None,
             prune_at: Time::MAX,
             cold_snapshots_at: Time::MAX,
             outputs: VecDeque::new(),
-            waiting: BTreeMap::new(),
+            waiting: SortedMap::new(),
             tickets: 0,
         }
     }

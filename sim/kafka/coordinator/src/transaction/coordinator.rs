@@ -1,9 +1,10 @@
 //! Tracks each transactional id, writes its state transitions to the log, and dispatches requests.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::view::{CoordinatorEntry, TransactionState};
 use trial_node::{LeaderEpoch, Offset, ProducerId, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::message::request_api;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 
@@ -36,16 +37,16 @@ pub struct TransactionCoordinator {
     pub(super) coordinator_epoch: LeaderEpoch,
     /// True once the loaded state is known to be committed.
     pub(super) is_confirmed: bool,
-    pub(super) ids: BTreeMap<StrBytes, Entry>,
+    pub(super) ids: SortedMap<StrBytes, Entry>,
     /// In-flight appends.
-    appends: BTreeMap<Ticket, Appended>,
+    appends: SortedMap<Ticket, Appended>,
     /// The transactional id waiting on each producer id allocation.
-    pub(super) producer_id_requests: BTreeMap<SendId, StrBytes>,
-    pub(super) batches: BTreeMap<CoordinatorCallId, Batch>,
+    pub(super) producer_id_requests: SortedMap<SendId, StrBytes>,
+    pub(super) batches: SortedMap<CoordinatorCallId, Batch>,
     pub(super) markers: Markers,
     pub(super) timers: Timers,
     /// Transactional ids with an append to retry.
-    unwritten: BTreeSet<StrBytes>,
+    unwritten: SortedSet<StrBytes>,
     last_number: u64,
     pub(super) outputs: VecDeque<CoordinatorOutput>,
 }
@@ -58,7 +59,7 @@ pub(super) struct Entry {
     /// The transition in flight.
     pub pending: Option<PendingTransition>,
     /// The partitions of a prepared transaction that still need a marker.
-    pub unmarked: BTreeSet<TopicPartition>,
+    pub unmarked: SortedSet<TopicPartition>,
 }
 
 /// A state transition in flight.
@@ -305,13 +306,13 @@ impl Coordinator for TransactionCoordinator {
             pinned: None,
             coordinator_epoch: LeaderEpoch::NONE,
             is_confirmed: true,
-            ids: BTreeMap::new(),
-            appends: BTreeMap::new(),
-            producer_id_requests: BTreeMap::new(),
-            batches: BTreeMap::new(),
+            ids: SortedMap::new(),
+            appends: SortedMap::new(),
+            producer_id_requests: SortedMap::new(),
+            batches: SortedMap::new(),
             markers: Markers::default(),
             timers: Timers::default(),
-            unwritten: BTreeSet::new(),
+            unwritten: SortedSet::new(),
             last_number: 0,
             outputs: VecDeque::new(),
         }

@@ -1,8 +1,7 @@
 //! Handles DescribeTransactions and ListTransactions (KIP-664, KIP-994, KIP-1152).
 
-use std::collections::BTreeSet;
-
 use trial_node::view::TransactionState;
+use trial_sorted::SortedSet;
 use trial_wire::messages::describe_transactions_response::{TopicData, TransactionState as Described};
 use trial_wire::messages::list_transactions_response::TransactionState as Listed;
 use trial_wire::messages::{
@@ -67,7 +66,7 @@ impl TransactionCoordinator {
         call: CoordinatorCallId,
         body: ListTransactionsRequest,
     ) {
-        let mut states: BTreeSet<TransactionState> = BTreeSet::new();
+        let mut states: SortedSet<TransactionState> = SortedSet::new();
         let mut unknown: Vec<StrBytes> = Vec::new();
         for filter in &body.state_filters {
             match state::from_name(filter) {
@@ -89,7 +88,7 @@ impl TransactionCoordinator {
             return;
         };
 
-        let producers: BTreeSet<i64> = body.producer_id_filters.iter().map(|id| id.0).collect();
+        let producers: SortedSet<i64> = body.producer_id_filters.iter().map(|id| id.0).collect();
         let mut listed = Vec::new();
         for (id, entry) in &self.ids {
             let Some(known) = entry.committed() else { continue };

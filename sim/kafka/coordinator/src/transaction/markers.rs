@@ -1,10 +1,9 @@
 //! Sends commit or abort markers to every partition of a prepared transaction (KIP-98).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::view::TransactionState;
 use trial_node::{KafkaFault, KnownBug, NodeId, ProducerId, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use trial_wire::messages::write_txn_markers_response::WritableTxnMarkerResult;
 use trial_wire::messages::{ProducerId as WireProducerId, WriteTxnMarkersRequest};
@@ -36,12 +35,12 @@ pub fn marker_transaction_version(marker: &WritableTxnMarker) -> i8 {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Markers {
     /// Markers to send as soon as the partition's leader is not busy.
-    ready: BTreeSet<(StrBytes, TopicPartition)>,
+    ready: SortedSet<(StrBytes, TopicPartition)>,
     /// Markers to retry after the backoff or a metadata change.
-    delayed: BTreeSet<(StrBytes, TopicPartition)>,
-    sent: BTreeMap<SendId, InFlightMarkers>,
+    delayed: SortedSet<(StrBytes, TopicPartition)>,
+    sent: SortedMap<SendId, InFlightMarkers>,
     /// Brokers with a request in flight.
-    busy: BTreeSet<NodeId>,
+    busy: SortedSet<NodeId>,
 }
 
 #[derive(Clone, Debug)]
@@ -129,7 +128,7 @@ impl TransactionCoordinator {
 
     /// Sends the ready markers to leaders that are not busy.
     pub(super) fn send_markers(&mut self, env: &mut CoordinatorContext<'_>) {
-        let mut by_broker: BTreeMap<NodeId, Vec<SentMarker>> = BTreeMap::new();
+        let mut by_broker: SortedMap<NodeId, Vec<SentMarker>> = SortedMap::new();
         for (id, tp) in std::mem::take(&mut self.markers.ready) {
             let is_deleted =
                 env.metadata.partition_count(&tp.topic).is_none_or(|count| tp.partition >= count);

@@ -2,10 +2,9 @@
 //!
 //! Transitions are pure: each returns the next state to write to the log.
 
-use std::collections::BTreeSet;
-
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
+use trial_sorted::SortedSet;
 
 use super::record::TransactionLogValue;
 
@@ -57,7 +56,7 @@ impl TransactionMetadata {
             producer_epoch: ProducerEpoch(0),
             timeout_ms,
             state: TransactionState::Empty,
-            partitions: BTreeSet::new(),
+            partitions: SortedSet::new(),
             last_update_ms: now_ms,
             start_ms: -1,
             client_transaction_version: 0,
@@ -140,7 +139,7 @@ impl TransactionMetadata {
             producer_epoch: self.log.producer_epoch,
             timeout_ms,
             state: TransactionState::Empty,
-            partitions: BTreeSet::new(),
+            partitions: SortedSet::new(),
             last_update_ms: now_ms,
             start_ms: -1,
             client_transaction_version: self.log.client_transaction_version,
@@ -217,7 +216,7 @@ impl TransactionMetadata {
             TransactionState::PrepareAbort => TransactionState::CompleteAbort,
             other => panic!("a transaction in state {other:?} has no markers"),
         };
-        next.log.partitions = BTreeSet::new();
+        next.log.partitions = SortedSet::new();
         next.log.last_update_ms = now_ms;
         let after = self.after_completion();
         next.log.producer_id = after.producer_id;

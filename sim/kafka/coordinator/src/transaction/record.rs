@@ -3,11 +3,10 @@
 //! These are Kafka's TransactionLogKey and TransactionLogValue (KIP-98). Version 1 has the tagged fields of
 //! KIP-890.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use trial_node::view::TransactionState;
 use trial_node::{ProducerEpoch, ProducerId, TopicPartition};
+use trial_sorted::SortedSet;
 use trial_wire::primitive::{
     ReadError, Reader, put_compact_array_len, put_compact_string, put_tagged_fields, put_uvarint,
 };
@@ -33,7 +32,7 @@ pub struct TransactionLogValue {
     /// The state.
     pub state: TransactionState,
     /// The transaction's partitions, including those of `__consumer_offsets`.
-    pub partitions: BTreeSet<TopicPartition>,
+    pub partitions: SortedSet<TopicPartition>,
     /// Time of the last state change, in Unix milliseconds.
     pub last_update_ms: i64,
     /// Start of the transaction in Unix milliseconds, or -1 if this producer id and epoch have had none.
@@ -165,8 +164,8 @@ fn topic_name(name: &str) -> TopicName {
     TopicName(StrBytes::from_string(name.to_owned()))
 }
 
-fn partitions(reader: &mut Reader<'_>) -> Result<BTreeSet<TopicPartition>, ReadError> {
-    let mut partitions = BTreeSet::new();
+fn partitions(reader: &mut Reader<'_>) -> Result<SortedSet<TopicPartition>, ReadError> {
+    let mut partitions = SortedSet::new();
     // A null array has length -1 and reads as empty.
     for _ in 0..reader.i32()? {
         let topic = topic_name(string(reader)?);
@@ -177,8 +176,8 @@ fn partitions(reader: &mut Reader<'_>) -> Result<BTreeSet<TopicPartition>, ReadE
     Ok(partitions)
 }
 
-fn compact_partitions(reader: &mut Reader<'_>) -> Result<BTreeSet<TopicPartition>, ReadError> {
-    let mut partitions = BTreeSet::new();
+fn compact_partitions(reader: &mut Reader<'_>) -> Result<SortedSet<TopicPartition>, ReadError> {
+    let mut partitions = SortedSet::new();
     for _ in 0..reader.compact_nullable_array_len()?.unwrap_or(0) {
         let topic = topic_name(reader.compact_string()?);
         for _ in 0..reader.compact_array_len()? {
@@ -259,7 +258,11 @@ mod tests {
                 version,
             )| {
                 let state = state::from_id(state).expect("state id is in range");
-                let partitions = if state == TransactionState::Empty { BTreeSet::new() } else { partitions };
+                let partitions = if state == TransactionState::Empty {
+                    SortedSet::new()
+                } else {
+                    SortedSet::from_iter(partitions)
+                };
                 TransactionLogValue {
                     producer_id: ProducerId(id),
                     previous_producer_id: ProducerId(previous),

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use trial_node::Span;
+use trial_sorted::Sort;
 
 use super::parse::ConfigKind::{Bool, Int, ListOf, LogDirs, Long, OneOf, Ratio, SubsetOf, Text, Users};
 use super::parse::ConfigLink::{Broker, Dynamic, ReadOnly};
@@ -28,7 +29,7 @@ fn with_topic_defaults(broker: &[ConfigDef], topic: &[ConfigDef]) -> Vec<ConfigD
         _ => None,
     });
     let mut all: Vec<ConfigDef> = topic_defaults.chain(broker.iter().copied()).collect();
-    all.sort_unstable_by_key(|def| def.name);
+    all.stable_sort_by_key(|def| def.name);
     all
 }
 

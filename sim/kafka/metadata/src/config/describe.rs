@@ -1,8 +1,7 @@
 //! Lists a resource's configs with their sources (`ConfigHelper` in Kafka's source).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::NodeId;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::resolve::Layers;
 use super::schema::{ConfigKey, UpdateMode, listener_config};
@@ -66,7 +65,7 @@ pub fn describe(
     image: &MetadataImage,
     node: NodeId,
     resource: &ConfigResource,
-    identity: &BTreeMap<&'static str, String>,
+    identity: &SortedMap<&'static str, String>,
 ) -> Vec<ConfigEntry> {
     let scope = ConfigScope::of(resource);
     let mut layers = Layers::new(static_config, image, node, image.config(resource));
@@ -88,7 +87,7 @@ pub fn describe(
     let static_config = static_config.with_values(identity);
     let layers = Layers { static_config: &static_config, ..layers };
     let overridden = [layers.broker_default, layers.broker.filter(|_| !only_defaults)];
-    let mut names: BTreeSet<&str> =
+    let mut names: SortedSet<&str> =
         overridden.into_iter().flatten().flat_map(|set| set.keys()).map(|name| name.as_str()).collect();
     if !only_defaults {
         names.extend(scope.keys(layers.kafka()).values().filter(|key| !key.internal).map(|key| key.name));
@@ -107,7 +106,7 @@ pub(crate) fn describe_new_topic(
 ) -> Vec<ConfigEntry> {
     let layers = Layers::new(static_config, image, node, Some(overrides));
     if static_config.behavior.is_legacy() {
-        let entries = legacy::describe(ConfigScope::Topic, &layers, &BTreeMap::new(), |_| true);
+        let entries = legacy::describe(ConfigScope::Topic, &layers, &SortedMap::new(), |_| true);
         return entries.into_iter().filter(|entry| !entry.read_only).collect();
     }
     own_entries(ConfigScope::Topic, &layers)
@@ -173,7 +172,7 @@ fn broker_synonyms(layers: &Layers<'_>, name: &str) -> Vec<ConfigSynonym> {
         let values = layers.broker_values(name);
         synonyms.extend(values.map(|(value, source)| ConfigSynonym::new(name, Some(value), source)));
     }
-    synonyms.sort_by_key(|synonym| synonym.source);
+    synonyms.stable_sort_by_key(|synonym| synonym.source);
     synonyms.into_iter().skip_while(|synonym| synonym.name != name).collect()
 }
 

@@ -1,8 +1,7 @@
 //! Resolves each config's effective value from overrides, static properties and defaults.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Behavior, KafkaVersion, NodeId};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 use super::schema::ConfigKey;
@@ -27,9 +26,9 @@ const LARGER_UNITS: [(&str, &str, i64); 4] = [
 pub struct StaticConfig {
     /// The cluster's behavior, which is not a Kafka config.
     pub behavior: Behavior,
-    pub(super) values: BTreeMap<&'static str, String>,
+    pub(super) values: SortedMap<&'static str, String>,
     /// The values that follow from [`LARGER_UNITS`].
-    converted: BTreeMap<&'static str, String>,
+    converted: SortedMap<&'static str, String>,
 }
 
 /// The source of an effective value.
@@ -71,11 +70,11 @@ impl StaticConfig {
         behavior: Behavior,
         properties: impl IntoIterator<Item = (&'a str, &'a str)>,
     ) -> Result<StaticConfig, ConfigError> {
-        let mut values = BTreeMap::new();
+        let mut values = SortedMap::new();
         for (name, value) in properties {
             values.insert(ConfigScope::Broker.check(name, value, behavior)?, value.to_owned());
         }
-        let mut converted = BTreeMap::new();
+        let mut converted = SortedMap::new();
         for (name, in_ms, unit) in LARGER_UNITS {
             let count = values.get(name).and_then(|count| count.trim().parse::<i64>().ok());
             converted.extend(count.map(|count| (in_ms, (count * unit).max(-1).to_string())));
@@ -85,7 +84,7 @@ impl StaticConfig {
         Ok(config)
     }
 
-    pub(super) fn with_values(&self, more: &BTreeMap<&'static str, String>) -> StaticConfig {
+    pub(super) fn with_values(&self, more: &SortedMap<&'static str, String>) -> StaticConfig {
         let mut config = self.clone();
         config.values.extend(more.clone());
         config
@@ -356,7 +355,7 @@ mod tests {
         assert_eq!(topic_value(&config, &image, node, &topic, "log.segment.bytes"), None);
 
         let entries =
-            describe(&config, &image, node, &ConfigResource::Topic(topic.clone()), &BTreeMap::new());
+            describe(&config, &image, node, &ConfigResource::Topic(topic.clone()), &SortedMap::new());
         let entry = entries.iter().find(|entry| entry.name == "segment.bytes").unwrap();
         assert_eq!((entry.value.as_deref(), entry.source()), (Some("4000"), ConfigSource::Topic));
         let synonyms: Vec<_> = entry

@@ -1,8 +1,8 @@
 //! Every config of each version of Kafka, whether or not it has an effect in Trial. The admin APIs go by this list.
 
-use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
+use trial_sorted::SortedMap;
 use trial_wire::{KafkaVersion, PerVersion, java_double};
 
 use super::{CLIENT_METRICS_CONFIGS, ConfigDef, GROUP_CONFIGS, TOPIC_CONFIGS, broker_configs};
@@ -63,7 +63,7 @@ pub(crate) struct ConfigKey {
     pub(super) internal: bool,
 }
 
-type Keys = BTreeMap<&'static str, ConfigKey>;
+type Keys = SortedMap<&'static str, ConfigKey>;
 
 impl ConfigScope {
     pub(crate) fn of(resource: &ConfigResource) -> ConfigScope {

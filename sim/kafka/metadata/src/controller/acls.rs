@@ -1,12 +1,11 @@
 //! Creates and deletes ACLs (`AclControlManager` and `AclApis` in Kafka's source).
 
-use std::collections::BTreeSet;
-
 use trial_node::Rng;
 use trial_security::KafkaPrincipal;
 use trial_security::acl::{
     Acl, AclFilter, AclOperation, AclPermission, CLUSTER_NAME, PatternType, ResourceType,
 };
+use trial_sorted::SortedSet;
 use trial_wire::messages::create_acls_request::AclCreation;
 use trial_wire::messages::create_acls_response::AclCreationResult;
 use trial_wire::messages::delete_acls_request::DeleteAclsFilter;
@@ -24,7 +23,7 @@ impl QuorumController {
         request: &CreateAclsRequest,
         rng: &mut Rng,
     ) -> ControllerResult<CreateAclsResponse> {
-        let mut existing: BTreeSet<Acl> = self.image.acls().values().cloned().collect();
+        let mut existing: SortedSet<Acl> = self.image.acls().values().cloned().collect();
         let mut records = Vec::new();
         let results = request.creations.iter().map(|creation| match created(creation) {
             Ok(acl) => {
@@ -43,7 +42,7 @@ impl QuorumController {
 
     /// Handles DeleteAcls. An ACL that matches several filters is reported for each but deleted once.
     pub fn delete_acls(&self, request: &DeleteAclsRequest) -> ControllerResult<DeleteAclsResponse> {
-        let mut gone = BTreeSet::new();
+        let mut gone = SortedSet::new();
         let results = request.filters.iter().map(|filter| {
             let Some(filter) = filter_of(filter) else {
                 let error = ApiError::new(ErrorCode::InvalidRequest, "Unknown patternFilter.".to_owned());

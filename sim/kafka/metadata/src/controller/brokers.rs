@@ -3,6 +3,7 @@
 //! Corresponds to Kafka's `ClusterControlManager` and parts of `ReplicationControlManager`.
 
 use trial_node::{KafkaFault, NodeId, Offset, Time};
+use trial_sorted::Sort;
 use trial_wire::messages::broker_registration_request::Feature;
 use trial_wire::messages::{
     BrokerHeartbeatRequest, BrokerHeartbeatResponse, BrokerRegistrationRequest, BrokerRegistrationResponse,
@@ -76,7 +77,7 @@ impl QuorumController {
         self.check_features(&request.features)?;
 
         let mut log_dirs = request.log_dirs.clone();
-        log_dirs.sort_unstable();
+        log_dirs.stable_sort();
         let registration = BrokerRegistration {
             broker_id,
             broker_epoch: same.map_or(next_offset.0, |broker| broker.broker_epoch),

@@ -1,7 +1,6 @@
 //! Validates and applies dynamic config changes (`ConfigurationControlManager` in Kafka's source).
 
-use std::collections::BTreeSet;
-
+use trial_sorted::SortedSet;
 use trial_wire::messages::alter_configs_request::AlterConfigsResource as ReplacedResource;
 use trial_wire::messages::alter_configs_response::AlterConfigsResourceResponse as ReplacedResourceResponse;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
@@ -79,8 +78,8 @@ impl QuorumController {
     ) -> (Vec<MetadataRecord>, Vec<AlterResult>) {
         let mut records = Vec::new();
         let mut outcomes = Vec::with_capacity(changes.len());
-        let mut seen = BTreeSet::new();
-        let repeated: BTreeSet<_> =
+        let mut seen = SortedSet::new();
+        let repeated: SortedSet<_> =
             changes.iter().map(&resource).filter(|it| !seen.insert(it.clone())).collect();
 
         for change in changes {
@@ -227,7 +226,7 @@ fn new_value(
 /// Rejects repeated names and missing values. Each entry is a name and whether its value is missing.
 fn check_entries<'a>(entries: impl Iterator<Item = (&'a StrBytes, bool)>) -> Result<(), ApiError> {
     let refuse = |what| Err(ApiError::new(ErrorCode::InvalidRequest, what));
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     let mut null = Vec::new();
     for (name, lacks_value) in entries {
         if !seen.insert(name) {

@@ -1,8 +1,7 @@
 //! A copy of what the active controller keeps beside its image, for observers.
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, Offset, Time};
+use trial_sorted::SortedMap;
 
 use super::{ControllerConfig, QuorumController};
 use crate::config::BrokerConfig;
@@ -29,7 +28,7 @@ pub struct Elections {
 
 impl QuorumController {
     /// Copies the sessions.
-    pub fn inspect_sessions(&self) -> BTreeMap<NodeId, Session> {
+    pub fn inspect_sessions(&self) -> SortedMap<NodeId, Session> {
         let copy = |id: &NodeId| {
             let session = self.sessions.get(*id);
             let shutdown = session.controlled_shutdown.map(|it| (it.offset, it.since));

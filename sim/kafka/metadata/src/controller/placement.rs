@@ -4,9 +4,8 @@
 //! This spreads both leaders and replicas evenly. Unfenced brokers are preferred, and the first replica,
 //! which becomes leader, is always unfenced. Brokers in controlled shutdown are skipped.
 
-use std::collections::BTreeMap;
-
 use trial_node::{NodeId, Rng};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::record::BrokerRegistration;
@@ -94,7 +93,7 @@ struct Racks {
 
 impl Racks {
     fn new<'a>(brokers: impl Iterator<Item = &'a BrokerRegistration>, rng: &mut Rng) -> Racks {
-        let mut by_name: BTreeMap<Option<&StrBytes>, Rack> = BTreeMap::new();
+        let mut by_name: SortedMap<Option<&StrBytes>, Rack> = SortedMap::new();
         let mut unfenced = 0;
         let mut total = 0;
         for broker in brokers.filter(|broker| !broker.in_controlled_shutdown) {
@@ -172,6 +171,7 @@ fn shuffle<T>(items: &mut [T], rng: &mut Rng) {
 
 #[cfg(test)]
 mod tests {
+    use trial_sorted::Sort;
     use trial_wire::Uuid;
 
     use super::*;
@@ -206,7 +206,7 @@ mod tests {
             }
             for replicas in &placed {
                 let mut distinct = replicas.clone();
-                distinct.sort();
+                distinct.stable_sort();
                 distinct.dedup();
                 assert_eq!(distinct.len(), 3);
             }
@@ -220,7 +220,7 @@ mod tests {
         for seed in 0..50 {
             for replicas in place(brokers.iter(), 12, 3, &mut Rng::named(seed, "placement")).unwrap() {
                 let mut racks: Vec<i32> = replicas.iter().map(|id| id.0 / 2).collect();
-                racks.sort_unstable();
+                racks.stable_sort();
                 assert_eq!(racks, [0, 1, 2]);
             }
         }
@@ -250,7 +250,7 @@ mod tests {
             }));
             let replication_factor = 1 + draw_index(rng, brokers.len());
             for replicas in place(brokers.iter(), 20, replication_factor, rng).unwrap() {
-                let distinct: std::collections::BTreeSet<_> = replicas.iter().collect();
+                let distinct: trial_sorted::SortedSet<_> = replicas.iter().collect();
                 assert_eq!((replicas.len(), distinct.len()), (replication_factor, replication_factor));
                 assert!(!brokers[replicas[0].0 as usize].fenced);
             }

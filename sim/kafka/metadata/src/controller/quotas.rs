@@ -1,7 +1,6 @@
 //! Validates and applies client quota changes (KIP-546; `ClientQuotaControlManager` in Kafka's source).
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::alter_client_quotas_request::{EntryData, OpData};
 use trial_wire::messages::alter_client_quotas_response::{EntityData, EntryData as EntryResult};
 use trial_wire::messages::{AlterClientQuotasRequest, AlterClientQuotasResponse};
@@ -18,7 +17,7 @@ impl QuorumController {
         request: &AlterClientQuotasRequest,
     ) -> ControllerResult<AlterClientQuotasResponse> {
         let mut records = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let results = request.entries.iter().map(|entry| {
             let entity = entry.entity.iter().map(|part| {
                 EntityData::default()
@@ -44,16 +43,16 @@ impl QuorumController {
     fn alter_entity(
         &self,
         entry: &EntryData,
-        seen: &mut BTreeSet<QuotaEntity>,
+        seen: &mut SortedSet<QuotaEntity>,
     ) -> Result<Vec<MetadataRecord>, ApiError> {
         let entity = entity_of(entry)?;
         if !seen.insert(entity.clone()) {
             return Err(invalid(format!("The entity {entity} appears more than once.")));
         }
-        let none = BTreeMap::new();
+        let none = SortedMap::new();
         let current = self.image.quotas().get(&entity).unwrap_or(&none);
         let mut records = Vec::new();
-        let mut keys = BTreeSet::new();
+        let mut keys = SortedSet::new();
         for op in &entry.ops {
             if !keys.insert(&op.key) {
                 return Err(invalid(format!("The quota {} of {entity} appears more than once.", op.key)));

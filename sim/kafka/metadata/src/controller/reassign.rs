@@ -4,9 +4,8 @@
 //! The old replicas are dropped once the leader reports through AlterPartition that all target replicas are
 //! in sync. `PartitionChangeBuilder` checks for this on every change.
 
-use std::collections::BTreeSet;
-
 use trial_node::{KafkaFault, NodeId, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedSet;
 use trial_wire::messages::alter_partition_reassignments_request::ReassignablePartition;
 use trial_wire::messages::alter_partition_reassignments_response::{
     ReassignablePartitionResponse, ReassignableTopicResponse,
@@ -34,7 +33,7 @@ impl QuorumController {
         request: &AlterPartitionReassignmentsRequest,
     ) -> ControllerResult<AlterPartitionReassignmentsResponse> {
         let mut records = Vec::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut responses = Vec::with_capacity(request.topics.len());
         for topic in &request.topics {
             let mut partitions = Vec::with_capacity(topic.partitions.len());
@@ -98,7 +97,7 @@ impl QuorumController {
         }
 
         let adding = self.adding_replicas(partition, &target);
-        let removing: BTreeSet<NodeId> =
+        let removing: SortedSet<NodeId> =
             partition.replicas.iter().filter(|id| !target.contains(id)).copied().collect();
         let mut removing: Vec<NodeId> = removing.into_iter().collect();
         let target_replicas = target.iter().chain(&removing).copied().collect();
@@ -133,7 +132,7 @@ impl QuorumController {
         if self.behavior().is_legacy() {
             return target.iter().copied().filter(|id| is_new(id) || earlier.contains(id)).collect();
         }
-        let mut adding: BTreeSet<NodeId> = target.iter().copied().filter(is_new).collect();
+        let mut adding: SortedSet<NodeId> = target.iter().copied().filter(is_new).collect();
         if adding.is_empty() || !self.behavior().has(KafkaFault::CancelledMove) {
             adding.extend(earlier);
         }

@@ -1,9 +1,8 @@
 //! Sets and deletes SCRAM credentials (KIP-554; `ScramControlManager` in Kafka's source).
 
-use std::collections::BTreeMap;
-
 use trial_security::scram::{MAX_ITERATIONS, MIN_ITERATIONS};
 use trial_security::{ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::messages::alter_user_scram_credentials_request::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
@@ -20,7 +19,7 @@ impl QuorumController {
         &self,
         request: &AlterUserScramCredentialsRequest,
     ) -> ControllerResult<AlterUserScramCredentialsResponse> {
-        let mut changes: BTreeMap<&StrBytes, Result<MetadataRecord, ApiError>> = BTreeMap::new();
+        let mut changes: SortedMap<&StrBytes, Result<MetadataRecord, ApiError>> = SortedMap::new();
         let mut change = |user, record: Result<MetadataRecord, ApiError>| {
             let first_error = |known: &mut Result<MetadataRecord, ApiError>| {
                 if known.is_ok() {

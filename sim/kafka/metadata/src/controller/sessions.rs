@@ -2,9 +2,8 @@
 //!
 //! Sessions are not persisted, so a new controller starts with fresh ones.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Behavior, NodeId, Offset, Span, Time};
+use trial_sorted::SortedMap;
 
 use crate::image::MetadataImage;
 
@@ -37,7 +36,7 @@ impl BrokerSession {
 /// The sessions of all registered brokers.
 #[derive(Clone, Debug)]
 pub(super) struct Sessions {
-    sessions: BTreeMap<NodeId, BrokerSession>,
+    sessions: SortedMap<NodeId, BrokerSession>,
     timeout: Span,
     /// Sessions are checked at multiples of `check_interval` after this time.
     activated: Time,

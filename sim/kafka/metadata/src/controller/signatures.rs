@@ -1,8 +1,9 @@
 //! Recognizes Kafka's known faults in the metadata log. Nothing here influences a decision.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Behavior, KafkaFault, NodeId, Offset, TopicIdPartition, TopicPartition, TraceEvent};
+use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
 use super::eligible::{MIN_ISR, awaiting_candidates};
@@ -19,9 +20,9 @@ const MIN_ISR_CHANGES_MAX: usize = 64;
 #[derive(Clone, Debug, Default)]
 pub struct FaultSignatures {
     /// Replicas that started over in a new directory and have not been in sync since.
-    emptied: BTreeSet<(TopicIdPartition, NodeId)>,
+    emptied: SortedSet<(TopicIdPartition, NodeId)>,
     /// Replicas that a replaced reassignment added, and that now pass for original ones.
-    forgotten: BTreeSet<(TopicIdPartition, NodeId)>,
+    forgotten: SortedSet<(TopicIdPartition, NodeId)>,
     /// The offset, resource and previous value of recent changes to `min.insync.replicas`.
     min_isr_changes: VecDeque<(Offset, ConfigResource, usize)>,
 }

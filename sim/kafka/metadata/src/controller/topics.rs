@@ -1,8 +1,7 @@
 //! Creates and deletes topics and adds partitions (`ReplicationControlManager` in Kafka's source).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{LeaderEpoch, NodeId, Rng, TopicIdPartition};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::create_partitions_request::CreatePartitionsTopic;
 use trial_wire::messages::create_partitions_response::CreatePartitionsTopicResult;
 use trial_wire::messages::create_topics_request::CreatableTopic;
@@ -210,7 +209,7 @@ impl QuorumController {
                 return Err(ApiError::new(ErrorCode::InvalidRequest, what));
             }
         }
-        let mut partitions = BTreeMap::new();
+        let mut partitions = SortedMap::new();
         let mut replication_factor = None;
         for assignment in &topic.assignments {
             let index = assignment.partition_index;
@@ -261,7 +260,7 @@ impl QuorumController {
         }
 
         let mut sorted = replicas.clone();
-        sorted.sort_unstable();
+        sorted.stable_sort();
         for (i, id) in sorted.iter().enumerate() {
             if self.image.broker(*id).is_none() {
                 return Err(invalid_assignment(format!(
@@ -319,14 +318,14 @@ impl QuorumController {
             by_list.chain(request.topics.iter().map(|topic| (topic.name.as_ref(), topic.topic_id))).collect();
         let found: Vec<_> = wanted.iter().map(|(name, id)| self.find_deletable(*name, *id)).collect();
 
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let known = found.iter().filter_map(|found| found.as_ref().ok());
-        let repeated: BTreeSet<Uuid> = known.map(|(_, id)| *id).filter(|id| !seen.insert(*id)).collect();
+        let repeated: SortedSet<Uuid> = known.map(|(_, id)| *id).filter(|id| !seen.insert(*id)).collect();
 
-        let mut answered = BTreeSet::new();
+        let mut answered = SortedSet::new();
         let mut records = Vec::new();
         let mut responses = Vec::new();
-        let listed: BTreeSet<_> = wanted.iter().copied().collect();
+        let listed: SortedSet<_> = wanted.iter().copied().collect();
         for ((name, id), found) in wanted.into_iter().zip(found) {
             // A topic listed more than once, by name or id, is not deleted and gets a single error.
             if let Ok((name, id)) = found
@@ -471,11 +470,11 @@ impl QuorumController {
 }
 
 /// Topic names that appear more than once in a request.
-struct DuplicateNames<'a>(BTreeSet<&'a TopicName>);
+struct DuplicateNames<'a>(SortedSet<&'a TopicName>);
 
 impl<'a> DuplicateNames<'a> {
     fn of(names: impl Iterator<Item = &'a TopicName>) -> DuplicateNames<'a> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         DuplicateNames(names.filter(|name| !seen.insert(*name)).collect())
     }
 

@@ -1,9 +1,9 @@
 //! Tracks the changes between two metadata images.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use trial_node::{NodeId, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::Uuid;
 
 use super::TopicImage;
@@ -15,18 +15,18 @@ use crate::record::ConfigResource;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataDelta {
     /// Brokers that registered, changed or unregistered.
-    pub brokers: BTreeSet<NodeId>,
+    pub brokers: SortedSet<NodeId>,
     /// Topics that were created.
-    pub created_topics: BTreeSet<Uuid>,
+    pub created_topics: SortedSet<Uuid>,
     /// The last state of each deleted topic. A topic created and deleted within one delta is not listed at
     /// all.
-    pub deleted_topics: BTreeMap<Uuid, Arc<TopicImage>>,
+    pub deleted_topics: SortedMap<Uuid, Arc<TopicImage>>,
     /// Partitions that were created or changed and still exist.
-    pub partitions: BTreeSet<TopicIdPartition>,
+    pub partitions: SortedSet<TopicIdPartition>,
     /// Resources whose configs changed.
-    pub configs: BTreeSet<ConfigResource>,
+    pub configs: SortedSet<ConfigResource>,
     /// ACLs that were added or removed.
-    pub acls: BTreeSet<Uuid>,
+    pub acls: SortedSet<Uuid>,
     /// True if a quota was set or removed.
     pub quotas: bool,
 }

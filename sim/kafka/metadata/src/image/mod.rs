@@ -7,12 +7,12 @@ mod replay;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::{NodeId, ProducerId, TopicIdPartition};
 use trial_security::acl::Acl;
 use trial_security::{ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 pub use delta::MetadataDelta;
@@ -25,27 +25,27 @@ use crate::record::{
 };
 
 /// The overrides of one resource: config name to value.
-pub type Overrides = BTreeMap<StrBytes, StrBytes>;
+pub type Overrides = SortedMap<StrBytes, StrBytes>;
 
 /// The quotas of one entity, by quota key.
-pub type EntityQuotas = BTreeMap<StrBytes, QuotaValue>;
+pub type EntityQuotas = SortedMap<StrBytes, QuotaValue>;
 
 /// One user's SCRAM credentials, by mechanism.
-pub type ScramCredentials = BTreeMap<ScramMechanism, ScramCredential>;
+pub type ScramCredentials = SortedMap<ScramMechanism, ScramCredential>;
 
 /// The cluster metadata at one offset of the metadata log.
 ///
 /// Cloning is cheap: the contents are reference-counted and copied on write.
 #[derive(Clone, Debug, Default)]
 pub struct MetadataImage {
-    brokers: Arc<BTreeMap<NodeId, BrokerRegistration>>,
-    topics: Arc<BTreeMap<Uuid, Arc<TopicImage>>>,
-    topic_ids: Arc<BTreeMap<TopicName, Uuid>>,
-    configs: Arc<BTreeMap<ConfigResource, Overrides>>,
-    features: Arc<BTreeMap<StrBytes, i16>>,
-    quotas: Arc<BTreeMap<QuotaEntity, EntityQuotas>>,
-    scram_credentials: Arc<BTreeMap<StrBytes, ScramCredentials>>,
-    acls: Arc<BTreeMap<Uuid, Acl>>,
+    brokers: Arc<SortedMap<NodeId, BrokerRegistration>>,
+    topics: Arc<SortedMap<Uuid, Arc<TopicImage>>>,
+    topic_ids: Arc<SortedMap<TopicName, Uuid>>,
+    configs: Arc<SortedMap<ConfigResource, Overrides>>,
+    features: Arc<SortedMap<StrBytes, i16>>,
+    quotas: Arc<SortedMap<QuotaEntity, EntityQuotas>>,
+    scram_credentials: Arc<SortedMap<StrBytes, ScramCredentials>>,
+    acls: Arc<SortedMap<Uuid, Acl>>,
     next_producer_id: ProducerId,
     digest: u128,
     pool: Option<PartitionPool>,
@@ -176,7 +176,7 @@ impl MetadataImage {
     }
 
     /// Every registered broker, fenced or not.
-    pub fn brokers(&self) -> &BTreeMap<NodeId, BrokerRegistration> {
+    pub fn brokers(&self) -> &SortedMap<NodeId, BrokerRegistration> {
         &self.brokers
     }
 
@@ -186,12 +186,12 @@ impl MetadataImage {
     }
 
     /// Every topic by id.
-    pub fn topics(&self) -> &BTreeMap<Uuid, Arc<TopicImage>> {
+    pub fn topics(&self) -> &SortedMap<Uuid, Arc<TopicImage>> {
         &self.topics
     }
 
     /// Every topic's id by name.
-    pub fn topic_ids(&self) -> &BTreeMap<TopicName, Uuid> {
+    pub fn topic_ids(&self) -> &SortedMap<TopicName, Uuid> {
         &self.topic_ids
     }
 
@@ -216,27 +216,27 @@ impl MetadataImage {
     }
 
     /// Every resource that has overrides.
-    pub fn configs(&self) -> &BTreeMap<ConfigResource, Overrides> {
+    pub fn configs(&self) -> &SortedMap<ConfigResource, Overrides> {
         &self.configs
     }
 
     /// The finalized features and their levels.
-    pub fn features(&self) -> &BTreeMap<StrBytes, i16> {
+    pub fn features(&self) -> &SortedMap<StrBytes, i16> {
         &self.features
     }
 
     /// All quotas, by entity.
-    pub fn quotas(&self) -> &BTreeMap<QuotaEntity, EntityQuotas> {
+    pub fn quotas(&self) -> &SortedMap<QuotaEntity, EntityQuotas> {
         &self.quotas
     }
 
     /// All SCRAM credentials, by user.
-    pub fn scram_credentials(&self) -> &BTreeMap<StrBytes, ScramCredentials> {
+    pub fn scram_credentials(&self) -> &SortedMap<StrBytes, ScramCredentials> {
         &self.scram_credentials
     }
 
     /// Every ACL by its id.
-    pub fn acls(&self) -> &BTreeMap<Uuid, Acl> {
+    pub fn acls(&self) -> &SortedMap<Uuid, Acl> {
         &self.acls
     }
 

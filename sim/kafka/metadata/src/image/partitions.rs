@@ -1,11 +1,11 @@
 //! Holds the partitions of a topic, and lets the images of many servers share them.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::Index;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use trial_node::TopicIdPartition;
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 
 use super::digest::{self, Entity};
@@ -28,7 +28,7 @@ pub struct TopicPartitions(Vec<(i32, Arc<Registered>)>);
 /// Every server keeps an image of all partitions, and nearly always the same one. An image that arrives at a state in
 /// this pool points to it instead of keeping a copy. Only equal states are swapped, so no server can tell.
 #[derive(Clone, Default)]
-pub struct PartitionPool(Arc<Mutex<BTreeMap<Uuid, TopicPartitions>>>);
+pub struct PartitionPool(Arc<Mutex<SortedMap<Uuid, TopicPartitions>>>);
 
 impl Registered {
     pub(super) fn new(id: TopicIdPartition, registration: &PartitionRegistration) -> Arc<Registered> {
@@ -142,7 +142,7 @@ impl PartitionPool {
         self.topics().remove(&topic_id);
     }
 
-    fn topics(&self) -> MutexGuard<'_, BTreeMap<Uuid, TopicPartitions>> {
+    fn topics(&self) -> MutexGuard<'_, SortedMap<Uuid, TopicPartitions>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,10 +1,10 @@
 //! Applies metadata records to the image.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::{LeaderEpoch, NodeId, ProducerId, TopicIdPartition};
 use trial_security::{ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::digest::{self, Entity};
@@ -304,7 +304,7 @@ impl MetadataImage {
             Some(value) => configs.entry(resource.clone()).or_default().insert(name.clone(), value.clone()),
             None => configs.get_mut(resource).and_then(|overrides| overrides.remove(name)),
         };
-        if configs.get(resource).is_some_and(BTreeMap::is_empty) {
+        if configs.get(resource).is_some_and(SortedMap::is_empty) {
             configs.remove(resource);
         }
         self.update_digest(
@@ -329,7 +329,7 @@ impl MetadataImage {
             Some(value) => quotas.entry(entity.clone()).or_default().insert(key.clone(), value),
             None => quotas.get_mut(entity).and_then(|quotas| quotas.remove(key)),
         };
-        if quotas.get(entity).is_some_and(BTreeMap::is_empty) {
+        if quotas.get(entity).is_some_and(SortedMap::is_empty) {
             quotas.remove(entity);
         }
         self.update_digest(
@@ -352,7 +352,7 @@ impl MetadataImage {
                 Some(gone.ok_or_else(|| ImageReplayError::UnknownCredential { name: name.clone() })?)
             }
         };
-        if users.get(name).is_some_and(BTreeMap::is_empty) {
+        if users.get(name).is_some_and(SortedMap::is_empty) {
             users.remove(name);
         }
         let entity = |credential| Entity::ScramCredential(name, mechanism, credential);

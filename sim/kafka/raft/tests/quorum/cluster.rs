@@ -1,13 +1,12 @@
 //! Checks KRaft's invariants on a whole quorum under network faults and power loss.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time};
 use trial_raft::{
     CommittedRead, OffsetAndEpoch, Raft, RaftAppendError, RaftContext, RaftError, RaftOutput, RaftRequestId,
     ReplicatedLog, RequestToken, SnapshotError,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{Batches, RequestKind, ResponseKind};
 
 use crate::disk::TestDisk;
@@ -64,7 +63,7 @@ struct Node {
     /// Incremented on each restart.
     incarnation: u32,
     timer: Option<Time>,
-    tokens: BTreeMap<RequestToken, (usize, u32, RaftRequestId)>,
+    tokens: SortedMap<RequestToken, (usize, u32, RaftRequestId)>,
     last_token: u64,
     /// The listener's read position. `digest` covers everything before it.
     applied: OffsetAndEpoch,
@@ -72,7 +71,7 @@ struct Node {
     // State that must never go backwards.
     epoch: LeaderEpoch,
     high_watermark: Option<Offset>,
-    votes: BTreeMap<LeaderEpoch, NodeId>,
+    votes: SortedMap<LeaderEpoch, NodeId>,
     truncations: u64,
 }
 
@@ -89,7 +88,7 @@ pub struct Cluster {
     rng: Rng,
     now: Time,
     sequence: u64,
-    events: BTreeMap<(Time, u64), Event>,
+    events: SortedMap<(Time, u64), Event>,
     nodes: Vec<Node>,
     cut: Vec<Vec<bool>>,
     loss_percent: u64,
@@ -97,9 +96,9 @@ pub struct Cluster {
     dies_one_in: u64,
     linger: Span,
     quiet: bool,
-    leaders: BTreeMap<LeaderEpoch, usize>,
-    elected: BTreeSet<LeaderEpoch>,
-    committed: BTreeMap<i64, CommittedBatch>,
+    leaders: SortedMap<LeaderEpoch, usize>,
+    elected: SortedSet<LeaderEpoch>,
+    committed: SortedMap<i64, CommittedBatch>,
     waiting: Vec<PendingAppend>,
     acknowledged: Vec<(Offset, LeaderEpoch)>,
     steps: u64,
@@ -125,13 +124,13 @@ impl Cluster {
                 rng: Rng::named(plan.seed, &format!("node{index}")),
                 incarnation: 0,
                 timer: None,
-                tokens: BTreeMap::new(),
+                tokens: SortedMap::new(),
                 last_token: 0,
                 applied: OffsetAndEpoch::default(),
                 digest: 0,
                 epoch: LeaderEpoch(0),
                 high_watermark: None,
-                votes: BTreeMap::new(),
+                votes: SortedMap::new(),
                 truncations: 0,
             })
             .collect();
@@ -140,16 +139,16 @@ impl Cluster {
             rng,
             now: Time::ZERO,
             sequence: 0,
-            events: BTreeMap::new(),
+            events: SortedMap::new(),
             nodes,
             cut: vec![vec![false; count]; count],
             loss_percent: 0,
             dies_one_in: 400,
             linger,
             quiet: false,
-            leaders: BTreeMap::new(),
-            elected: BTreeSet::new(),
-            committed: BTreeMap::new(),
+            leaders: SortedMap::new(),
+            elected: SortedSet::new(),
+            committed: SortedMap::new(),
             waiting: Vec::new(),
             acknowledged: Vec::new(),
             steps: 0,
@@ -550,7 +549,7 @@ impl Cluster {
         assert!(self.elected.insert(epoch), "{seed}: epoch {epoch} has a leader, node {index}, again");
         let node = &mut self.nodes[index];
         let log = node.raft.as_ref().unwrap().log().clone();
-        let held: BTreeMap<i64, (i64, LeaderEpoch)> = log
+        let held: SortedMap<i64, (i64, LeaderEpoch)> = log
             .batches(&mut node.disk)
             .into_iter()
             .map(|(base, next, epoch, _)| (base.0, (next.0, epoch)))

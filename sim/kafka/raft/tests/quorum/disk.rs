@@ -1,9 +1,8 @@
 //! An in-memory disk that simulates power loss.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, FileId, Rng};
+use trial_sorted::SortedMap;
 
 #[derive(Clone, Debug, Default)]
 struct Inode {
@@ -24,8 +23,8 @@ impl Inode {
 #[derive(Clone, Debug, Default)]
 pub struct TestDisk {
     inodes: Vec<Inode>,
-    names: BTreeMap<String, usize>,
-    durable_names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
+    durable_names: SortedMap<String, usize>,
     open: Vec<usize>,
     /// Every operation that changes or syncs something, in order.
     pub operations: Vec<String>,

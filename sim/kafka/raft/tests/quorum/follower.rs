@@ -85,7 +85,7 @@ fn an_observer_follows_and_neither_flushes_nor_votes() {
         member.sleep_until_timeout();
     }
     assert_eq!((member.leader(), member.epoch()), (Some(3), 4), "it starts no election");
-    let asked: std::collections::BTreeSet<i32> = member.requests().iter().map(|(to, ..)| to.0).collect();
+    let asked: trial_sorted::SortedSet<i32> = member.requests().iter().map(|(to, ..)| to.0).collect();
     assert_eq!(asked.into_iter().collect::<Vec<_>>(), [1, 2, 3], "but asks everyone for the leader");
 }
 

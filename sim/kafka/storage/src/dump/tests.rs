@@ -1,6 +1,5 @@
-use std::collections::BTreeMap;
-
 use trial_node::{Disk, LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_sorted::SortedMap;
 use trial_wire::messages::EndTxnMarker;
 use trial_wire::{BatchBuilder, Compression};
 
@@ -12,7 +11,7 @@ const NOW: i64 = 1_700_000_000_000;
 
 /// Returns the files of a cleanly closed log with a compressed batch, an aborted transaction and two
 /// segments.
-fn files() -> BTreeMap<String, Bytes> {
+fn files() -> SortedMap<String, Bytes> {
     let mut disk = SimDisk::new();
     let config = LogConfig { index_interval_bytes: 0, ..LogConfig::default() };
     let mut log = UnifiedLog::open(&mut disk, "t-0", LogOpen::new(config), NOW).unwrap().0;
@@ -48,7 +47,7 @@ fn files() -> BTreeMap<String, Bytes> {
         .collect()
 }
 
-fn dumped(files: &BTreeMap<String, Bytes>, name: &str, options: DumpOptions) -> (String, Vec<String>) {
+fn dumped(files: &SortedMap<String, Bytes>, name: &str, options: DumpOptions) -> (String, Vec<String>) {
     let mut dump = Dump::new(options);
     let mut out = Vec::new();
     let mut load = |path: &str| {
@@ -102,10 +101,10 @@ fn a_segment_is_printed_line_for_line_as_kafkas_tool_does() {
 #[test]
 fn indexes_and_the_rest_are_printed_and_checked() {
     let mut files = files();
-    let dump = |files: &BTreeMap<String, Bytes>, suffix: &str| {
+    let dump = |files: &SortedMap<String, Bytes>, suffix: &str| {
         dumped(files, &format!("00000000000000000{suffix}"), DumpOptions::default())
     };
-    let text = |files: &BTreeMap<String, Bytes>, suffix: &str| {
+    let text = |files: &SortedMap<String, Bytes>, suffix: &str| {
         let (text, problems) = dump(files, suffix);
         assert_eq!(problems, [""; 0]);
         text.split_once('\n').unwrap().1.to_owned()
@@ -137,7 +136,7 @@ fn indexes_and_the_rest_are_printed_and_checked() {
         "Dumping t-0/leader-epoch-checkpoint\nepoch: 4 startOffset: 0\nepoch: 5 startOffset: 4\n"
     );
     // Corrupt the files.
-    let damage = |files: &mut BTreeMap<String, Bytes>, suffix: &str, change: &dyn Fn(&mut Vec<u8>)| {
+    let damage = |files: &mut SortedMap<String, Bytes>, suffix: &str, change: &dyn Fn(&mut Vec<u8>)| {
         let content = files.get_mut(&format!("t-0/00000000000000000{suffix}")).unwrap();
         let mut bytes = content.to_vec();
         change(&mut bytes);

@@ -18,11 +18,11 @@
 //! the commit point. The old segments are then deleted and the new one gets its final name. After a crash,
 //! [`finish_interrupted`] completes these steps.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::{Range, RangeInclusive};
 
 use bytes::Bytes;
 use trial_node::{Disk, DiskError, KafkaFault, KnownBug, Offset, ProducerEpoch, ProducerId};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{Batch, Header};
 use xxhash_rust::xxh3::xxh3_128;
 
@@ -69,16 +69,16 @@ struct CleaningPlan {
     /// The exclusive end of the range being cleaned.
     end: Offset,
     /// The latest offset of each key in the dirty range, by key digest.
-    offset_map: BTreeMap<u128, i64>,
+    offset_map: SortedMap<u128, i64>,
     /// The first offset and marker offset of each aborted transaction.
-    aborted: BTreeMap<ProducerId, Vec<(Offset, Offset)>>,
+    aborted: SortedMap<ProducerId, Vec<(Offset, Offset)>>,
     now_ms: i64,
     /// The delete horizon for tombstones and markers that become removable in this cleaning.
     delete_horizon_ms: i64,
     /// The last batches below `end` of each producer the log still tracks.
-    producers: BTreeMap<ProducerId, LastBatches>,
+    producers: SortedMap<ProducerId, LastBatches>,
     /// Producers with retained records in a transaction whose marker the cleaner has not reached yet.
-    in_transaction: BTreeSet<ProducerId>,
+    in_transaction: SortedSet<ProducerId>,
 }
 
 /// Identifies the batches needed to rebuild a producer's state.
@@ -184,7 +184,7 @@ impl UnifiedLog {
         }
 
         self.cleaned_to = plan.end;
-        let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
+        let bases: SortedSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
         let keep = |offset| offset >= plan.end || bases.contains(&offset);
         self.producers.retain_snapshots(disk, &self.folder, keep)?;
         Ok(Cleaned { before, after: size(&self.segments[..count]) })
@@ -253,12 +253,12 @@ impl UnifiedLog {
                 RETAINED_BATCHES
             },
             end: self.segments[count - 1].next_offset(),
-            offset_map: BTreeMap::new(),
-            aborted: BTreeMap::new(),
+            offset_map: SortedMap::new(),
+            aborted: SortedMap::new(),
             now_ms,
             delete_horizon_ms: now_ms.saturating_add(self.config.delete_retention_ms),
-            producers: BTreeMap::new(),
-            in_transaction: BTreeSet::new(),
+            producers: SortedMap::new(),
+            in_transaction: SortedSet::new(),
         };
 
         self.aborted_transactions(self.segments[0].base_offset(), plan.end, &mut |txn| {

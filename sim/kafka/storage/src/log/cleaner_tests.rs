@@ -1,11 +1,10 @@
 //! Tests compaction against a model. The last committed value of each key must survive any sequence of
 //! cleanings and crashes.
 
-use std::collections::BTreeMap;
-
 use proptest::prelude::*;
 use trial_node::view::{BatchView, LogRecordView, OpenTransactionView};
 use trial_node::{Disk, LeaderEpoch, Offset, ProducerEpoch, ProducerId, Rng};
+use trial_sorted::SortedMap;
 use trial_wire::messages::EndTxnMarker;
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
@@ -67,7 +66,7 @@ struct Run {
     disk: SimDisk,
     log: UnifiedLog,
     now: i64,
-    sequences: BTreeMap<u8, i32>,
+    sequences: SortedMap<u8, i32>,
 }
 
 /// Everything that cleaning must not change.
@@ -75,7 +74,7 @@ struct Run {
 struct VisibleState {
     bounds: (Offset, Offset, Offset, Offset),
     /// The final value of each key for a `read_committed` consumer.
-    values: BTreeMap<Vec<u8>, Vec<u8>>,
+    values: SortedMap<Vec<u8>, Vec<u8>>,
     open: Vec<OpenTransactionView>,
     /// Epoch and last sequence number of each producer.
     producers: Vec<(ProducerId, ProducerEpoch, i32)>,
@@ -85,7 +84,7 @@ impl Run {
     fn new() -> Run {
         let mut disk = SimDisk::new();
         let (log, _) = UnifiedLog::open(&mut disk, "t-0", LogOpen::new(config()), NOW).unwrap();
-        Run { disk, log, now: NOW, sequences: BTreeMap::new() }
+        Run { disk, log, now: NOW, sequences: SortedMap::new() }
     }
 
     fn append(&mut self, batch: &Batch, origin: AppendOrigin) {
@@ -108,7 +107,7 @@ impl Run {
         let stable = log.last_stable_offset();
         let mut aborted = Vec::new();
         log.aborted_transactions(Offset(0), stable, &mut |txn| aborted.push(txn));
-        let mut values = BTreeMap::new();
+        let mut values = SortedMap::new();
         let mut seen = |record: LogRecordView<'_>| {
             let gone = aborted.iter().any(|txn| {
                 record.transactional

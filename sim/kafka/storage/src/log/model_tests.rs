@@ -8,6 +8,7 @@ mod model;
 use bytes::{Bytes, BytesMut};
 use proptest::prelude::*;
 use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_sorted::Sort;
 use trial_wire::messages::EndTxnMarker;
 use trial_wire::{Batch, BatchBuilder, Batches, Compression, ControlRecord};
 
@@ -586,7 +587,7 @@ fn check_transactions(log: &UnifiedLog, all: &[Transaction]) {
                 _ => None,
             })
             .collect();
-        expected.sort_by_key(|txn| txn.2);
+        expected.stable_sort_by_key(|txn| txn.2);
         // An aborted transaction stays in the index until the cleaner rewrites its marker's segment. Some or
         // all of its records may already be gone.
         for (producer, first, last) in &found {

@@ -1,8 +1,9 @@
 //! Opens a log and repairs any damage left by a crash.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset, OpenError};
+use trial_sorted::SortedSet;
 
 use super::{LogReadError, UnifiedLog, cleaner};
 use crate::config::LogConfig;
@@ -257,7 +258,7 @@ impl UnifiedLog {
             );
         }
 
-        let bases: BTreeSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
+        let bases: SortedSet<Offset> = self.segments.iter().map(LogSegment::base_offset).collect();
         let folder = &self.folder;
         self.producers.retain_snapshots(disk, folder, |offset| offset == end || bases.contains(&offset))?;
         Ok(())
@@ -371,7 +372,7 @@ pub(super) fn offset_of(name: &str, suffix: &str) -> Option<Offset> {
     all_digits.then(|| digits.parse().ok().map(Offset)).flatten()
 }
 
-fn snapshot_offsets(names: &[String]) -> BTreeSet<Offset> {
+fn snapshot_offsets(names: &[String]) -> SortedSet<Offset> {
     names.iter().filter_map(|name| offset_of(name, "snapshot")).collect()
 }
 
@@ -388,7 +389,7 @@ struct Loader<'a> {
 
 impl Loader<'_> {
     fn load(&mut self, names: &[String]) -> Result<Vec<LogSegment>, DiskError> {
-        let bases: BTreeSet<Offset> = names.iter().filter_map(|name| offset_of(name, "log")).collect();
+        let bases: SortedSet<Offset> = names.iter().filter_map(|name| offset_of(name, "log")).collect();
         self.remove_strays(names, &bases)?;
 
         let mut segments = Vec::new();
@@ -427,7 +428,7 @@ impl Loader<'_> {
     }
 
     /// Removes files left by interrupted operations.
-    fn remove_strays(&mut self, names: &[String], bases: &BTreeSet<Offset>) -> Result<(), DiskError> {
+    fn remove_strays(&mut self, names: &[String], bases: &SortedSet<Offset>) -> Result<(), DiskError> {
         let mut removed = false;
         let first_index = names.iter().filter_map(|name| offset_of(name, "index")).min();
         self.report.lost_front = first_index.is_some_and(|index| {

@@ -4,13 +4,12 @@ mod faults;
 mod queries;
 mod statements;
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value as Json, json};
 use trial_node::{ConnId, Input, Span, Time};
 use trial_reports::RunRecord;
 use trial_runner::{OutsideHost, Run, RunOptions};
 use trial_scenarios::{HttpService, Scenario};
+use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method};
 
 const FILE: &str = r#"
@@ -28,7 +27,7 @@ const TOTALS: &str = "CREATE TABLE totals AS SELECT shop, COUNT(*) AS n FROM ord
 struct Port {
     run: Run,
     /// The responses that nobody has taken.
-    responses: BTreeMap<ConnId, HttpResponse>,
+    responses: SortedMap<ConnId, HttpResponse>,
 }
 
 impl Port {
@@ -36,7 +35,7 @@ impl Port {
     fn open(rest: &str) -> Port {
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
         let run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
-        let mut port = Port { run, responses: BTreeMap::new() };
+        let mut port = Port { run, responses: SortedMap::new() };
         port.wait_until(3);
         port
     }

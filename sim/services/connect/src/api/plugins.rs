@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 use trial_connector::{Converter, ConverterRole, Definition, Properties, Transforms, Validation};
+use trial_sorted::Sort;
 
 use super::call::{Call, Outcome, ok, patched};
 use super::{ApiError, VERSION};
@@ -14,7 +15,9 @@ const GROUP: &str = "Common";
 pub(super) fn list(call: &Call, herder: &Herder) -> Outcome {
     let plugins = herder.config().tasks.plugins.iter();
     let mut classes = Vec::from_iter(plugins.map(|it| (it.class(), it.connector_type().name())));
-    classes.sort_by(|(class, kind), (other_class, other_kind)| (kind, class).cmp(&(other_kind, other_class)));
+    classes.stable_sort_by(|(class, kind), (other_class, other_kind)| {
+        (kind, class).cmp(&(other_kind, other_class))
+    });
     if call.flag("connectorsOnly") == Some(false) {
         classes.extend(Converter::classes(ConverterRole::Value).map(|class| (class, "converter")));
         classes.extend(Converter::classes(ConverterRole::Header).map(|class| (class, "header_converter")));

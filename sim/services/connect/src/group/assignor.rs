@@ -3,9 +3,8 @@
 //! A job moves in two rebalances: the first revokes it, and the second assigns it. The jobs of a lost worker wait
 //! for it to come back. Only the leader remembers them, so a new leader assigns them at once, as in Kafka.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::protocol::Jobs;
 use crate::store::Job;
@@ -14,7 +13,7 @@ use crate::store::Job;
 const BACKOFF_FACTOR: u64 = 40;
 
 /// The jobs of each member, by its id.
-pub(super) type Loads = BTreeMap<String, Jobs>;
+pub(super) type Loads = SortedMap<String, Jobs>;
 
 /// The leader's memory of earlier rebalances.
 #[derive(Clone, Debug, Default)]
@@ -23,11 +22,11 @@ pub(super) struct Assignor {
     /// The jobs that the last rebalance left with members or waiting.
     placed: Jobs,
     revoked: Jobs,
-    members: BTreeSet<String>,
+    members: SortedSet<String>,
     /// The end of the wait for lost workers, or of a backoff.
     scheduled: Option<Time>,
     /// Members that had no jobs during the wait. They are taken for the lost workers, and get their jobs.
-    candidates: BTreeSet<String>,
+    candidates: SortedSet<String>,
     /// True if the last rebalance revoked jobs for the sake of balance.
     has_balanced: bool,
     backoffs: u32,

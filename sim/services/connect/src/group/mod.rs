@@ -5,11 +5,10 @@ mod protocol;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_client::network::NetworkClient;
 use trial_node::{Now, OpenError, Time};
 use trial_service::{GroupMember, MemberConfig, MemberProtocol};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::JoinGroupResponse;
 
@@ -32,7 +31,7 @@ pub(crate) struct Membership {
     /// True from an assignment until the herder has noticed it.
     pub is_new: bool,
     /// The URL of the worker that has each job. Only the leader knows them.
-    pub owners: BTreeMap<Job, String>,
+    pub owners: SortedMap<Job, String>,
     url: String,
     assignor: Assignor,
     /// The generation for which the assignor last planned.
@@ -70,7 +69,7 @@ impl Membership {
             generation: -1,
             is_leader: false,
             is_new: false,
-            owners: BTreeMap::new(),
+            owners: SortedMap::new(),
             url: worker.url(),
             assignor: Assignor::new(worker.settings.rebalance_delay),
             planned: None,

@@ -1,10 +1,9 @@
 //! The bytes of Connect's group protocol `sessioned` (KIP-415, KIP-507).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::{Buf, BufMut};
 use trial_connector::TaskId;
 use trial_node::Span;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::store::Job;
 
@@ -13,7 +12,7 @@ const VERSION: i16 = 2;
 const CONNECTOR: i32 = -1;
 
 /// Connectors and tasks.
-pub(crate) type Jobs = BTreeSet<Job>;
+pub(crate) type Jobs = SortedSet<Job>;
 
 /// A member's part of a JoinGroup request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -103,7 +102,7 @@ fn get_string(bytes: &mut &[u8]) -> Option<String> {
 }
 
 fn put_jobs(out: &mut Vec<u8>, jobs: &Jobs) {
-    let mut by_connector: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    let mut by_connector: SortedMap<&str, Vec<i32>> = SortedMap::new();
     for job in jobs {
         let number = if let Job::Task(id) = job { id.task as i32 } else { CONNECTOR };
         by_connector.entry(job.connector()).or_default().push(number);

@@ -1,9 +1,10 @@
 //! The changes to the config topic that a worker needs of its own accord. The leader makes them, and they are asked
 //! for again until they show in the topic.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Io, Now, Span, Time};
+use trial_sorted::SortedMap;
 
 use super::operations::{Operation, Origin};
 use super::{Herder, LeaderCall, Request, Ticket};
@@ -35,7 +36,7 @@ struct Attempts {
 pub(super) struct Errands {
     /// The declared connectors that have not been seen in the config topic.
     undeclared: Vec<DeclaredConnector>,
-    open: BTreeMap<Errand, Attempts>,
+    open: SortedMap<Errand, Attempts>,
     last_ticket: Ticket,
     calls: VecDeque<LeaderCall>,
 }
@@ -44,7 +45,7 @@ impl Errands {
     pub fn new(config: &WorkerConfig) -> Errands {
         Errands {
             undeclared: config.declared.clone(),
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
             last_ticket: 0,
             calls: VecDeque::new(),
         }

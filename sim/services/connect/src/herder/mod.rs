@@ -15,13 +15,14 @@ mod shutdown;
 mod tasks;
 mod trace;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::network::Holdup;
 use trial_client::timeout;
 use trial_connector::{Connector, ConnectorType};
 use trial_node::{Input, Io, Now, OpenError, Span, Time};
 use trial_service::GroupMember;
+use trial_sorted::SortedMap;
 use trial_workloads::conn_of;
 
 use self::connectors::ConnectorSlot;
@@ -48,8 +49,8 @@ pub struct Herder {
     stores: Stores,
     member: GroupMember,
     membership: Membership,
-    connectors: BTreeMap<Job, ConnectorSlot>,
-    tasks: BTreeMap<Job, TaskSlot>,
+    connectors: SortedMap<Job, ConnectorSlot>,
+    tasks: SortedMap<Job, TaskSlot>,
     errands: Errands,
     operations: VecDeque<Operation>,
     replies: VecDeque<(Ticket, Result<Reply, HerderError>)>,
@@ -68,8 +69,8 @@ impl Herder {
             stores: Stores::new(&config)?,
             member: group::member(&config)?,
             membership: Membership::new(&config),
-            connectors: BTreeMap::new(),
-            tasks: BTreeMap::new(),
+            connectors: SortedMap::new(),
+            tasks: SortedMap::new(),
             errands: Errands::new(&config),
             operations: VecDeque::new(),
             replies: VecDeque::new(),

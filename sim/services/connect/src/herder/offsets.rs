@@ -3,6 +3,7 @@
 use trial_client::admin::{AdminCall, OffsetCall, RawCall, Recipient};
 use trial_connector::{ConnectorType, SourceOffset, SourcePartition};
 use trial_node::{Now, Offset, TopicPartition};
+use trial_sorted::Sort;
 use trial_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
 use trial_wire::messages::{DeleteGroupsRequest, GroupId, OffsetDeleteRequest};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
@@ -137,7 +138,7 @@ fn sink_calls(group: &StrBytes, changes: Option<&SinkChanges>) -> Vec<AdminCall>
 
     let mut moved: Vec<_> =
         changes.iter().filter_map(|(tp, offset)| Some((tp.clone(), (*offset)?))).collect();
-    moved.sort();
+    moved.stable_sort();
     let commit = (!moved.is_empty()).then(|| AdminCall::Offsets(OffsetCall::Commit(group.clone(), moved)));
 
     let removals = changes.iter().filter(|(_, offset)| offset.is_none()).map(|(tp, _)| {

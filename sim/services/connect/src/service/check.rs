@@ -1,11 +1,10 @@
 //! Checks the properties of workers and the configs of connectors.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_connector::{Plugins, Properties, Validation};
 use trial_node::Span;
 use trial_node::config::Value;
 use trial_service::ScenarioView;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
 use crate::task::{self, TaskSettings};
@@ -79,7 +78,7 @@ fn wrong_topic(topic: &StorageTopic, scenario: &dyn ScenarioView) -> Vec<Mistake
         return mistake("replication.factor", what);
     }
 
-    let configs: BTreeMap<_, _> =
+    let configs: SortedMap<_, _> =
         topic.configs.iter().map(|(key, value)| (key.clone(), Value::Text(value.clone()))).collect();
     scenario
         .wrong_topic_configs(&configs)
@@ -105,7 +104,7 @@ pub(super) fn wrong_connector(connector: &DeclaredConnector, settings: &TaskSett
 }
 
 fn simple_names(plugins: &Plugins) -> String {
-    let names = BTreeSet::from_iter(plugins.iter().filter_map(|plugin| plugin.class().rsplit('.').next()));
+    let names = SortedSet::from_iter(plugins.iter().filter_map(|plugin| plugin.class().rsplit('.').next()));
     Vec::from_iter(names).join(", ")
 }
 

@@ -1,10 +1,9 @@
 //! The tables `[connect]` and `[[connector]]`, and the expectations about them.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
+use trial_sorted::SortedMap;
 use trial_text::quantity;
 
 use crate::store::TargetState;
@@ -19,7 +18,7 @@ pub struct ConnectTable {
     pub workers: u32,
     /// The workers' properties, as in `connect-distributed.properties`. Those without effect get a note.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
     /// The user to authenticate as, from `[cluster.users]`.
     pub user: Option<String>,
 }
@@ -34,7 +33,7 @@ pub struct ConnectorTable {
     pub file: Option<String>,
     /// Its config. These settings replace those of the file. Those without effect get a note.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
     /// The time at which it is created. Defaults to the start of the load.
     #[serde(default, with = "quantity::span::option")]
     pub start: Option<Span>,

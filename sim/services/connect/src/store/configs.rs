@@ -1,12 +1,11 @@
 //! The records of the config topic, and the state that they add up to.
 
-use std::collections::BTreeMap;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use trial_connector::{Properties, TaskId};
+use trial_sorted::SortedMap;
 
 use super::{Entry, Job, State, task_id};
 
@@ -37,7 +36,7 @@ pub struct RestartScope {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ConfigState {
     /// The connectors, by name.
-    pub connectors: BTreeMap<String, StoredConnector>,
+    pub connectors: SortedMap<String, StoredConnector>,
     /// The key with which workers sign their calls to the leader (KIP-507).
     pub session_key: Option<Vec<u8>>,
     /// The offset after the last record.
@@ -45,11 +44,11 @@ pub struct ConfigState {
     /// The offset after the last record that changed the set of connectors or tasks, which takes a rebalance.
     pub(crate) work_offset: i64,
     /// Kept apart from the connectors, because a target state can come before its connector.
-    targets: BTreeMap<String, TargetState>,
+    targets: SortedMap<String, TargetState>,
     /// Task configs that wait for their commit record.
-    staged: BTreeMap<TaskId, Properties>,
+    staged: SortedMap<TaskId, Properties>,
     /// The number of tasks that may have producers. It outlives the connector, as its zombies may.
-    fenced_counts: BTreeMap<String, u32>,
+    fenced_counts: SortedMap<String, u32>,
 }
 
 /// A connector in the config topic.
@@ -177,7 +176,7 @@ impl ConfigState {
 
     fn commit(&mut self, name: &str, count: u32) {
         let staged = self.staged.extract_if(.., |id, _| id.connector == name);
-        let mut staged: BTreeMap<u32, Properties> = staged.map(|(id, config)| (id.task, config)).collect();
+        let mut staged: SortedMap<u32, Properties> = staged.map(|(id, config)| (id.task, config)).collect();
 
         // Tasks before their connector are taken for leftovers of a deleted one, though compaction also leaves
         // that order behind (KAFKA-17719).

@@ -1,9 +1,8 @@
 //! The records of the offsets topic, and the state that they add up to.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 use trial_connector::{SourceOffset, SourceOffsets, SourcePartition};
+use trial_sorted::SortedMap;
 
 use super::Entry;
 
@@ -11,7 +10,7 @@ use super::Entry;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct OffsetState {
     /// Values by key. An exactly-once task writes one per transaction, so they are parsed only when asked for.
-    records: BTreeMap<String, Vec<u8>>,
+    records: SortedMap<String, Vec<u8>>,
 }
 
 impl OffsetState {

@@ -1,10 +1,9 @@
 //! The records of the status topic, and the state that they add up to.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use trial_connector::TaskId;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::{Entry, task_id};
 
@@ -85,11 +84,11 @@ impl std::fmt::Display for Job {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StatusState {
     /// The statuses of connectors, by name.
-    pub connectors: BTreeMap<String, Status>,
+    pub connectors: SortedMap<String, Status>,
     /// The statuses of tasks.
-    pub tasks: BTreeMap<TaskId, Status>,
+    pub tasks: SortedMap<TaskId, Status>,
     /// The topics that each connector has used (KIP-558).
-    pub topics: BTreeMap<String, BTreeSet<String>>,
+    pub topics: SortedMap<String, SortedSet<String>>,
 }
 
 impl StatusState {

@@ -1,10 +1,11 @@
 //! Writes records to a worker's topics, plainly or in transactions.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::network::{NetworkConfig, TopicSlot};
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, ProducerTransactionState, SendError};
 use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::Entry;
@@ -22,7 +23,7 @@ pub(crate) struct Writer {
     producer: Producer,
     unsent: VecDeque<(WriteId, TopicSlot, Entry)>,
     /// The number of unacknowledged records of each write.
-    open: BTreeMap<WriteId, usize>,
+    open: SortedMap<WriteId, usize>,
 }
 
 impl Writer {
@@ -49,7 +50,7 @@ impl Writer {
         let config = ProducerConfig { network, linger: Span::ZERO, ..config };
         let bootstrap = worker.tasks.environment.cluster.bootstrap.clone();
         let producer = Producer::new(config, worker.client_id("writer"), bootstrap)?;
-        Ok(Writer { producer, unsent: VecDeque::new(), open: BTreeMap::new() })
+        Ok(Writer { producer, unsent: VecDeque::new(), open: SortedMap::new() })
     }
 
     /// Returns true once a transactional writer has fenced its predecessors, unless it is in a transaction.

@@ -1,8 +1,9 @@
 //! The state that a task shares with the parts that do its work.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::{Now, Time};
+use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 
 use super::{Failure, TaskEvent, TaskFigures};
@@ -28,7 +29,7 @@ pub(super) struct Status {
     pub skipped: Vec<Failure>,
     pub figures: TaskFigures,
     pub events: VecDeque<TaskEvent>,
-    used_topics: BTreeSet<TopicName>,
+    used_topics: SortedSet<TopicName>,
     last_step: Time,
 }
 

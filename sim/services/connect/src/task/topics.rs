@@ -1,12 +1,11 @@
 //! Creates the topics that a task misses, and lists those that exist.
 
-use std::collections::BTreeMap;
-
 use trial_client::NewTopic;
 use trial_client::admin::{Admin, AdminCall, CallId, RawCall, Recipient};
 use trial_client::network::{Metadata, TopicSlot};
 use trial_connector::{ConnectError, Pattern, Settings};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::MetadataRequest;
 use trial_wire::messages::metadata_request::MetadataRequestTopic;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
@@ -101,9 +100,9 @@ pub(super) fn is_missing(metadata: &Metadata, slot: TopicSlot) -> bool {
 pub(super) struct TopicAdmin {
     admin: Admin,
     is_used: bool,
-    creating: BTreeMap<CallId, TopicName>,
+    creating: SortedMap<CallId, TopicName>,
     /// The earliest time for another attempt at each topic.
-    next_attempts: BTreeMap<TopicName, Time>,
+    next_attempts: SortedMap<TopicName, Time>,
     listing: Option<CallId>,
     listed: Option<Vec<TopicName>>,
     error: Option<ConnectError>,

@@ -6,10 +6,9 @@ mod pending;
 mod placement;
 mod record;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Span, Time, TopicPartition};
 use trial_service::{RunView, ServiceNode};
+use trial_sorted::{SortedMap, SortedSet};
 
 use self::failures::LastFailure;
 pub(crate) use self::failures::PROPERTIES;
@@ -23,11 +22,11 @@ use crate::{Herder, HerderEvent, Worker};
 #[derive(Clone, Debug)]
 pub struct WorkersWatch {
     hosts: Vec<String>,
-    connectors: BTreeMap<String, ConnectorRecord>,
-    tasks: BTreeMap<Job, Placement>,
+    connectors: SortedMap<String, ConnectorRecord>,
+    tasks: SortedMap<Job, Placement>,
     /// The workers whose processes are paused, by their numbers.
-    frozen: BTreeSet<usize>,
-    failures: BTreeMap<Job, LastFailure>,
+    frozen: SortedSet<usize>,
+    failures: SortedMap<Job, LastFailure>,
     record: ConnectRecord,
 }
 
@@ -37,10 +36,10 @@ impl WorkersWatch {
         WorkersWatch {
             record: ConnectRecord { workers: hosts.len() as u64, ..ConnectRecord::default() },
             hosts,
-            connectors: BTreeMap::new(),
-            tasks: BTreeMap::new(),
-            frozen: BTreeSet::new(),
-            failures: BTreeMap::new(),
+            connectors: SortedMap::new(),
+            tasks: SortedMap::new(),
+            frozen: SortedSet::new(),
+            failures: SortedMap::new(),
         }
     }
 

@@ -1,16 +1,15 @@
 //! Finds what a group of workers still has to do.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Pending, Symptom, TopicPartition};
 use trial_service::{LogEnds, RunView};
+use trial_sorted::SortedMap;
 
 use super::WorkersWatch;
 use crate::Herder;
 use crate::store::{Job, State, TargetState};
 use crate::task::Task;
 
-type Ends = BTreeMap<TopicPartition, LogEnds>;
+type Ends = SortedMap<TopicPartition, LogEnds>;
 
 impl WorkersWatch {
     /// Lists what has not recovered: first the workers themselves, and once they have, their connectors and tasks.

@@ -1,15 +1,14 @@
 //! Measures the time for which a task is on no worker, or on several.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Span, Time};
+use trial_sorted::SortedSet;
 
 /// The workers that run one task, by their numbers.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Placement {
-    hosts: BTreeSet<usize>,
+    hosts: SortedSet<usize>,
     /// Those of them whose process is paused.
-    frozen: BTreeSet<usize>,
+    frozen: SortedSet<usize>,
     /// The present period on no worker, which has no end yet.
     down: Option<Downtime>,
     longest_down: Option<Downtime>,

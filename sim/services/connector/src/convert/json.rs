@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_formats::{Datum, Shape};
+use trial_sorted::Sort;
 
 use super::cache::{Cache, is_same};
 use super::json_write::JsonWriter;
@@ -75,7 +76,7 @@ impl JsonConverter {
         }
 
         let Datum::Record(mut fields) = json else { return Err(ConnectError::data(NO_ENVELOPE)) };
-        fields.sort_by(|(one, _), (other, _)| one.cmp(other));
+        fields.stable_sort_by(|(one, _), (other, _)| one.cmp(other));
         let (payload, schema) = match <[_; 2]>::try_from(fields) {
             Ok([(first, payload), (second, schema)]) if (&*first, &*second) == ("payload", "schema") => {
                 (payload, schema)

@@ -15,6 +15,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use trial_node::Offset;
+use trial_sorted::Sort;
 
 use self::predicate::Predicate;
 use crate::convert::simple_name;
@@ -202,7 +203,7 @@ fn read_class<T>(
         let known = classes.filter(|(class, _)| !class.ends_with("$Key"));
         let mut known: Vec<_> =
             known.map(|(class, _)| simple_name(class).trim_end_matches("$Value")).collect();
-        known.sort_unstable();
+        known.stable_sort();
         format!("Class {name:.200} could not be found. Trial has {}", known.join(", "))
     };
     settings.invalid("type", why);

@@ -3,6 +3,7 @@
 use trial_node::{Property, Time};
 use trial_reports::{Account, ChainStep, ClientPeriod, SuspectSetting};
 use trial_service::{CauseScope, ServiceSuspect, ServiceViolation};
+use trial_sorted::Sort;
 use trial_text::format::counted;
 
 use super::logs::Noted;
@@ -31,7 +32,7 @@ pub(super) struct Harm {
 impl Harm {
     fn ordered_steps(&self) -> Vec<(Time, String)> {
         let mut steps = self.steps.clone();
-        steps.sort_by_key(|(at, _)| *at);
+        steps.stable_sort_by_key(|(at, _)| *at);
         steps
     }
 

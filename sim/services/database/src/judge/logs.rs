@@ -1,11 +1,10 @@
 //! Notes the records in the brokers' logs as they are committed, before retention or compaction can remove them.
 
-use std::collections::BTreeMap;
-
 use serde_json::Value;
 use trial_connector::{SourceOffset, SourcePartition};
 use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{Disk, LeaderEpoch, Offset, ProducerId, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ControlType, Uuid};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
@@ -15,22 +14,22 @@ use crate::service::pipeline::Pipeline;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Logs {
     /// Every topic that was seen. Those that concern no table have no partitions.
-    topics: BTreeMap<String, Topic>,
+    topics: SortedMap<String, Topic>,
     pub connect: ConnectState,
 }
 
 /// The content of Connect's own topics. It tells how far to judge, and never what was delivered.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ConnectState {
-    offsets: BTreeMap<(String, SourcePartition), SourceOffset>,
+    offsets: SortedMap<(String, SourcePartition), SourceOffset>,
     /// The state of each connector and task that has failed, or is paused or stopped, by the key of its status.
-    halted: BTreeMap<String, String>,
+    halted: SortedMap<String, String>,
 }
 
 #[derive(Clone, Debug)]
 struct Topic {
     content: Content,
-    partitions: BTreeMap<i32, PartitionLog>,
+    partitions: SortedMap<i32, PartitionLog>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,7 +49,7 @@ pub(super) struct PartitionLog {
     topic_id: Uuid,
     epoch: Option<LeaderEpoch>,
     read_to: Offset,
-    open: BTreeMap<ProducerId, Vec<Uncommitted>>,
+    open: SortedMap<ProducerId, Vec<Uncommitted>>,
 }
 
 /// The facts about one record.
@@ -85,7 +84,7 @@ impl Logs {
             if !self.topics.contains_key(name) {
                 self.topics.insert(
                     name.to_owned(),
-                    Topic { content: content_of(name, pipeline), partitions: BTreeMap::new() },
+                    Topic { content: content_of(name, pipeline), partitions: SortedMap::new() },
                 );
             }
             let Some(topic) = self.topics.get_mut(name).filter(|topic| topic.content != Content::Other)

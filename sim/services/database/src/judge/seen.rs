@@ -1,8 +1,7 @@
 //! The judge's copy of each database, and the queries that it has answered.
 
-use std::collections::BTreeMap;
-
 use trial_node::Time;
+use trial_sorted::SortedMap;
 
 use crate::protocol::{Cursor, Origin};
 use crate::row::Row;
@@ -15,11 +14,11 @@ pub(super) struct SeenDatabase {
     /// True once a disk fault has made its log differ from what it had committed.
     pub is_damaged: bool,
     /// By connector and table.
-    pub polls: BTreeMap<(String, usize), Polls>,
+    pub polls: SortedMap<(String, usize), Polls>,
     /// By connector.
-    pub streams: BTreeMap<String, Stream>,
+    pub streams: SortedMap<String, Stream>,
     /// The number of committed statements that each connector has made of each record.
-    pub writes: BTreeMap<String, BTreeMap<Origin, u32>>,
+    pub writes: SortedMap<String, SortedMap<Origin, u32>>,
 }
 
 #[derive(Clone, Debug)]
@@ -50,9 +49,9 @@ impl SeenDatabase {
         SeenDatabase {
             store: Store::new(catalog, database),
             is_damaged: false,
-            polls: BTreeMap::new(),
-            streams: BTreeMap::new(),
-            writes: BTreeMap::new(),
+            polls: SortedMap::new(),
+            streams: SortedMap::new(),
+            writes: SortedMap::new(),
         }
     }
 

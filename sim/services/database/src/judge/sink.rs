@@ -1,8 +1,7 @@
 //! Compares a sink's topics with what it has written, and its table with the source's.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::logs::{Logs, Noted};
 use super::record::{CopyFigures, SinkFigures};
@@ -13,7 +12,7 @@ use crate::row::Revision;
 use crate::server::TargetRow;
 use crate::service::pipeline::Sink;
 
-pub(super) type GroupOffsets = BTreeMap<(String, TopicPartition), Offset>;
+pub(super) type GroupOffsets = SortedMap<(String, TopicPartition), Offset>;
 
 /// The judge's knowledge of one sink.
 #[derive(Clone, Copy)]
@@ -29,7 +28,7 @@ pub(super) struct Destination<'a> {
 pub(super) struct Intake {
     pub figures: SinkFigures,
     /// The digests of the records in its dead letter queue.
-    dead_letters: BTreeSet<u64>,
+    dead_letters: SortedSet<u64>,
     /// The records with a value that the group has passed, but that are neither written nor dead letters.
     pub skipped: Vec<(Origin, Noted)>,
 }
@@ -83,7 +82,7 @@ impl<'a> Destination<'a> {
         }
 
         intake.figures.skipped = intake.skipped.len() as u64;
-        intake.figures.aborted = writes.map_or(0, BTreeMap::len) as u64 - intake.figures.written;
+        intake.figures.aborted = writes.map_or(0, SortedMap::len) as u64 - intake.figures.written;
         intake
     }
 
@@ -105,10 +104,10 @@ impl<'a> Destination<'a> {
         }
 
         // The newest version counts, since a table without the source's key gets a row for each.
-        let mut copy: BTreeMap<i64, (u64, &TargetRow)> = BTreeMap::new();
+        let mut copy: SortedMap<i64, (u64, &TargetRow)> = SortedMap::new();
         let rows = self.database.store.targets.tables.values().flat_map(|target| target.rows.values());
         let mut figures = CopyFigures::default();
-        let mut positions = BTreeSet::new();
+        let mut positions = SortedSet::new();
         for row in rows.filter(|row| row.connector == self.sink.connector && row.origin.topic == topic) {
             let revision =
                 Revision::find(row.values.as_bytes()).filter(|revision| revision.table == route.table);
@@ -123,11 +122,11 @@ impl<'a> Destination<'a> {
 
         // A dead letter excuses only its own change. A tombstone has no position, and stands for the deletion.
         let letters = self.logs.records(topic).filter(|(_, it)| intake.dead_letters.contains(&it.digest));
-        let excused = BTreeSet::from_iter(letters.filter_map(|(_, it)| {
+        let excused = SortedSet::from_iter(letters.filter_map(|(_, it)| {
             Some((delivered.id_of(it, route.table, store)?, it.revision.map(|revision| revision.position)))
         }));
         let changes = store.changes.iter().filter(|change| change.table == route.table);
-        let last_changes = BTreeMap::from_iter(changes.map(|change| (change.row.id, change)));
+        let last_changes = SortedMap::from_iter(changes.map(|change| (change.row.id, change)));
 
         let mut wrong = Vec::new();
         for (id, change) in last_changes {

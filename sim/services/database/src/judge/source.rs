@@ -1,9 +1,8 @@
 //! Compares a table with its topic.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_connector::SourceOffset;
 use trial_node::Time;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::logs::{Logs, Noted};
 use super::record::SourceFigures;
@@ -26,12 +25,12 @@ pub(super) struct Source<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Delivered {
     /// The copies of each change, by its position, with the time at which each was seen.
-    pub copies: BTreeMap<u64, Vec<(Time, Origin)>>,
+    pub copies: SortedMap<u64, Vec<(Time, Origin)>>,
     /// The rows of which it has any version.
-    pub ids: BTreeSet<i64>,
+    pub ids: SortedSet<i64>,
     /// The row that each hash of a key stands for.
-    keys: BTreeMap<u64, i64>,
-    tombstoned: BTreeSet<i64>,
+    keys: SortedMap<u64, i64>,
+    tombstoned: SortedSet<i64>,
 }
 
 /// The verdict on one route.
@@ -206,7 +205,7 @@ impl<'a> Source<'a> {
 
         let before_snapshot = self.changes().take_while(|change| Some(change.row.position) <= snapshot);
         let replaced =
-            BTreeSet::from_iter(before_snapshot.filter_map(|change| Some(change.before?.position)));
+            SortedSet::from_iter(before_snapshot.filter_map(|change| Some(change.before?.position)));
 
         move |change| {
             let Change { kind, row, .. } = *change;

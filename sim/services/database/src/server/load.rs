@@ -1,8 +1,7 @@
 //! The transactions that change a database's tables at their rates.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Now, Rng, Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::ServerConfig;
 use super::store::{Store, Times, Transaction};
@@ -17,10 +16,10 @@ pub(crate) const CHANGES_MAX: u64 = 1_000_000;
 pub(super) struct Load {
     clients: Vec<Client>,
     /// By the time of their commit, and a number that tells them apart.
-    open: BTreeMap<(Time, u64), Transaction>,
+    open: SortedMap<(Time, u64), Transaction>,
     begun: u64,
     /// The table and id of each row that an open transaction changes.
-    locked: BTreeSet<(usize, i64)>,
+    locked: SortedSet<(usize, i64)>,
     /// The last id that each table's sequence has given.
     sequences: Vec<i64>,
     ends_at: Time,
@@ -73,9 +72,9 @@ impl Load {
 
         Load {
             clients,
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
             begun: 0,
-            locked: BTreeSet::new(),
+            locked: SortedSet::new(),
             sequences: vec![0; config.catalog.tables.len()],
             ends_at: config.load.end,
         }

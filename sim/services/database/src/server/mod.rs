@@ -6,11 +6,11 @@ mod store;
 mod targets;
 mod wal;
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
 use trial_node::{ConnId, Disk, DiskError, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::http::{HttpResponse, StatusCode};
 
 pub(crate) use self::load::CHANGES_MAX;
@@ -41,7 +41,7 @@ pub(crate) struct Server {
     wal: Wal,
     load: Load,
     /// The open transaction of each sink task. With only one, a write that was given up cannot overtake later ones.
-    staged: BTreeMap<Session, (ConnId, Batch)>,
+    staged: SortedMap<Session, (ConnId, Batch)>,
     is_set_up: bool,
 }
 
@@ -85,7 +85,15 @@ impl Node for Server {
         let mut store = Store::new(&config.catalog, config.database);
         let wal = Wal::recover(io.disk, &mut store)?;
         let load = Load::new(&config, now);
-        Ok(Server { config, store, events: Vec::new(), wal, load, staged: BTreeMap::new(), is_set_up: false })
+        Ok(Server {
+            config,
+            store,
+            events: Vec::new(),
+            wal,
+            load,
+            staged: SortedMap::new(),
+            is_set_up: false,
+        })
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {

@@ -1,9 +1,8 @@
 //! The committed state of a database. It changes only by [`Store::apply`].
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::targets::Targets;
 use crate::protocol::{Batch, Change, ChangeKind, Session};
@@ -58,15 +57,15 @@ pub(crate) struct Store {
     /// The change at position N has the index N - 1.
     pub changes: Vec<Change>,
     pub transactions: Vec<Times>,
-    pub slots: BTreeMap<String, u64>,
+    pub slots: SortedMap<String, u64>,
     pub targets: Targets,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Rows {
-    pub by_id: BTreeMap<i64, Row>,
+    pub by_id: SortedMap<i64, Row>,
     /// The timestamp and id of each row.
-    pub by_time: BTreeSet<(i64, i64)>,
+    pub by_time: SortedSet<(i64, i64)>,
     pub highest_id: i64,
 }
 
@@ -78,7 +77,7 @@ impl Store {
             tables: vec![Rows::default(); catalog.tables.len()],
             changes: Vec::new(),
             transactions: Vec::new(),
-            slots: BTreeMap::new(),
+            slots: SortedMap::new(),
             targets: Targets::new(catalog, database),
         }
     }

@@ -1,8 +1,7 @@
 //! The tables that sinks write to, and their constraints.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Time;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::protocol::{Action, Batch, Origin, Refusal, Statement};
 use crate::table::{Catalog, simple_name};
@@ -10,16 +9,16 @@ use crate::table::{Catalog, simple_name};
 #[derive(Clone, Debug)]
 pub(crate) struct Targets {
     /// By their names in lower case, without a schema.
-    pub tables: BTreeMap<String, Target>,
+    pub tables: SortedMap<String, Target>,
     /// The names that the tables of sources have taken.
-    sources: BTreeSet<String>,
+    sources: SortedSet<String>,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Target {
     /// The columns of its primary key, in lower case. A table that a sink has created may have none.
-    key: BTreeSet<String>,
-    pub rows: BTreeMap<String, TargetRow>,
+    key: SortedSet<String>,
+    pub rows: SortedMap<String, TargetRow>,
 }
 
 #[derive(Clone, Debug)]
@@ -41,14 +40,14 @@ pub(crate) fn taken(name: &str) -> String {
 
 impl Targets {
     pub fn new(catalog: &Catalog, database: usize) -> Targets {
-        let mut targets = Targets { tables: BTreeMap::new(), sources: BTreeSet::new() };
+        let mut targets = Targets { tables: SortedMap::new(), sources: SortedSet::new() };
         for (_, table) in catalog.tables_of(database) {
             let name = table.simple_name().to_lowercase();
             if table.is_source() {
                 targets.sources.insert(name);
             } else {
                 let key = table.key_columns().map(str::to_lowercase).collect();
-                targets.tables.insert(name, Target { key, rows: BTreeMap::new() });
+                targets.tables.insert(name, Target { key, rows: SortedMap::new() });
             }
         }
         targets
@@ -56,8 +55,8 @@ impl Targets {
 
     /// Finds the first statement that would fail, and with it the whole batch.
     pub fn check(&self, batch: &Batch) -> Result<(), Refusal> {
-        let mut created = BTreeMap::new();
-        let mut exists = BTreeMap::new();
+        let mut created = SortedMap::new();
+        let mut exists = SortedMap::new();
         for statement in &batch.statements {
             let name = name_in(statement);
             let target = match self.tables.get(&name) {
@@ -117,12 +116,12 @@ fn name_in(statement: &Statement) -> String {
 
 impl Target {
     fn of(first: &Statement) -> Target {
-        Target { key: first.key.iter().cloned().collect(), rows: BTreeMap::new() }
+        Target { key: first.key.iter().cloned().collect(), rows: SortedMap::new() }
     }
 
     /// Returns the key of the statement's row, or `None` for an insert into a table without a key.
     fn key_of(&self, name: &str, statement: &Statement) -> Result<Option<String>, Refusal> {
-        let is_by_key = !self.key.is_empty() && self.key.iter().eq(BTreeSet::from_iter(&statement.key));
+        let is_by_key = !self.key.is_empty() && self.key.iter().eq(SortedSet::from_iter(&statement.key));
         if statement.action != Action::Insert && !is_by_key {
             let columns = statement.key.join(", ");
             return Err(Refusal::Sql(format!("({columns}) is not the primary key of the table {name}")));

@@ -1,9 +1,8 @@
 //! Finds the mistakes in `[[table]]` entries.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Span;
 use trial_service::{Problem, ScenarioView, Spanned};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::count;
 
 use super::TableDeployment;
@@ -22,7 +21,7 @@ const SPAN_MAX: Span = Span::from_secs(86_400);
 /// Finds the first mistake in the entries themselves. Connectors are not read before they are right, so that one
 /// mistake gets one message.
 pub(super) fn shapes(entries: &[Spanned<Table>]) -> Result<(), Problem> {
-    let mut names = BTreeSet::new();
+    let mut names = SortedSet::new();
     let mut rows = 0;
     for (index, entry) in entries.iter().enumerate() {
         let table = entry.get_ref();
@@ -87,7 +86,7 @@ fn wrong_columns(table: &Table) -> Option<(&'static str, String)> {
         return Some(("columns", format!("it can have at most {COLUMNS_MAX} columns")));
     }
 
-    let mut taken = BTreeSet::from([REVISION_COLUMN.to_owned()]);
+    let mut taken = SortedSet::from([REVISION_COLUMN.to_owned()]);
     let own = table.key_columns().map(|name| ("key", name));
     let own = own.chain(table.is_source().then(|| ("timestamp", table.timestamp_column())));
     for (key, name) in own.chain(table.columns.keys().map(|name| ("columns", name.as_str()))) {
@@ -138,7 +137,7 @@ pub(super) fn against_connectors(deployment: &TableDeployment, scenario: &dyn Sc
     let TableDeployment { pipeline, expected, starts, .. } = deployment;
     let mut problems = Vec::new();
 
-    let mut owners = BTreeMap::new();
+    let mut owners = SortedMap::new();
     for route in &pipeline.routes {
         let Reader::Log(settings) = &route.reader else { continue };
         let Some(slot) = &settings.slot else { continue };

@@ -5,7 +5,6 @@ pub(crate) mod pipeline;
 pub(crate) mod suspects;
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::Time;
@@ -13,6 +12,7 @@ use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, ServiceSuspect,
     Spanned, WatchOptions, Watcher,
 };
+use trial_sorted::SortedMap;
 
 use self::pipeline::Pipeline;
 use crate::judge::{ExpectedRows, PROPERTIES, TableWatcher};
@@ -62,7 +62,7 @@ pub(crate) struct TableDeployment {
     /// The offset of each table in its file.
     starts: Vec<usize>,
     /// The number of partitions of each of the scenario's topics.
-    partitions: BTreeMap<String, u32>,
+    partitions: SortedMap<String, u32>,
 }
 
 /// Returns the scenario's tables, which are none until they are deployed.

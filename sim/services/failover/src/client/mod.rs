@@ -4,11 +4,11 @@ mod lookup;
 mod mover;
 mod positioner;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::config::Value;
 use trial_node::{Io, OpenError, Time};
+use trial_sorted::SortedMap;
 use trial_workloads::{
     App, ClientConfig, ClientContext, HostedClients, InvalidField, Steering, Workload, WorkloadConfig,
 };
@@ -66,7 +66,7 @@ impl Steering for Residence {
         workload: &Workload,
         context: &ClientContext<'_>,
     ) -> Result<Arc<dyn WorkloadConfig>, InvalidField> {
-        let mut stays = BTreeMap::new();
+        let mut stays = SortedMap::new();
         for (index, stay) in self.route().stays.iter().enumerate() {
             if stay.cluster == self.cluster {
                 stays.insert(index, self.during(stay, workload).client(context)?);
@@ -85,8 +85,8 @@ impl Steering for Residence {
 struct MoverConfig {
     residence: Residence,
     /// The client of each stay in this cluster, by the stay's index. There is at least one.
-    stays: BTreeMap<usize, Arc<dyn WorkloadConfig>>,
-    login: BTreeMap<String, String>,
+    stays: SortedMap<usize, Arc<dyn WorkloadConfig>>,
+    login: SortedMap<String, String>,
 }
 
 impl WorkloadConfig for MoverConfig {

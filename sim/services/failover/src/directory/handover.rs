@@ -1,10 +1,10 @@
 //! Carries out a planned move: the writes stop, then the mirror and the groups catch up.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use trial_client::timeout;
 use trial_node::{Input, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::conn_of;
 
 use super::{Query, StartOffset};
@@ -23,10 +23,10 @@ pub(super) struct Handover {
     plan: Arc<Plan>,
     step: usize,
     /// The hosts of the producers that may still write, by route and client.
-    writers: BTreeMap<(usize, u32), String>,
+    writers: SortedMap<(usize, u32), String>,
     source: Inspector,
     target: Inspector,
-    tails: BTreeMap<TopicPartition, Tail>,
+    tails: SortedMap<TopicPartition, Tail>,
     /// The source's and the target's inspector before their first question.
     unused: Box<[Inspector; 2]>,
     /// The time at which it starts over with those, once the writes have stopped.
@@ -53,7 +53,7 @@ enum Search {
 
 impl Handover {
     pub fn new(plan: Arc<Plan>, step: usize, clusters: &[Access]) -> Result<Handover, OpenError> {
-        let mut writers = BTreeMap::new();
+        let mut writers = SortedMap::new();
         for (index, route) in plan.routes.iter().enumerate().filter(|(_, route)| route.group().is_none()) {
             let hosts = route.stay_before(step).into_iter().flat_map(|stay| &route.hosts[&stay.cluster]);
             writers.extend(hosts.zip(0..).map(|(host, client)| ((index, client), host.clone())));
@@ -69,7 +69,7 @@ impl Handover {
             plan,
             step,
             writers,
-            tails: BTreeMap::new(),
+            tails: SortedMap::new(),
             obstacle: String::new(),
         })
     }
@@ -122,7 +122,7 @@ impl Handover {
         self.starts_over_at.get_or_insert(now.mono + PATIENCE);
         self.obstacle = format!("an answer from {}", plan.topology.name(step.from));
         let ends = self.ends(now)?;
-        let mut uncopied = BTreeSet::new();
+        let mut uncopied = SortedSet::new();
         for (tp, end) in &ends {
             if self.search(now, tp, *end).is_none() {
                 uncopied.insert(tp);

@@ -1,9 +1,8 @@
 //! Builds a plan step by step, and refuses a step that cannot work.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Time;
 use trial_service::{Problem, ScenarioView, Spanned};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 use trial_workloads::Workload;
 
@@ -151,7 +150,7 @@ impl Plan {
 
         // The workloads of one group and one home stay together.
         let member = |route: &'_ Route| Some((route.group()?.to_owned(), route.stays[0].cluster));
-        let members = BTreeSet::from_iter(present().filter(|route| is_asked_for(route)).filter_map(member));
+        let members = SortedSet::from_iter(present().filter(|route| is_asked_for(route)).filter_map(member));
         let selected = (0..self.routes.len()).filter(|index| {
             let route = &self.routes[*index];
             route.last_stay().cluster == step.from
@@ -217,7 +216,7 @@ impl Plan {
 
         // Copies that it has taken on in an earlier step need not exist everywhere.
         let is_needed = |topic: &String| route.stays[0].topics.contains(topic);
-        let mut after = BTreeSet::new();
+        let mut after = SortedSet::new();
         for topic in topics {
             let counterparts = self.topology.counterparts(step.from, topic, step.to);
             if counterparts.is_empty() && (is_needed(topic) || !topics.iter().any(is_needed)) {
@@ -261,7 +260,7 @@ fn routes(topology: &Topology, scenario: &dyn ScenarioView) -> Vec<Route> {
             routes.push(Route {
                 workload: workload.clone(),
                 index,
-                hosts: BTreeMap::from([(cluster, hosts)]),
+                hosts: SortedMap::from([(cluster, hosts)]),
                 stays: vec![Stay { step: None, cluster, topics }],
             });
         }

@@ -5,8 +5,7 @@
 mod build;
 mod topology;
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Workload;
 
 pub(crate) use self::topology::Topology;
@@ -28,8 +27,8 @@ pub(crate) struct Step {
     /// Equal to `from` if the clients stay.
     pub to: usize,
     /// The hosts of each topic's producers after the step.
-    pub producers: BTreeMap<String, Vec<String>>,
-    pub groups: BTreeMap<String, MovedGroup>,
+    pub producers: SortedMap<String, Vec<String>>,
+    pub groups: SortedMap<String, MovedGroup>,
     /// The hosts of the clients that no step can move, if this one was to move everything.
     pub left_behind: Vec<String>,
 }
@@ -50,7 +49,7 @@ pub(crate) struct Route {
     /// Its place among the workloads of its own cluster.
     pub index: usize,
     /// Its hosts in each cluster that it uses.
-    pub hosts: BTreeMap<usize, Vec<String>>,
+    pub hosts: SortedMap<usize, Vec<String>>,
     /// The first is in its own cluster.
     pub stays: Vec<Stay>,
 }
@@ -67,8 +66,8 @@ pub(crate) struct Stay {
 
 impl Plan {
     /// Lists `cluster` and those between which steps move a group from or to it. Elsewhere, its name is another group's.
-    pub fn clusters_of_group(&self, group: &str, cluster: usize) -> BTreeSet<usize> {
-        let mut found = BTreeSet::from([cluster]);
+    pub fn clusters_of_group(&self, group: &str, cluster: usize) -> SortedSet<usize> {
+        let mut found = SortedSet::from([cluster]);
         for _ in 1..self.topology.clusters.len() {
             for step in self.steps.iter().filter(|step| step.groups.contains_key(group)) {
                 if found.contains(&step.from) || found.contains(&step.to) {
@@ -86,7 +85,7 @@ impl Step {
     }
 
     /// Lists the topics in `from` that its producers write or its groups read.
-    pub fn topics(&self) -> BTreeSet<&str> {
+    pub fn topics(&self) -> SortedSet<&str> {
         let read = self.groups.values().flat_map(|group| &group.topics_before);
         self.producers.keys().chain(read).map(String::as_str).collect()
     }

@@ -1,11 +1,11 @@
 //! The topics of all clusters, and the copies that mirrors make of them.
 
 use std::any::Any;
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use trial_mirror::{Flow, MirrorDeployment, Mirrors};
 use trial_service::{ScenarioView, Service};
+use trial_sorted::{SortedMap, SortedSet};
 
 /// The clusters of a scenario, and the ways in which records get from one to another.
 #[derive(Debug, Default)]
@@ -13,10 +13,10 @@ pub(crate) struct Topology {
     /// The clusters' names. A single cluster may have an empty one.
     pub clusters: Vec<String>,
     /// The declared topics and all copies.
-    topics: BTreeSet<Place>,
-    copies: BTreeSet<TopicCopy>,
+    topics: SortedSet<Place>,
+    copies: SortedSet<TopicCopy>,
     /// The mirrors that copy records, by source and target.
-    flows: BTreeMap<(usize, usize), Arc<Flow>>,
+    flows: SortedMap<(usize, usize), Arc<Flow>>,
 }
 
 /// A topic in a cluster.
@@ -106,7 +106,7 @@ impl Topology {
 
     /// Lists the topics in `to` that get the records of one in `from`, also by way of other clusters.
     pub fn destinations(&self, from: usize, topic: &str, to: usize) -> Vec<String> {
-        let mut found = BTreeSet::from([Place { cluster: from, topic: topic.to_owned() }]);
+        let mut found = SortedSet::from([Place { cluster: from, topic: topic.to_owned() }]);
         for _ in 1..self.clusters.len() {
             let copies = self.copies.iter().filter(|copy| found.contains(&copy.source));
             found.extend(Vec::from_iter(copies.map(|copy| copy.target.clone())));
@@ -115,8 +115,8 @@ impl Topology {
     }
 
     /// Lists these topics of a cluster, and all topics whose records mirrors bring into them.
-    pub fn origins(&self, cluster: usize, topics: &[String]) -> BTreeSet<Place> {
-        let mut found = BTreeSet::from_iter(topics.iter().map(|it| Place { cluster, topic: it.clone() }));
+    pub fn origins(&self, cluster: usize, topics: &[String]) -> SortedSet<Place> {
+        let mut found = SortedSet::from_iter(topics.iter().map(|it| Place { cluster, topic: it.clone() }));
         for _ in 1..self.clusters.len() {
             let copies = self.copies.iter().filter(|copy| found.contains(&copy.target));
             found.extend(Vec::from_iter(copies.map(|copy| copy.source.clone())));

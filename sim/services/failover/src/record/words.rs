@@ -3,6 +3,7 @@
 use trial_reports::draw::TimeAxis;
 use trial_reports::layout::{Block, Column, Section, Summary, Table};
 use trial_reports::{Presentation, RunRecord};
+use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
 use super::{FailoverRecord, Figure, GroupCost, StepCost, TopicCost};
@@ -155,7 +156,7 @@ fn list<T, K: Ord>(
     lines: impl Fn(&T) -> Vec<String>,
 ) {
     let mut worst = Vec::from_iter(costs);
-    worst.sort_by_key(|cost| std::cmp::Reverse(severity(cost)));
+    worst.stable_sort_by_key(|cost| std::cmp::Reverse(severity(cost)));
     for cost in worst.into_iter().take(LISTED_MAX) {
         for (index, line) in lines(cost).into_iter().enumerate() {
             summary.line(if index == 0 { label } else { "" }, line);

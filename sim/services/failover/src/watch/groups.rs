@@ -1,8 +1,7 @@
 //! Works out what a step cost a consumer group.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, Time};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::inquest::{Inquest, Served};
 use super::ledger::{Advance, GroupHistory, LogIndex, Stored};
@@ -140,7 +139,7 @@ impl Inquest<'_> {
         until: Time,
     ) -> impl Iterator<Item = Served> + use<'s> {
         let consumers = history.hosts.iter().filter(|(_, host)| group.hosts.contains(host));
-        let consumers = BTreeSet::from_iter(consumers.map(|(number, _)| *number));
+        let consumers = SortedSet::from_iter(consumers.map(|(number, _)| *number));
         let period = self.lost_at()..until;
 
         let own = history
@@ -169,7 +168,7 @@ impl Inquest<'_> {
             return Figure::missing(self.nothing_read());
         };
 
-        let read = BTreeSet::from_iter(self.reads_after(group, history, until).map(|it| it.log));
+        let read = SortedSet::from_iter(self.reads_after(group, history, until).map(|it| it.log));
         let mut unread = self
             .ledger
             .logs
@@ -194,8 +193,8 @@ impl Inquest<'_> {
 }
 
 /// Returns the furthest position that a group had reached in each partition before a time.
-fn furthest(history: &GroupHistory, before: Time) -> BTreeMap<LogIndex, Offset> {
-    let mut positions = BTreeMap::new();
+fn furthest(history: &GroupHistory, before: Time) -> SortedMap<LogIndex, Offset> {
+    let mut positions = SortedMap::new();
     for advance in history.moves.iter().take_while(|it| it.at < before) {
         let position = positions.entry(advance.log).or_insert(advance.to);
         *position = advance.to.max(*position);

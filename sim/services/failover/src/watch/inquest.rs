@@ -1,9 +1,8 @@
 //! The facts that the figures of one step share.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time};
 use trial_service::RunView;
+use trial_sorted::{Sort, SortedMap};
 
 use super::ledger::{Ack, GroupHistory, Ledger, Log, LogIndex, Record};
 use crate::plan::{Plan, Step};
@@ -76,7 +75,7 @@ impl<'a> Inquest<'a> {
 
     /// Returns the time at which every unit that had work was served again.
     pub fn back_at(served: impl Iterator<Item = Served>) -> Option<Time> {
-        let mut firsts = BTreeMap::new();
+        let mut firsts = SortedMap::new();
         for event in served {
             firsts.entry(event.unit).or_insert(event);
         }
@@ -91,7 +90,7 @@ impl<'a> Inquest<'a> {
         let period = self.lost_at()..back;
         let mut times = Vec::from_iter(served_before.filter(|at| self.step.moves() && period.contains(at)));
         times.extend([period.start, period.end]);
-        times.sort_unstable();
+        times.stable_sort();
         times.windows(2).map(|pair| pair[1].since(pair[0])).max().unwrap_or_default()
     }
 }

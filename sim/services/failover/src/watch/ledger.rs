@@ -1,12 +1,11 @@
 //! Notes what became of each record: who wrote it, which logs hold it, and which groups read it.
 
-use std::collections::BTreeMap;
-
 use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{
     ClientEvent, Disk, GroupEvent, LeaderEpoch, Offset, ProducerId, RecordId, Time, TopicPartition,
     TransactionEvent, TransactionOutcome,
 };
+use trial_sorted::SortedMap;
 use trial_wire::ControlType;
 
 /// The index of a record in [`Ledger::records`].
@@ -20,13 +19,13 @@ pub(super) struct Ledger {
     /// In the order in which they were sent.
     pub records: Vec<Record>,
     /// By their run-wide numbers.
-    pub producers: BTreeMap<u32, Producer>,
+    pub producers: SortedMap<u32, Producer>,
     pub logs: Vec<Log>,
     /// The groups to follow.
-    pub groups: BTreeMap<String, GroupHistory>,
+    pub groups: SortedMap<String, GroupHistory>,
     /// The group of each of their consumers.
-    members: BTreeMap<u32, String>,
-    log_indexes: BTreeMap<(usize, TopicPartition), LogIndex>,
+    members: SortedMap<u32, String>,
+    log_indexes: SortedMap<(usize, TopicPartition), LogIndex>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +76,7 @@ pub(super) struct Log {
     end: Offset,
     epoch: LeaderEpoch,
     /// The offsets of the entries in each open transaction.
-    open: BTreeMap<ProducerId, Vec<Offset>>,
+    open: SortedMap<ProducerId, Vec<Offset>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -95,7 +94,7 @@ pub(super) struct Stored {
 pub(super) struct GroupHistory {
     pub moves: Vec<Advance>,
     /// The host of each consumer.
-    pub hosts: BTreeMap<u32, String>,
+    pub hosts: SortedMap<u32, String>,
 }
 
 /// A consumer read a record, or its position was set.
@@ -255,7 +254,7 @@ impl Ledger {
                 has_lost_records: false,
                 end: Offset::ZERO,
                 epoch: LeaderEpoch::NONE,
-                open: BTreeMap::new(),
+                open: SortedMap::new(),
             });
             self.logs.len() as LogIndex - 1
         })
@@ -295,6 +294,6 @@ impl Log {
     }
 }
 
-fn find(producers: &BTreeMap<u32, Producer>, id: RecordId) -> Option<RecordIndex> {
+fn find(producers: &SortedMap<u32, Producer>, id: RecordId) -> Option<RecordIndex> {
     *producers.get(&id.producer)?.by_sequence.get(usize::try_from(id.sequence).ok()?)?
 }

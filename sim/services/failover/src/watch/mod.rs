@@ -6,13 +6,13 @@ mod ledger;
 mod properties;
 mod topics;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Property, Span, Time};
 use trial_reports::{Account, ClientPeriod, Expectation, Mishandled, ServiceRecord, Subject, SuspectSetting};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, Watcher};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 
 use self::inquest::Inquest;
@@ -32,11 +32,11 @@ pub(crate) struct FailoverWatcher {
     deployment: Arc<FailoverDeployment>,
     ledger: Ledger,
     /// The topics whose logs it reads, for each cluster.
-    followed: Vec<BTreeSet<String>>,
+    followed: Vec<SortedSet<String>>,
     /// The time of the broker's step that it is about to see.
     now: Time,
     /// True if a group had offsets in its new cluster just before a step, by step and group.
-    had_offsets: BTreeMap<(usize, String), bool>,
+    had_offsets: SortedMap<(usize, String), bool>,
     /// The results at the time of the checks.
     results: Option<(FailoverRecord, Vec<Account>)>,
 }
@@ -44,7 +44,7 @@ pub(crate) struct FailoverWatcher {
 impl FailoverWatcher {
     pub fn new(deployment: Arc<FailoverDeployment>) -> FailoverWatcher {
         let plan = &deployment.plan;
-        let mut followed = vec![BTreeSet::new(); plan.topology.clusters.len()];
+        let mut followed = vec![SortedSet::new(); plan.topology.clusters.len()];
         for step in &plan.steps {
             for topic in step.topics() {
                 followed[step.from].insert(topic.to_owned());
@@ -57,7 +57,7 @@ impl FailoverWatcher {
             ledger: Ledger::new(plan.steps.iter().flat_map(|step| step.groups.keys().cloned())),
             followed,
             now: Time::ZERO,
-            had_offsets: BTreeMap::new(),
+            had_offsets: SortedMap::new(),
             results: None,
             deployment,
         }
@@ -253,7 +253,7 @@ impl Watcher for FailoverWatcher {
         Findings {
             mishandled: self.dropped_beyond_bounds(&record, &expectations),
             expectations,
-            remarks: remarks.chain(unjudged).collect::<BTreeSet<_>>().into_iter().collect(),
+            remarks: remarks.chain(unjudged).collect::<SortedSet<_>>().into_iter().collect(),
             accounts,
             record: Some(ServiceRecord::new(Failovers::MANIFEST.plural, record)),
             ..Findings::default()

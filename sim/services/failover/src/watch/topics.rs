@@ -1,9 +1,9 @@
 //! Works out what a step cost a topic and its producers.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
 use trial_node::Time;
+use trial_sorted::{Sort, SortedSet};
 
 use super::inquest::{Inquest, Served};
 use super::ledger::{Ack, Record};
@@ -47,7 +47,7 @@ impl Inquest<'_> {
 
         let before = old.iter().filter(|(.., ack)| ack.at < self.lost_at());
         let mut latencies = Vec::from_iter(before.map(|(_, record, ack)| ack.at.since(record.intended).0));
-        latencies.sort_unstable();
+        latencies.stable_sort();
         let percentile = |percent: usize| latencies.get(latencies.len() * percent / 100).copied();
 
         let cost = TopicCost {
@@ -80,7 +80,7 @@ impl Inquest<'_> {
     ) -> impl Iterator<Item = (usize, &'s Record, Ack)> + use<'s> {
         let hosts = self.step.producers.get(topic).map_or(&[][..], Vec::as_slice);
         let producers = self.ledger.producers.iter().filter(|(_, producer)| hosts.contains(&producer.host));
-        let numbers = BTreeSet::from_iter(producers.map(|(number, _)| *number));
+        let numbers = SortedSet::from_iter(producers.map(|(number, _)| *number));
         let period = self.lost_at()..self.until(|step| step.producers.contains_key(topic));
         self.acked().filter(move |(_, it, _)| numbers.contains(&it.producer) && period.contains(&it.intended))
     }
@@ -134,7 +134,7 @@ impl Inquest<'_> {
             ));
         };
 
-        let written = BTreeSet::from_iter(served().map(|it| it.log));
+        let written = SortedSet::from_iter(served().map(|it| it.log));
         let hosts = &self.step.producers[topic];
         let failures =
             self.ledger.producers.values().filter(|it| hosts.contains(&it.host)).flat_map(|it| &it.failures);

@@ -1,6 +1,6 @@
 //! Writes a [`Shape`] as an Avro schema, in the way of Kafka Connect's converter.
 
-use std::collections::{BTreeMap, BTreeSet};
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::json::Json;
 use crate::{Datum, Field, SchemaError, Shape, TimeUnit};
@@ -16,8 +16,8 @@ pub(crate) fn schema_of(shape: &Shape) -> Result<Json, SchemaError> {
 #[derive(Default)]
 struct Writer<'a> {
     /// The records that came with a name.
-    given: BTreeMap<&'a str, &'a Shape>,
-    taken: BTreeSet<String>,
+    given: SortedMap<&'a str, &'a Shape>,
+    taken: SortedSet<String>,
 }
 
 impl<'a> Writer<'a> {

@@ -1,6 +1,7 @@
 //! Writes a value in Avro's binary encoding.
 
 use indexmap::IndexMap;
+use trial_sorted::Sort;
 
 use super::logical::Logical;
 use super::{AvroSchema, Field, Kind, Node, NodeId, Primitive};
@@ -253,7 +254,7 @@ impl AvroSchema {
         };
         let mut fitting: Vec<_> =
             branches.iter().enumerate().filter_map(|(index, &id)| Some((fit(id)?, index))).collect();
-        fitting.sort_unstable();
+        fitting.stable_sort();
         tagged.into_iter().chain(fitting.into_iter().map(|(_, index)| (index, datum))).collect()
     }
 }

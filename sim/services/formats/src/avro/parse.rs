@@ -1,9 +1,9 @@
 //! Reads an Avro schema, and accepts what Apache Avro 1.12 for Java accepts.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::{AvroSchema, Field, Kind, Name, Naming, Node, NodeId, Primitive};
 use crate::error::check_identifier;
@@ -22,7 +22,7 @@ impl AvroSchema {
         let mut parser = Parser::default();
         let no_space = Arc::from("");
 
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for reference in references.filter(|text| seen.insert(*text)) {
             parser.node(&Json::parse(reference)?, &no_space)?;
         }
@@ -43,7 +43,7 @@ impl AvroSchema {
 #[derive(Default)]
 struct Parser {
     nodes: Vec<Node>,
-    named: BTreeMap<Name, NodeId>,
+    named: SortedMap<Name, NodeId>,
     /// The names of the enclosing types and fields, for errors.
     path: Vec<String>,
 }
@@ -77,7 +77,7 @@ impl Parser {
     }
 
     fn union(&mut self, branches: &[Json], space: &Arc<str>) -> Result<NodeId, SchemaError> {
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         let mut ids = Vec::new();
 
         for branch in branches {
@@ -85,7 +85,8 @@ impl Parser {
                 return Err(self.error("a union cannot contain a union"));
             }
             let id = self.node(branch, space)?;
-            if let Some(name) = names.replace(self.nodes[id].branch_name()) {
+            let name = self.nodes[id].branch_name();
+            if !names.insert(name.clone()) {
                 return Err(self.error(format!("the union has `{name}` twice")));
             }
             ids.push(id);

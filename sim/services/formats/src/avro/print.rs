@@ -2,9 +2,8 @@
 //!
 //! A named type is defined where it first appears. Types from references appear only by name.
 
-use std::collections::BTreeSet;
-
 use indexmap::IndexSet;
+use trial_sorted::SortedSet;
 
 use super::{AvroSchema, Field, Kind, Name, Naming, Node, NodeId, Primitive};
 use crate::json::{Json, Object};
@@ -40,13 +39,13 @@ struct Printer<'a> {
     sorts: bool,
     /// The types before this one appear only by name.
     first_own: NodeId,
-    defined: BTreeSet<NodeId>,
+    defined: SortedSet<NodeId>,
     deepest: usize,
 }
 
 impl Printer<'_> {
     fn new(schema: &AvroSchema, sorts: bool) -> Printer<'_> {
-        Printer { schema, sorts, first_own: schema.first_own, defined: BTreeSet::new(), deepest: 0 }
+        Printer { schema, sorts, first_own: schema.first_own, defined: SortedSet::new(), deepest: 0 }
     }
 
     fn print(&mut self) -> String {

@@ -1,5 +1,7 @@
 //! Makes up values for an Avro schema.
 
+use trial_sorted::Sort;
+
 use super::logical::Logical;
 use super::{AvroSchema, Kind, Node, NodeId, Primitive};
 use crate::dice::{Dice, Generator};
@@ -78,7 +80,7 @@ impl Random<'_, '_> {
         let first = self.dice.below(others.len());
         others.rotate_left(first);
         if self.dice.is_frugal() {
-            others.sort_by_key(|&id| matches!(schema[id].kind, Kind::Record { .. }));
+            others.stable_sort_by_key(|&id| matches!(schema[id].kind, Kind::Record { .. }));
         }
 
         let mut failure = RecordError::mismatch("the union has no branches");

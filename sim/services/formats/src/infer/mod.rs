@@ -3,9 +3,8 @@
 mod avro;
 mod protobuf;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde_json::Value;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::{Limit, Schema, SchemaError, SchemaType};
 
@@ -82,7 +81,7 @@ impl Shape {
 impl Type {
     fn of_objects(values: &[&Value], depth: usize) -> Result<Type, SchemaError> {
         let objects: Vec<_> = values.iter().filter_map(|value| value.as_object()).collect();
-        let mut by_key = BTreeMap::<&String, Vec<&Value>>::new();
+        let mut by_key = SortedMap::<&String, Vec<&Value>>::new();
         for (key, value) in objects.iter().copied().flatten() {
             by_key.entry(key).or_default().push(value);
         }
@@ -92,7 +91,7 @@ impl Type {
             return Shape::of(&by_key.into_values().flatten().collect::<Vec<_>>(), depth).map(Type::Map);
         }
 
-        let mut taken = BTreeSet::new();
+        let mut taken = SortedSet::new();
         let fields = by_key.iter().map(|(&key, values)| {
             let is_always_there = values.len() == objects.len();
             Ok(Field {
@@ -108,7 +107,7 @@ impl Type {
 
 /// Makes a valid name that differs from the others in more than letter case and underscores, as proto3 demands.
 /// It is never the key of another field.
-fn name_for(key: &str, taken: &mut BTreeSet<String>, is_key: impl Fn(&String) -> bool) -> String {
+fn name_for(key: &str, taken: &mut SortedSet<String>, is_key: impl Fn(&String) -> bool) -> String {
     let mut name: String = key.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '_' }).collect();
     if !name.starts_with(|c: char| c.is_ascii_alphabetic()) {
         name.insert(0, 'f');

@@ -1,6 +1,6 @@
 //! Compares `allOf`, `anyOf` and `oneOf`.
 
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 use super::compatibility::Inclusion;
 use super::{Combination, Combinator, JsonProblem, Kind, NodeId};
@@ -51,7 +51,7 @@ impl Inclusion<'_> {
             Matching { ours: &ours.parts, theirs: &theirs.parts, partners: vec![None; ours.parts.len()] };
         let mut unmatched = Vec::new();
         for written in 0..theirs.parts.len() {
-            if !matching.place(written, &mut BTreeSet::new(), self)? {
+            if !matching.place(written, &mut SortedSet::new(), self)? {
                 unmatched.push(theirs.parts[written]);
             }
         }
@@ -102,7 +102,7 @@ struct Matching<'a> {
 
 impl Matching<'_> {
     /// Finds a partner for the writer's part `written`, and moves others to make room.
-    fn place(&mut self, written: usize, visited: &mut BTreeSet<usize>, inclusion: &mut Inclusion) -> Reads {
+    fn place(&mut self, written: usize, visited: &mut SortedSet<usize>, inclusion: &mut Inclusion) -> Reads {
         // Parts mostly keep their position, so the search starts there.
         let count = self.ours.len();
         let candidates = (0..count).map(|offset| (written + offset) % count);

@@ -1,9 +1,8 @@
 //! Decides whether one JSON Schema allows all values of another, by the cautious rules of Confluent's registry.
 
-use std::collections::BTreeMap;
-
 use fancy_regex::Regex;
 use indexmap::IndexSet;
+use trial_sorted::SortedMap;
 
 use super::{JsonProblem, JsonSchema, Kind, Node, NodeId, ROOT};
 use crate::Incompatibility;
@@ -21,7 +20,7 @@ pub(super) struct Inclusion<'a> {
     pub reader: &'a JsonSchema,
     pub writer: &'a JsonSchema,
     /// The compiled keys of `patternProperties`.
-    pub patterns: BTreeMap<&'a str, Option<Regex>>,
+    pub patterns: SortedMap<&'a str, Option<Regex>>,
     progress: Progress,
 }
 
@@ -55,7 +54,7 @@ impl<'a> Inclusion<'a> {
     fn new(reader: &'a JsonSchema, writer: &'a JsonSchema, effort: Effort) -> Inclusion<'a> {
         let mut progress = Progress::default();
         progress.effort = effort;
-        Inclusion { reader, writer, patterns: BTreeMap::new(), progress }
+        Inclusion { reader, writer, patterns: SortedMap::new(), progress }
     }
 
     /// Compares until no further pair fails. A pair may pass on the assumption that a recursive one around it does,

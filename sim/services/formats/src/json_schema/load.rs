@@ -2,9 +2,8 @@
 //!
 //! Definitions that no `$ref` uses are not read.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use indexmap::IndexMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::notes::Notes;
 use super::place::Place;
@@ -43,7 +42,7 @@ const MAX_PARTS_TO_MERGE: usize = 32;
 pub(super) fn load(document: &Json, references: &[(&str, Json)]) -> Result<Vec<Node>, SchemaError> {
     let resources = Resources::new(document, references)?;
     let mut loader =
-        Loader { resources: &resources, nodes: Vec::new(), ids: BTreeMap::new(), waiting: Vec::new() };
+        Loader { resources: &resources, nodes: Vec::new(), ids: SortedMap::new(), waiting: Vec::new() };
     loader.enqueue(Place { json: document, scope: resources.main.clone(), path: "#".into() });
 
     while let Some((id, place)) = loader.waiting.pop() {
@@ -77,7 +76,7 @@ struct Loader<'a> {
     resources: &'a Resources<'a>,
     nodes: Vec<Node>,
     /// The node of each value that was met. Addresses only identify values; their order is not used.
-    ids: BTreeMap<*const Json, NodeId>,
+    ids: SortedMap<*const Json, NodeId>,
     /// A work list, since `$ref`s can chain schemas more deeply than the stack allows.
     waiting: Vec<(NodeId, Place<'a>)>,
 }
@@ -163,7 +162,7 @@ impl<'a> Loader<'a> {
     /// Reads `type`, and the keywords that imply further types.
     fn typed_parts(&mut self, place: &Place<'a>) -> Result<Vec<Node>, SchemaError> {
         let mut parts = Vec::new();
-        let mut named = BTreeSet::new();
+        let mut named = SortedSet::new();
         match place.get("type") {
             Some(list @ Place { json: Json::Array(_), .. }) => {
                 named = list.texts()?;

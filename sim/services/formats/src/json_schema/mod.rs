@@ -20,11 +20,11 @@ mod validate;
 mod values;
 mod view;
 
-use std::collections::BTreeSet;
 use std::ops::Index;
 use std::sync::OnceLock;
 
 use indexmap::{IndexMap, IndexSet};
+use trial_sorted::SortedSet;
 
 pub(crate) use connect::schema_of;
 pub use problem::{JsonProblem, Member};
@@ -157,10 +157,10 @@ enum Combinator {
 
 struct ObjectRules {
     properties: IndexMap<String, NodeId>,
-    required: BTreeSet<String>,
+    required: SortedSet<String>,
     patterns: IndexMap<String, NodeId>,
     others: Others,
-    dependent_names: IndexMap<String, BTreeSet<String>>,
+    dependent_names: IndexMap<String, SortedSet<String>>,
     dependent_schemas: IndexMap<String, NodeId>,
     /// The schema of the keys, which is not compared.
     names: Option<NodeId>,

@@ -1,9 +1,9 @@
 //! Reads the keywords of a JSON Schema, with errors that say where they are.
 
-use std::collections::BTreeSet;
 use std::rc::Rc;
 
 use fancy_regex::{Error, Expr, ParseError};
+use trial_sorted::SortedSet;
 
 use super::resources::Scope;
 use super::{BOUNDS, Bound};
@@ -58,7 +58,7 @@ impl<'a> Place<'a> {
         self.json.as_str().ok_or_else(|| self.expected("a string"))
     }
 
-    pub fn texts(&self) -> Result<BTreeSet<String>, SchemaError> {
+    pub fn texts(&self) -> Result<SortedSet<String>, SchemaError> {
         self.items()?.iter().map(|item| item.text().map(str::to_owned)).collect()
     }
 

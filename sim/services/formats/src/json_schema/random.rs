@@ -1,8 +1,7 @@
 //! Makes up values for a JSON Schema. It builds a value from the simple rules, and tries again if another refuses it.
 
-use std::collections::BTreeSet;
-
 use indexmap::IndexSet;
+use trial_sorted::SortedSet;
 
 use super::validate::Validator;
 use super::{Combinator, Content, JsonSchema, Kind, Node, NodeId, ROOT, random_scalars};
@@ -149,7 +148,7 @@ impl Random<'_, '_> {
         let wanted = tuple.unwrap_or_else(|| least.saturating_add(self.dice.length())).max(least).min(most);
 
         let is_unique = all.iter().any(|(_, rules)| rules.is_unique);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut items = Vec::new();
         for _ in 0..wanted.saturating_mul(ATTEMPTS) {
             let index = items.len();
@@ -178,7 +177,7 @@ impl Random<'_, '_> {
             if let Kind::Object(rules) = &node.kind { Some((node, rules)) } else { None }
         }));
         let (least, most) = random_scalars::counts(nodes, "Properties");
-        let required = BTreeSet::from_iter(all.iter().flat_map(|(_, rules)| &rules.required));
+        let required = SortedSet::from_iter(all.iter().flat_map(|(_, rules)| &rules.required));
         let declared = IndexSet::<_>::from_iter(
             all.iter().flat_map(|(_, rules)| rules.properties.keys()).chain(required.iter().copied()),
         );

@@ -1,7 +1,8 @@
 //! Finds the target of a `$ref` among the schema and its references. It never reads a file or a URL.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
+
+use trial_sorted::SortedMap;
 
 use crate::json::{Json, Object};
 use crate::{Limit, SchemaError};
@@ -44,7 +45,7 @@ impl<'a> Scope<'a> {
 
 /// The schemas that have a URI.
 pub(super) struct Resources<'a> {
-    by_uri: BTreeMap<String, (&'a Json, Scope<'a>)>,
+    by_uri: SortedMap<String, (&'a Json, Scope<'a>)>,
     /// The scope of the schema itself.
     pub main: Scope<'a>,
 }
@@ -55,7 +56,7 @@ impl<'a> Resources<'a> {
             let id = root.as_object().and_then(id).unwrap_or_default();
             Scope::of_document(&join(uri, id), root)
         };
-        let mut resources = Resources { by_uri: BTreeMap::new(), main: scope_of("", main) };
+        let mut resources = Resources { by_uri: SortedMap::new(), main: scope_of("", main) };
         resources.collect(main, &resources.main.clone())?;
 
         for (name, root) in references {

@@ -3,9 +3,8 @@
 //! The `jsonschema` crate gives the verdict where it can. The check here limits the work, says which field is at fault,
 //! and tells which branch of a union a value belongs to.
 
-use std::collections::BTreeSet;
-
 use indexmap::IndexSet;
+use trial_sorted::SortedSet;
 
 use super::library::Compiled;
 use super::{
@@ -169,7 +168,7 @@ impl Validator<'_> {
             count(node, "Contains", found, "items that fit `contains`")?;
         }
         if rules.is_unique {
-            let distinct = BTreeSet::from_iter(items.iter().map(comparable));
+            let distinct = SortedSet::from_iter(items.iter().map(comparable));
             self.effort.spend(distinct.iter().map(|text| 1 + text.len() / 16).sum())?;
             require(distinct.len() == items.len(), || "the items are not unique".into())?;
         }

@@ -2,9 +2,10 @@
 //!
 //! Messages are paired by name and fields by number. Enums may change freely.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor, OneofDescriptor, Syntax};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::ProtobufSchema;
 use crate::Incompatibility;
@@ -79,7 +80,7 @@ impl ProtobufSchema {
 #[derive(Default)]
 struct Pairing {
     waiting: VecDeque<(MessageDescriptor, MessageDescriptor)>,
-    seen: BTreeSet<(String, String)>,
+    seen: SortedSet<(String, String)>,
     found: Vec<Incompatibility>,
 }
 
@@ -89,7 +90,7 @@ impl Pairing {
         ours: impl Iterator<Item = MessageDescriptor>,
         theirs: impl Iterator<Item = MessageDescriptor>,
     ) {
-        let ours: BTreeMap<_, _> = ours.map(|message| (message.name().to_owned(), message)).collect();
+        let ours: SortedMap<_, _> = ours.map(|message| (message.name().to_owned(), message)).collect();
         for written in theirs.filter(|message| !message.is_map_entry()) {
             match ours.get(written.name()) {
                 Some(message) => self.pair(message.clone(), written),
@@ -129,7 +130,7 @@ impl Pairing {
 
     fn oneofs(&mut self, ours: &MessageDescriptor, theirs: &MessageDescriptor) {
         let path = |name: &str| format!("{}.{name}", local_name(ours));
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         for oneof in ours.oneofs().filter(is_declared) {
             if let Some(problem) = newly_exclusive(&oneof, theirs) {
                 self.fail(path(oneof.name()), problem);
@@ -197,7 +198,7 @@ impl Pairing {
 /// Checks that the writer could set at most one of the fields that the reader's `oneof` holds.
 fn newly_exclusive(oneof: &OneofDescriptor, writer: &MessageDescriptor) -> Option<ProtobufProblem> {
     let mut plain_fields = 0;
-    let mut oneofs = BTreeSet::new();
+    let mut oneofs = SortedSet::new();
     for written in oneof.fields().filter_map(|field| writer.get_field(field.number())) {
         match written.containing_oneof().filter(is_declared) {
             Some(origin) => oneofs.extend([origin.name().to_owned()]),

@@ -1,6 +1,6 @@
 //! Writes a [`Shape`] as a Protobuf file, in the way of Kafka Connect's converter.
 
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 use super::built_in::META;
 use super::simple_name;
@@ -22,7 +22,7 @@ pub(crate) fn file_of(shape: &Shape, nullable: Nullable) -> Result<String, Schem
     let Shape::Record { name, fields } = shape.required() else {
         return Err(SchemaError::invalid("", "Protobuf needs a record at the top, not a single value"));
     };
-    let mut writer = Writer { nullable, imports: BTreeSet::new(), unnamed: 0 };
+    let mut writer = Writer { nullable, imports: SortedSet::new(), unnamed: 0 };
 
     let mut text = "syntax = \"proto3\";\n".to_owned();
     if let Some((package, _)) = name.rsplit_once('.') {
@@ -38,7 +38,7 @@ pub(crate) fn file_of(shape: &Shape, nullable: Nullable) -> Result<String, Schem
 
 struct Writer {
     nullable: Nullable,
-    imports: BTreeSet<&'static str>,
+    imports: SortedSet<&'static str>,
     /// The number of types that were given a name.
     unnamed: usize,
 }

@@ -1,9 +1,8 @@
 //! Reads a Protobuf message. Unknown fields are skipped, and so is a field with another wire type than its schema's.
 
-use std::collections::BTreeMap;
-
 use prost_reflect::prost::encoding::WireType;
 use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor};
+use trial_sorted::{Sort, SortedMap};
 
 use super::messages::{declared_fields, is_map_like};
 use super::well_known::WellKnown;
@@ -75,7 +74,7 @@ impl Decoder {
             wire::split(piece, &mut all, &mut self.effort)?;
         }
 
-        let mut last_members = BTreeMap::new();
+        let mut last_members = SortedMap::new();
         let mut parts = Vec::new();
         for part in all.into_iter().rev() {
             let Some(field) = message.get_field(part.number).filter(|field| accepts(field, part.wire_type))
@@ -93,7 +92,7 @@ impl Decoder {
         }
 
         parts.reverse();
-        parts.sort_by_key(|part| part.number);
+        parts.stable_sort_by_key(|part| part.number);
         Ok(parts)
     }
 
@@ -198,7 +197,7 @@ fn accepts(field: &FieldDescriptor, wire_type: WireType) -> bool {
 /// Keeps the last value of each key, at the place of the first.
 fn without_repeats(map: Datum) -> Datum {
     let Datum::Map(entries) = map else { return map };
-    let mut places = BTreeMap::new();
+    let mut places = SortedMap::new();
     let mut kept: Vec<(Datum, Datum)> = Vec::new();
 
     for (key, value) in entries {

@@ -2,13 +2,13 @@
 //!
 //! The library's own encoder writes maps in hash order, which would make a run differ from its repetition.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD_PAD_INDIFFERENT, URL_SAFE_PAD_INDIFFERENT};
 use prost_reflect::prost::encoding::{WireType, encode_key, encode_varint};
 use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::messages::is_map_like;
 use super::well_known::WellKnown;
@@ -155,10 +155,10 @@ impl Encoder<'_> {
 fn by_number<'a>(
     message: &MessageDescriptor,
     value: &'a Datum,
-) -> Result<BTreeMap<u32, &'a Datum>, RecordError> {
+) -> Result<SortedMap<u32, &'a Datum>, RecordError> {
     let members = value.members().ok_or_else(|| RecordError::expected(message.full_name(), value))?;
-    let mut values = BTreeMap::new();
-    let mut oneofs = BTreeSet::new();
+    let mut values = SortedMap::new();
+    let mut oneofs = SortedSet::new();
 
     for (name, value) in members {
         let field = message.get_field_by_json_name(&name).or_else(|| message.get_field_by_name(&name));

@@ -1,12 +1,10 @@
 //! Resolves the types of a file against its references and the built-in files.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 use prost_reflect::{Cardinality, DescriptorPool, FileDescriptor, Kind, MessageDescriptor};
+use trial_sorted::{Entry, Sort, SortedMap};
 
 use super::built_in::{self, DESCRIPTORS, META};
 use crate::{Limit, SchemaError};
@@ -20,7 +18,7 @@ pub(super) fn link<'a>(
 ) -> Result<FileDescriptor, SchemaError> {
     let references =
         references.filter(|(name, _)| *name != META).map(|(name, file)| (name.to_owned(), file.clone()));
-    let mut files: BTreeMap<_, _> = references.collect();
+    let mut files: SortedMap<_, _> = references.collect();
     files.insert(MAIN.to_owned(), source.clone());
     add_built_in(&mut files)?;
 
@@ -43,7 +41,7 @@ pub(super) fn link<'a>(
     Ok(pool.get_file_by_name(MAIN).expect("the file was just added"))
 }
 
-fn add_built_in(files: &mut BTreeMap<String, FileDescriptorProto>) -> Result<(), SchemaError> {
+fn add_built_in(files: &mut SortedMap<String, FileDescriptorProto>) -> Result<(), SchemaError> {
     let mut imports: Vec<String> = files.values().flat_map(|file| file.dependency.clone()).collect();
     while let Some(name) = imports.pop() {
         if let Entry::Vacant(missing) = files.entry(name.clone()) {
@@ -129,7 +127,7 @@ fn check_types(
 
 fn check_ranges(owner: &str, mut ranges: Vec<(i32, i32)>) -> Result<(), SchemaError> {
     Limit::Ranges.check(ranges.len())?;
-    ranges.sort_unstable();
+    ranges.stable_sort();
 
     match ranges.array_windows().find(|[(_, last), (next, _)]| next <= last) {
         Some([_, (number, _)]) => Err(SchemaError::invalid(owner, format!("{number} is in two ranges"))),

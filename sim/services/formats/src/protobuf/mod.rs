@@ -20,6 +20,7 @@ use std::sync::OnceLock;
 
 use prost_reflect::FileDescriptor;
 use prost_reflect::prost_types::{DescriptorProto, FileDescriptorProto};
+use trial_sorted::Sort;
 
 pub use compatibility::ProtobufProblem;
 pub use connect::Nullable;
@@ -93,7 +94,7 @@ fn parse_text(text: &str) -> Result<FileDescriptorProto, SchemaError> {
 
 /// A record's indexes count the messages in the text, so the entry of a `map<K, V>` must not come before any of them.
 fn put_entries_last(message: &mut DescriptorProto) {
-    message.nested_type.sort_by_key(print::is_implicit_entry);
+    message.nested_type.stable_sort_by_key(print::is_implicit_entry);
     message.nested_type.iter_mut().for_each(put_entries_last);
 }
 

@@ -1,13 +1,12 @@
 //! Removes the differences between files that mean the same: type names become full, members are sorted, and map
 //! entries become maps. Messages keep their order, since records name them by index.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use prost_reflect::FileDescriptor;
 use prost_reflect::prost_types::field_descriptor_proto::Type;
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, MessageOptions,
 };
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::link::each_option_list;
 use super::print::option_name;
@@ -17,7 +16,7 @@ pub(super) fn file(source: &FileDescriptorProto, linked: &FileDescriptor) -> Fil
     let linked = linked.file_descriptor_proto();
     file.syntax.take_if(|syntax| syntax == "proto2");
     sort_imports(&mut file);
-    each_option_list(&mut file, &mut |options| options.sort_by_cached_key(option_name));
+    each_option_list(&mut file, &mut |options| options.stable_sort_by_cached_key(option_name));
 
     let scope = file.package.as_ref().map(|package| format!(".{package}")).unwrap_or_default();
     messages(&mut file.message_type, &linked.message_type, &scope);
@@ -33,8 +32,8 @@ pub(super) fn file(source: &FileDescriptorProto, linked: &FileDescriptor) -> Fil
 }
 
 fn sort_imports(file: &mut FileDescriptorProto) {
-    let public: BTreeSet<i32> = file.public_dependency.drain(..).collect();
-    let imports: BTreeSet<_> =
+    let public: SortedSet<i32> = file.public_dependency.drain(..).collect();
+    let imports: SortedSet<_> =
         (0..).zip(file.dependency.drain(..)).map(|(i, name)| (public.contains(&i), name)).collect();
     file.weak_dependency.clear();
 
@@ -53,9 +52,9 @@ fn messages(messages: &mut [DescriptorProto], linked: &[DescriptorProto], scope:
         fold_maps(message, linked, &scope);
 
         message.enum_type.iter_mut().for_each(enumeration);
-        message.reserved_range.sort_by_key(|range| range.start);
-        message.extension_range.sort_by_key(|range| range.start);
-        message.reserved_name.sort();
+        message.reserved_range.stable_sort_by_key(|range| range.start);
+        message.extension_range.stable_sort_by_key(|range| range.start);
+        message.reserved_name.stable_sort();
     }
 }
 
@@ -66,14 +65,14 @@ fn fields(fields: &mut [FieldDescriptorProto], linked: &[FieldDescriptorProto]) 
             field.type_name.clone_from(&linked.type_name);
         }
     }
-    fields.sort_by_cached_key(|field| (field.extendee.clone(), field.number));
+    fields.stable_sort_by_cached_key(|field| (field.extendee.clone(), field.number));
 }
 
 /// Gives map entries the form in which the parser leaves a `map<K, V>`, which is how they are then printed.
 fn fold_maps(message: &mut DescriptorProto, linked: &DescriptorProto, scope: &str) {
     let is_entry = |linked: &DescriptorProto| linked.options.as_ref().is_some_and(MessageOptions::map_entry);
     let nested = message.nested_type.iter_mut().zip(&linked.nested_type);
-    let mut entries: BTreeMap<_, _> = nested
+    let mut entries: SortedMap<_, _> = nested
         .filter(|(_, linked)| is_entry(linked))
         .map(|(entry, _)| (format!("{scope}.{}", entry.name()), entry))
         .collect();
@@ -89,9 +88,9 @@ fn fold_maps(message: &mut DescriptorProto, linked: &DescriptorProto, scope: &st
 fn enumeration(enumeration: &mut EnumDescriptorProto) {
     // The first value is the default, and must be 0 in proto3, so it stays in front of negative ones.
     let has_zero_first = enumeration.value.first().is_some_and(|value| value.number() == 0);
-    enumeration.value.sort_by_cached_key(|value| {
+    enumeration.value.stable_sort_by_cached_key(|value| {
         (has_zero_first && value.number() != 0, value.number, value.name.clone())
     });
-    enumeration.reserved_range.sort_by_key(|range| range.start);
-    enumeration.reserved_name.sort();
+    enumeration.reserved_range.stable_sort_by_key(|range| range.start);
+    enumeration.reserved_name.stable_sort();
 }

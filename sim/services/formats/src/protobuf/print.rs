@@ -1,13 +1,12 @@
 //! Writes a parsed file in the layout of Confluent's registry: no comments, and members grouped by their kind.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use indexmap::IndexMap;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FieldDescriptorProto, FileDescriptorProto, MethodDescriptorProto,
     ServiceDescriptorProto, UninterpretedOption,
 };
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::simple_name;
 
@@ -40,13 +39,13 @@ pub(super) fn file(file: &FileDescriptorProto) -> String {
 }
 
 fn imports(file: &FileDescriptorProto) -> String {
-    let mut modifiers = BTreeMap::new();
+    let mut modifiers = SortedMap::new();
     modifiers.extend(file.weak_dependency.iter().map(|&index| (index, "weak ")));
     modifiers.extend(file.public_dependency.iter().map(|&index| (index, "public ")));
 
     let mut imports: Vec<_> =
         (0..).zip(&file.dependency).map(|(i, name)| (modifiers.get(&i).unwrap_or(&""), name)).collect();
-    imports.sort_by_key(|&(modifier, _)| modifier);
+    imports.stable_sort_by_key(|&(modifier, _)| modifier);
     imports
         .iter()
         .map(|(modifier, name)| format!("import {modifier}{};\n", quoted(name.as_bytes())))
@@ -57,9 +56,9 @@ fn imports(file: &FileDescriptorProto) -> String {
 struct Scope<'a> {
     is_proto3: bool,
     /// The messages that are written as part of a field: map entries and groups.
-    inlined: BTreeMap<&'a str, &'a DescriptorProto>,
+    inlined: SortedMap<&'a str, &'a DescriptorProto>,
     /// A malformed descriptor could use one group in many fields, on each level of its nesting.
-    printed_groups: BTreeSet<&'a str>,
+    printed_groups: SortedSet<&'a str>,
 }
 
 impl<'a> Scope<'a> {
@@ -68,13 +67,13 @@ impl<'a> Scope<'a> {
         messages: &'a [DescriptorProto],
         fields: impl Iterator<Item = &'a FieldDescriptorProto>,
     ) -> Scope<'a> {
-        let mut by_name: BTreeMap<_, _> = messages.iter().map(|message| (message.name(), message)).collect();
+        let mut by_name: SortedMap<_, _> = messages.iter().map(|message| (message.name(), message)).collect();
         let groups = fields.filter(|field| is_group(field));
-        let mut inlined: BTreeMap<_, _> =
+        let mut inlined: SortedMap<_, _> =
             groups.filter_map(|field| by_name.remove_entry(simple_name(field.type_name()))).collect();
 
         inlined.extend(by_name.into_iter().filter(|(_, message)| is_implicit_entry(message)));
-        Scope { is_proto3, inlined, printed_groups: BTreeSet::new() }
+        Scope { is_proto3, inlined, printed_groups: SortedSet::new() }
     }
 
     fn types(&self, messages: &[DescriptorProto], enums: &[EnumDescriptorProto]) -> String {

@@ -1,8 +1,7 @@
 //! Makes up values for a Protobuf message.
 
-use std::collections::BTreeMap;
-
 use prost_reflect::{Cardinality, FieldDescriptor, Kind, MessageDescriptor};
+use trial_sorted::SortedMap;
 
 use super::messages::{declared_fields, parameter};
 use super::well_known::WellKnown;
@@ -10,13 +9,13 @@ use crate::dice::{Dice, Generator};
 use crate::{Datum, RecordError};
 
 pub(crate) fn random(message: &MessageDescriptor, dice: Dice<'_>) -> Result<Datum, RecordError> {
-    Random { dice, ids: BTreeMap::new() }.message(message, None)
+    Random { dice, ids: SortedMap::new() }.message(message, None)
 }
 
 struct Random<'a> {
     dice: Dice<'a>,
     /// A number for each message that was met, by name.
-    ids: BTreeMap<String, usize>,
+    ids: SortedMap<String, usize>,
 }
 
 impl<'a> Generator<'a> for Random<'a> {

@@ -1,11 +1,11 @@
 //! Random values, and the properties of the codecs on them.
 
-use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
 use proptest::prelude::*;
 use trial_formats::SchemaType::{Avro, Json, Protobuf};
 use trial_formats::{Codec, Datum, Frame, RecordError};
+use trial_sorted::SortedSet;
 
 use crate::decoding::frame;
 use crate::encoding::{codec, encoded};
@@ -71,7 +71,7 @@ fn random_record(codec: &Codec, seed: u64) -> (Datum, Vec<u8>) {
 fn values_differ_between_seeds_only() {
     for codec in &*CODECS {
         assert_eq!(random(codec, 1), random(codec, 1));
-        assert_eq!(BTreeSet::from_iter((0..10).map(|seed| random_record(codec, seed).1)).len(), 10);
+        assert_eq!(SortedSet::from_iter((0..10).map(|seed| random_record(codec, seed).1)).len(), 10);
     }
 }
 

@@ -1,8 +1,7 @@
 //! Describes sources, queries and types in ksqlDB's JSON.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value as Json, json};
+use trial_sorted::SortedMap;
 use trial_sql::{Query, Source};
 use trial_streams::{Plan, RowColumn, Schema, Type, WindowKind};
 
@@ -19,7 +18,7 @@ pub(super) struct QueryFacts<'a> {
     sink: Option<&'a Source>,
     schema: Option<&'a Schema>,
     plan: Option<&'a Plan>,
-    properties: Option<&'a BTreeMap<String, String>>,
+    properties: Option<&'a SortedMap<String, String>>,
     /// `None` if it does not run.
     state: Option<&'static str>,
     failure: Option<String>,

@@ -1,8 +1,7 @@
 //! The results of statements at `/ksql`, which ksqlDB calls entities.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Value as Json, json};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Listing, Outline, Source, SourceKind, Statement};
 
 use super::descriptions::{self, QueryFacts};
@@ -106,7 +105,7 @@ fn function(name: &str, forms: &[Vec<String>]) -> Option<Json> {
     }))
 }
 
-fn properties(set: &BTreeMap<String, String>) -> Json {
+fn properties(set: &SortedMap<String, String>) -> Json {
     let property = |name: &str, value: &str, editable: bool| {
         let level = if editable { "QUERY" } else { "SERVER" };
         json!({ "name": name, "scope": "KSQL", "value": value, "editable": editable, "level": level })

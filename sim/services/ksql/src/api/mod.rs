@@ -6,11 +6,10 @@ pub(crate) mod entities;
 mod error;
 pub(crate) mod rows;
 
-use std::collections::BTreeMap;
-
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::Value as Json;
+use trial_sorted::SortedMap;
 use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, StatusCode, header};
 
 pub(crate) use self::error::ApiError;
@@ -71,9 +70,9 @@ impl Route {
 pub(crate) struct Arguments {
     ksql: Option<String>,
     sql: Option<String>,
-    streams_properties: Option<BTreeMap<String, Json>>,
-    properties: Option<BTreeMap<String, Json>>,
-    session_variables: Option<BTreeMap<String, Json>>,
+    streams_properties: Option<SortedMap<String, Json>>,
+    properties: Option<SortedMap<String, Json>>,
+    session_variables: Option<SortedMap<String, Json>>,
     pub command_sequence_number: Option<i64>,
     pub target: Option<String>,
     pub query_id: Option<String>,
@@ -89,11 +88,11 @@ impl Arguments {
         self.ksql.as_deref().or(self.sql.as_deref()).ok_or(ApiError::MissingField(field))
     }
 
-    pub fn properties(&self) -> Result<BTreeMap<String, String>, ApiError> {
+    pub fn properties(&self) -> Result<SortedMap<String, String>, ApiError> {
         as_texts(self.streams_properties.iter().chain(&self.properties).flatten(), "properties")
     }
 
-    pub fn variables(&self) -> Result<BTreeMap<String, String>, ApiError> {
+    pub fn variables(&self) -> Result<SortedMap<String, String>, ApiError> {
         as_texts(self.session_variables.iter().flatten(), "variables")
     }
 }
@@ -101,10 +100,10 @@ impl Arguments {
 fn as_texts<'a>(
     members: impl Iterator<Item = (&'a String, &'a Json)>,
     what: &'static str,
-) -> Result<BTreeMap<String, String>, ApiError> {
+) -> Result<SortedMap<String, String>, ApiError> {
     let text = |value: &Json| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     let given = members.filter(|(_, value)| !value.is_null());
-    let texts = BTreeMap::from_iter(given.map(|(name, value)| (name.clone(), text(value))));
+    let texts = SortedMap::from_iter(given.map(|(name, value)| (name.clone(), text(value))));
     if texts.len() > SETTINGS_MAX { Err(ApiError::TooMany { what, max: SETTINGS_MAX }) } else { Ok(texts) }
 }
 

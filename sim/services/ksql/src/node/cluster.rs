@@ -2,12 +2,12 @@
 //!
 //! A caller repeats a method with the same [`Calls`] until it is ready. The first time starts the work.
 
-use std::collections::BTreeMap;
 use std::task::{Poll, ready};
 
 use trial_client::admin::{Admin, AdminCall, AdminConfig, CallError, CallId, OffsetCall};
 use trial_node::{Io, Now, Offset, OpenError, Span, Time, TopicPartition};
 use trial_prompt::{Access, first_error, new_topic};
+use trial_sorted::SortedMap;
 use trial_sql::StatementTopic;
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 use trial_workloads::topic_name;
@@ -18,7 +18,7 @@ use crate::api::ApiError;
 /// The time for which a broker may not know of a topic that was just created or deleted.
 const PROPAGATION: Span = Span::from_secs(2);
 
-pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
+pub(crate) type Offsets = SortedMap<TopicPartition, Offset>;
 
 /// An end of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,11 +39,11 @@ pub(crate) struct Cluster {
     pub admin: Admin,
     pub id: String,
     /// Each with the time at which it came, since its caller may be gone.
-    answers: BTreeMap<CallId, (Time, Result<ResponseKind, CallError>)>,
+    answers: SortedMap<CallId, (Time, Result<ResponseKind, CallError>)>,
     /// The number of replicas of each partition, by topic.
-    topics: BTreeMap<String, Vec<usize>>,
+    topics: SortedMap<String, Vec<usize>>,
     /// The topics that this server has created or deleted, and the time until which it knows better than a broker.
-    changed: BTreeMap<String, Time>,
+    changed: SortedMap<String, Time>,
 }
 
 impl Cluster {
@@ -52,9 +52,9 @@ impl Cluster {
         Ok(Cluster {
             admin: Admin::new(config, client_id, access.bootstrap.clone())?,
             id: String::new(),
-            answers: BTreeMap::new(),
-            topics: BTreeMap::new(),
-            changed: BTreeMap::new(),
+            answers: SortedMap::new(),
+            topics: SortedMap::new(),
+            changed: SortedMap::new(),
         })
     }
 

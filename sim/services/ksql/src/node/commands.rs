@@ -1,10 +1,10 @@
 //! Creates the command topic and replays it.
 
-use std::collections::BTreeMap;
 use std::task::{Poll, ready};
 
 use trial_node::{Now, Span, Time};
 use trial_prompt::{Access, COMMAND_TOPIC, Command, Definitions, Reader, Replayed};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Query, SourceKind, SqlError, Statement, StatementTopic};
 use trial_streams::Framing;
 use trial_wire::ErrorCode;
@@ -34,7 +34,7 @@ pub(crate) struct CommandTopic {
     pub reader: Option<Reader>,
     definitions: Definitions,
     /// The place in `history` of the command that last started each query.
-    origins: BTreeMap<String, usize>,
+    origins: SortedMap<String, usize>,
     phase: Phase,
     calls: Calls,
     retry_at: Option<Time>,
@@ -57,7 +57,7 @@ impl CommandTopic {
             holdup: None,
             reader: None,
             definitions: Definitions::default(),
-            origins: BTreeMap::new(),
+            origins: SortedMap::new(),
             phase: Phase::Listing,
             calls: Calls::default(),
             retry_at: Some(Time::ZERO),

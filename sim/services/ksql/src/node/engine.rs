@@ -1,12 +1,11 @@
 //! The clients, definitions and queries that all requests share. Requests give it work, and it does the I/O.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::AdminConfig;
 use trial_client::producer::{Producer, ProducerConfig};
 use trial_node::{ConnId, Input, Io, Now, OpenError, Time};
 use trial_prompt::{Command, Reader};
 use trial_query::SchemaLink;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_workloads::App;
 
@@ -47,9 +46,9 @@ pub(crate) struct Engine {
     pub commands: CommandTopic,
     pub queries: Queries,
     /// The consumers of SELECT and PRINT, by the connection of the request.
-    pub readers: BTreeMap<ConnId, Reader>,
+    pub readers: SortedMap<ConnId, Reader>,
     /// A push query ends when it finds its entry gone.
-    pub push_queries: BTreeMap<ConnId, OpenPushQuery>,
+    pub push_queries: SortedMap<ConnId, OpenPushQuery>,
     /// The events of the last step.
     pub events: Vec<Event>,
     pub is_shutting_down: bool,
@@ -79,8 +78,8 @@ impl Engine {
             registry: SchemaLink::new(access.registry.clone()),
             commands: CommandTopic::new(config.command_replicas),
             queries: Queries::default(),
-            readers: BTreeMap::new(),
-            push_queries: BTreeMap::new(),
+            readers: SortedMap::new(),
+            push_queries: SortedMap::new(),
             events: Vec::new(),
             is_shutting_down: false,
             changing: None,

@@ -10,12 +10,11 @@ mod engine;
 mod queries;
 mod writer;
 
-use std::collections::BTreeMap;
-
 use trial_client::timeout;
 use trial_node::{Behavior, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
 use trial_prompt::{Access, query_settings};
 use trial_query::Settings;
+use trial_sorted::SortedMap;
 
 pub(crate) use self::cluster::{Calls, Cluster, LogEnd, Offsets};
 pub(crate) use self::commands::{Applied, CommandTopic};
@@ -41,7 +40,7 @@ pub(crate) struct ServerConfig {
 
 impl ServerConfig {
     /// Returns the settings of a query whose statement has these properties.
-    pub fn settings(&self, properties: &BTreeMap<String, String>) -> Result<Settings, OpenError> {
+    pub fn settings(&self, properties: &SortedMap<String, String>) -> Result<Settings, OpenError> {
         let session_ms = self.session_timeout.as_millis();
         let own = [
             // A static member takes its own place after a crash, instead of waiting for its old session to end.
@@ -58,7 +57,7 @@ impl ServerConfig {
 pub(crate) struct Server {
     pub engine: Engine,
     /// Those with a request or an open stream.
-    connections: BTreeMap<ConnId, Connection>,
+    connections: SortedMap<ConnId, Connection>,
     wake_at: Option<Time>,
     halt_at: Option<Time>,
 }
@@ -69,7 +68,7 @@ impl Node for Server {
     fn open(config: ServerConfig, _: &mut Io<'_>, now: Now) -> Result<Server, OpenError> {
         Ok(Server {
             engine: Engine::new(config, now)?,
-            connections: BTreeMap::new(),
+            connections: SortedMap::new(),
             wake_at: None,
             halt_at: None,
         })

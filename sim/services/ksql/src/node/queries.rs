@@ -1,11 +1,10 @@
 //! Keeps one instance running for each persistent query of the catalog.
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::ResetPolicy;
 use trial_node::{ConnId, Io, Now, OpenError, Span, Time};
 use trial_prompt::Command;
 use trial_query::{Instance, InstanceConfig, InstanceState};
+use trial_sorted::SortedMap;
 use trial_sql::Query;
 use trial_streams::Plan;
 use trial_workloads::App;
@@ -17,9 +16,9 @@ const RESTART_PAUSE: Span = Span::from_secs(15);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Queries {
-    running: BTreeMap<String, Running>,
+    running: SortedMap<String, Running>,
     /// The queries whose instance could not be made, with the reason.
-    unstartable: BTreeMap<String, String>,
+    unstartable: SortedMap<String, String>,
 }
 
 #[derive(Clone, Debug)]

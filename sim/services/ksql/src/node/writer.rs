@@ -1,9 +1,10 @@
 //! Produces the commands and the inserted rows of all requests.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::producer::{Producer, ProducerRecord, SendError};
 use trial_node::{ConnId, Input, Io, Now, Time};
+use trial_sorted::SortedMap;
 use trial_sql::Insert;
 use trial_wire::ErrorCode;
 use trial_workloads::topic_name;
@@ -24,8 +25,8 @@ pub(crate) struct Writer {
     /// Earlier producers that still have records.
     retired: Vec<Producer>,
     /// By topic, so that a topic without metadata holds up no other.
-    unsent: BTreeMap<String, VecDeque<Unsent>>,
-    awaited: BTreeMap<Ticket, Awaited>,
+    unsent: SortedMap<String, VecDeque<Unsent>>,
+    awaited: SortedMap<Ticket, Awaited>,
     tickets: u64,
 }
 

@@ -1,12 +1,12 @@
 //! Runs periodic jobs that consist of admin calls, one job at a time.
 
-use std::collections::BTreeMap;
 use std::fmt::Debug;
 
 use trial_client::admin::{Admin, AdminCall, CallId, NewTopic, RawCall, Recipient};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Connector, Machine, Properties};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
 use trial_workloads::conn_of;
 
@@ -57,7 +57,7 @@ impl Every {
 #[derive(Clone, Debug)]
 pub(super) struct Rounds {
     admins: Vec<(Side, Admin)>,
-    awaited: BTreeMap<(usize, CallId), usize>,
+    awaited: SortedMap<(usize, CallId), usize>,
     answers: Answers,
 }
 
@@ -66,7 +66,7 @@ impl Rounds {
         let admin =
             |side: &Side| Ok((*side, clients.admin(*side, &format!("{role}-{}-admin", side.name()))?));
         let admins = sides.iter().map(admin).collect::<Result<_, ConnectError>>()?;
-        Ok(Rounds { admins, awaited: BTreeMap::new(), answers: Vec::new() })
+        Ok(Rounds { admins, awaited: SortedMap::new(), answers: Vec::new() })
     }
 
     pub fn owns(&self, conn: ConnId) -> bool {
@@ -144,7 +144,7 @@ pub(super) struct OwnTopic {
 
 impl OwnTopic {
     pub fn new(side: Side, name: String, replication_factor: i16) -> OwnTopic {
-        let configs = BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
+        let configs = SortedMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
         let topic = NewTopic {
             name: topic_name(name),
             partitions: 1,

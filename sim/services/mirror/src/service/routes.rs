@@ -1,9 +1,9 @@
 //! Follows topics from mirror to mirror, to find their copies and to refuse circles.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_service::{Problem, ScenarioView};
+use trial_sorted::SortedMap;
 
 use super::Flow;
 use crate::policy::HEARTBEATS;
@@ -12,7 +12,7 @@ use crate::policy::HEARTBEATS;
 const COPIES_MAX: usize = 10_000;
 
 /// The partitions of each copy, by its cluster and name.
-pub(super) type Copies = BTreeMap<(String, String), u32>;
+pub(super) type Copies = SortedMap<(String, String), u32>;
 
 struct Walk<'a> {
     flows: &'a [Arc<Flow>],

@@ -1,11 +1,10 @@
 //! The table `[[mirror]]`, and the expectations about it.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
 use trial_reports::{Expectation, Subject};
+use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
 use trial_text::quantity;
 
@@ -32,7 +31,7 @@ pub struct MirrorTable {
     pub user: Option<String>,
     /// The settings of `mm2.properties` for this flow, without a prefix such as `A->B.`.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
 }
 
 fn one() -> u32 {

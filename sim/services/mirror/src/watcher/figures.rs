@@ -1,9 +1,8 @@
 //! A flow's part of a run's results.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_reports::{Mishandled, Mishandling, SuspectSetting};
 use trial_service::RunView;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;
 
 use super::flow::{FlowWatch, Pair};
@@ -16,7 +15,7 @@ const NAMES_MAX: usize = 5;
 impl FlowWatch {
     pub fn record(&self, is_done: bool) -> MirrorRecord {
         let mut total = CopyFigures::default();
-        let mut topics = BTreeMap::new();
+        let mut topics = SortedMap::new();
         for Pair { source, copy, ledger, .. } in
             self.pairs.iter().filter(|pair| !pair.ledger.originals.is_empty())
         {
@@ -30,7 +29,7 @@ impl FlowWatch {
             total.add(figures);
         }
 
-        let mut groups = BTreeMap::new();
+        let mut groups = SortedMap::new();
         for seen in &self.checkpoints {
             let name = &seen.checkpoint.group;
             let group = groups
@@ -74,7 +73,7 @@ impl FlowWatch {
                 .map(|pair| pair.source.topic.to_string())
                 .collect()
         };
-        let lists: [(BTreeSet<String>, &str, &str); 4] = [
+        let lists: [(SortedSet<String>, &str, &str); 4] = [
             (
                 topics(|it| it.is_compacted),
                 "was not judged for gaps in",
@@ -107,9 +106,9 @@ impl FlowWatch {
         remarks.chain(unjudged).collect()
     }
 
-    fn groups_without_checkpoints(&self, source: &dyn RunView) -> BTreeSet<String> {
+    fn groups_without_checkpoints(&self, source: &dyn RunView) -> SortedSet<String> {
         let flow = &self.flow;
-        let served = BTreeSet::from_iter(self.checkpoints.iter().map(|seen| &seen.checkpoint.group));
+        let served = SortedSet::from_iter(self.checkpoints.iter().map(|seen| &seen.checkpoint.group));
         let readers =
             source.committed_offsets().into_keys().filter(|(_, partition)| flow.is_judged(&partition.topic));
         readers

@@ -1,10 +1,10 @@
 //! Follows the logs of one flow's two clusters.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::view::{BrokerView, LogRecordView, ReplicaView};
 use trial_node::{Disk, Offset, Time, TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ControlType;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -19,14 +19,14 @@ type Logs<'a, 'b> = (&'a dyn BrokerView, &'b mut dyn Disk);
 pub(super) struct FlowWatch {
     pub flow: Arc<Flow>,
     /// The part that each partition of the source and of the target plays, once it is known.
-    roles: [BTreeMap<TopicIdPartition, Role>; 2],
+    roles: [SortedMap<TopicIdPartition, Role>; 2],
     pub pairs: Vec<Pair>,
     /// The indexes of the pairs, by the names of their copies.
-    by_copy: BTreeMap<TopicPartition, usize>,
+    by_copy: SortedMap<TopicPartition, usize>,
     checkpoints_tail: Tail,
     pub checkpoints: Vec<SeenCheckpoint>,
     /// The last translated offset of each group in each pair.
-    translated: BTreeMap<(String, usize), Offset>,
+    translated: SortedMap<(String, usize), Offset>,
     pub lag: LagSeries,
     /// The records that wait for their copies: now, and at most since the last sample.
     waiting: u64,
@@ -66,10 +66,10 @@ impl FlowWatch {
             flow,
             roles: Default::default(),
             pairs: Vec::new(),
-            by_copy: BTreeMap::new(),
+            by_copy: SortedMap::new(),
             checkpoints_tail: Tail::default(),
             checkpoints: Vec::new(),
-            translated: BTreeMap::new(),
+            translated: SortedMap::new(),
             lag: LagSeries::default(),
             waiting: 0,
             recent_waiting_max: 0,

@@ -2,9 +2,8 @@
 //!
 //! It sees only the two logs. A record of the target that equals none of the source is somebody else's.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, ProducerId, Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 
 /// A record that has come below its partition's high watermark.
 #[derive(Clone, Copy, Debug)]
@@ -49,12 +48,12 @@ pub(super) struct Ledger {
     /// True if the mirror leaves out aborted records.
     reads_committed: bool,
     pub originals: Vec<Original>,
-    open_on_source: BTreeMap<ProducerId, Vec<usize>>,
-    open_on_target: BTreeMap<ProducerId, Vec<Seen>>,
+    open_on_source: SortedMap<ProducerId, Vec<usize>>,
+    open_on_target: SortedMap<ProducerId, Vec<Seen>>,
     /// The indexes of the aborted originals, ascending.
     aborted: Vec<usize>,
     /// The originals by content. It is filled only when a copy is not the one that was due.
-    by_content: BTreeSet<(u64, usize)>,
+    by_content: SortedSet<(u64, usize)>,
 
     /// The index after the original that was copied last, and after the furthest one.
     next: usize,

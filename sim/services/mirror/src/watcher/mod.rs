@@ -10,7 +10,6 @@ mod tests;
 mod verdict;
 
 use std::any::Any;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_connect::{Worker, WorkersWatch};
@@ -18,6 +17,7 @@ use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
 use trial_reports::{Account, ServiceRecord};
 use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, Watcher};
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 use self::flow::FlowWatch;
@@ -73,7 +73,7 @@ fn work_left((watch, workers): &(FlowWatch, WorkersWatch), run: &dyn RunView) ->
     let tasks =
         healthy.iter().filter_map(|process| process.node.downcast::<Worker>()).flat_map(Worker::tasks);
     let copying = tasks.filter_map(|task| (task.source()? as &dyn Any).downcast_ref::<CopyTask>());
-    let positions: BTreeMap<&TopicPartition, Option<Offset>> =
+    let positions: SortedMap<&TopicPartition, Option<Offset>> =
         copying.flat_map(CopyTask::positions).collect();
     let ends = source.log_ends();
 

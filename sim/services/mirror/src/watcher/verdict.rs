@@ -3,6 +3,7 @@
 use trial_node::{Offset, Property, Time};
 use trial_reports::{Account, ChainStep, ClientPeriod, SuspectSetting};
 use trial_service::{CauseScope, ServiceViolation};
+use trial_sorted::Sort;
 use trial_text::format::counted;
 
 use super::flow::{FlowWatch, Pair, SeenCheckpoint};
@@ -105,7 +106,7 @@ impl FlowWatch {
         steps.extend(
             truncated_at.map(|at| (at, format!("{} on {} lost committed records", pair.copy, flow.to))),
         );
-        steps.sort();
+        steps.stable_sort();
 
         let at = deletion.map(|it| it.at).or(truncated_at).or(jump.map(|jump| jump.at)).unwrap_or(now);
         let summary = format!(

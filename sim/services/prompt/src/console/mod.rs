@@ -3,11 +3,10 @@
 mod reader;
 mod writer;
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
 use trial_node::{ConnId, Endpoint, Input, Io, Node, Now, OpenError, Time};
 use trial_query::{Instance, SchemaLink};
+use trial_sorted::SortedMap;
 use trial_streams::KnownSchemas;
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::{App, conn_of};
@@ -26,12 +25,12 @@ pub struct Access {
     /// The instances of its schema registry, if it has one.
     pub registry: Vec<Endpoint>,
     /// The SASL properties of every client.
-    pub login: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
 }
 
 impl Access {
     /// Returns the login with further client properties.
-    pub fn properties(&self, more: &[(&str, &str)]) -> BTreeMap<String, String> {
+    pub fn properties(&self, more: &[(&str, &str)]) -> SortedMap<String, String> {
         let more = more.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
         self.login.clone().into_iter().chain(more).collect()
     }
@@ -42,7 +41,7 @@ impl Access {
 pub struct Console {
     pub(crate) access: Access,
     pub(crate) admin: Admin,
-    pub(crate) answers: BTreeMap<CallId, Result<ResponseKind, CallError>>,
+    pub(crate) answers: SortedMap<CallId, Result<ResponseKind, CallError>>,
     pub(crate) writer: Writer,
     pub(crate) registry: SchemaLink,
     /// The consumer of the running SELECT or PRINT.
@@ -50,7 +49,7 @@ pub struct Console {
     /// A reader to close in the next step.
     retired: Option<Reader>,
     /// The persistent queries, by application id.
-    pub(crate) instances: BTreeMap<String, Instance>,
+    pub(crate) instances: SortedMap<String, Instance>,
     /// Asks for a step at once.
     pub(crate) has_work: bool,
 }
@@ -105,12 +104,12 @@ impl Console {
         let config = AdminConfig::from_properties(&access.login)?;
         Ok(Console {
             admin: Admin::new(config, client_id(), access.bootstrap.clone())?,
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
             writer: Writer::new(&access)?,
             registry: SchemaLink::new(access.registry.clone()),
             reader: None,
             retired: None,
-            instances: BTreeMap::new(),
+            instances: SortedMap::new(),
             has_work: false,
             access,
         })

@@ -1,11 +1,12 @@
 //! Reads committed records without a group, and merges their partitions by time.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
 use trial_query::SchemaLink;
+use trial_sorted::SortedMap;
 use trial_streams::{Framing, Header};
 use trial_wire::ErrorCode;
 
@@ -59,7 +60,7 @@ impl Reader {
     /// Starts on the partitions in `ends`, at their beginning or else at those offsets.
     pub fn new(
         access: &Access,
-        ends: &BTreeMap<TopicPartition, Offset>,
+        ends: &SortedMap<TopicPartition, Offset>,
         from_start: bool,
         framing_of: impl Fn(&str) -> Framing,
     ) -> Result<Reader, OpenError> {
@@ -104,7 +105,7 @@ impl Reader {
     }
 
     /// Ignores all records from these offsets on.
-    pub fn stop_at(&mut self, ends: &BTreeMap<TopicPartition, Offset>) {
+    pub fn stop_at(&mut self, ends: &SortedMap<TopicPartition, Offset>) {
         self.is_bounded = true;
         for Partition { tp, end, unread, unresolved, .. } in &mut self.partitions {
             *end = ends.get(tp).copied().unwrap_or(*end);

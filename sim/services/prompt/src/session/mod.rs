@@ -10,11 +10,11 @@ mod settings;
 mod settle;
 mod testing;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use trial_node::{Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_sql::{Catalog, Insert, SqlError, Statement, StatementText};
 use trial_streams::Plan;
 
@@ -64,11 +64,11 @@ pub struct SqlSession {
     output: ResultWriter,
     catalog: Catalog,
     /// The plans of the persistent queries by id, the scenario's included.
-    plans: BTreeMap<String, Plan>,
+    plans: SortedMap<String, Plan>,
     /// The queries whose skipped records the user has been told about.
-    reported: BTreeSet<String>,
+    reported: SortedSet<String>,
     /// The same for results that could not be computed.
-    reported_failures: BTreeSet<String>,
+    reported_failures: SortedSet<String>,
     /// The topic of the previous statement, if that was an INSERT.
     inserting_into: Option<String>,
     read_script: fn(&str) -> Result<String, String>,
@@ -116,12 +116,12 @@ impl SqlSession {
         let PromptOptions { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } =
             options;
         SqlSession {
-            link: Link { cluster, interrupt, is_closing: false, topics: BTreeMap::new() },
+            link: Link { cluster, interrupt, is_closing: false, topics: SortedMap::new() },
             output: ResultWriter::new(format, terminal),
             plans: catalog.queries().map(|query| (query.id.clone(), Plan::clone(&query.plan))).collect(),
             catalog,
-            reported: BTreeSet::new(),
-            reported_failures: BTreeSet::new(),
+            reported: SortedSet::new(),
+            reported_failures: SortedSet::new(),
             inserting_into: None,
             read_script,
             script_depth: 0,

@@ -1,9 +1,8 @@
 //! Waits for persistent queries to catch up, so that a SELECT sees the effect of every earlier INSERT.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Offset, Span, TopicPartition};
 use trial_query::{Instance, InstanceState, InstanceView, TaskRole};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{PartitionCounts, Plan, TopicId};
 
 use super::SqlSession;
@@ -13,12 +12,12 @@ use crate::link::PATIENCE;
 /// The time between two looks at a query's instances.
 const POLL_INTERVAL: Span = Span::from_millis(5);
 
-type Offsets = BTreeMap<TopicPartition, Offset>;
+type Offsets = SortedMap<TopicPartition, Offset>;
 
 impl SqlSession {
     /// Waits for these queries, each after those that feed it.
     pub(super) fn settle(&mut self, ids: Vec<String>) -> Result<(), PromptError> {
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         ids.iter().try_for_each(|id| self.settle_from_upstream(id, &mut seen))
     }
 
@@ -40,7 +39,7 @@ impl SqlSession {
         })
     }
 
-    fn settle_from_upstream(&mut self, id: &str, seen: &mut BTreeSet<String>) -> Result<(), PromptError> {
+    fn settle_from_upstream(&mut self, id: &str, seen: &mut SortedSet<String>) -> Result<(), PromptError> {
         let Some(plan) = self.plans.get(id).filter(|_| seen.insert(id.to_owned())).cloned() else {
             return Ok(());
         };
@@ -75,7 +74,7 @@ impl SqlSession {
     }
 
     fn await_commit(&mut self, id: &str) -> Result<(), PromptError> {
-        let mut due = BTreeMap::new();
+        let mut due = SortedMap::new();
         self.watch(id, |instances, views| {
             let waiting = instances.iter().zip(views).filter(|(instance, view)| {
                 *due.entry(view.name.clone()).or_insert(instance.next_commit()) == instance.next_commit()

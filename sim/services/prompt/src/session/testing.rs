@@ -4,10 +4,9 @@
 //! - The catalog sees each topic as it was declared, while all topics really have the same number of partitions.
 //! - A query does not read the rows from before its start.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, Span, TopicPartition};
 use trial_query::{InstanceState, Settings};
+use trial_sorted::{Sort, SortedMap};
 use trial_sql::{Catalog, Insert, Row, SchemaAnswer, SchemaRequest, Source, StatementTopic, StoredSchema};
 use trial_streams::{Framing, Plan};
 
@@ -26,14 +25,14 @@ const ROUNDS_MAX: usize = 100;
 pub(super) struct TestMode {
     partitions: u32,
     /// The numbers of partitions and replicas that statements have asked for, by topic.
-    declared: BTreeMap<String, [u32; 2]>,
+    declared: SortedMap<String, [u32; 2]>,
     clock_ms: i64,
     has_run_at_least_once: bool,
 }
 
 /// The next offset that [`SqlSession::read_rows`] returns, by partition.
 #[derive(Debug, Default)]
-pub struct ReadOffsets(BTreeMap<i32, i64>);
+pub struct ReadOffsets(SortedMap<i32, i64>);
 
 impl SqlSession {
     /// Opens a session in which every new topic gets this many partitions.
@@ -75,7 +74,7 @@ impl SqlSession {
     /// # Errors
     /// If one of them has failed or is stuck, or if they keep feeding each other.
     pub fn come_to_rest(&mut self) -> Result<(), PromptError> {
-        let mut inputs = BTreeMap::new();
+        let mut inputs = SortedMap::new();
         for plan in self.plans.values() {
             inputs.extend(self.inputs(plan)?);
         }
@@ -106,7 +105,7 @@ impl SqlSession {
         self.scan(&Scan { topics, from_start: true, follows: false, limit: None }, &mut unread)?;
 
         // A merge by time would restore an order between partitions that no consumer is promised.
-        unread.records.sort_by_key(|record| record.tp.partition);
+        unread.records.stable_sort_by_key(|record| record.tp.partition);
         let schemas = self.link.cluster.console().schemas();
         let rows = unread.records.iter().map(|record| {
             let row = source.row(

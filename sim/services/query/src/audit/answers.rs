@@ -1,8 +1,7 @@
 //! Compares answers to pull queries with the fold, at the point of the input at which they were given.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Offset;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Plan, Record, StoreId, Task, TopicId};
 
 use crate::pull::{self, ActiveAnswer};
@@ -49,7 +48,7 @@ impl<'a> Answers<'a> {
 
     /// Returns the wrong answers. The pending ones may rest on work that was never committed, unless the fold
     /// `is_complete`.
-    pub fn finish(&mut self, tasks: &BTreeMap<TaskId, Task>, is_complete: bool) -> Vec<(TaskId, String)> {
+    pub fn finish(&mut self, tasks: &SortedMap<TaskId, Task>, is_complete: bool) -> Vec<(TaskId, String)> {
         for it in self.pending.drain(..).filter(|_| is_complete) {
             let unused = Task::new(self.plan, it.task.sub_topology, 0);
             self.wrong.extend(it.mismatch(tasks.get(&it.task).unwrap_or(&unused)));
@@ -63,7 +62,7 @@ impl Pending<'_> {
         let ActiveAnswer { store, keys, rows, .. } = self.answer;
         let folded = pull::rows(task, self.store, keys.as_deref());
         let [answered, folded] = [rows, &folded].map(|rows| {
-            BTreeSet::from_iter(rows.iter().map(|Record { key, window, value, .. }| (key, window, value)))
+            SortedSet::from_iter(rows.iter().map(|Record { key, window, value, .. }| (key, window, value)))
         });
         let (key, ..) = answered.symmetric_difference(&folded).next()?;
         let key = super::shown(Some(key.to_string().as_bytes()));

@@ -1,11 +1,10 @@
 //! Repeats an application's committed work on tasks that never fail.
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::ResetPolicy;
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_coordinator::group::record::GroupRecord;
 use trial_node::{Offset, Time};
+use trial_sorted::SortedMap;
 use trial_streams::{Emitted, Task, TopicId, TopicKind};
 
 use super::answers::Answers;
@@ -20,16 +19,16 @@ pub(super) struct Fold<'a> {
     pub account: &'a Account,
     pub logs: &'a Logs,
     pub ending: &'a Ending<'a>,
-    pub tasks: BTreeMap<TaskId, Task>,
+    pub tasks: SortedMap<TaskId, Task>,
     /// The output, apart from changelogs.
     pub emitted: Vec<Output>,
     /// The inputs that each task processed more than once.
-    pub repeated: BTreeMap<TaskId, Vec<(TopicId, Offset)>>,
+    pub repeated: SortedMap<TaskId, Vec<(TopicId, Offset)>>,
     /// The start of each task's first tenure whose work was repeated.
-    pub repeated_since: BTreeMap<TaskId, Time>,
+    pub repeated_since: SortedMap<TaskId, Time>,
     pub sightings: Sightings<'a>,
     /// The next offset of each input.
-    next: BTreeMap<(TopicId, i32), Offset>,
+    next: SortedMap<(TopicId, i32), Offset>,
     answers: Answers<'a>,
 }
 
@@ -78,7 +77,7 @@ impl<'a> Fold<'a> {
         let commits = fold.commits(outcome);
         fold.count_abandoned_work(&commits, outcome);
 
-        let mut batches = BTreeMap::new();
+        let mut batches = SortedMap::new();
         for commit in commits {
             let tenure = &account.tenures[&commit.tenure];
             let left = batches.entry(commit.tenure).or_insert_with(|| tenure.batches().zip(1..).peekable());

@@ -1,10 +1,10 @@
 //! Copies records from the brokers' logs as they are committed, before retention or compaction can remove them.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{Disk, DiskError, Offset, ProducerId};
+use trial_sorted::SortedMap;
 use trial_streams::{Plan, Store, StoreId, TopicId};
 use trial_wire::{ControlType, Uuid};
 
@@ -13,7 +13,7 @@ use crate::journal::InputHeaders;
 
 /// The partitions of the watched topics.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Logs(pub BTreeMap<String, BTreeMap<i32, PartitionLog>>);
+pub(super) struct Logs(pub SortedMap<String, SortedMap<i32, PartitionLog>>);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartitionLog {
@@ -22,7 +22,7 @@ pub(super) struct PartitionLog {
     end: Offset,
     pub records: Vec<Written>,
     /// The indexes of the records in each open transaction.
-    open: BTreeMap<ProducerId, Vec<usize>>,
+    open: SortedMap<ProducerId, Vec<usize>>,
     arena: Arena,
 }
 

@@ -1,8 +1,7 @@
 //! Finds the input records behind an application's dropped records and its failure.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, Span, Time};
+use trial_sorted::{Sort, SortedMap};
 use trial_streams::{Emitted, RecordError, Task, TopicId, TopicKind};
 use trial_wire::ErrorCode;
 
@@ -110,7 +109,7 @@ struct Advance<'a> {
 /// Watches the fold's tasks as they process records.
 #[derive(Default)]
 pub(super) struct Sightings<'a> {
-    latest_advances: BTreeMap<TaskId, Advance<'a>>,
+    latest_advances: SortedMap<TaskId, Advance<'a>>,
     worst_advance: Option<Advance<'a>>,
     /// The first late record, with the stream time.
     late: Option<(Processed<'a>, i64)>,
@@ -270,7 +269,7 @@ impl<'a> Fold<'a> {
     /// Finds the first of the source records whose event time is furthest from that of most.
     fn oddest_time(&self) -> Option<Processed<'a>> {
         let mut times = Vec::from_iter(self.source_records().map(|(_, event_ms)| event_ms));
-        times.sort_unstable();
+        times.stable_sort();
         let median = *times.get(times.len() / 2)?;
 
         let furthest = times.iter().map(|time| time.abs_diff(median)).max()?;

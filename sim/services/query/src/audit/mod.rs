@@ -13,11 +13,10 @@ mod stores;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, ProducerId, Span, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Counts, KnownSchemas, Plan, Task};
 
 use crate::journal::{Entry, Step, TenureId};
@@ -60,7 +59,7 @@ pub struct Outcome {
     /// The totals of the committed work.
     pub counts: Counts,
     /// The same for each task.
-    pub tasks: BTreeMap<TaskId, Counts>,
+    pub tasks: SortedMap<TaskId, Counts>,
     /// The records committed to its sinks.
     pub outputs: u64,
     /// The records whose processing was not committed, and so had to be repeated.
@@ -145,9 +144,9 @@ pub struct Audit {
 struct Account {
     plan: Plan,
     settings: Settings,
-    producers: BTreeSet<ProducerId>,
+    producers: SortedSet<ProducerId>,
     schemas: KnownSchemas,
-    tenures: BTreeMap<TenureId, TenureAccount>,
+    tenures: SortedMap<TenureId, TenureAccount>,
 }
 
 #[derive(Clone, Debug)]
@@ -171,14 +170,14 @@ impl Audit {
     /// Adds an application, before the run starts.
     pub fn watch(&mut self, plan: &Plan, settings: &Settings) {
         let topics = plan.topics().iter().map(|topic| topic.name.as_str()).chain([CONSUMER_OFFSETS]);
-        self.logs.0.extend(topics.map(|name| (name.to_owned(), BTreeMap::new())));
+        self.logs.0.extend(topics.map(|name| (name.to_owned(), SortedMap::new())));
         self.outcomes.push(Outcome { application: plan.application_id().to_owned(), ..Outcome::default() });
         self.accounts.push(Account {
             plan: plan.clone(),
             settings: settings.clone(),
             producers: (!settings.producer.idempotence).then_some(ProducerId::NONE).into_iter().collect(),
             schemas: KnownSchemas::default(),
-            tenures: BTreeMap::new(),
+            tenures: SortedMap::new(),
         });
     }
 

@@ -1,9 +1,8 @@
 //! Compares the records in sinks and repartition topics with those of the fold.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_client::producer::partition_for_key;
 use trial_node::Time;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Route, TopicId, TopicKind};
 
 use super::fold::{Fold, Output};
@@ -28,7 +27,7 @@ struct Copies {
 
 pub(super) fn compare(fold: &Fold<'_>, outcome: &mut Outcome) {
     let sinks = fold.account.plan.sub_topologies().iter().flat_map(|part| &part.sinks);
-    for topic in BTreeSet::from_iter(sinks) {
+    for topic in SortedSet::from_iter(sinks) {
         compare_topic(fold, *topic, outcome);
     }
 }
@@ -82,8 +81,8 @@ fn compare_topic(fold: &Fold<'_>, id: TopicId, outcome: &mut Outcome) {
     }
 }
 
-fn histories<'a>(fold: &'a Fold<'_>, topic: TopicId) -> BTreeMap<Option<&'a [u8]>, KeyHistory<'a>> {
-    let mut keys: BTreeMap<_, KeyHistory<'_>> = BTreeMap::new();
+fn histories<'a>(fold: &'a Fold<'_>, topic: TopicId) -> SortedMap<Option<&'a [u8]>, KeyHistory<'a>> {
+    let mut keys: SortedMap<_, KeyHistory<'_>> = SortedMap::new();
     for (partition, written) in fold.logs.committed(&fold.account.plan.topic(topic).name) {
         if fold.account.producers.contains(&written.producer) {
             keys.entry(written.record.key.as_deref()).or_default().written.push((partition, &written.record));
@@ -96,8 +95,8 @@ fn histories<'a>(fold: &'a Fold<'_>, topic: TopicId) -> BTreeMap<Option<&'a [u8]
 }
 
 impl KeyHistory<'_> {
-    fn copies(&self, by_timestamp: bool) -> BTreeMap<(Option<&[u8]>, Option<i64>), Copies> {
-        let mut all: BTreeMap<_, Copies> = BTreeMap::new();
+    fn copies(&self, by_timestamp: bool) -> SortedMap<(Option<&[u8]>, Option<i64>), Copies> {
+        let mut all: SortedMap<_, Copies> = SortedMap::new();
         for (_, record) in &self.written {
             all.entry((record.value.as_deref(), by_timestamp.then_some(record.timestamp)))
                 .or_default()

@@ -1,9 +1,8 @@
 //! Compares each store's changelog with the fold and the active store, and that with its standbys.
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use trial_node::Time;
+use trial_sorted::SortedSet;
 use trial_streams::{Store, Task};
 
 use super::fold::Fold;
@@ -21,7 +20,7 @@ pub(super) fn compare(fold: &Fold<'_>, instances: &[&Instance], outcome: &mut Ou
 fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome: &mut Outcome) {
     let plan = &fold.account.plan;
     let is_exact = fold.is_exact(task, Time::MAX);
-    let touched = if is_exact { Some(BTreeSet::new()) } else { touched_keys(fold, task) };
+    let touched = if is_exact { Some(SortedSet::new()) } else { touched_keys(fold, task) };
 
     for (store, changelog) in task.logged_stores(plan) {
         let mut check = |property, one: &Store, other: &Store, between: String| {
@@ -59,7 +58,7 @@ fn compare_task(fold: &Fold<'_>, task: TaskId, instances: &[&Instance], outcome:
 }
 
 /// Returns the only keys that at-least-once may have changed. `None` if windows or joins can spread the damage.
-fn touched_keys(fold: &Fold<'_>, task: TaskId) -> Option<BTreeSet<Bytes>> {
+fn touched_keys(fold: &Fold<'_>, task: TaskId) -> Option<SortedSet<Bytes>> {
     let plan = &fold.account.plan;
     let part = &plan.sub_topologies()[task.sub_topology];
     let is_table = |(store, _)| plan.store(store).is_plain_table();
@@ -70,7 +69,7 @@ fn touched_keys(fold: &Fold<'_>, task: TaskId) -> Option<BTreeSet<Bytes>> {
     {
         return None;
     }
-    let mut keys = BTreeSet::new();
+    let mut keys = SortedSet::new();
     for &(topic, offset) in fold.repeated.get(&task)? {
         let record =
             &fold.logs.range(&plan.topic(topic).name, task.partition, offset..offset + 1).first()?.record;
@@ -84,11 +83,11 @@ fn touched_keys(fold: &Fold<'_>, task: TaskId) -> Option<BTreeSet<Bytes>> {
     Some(keys)
 }
 
-fn differing_keys<'a>(one: &'a Store, other: &'a Store) -> BTreeSet<&'a [u8]> {
+fn differing_keys<'a>(one: &'a Store, other: &'a Store) -> SortedSet<&'a [u8]> {
     if one == other {
-        return BTreeSet::new();
+        return SortedSet::new();
     }
     let [one, other] =
-        [one, other].map(|store| BTreeSet::from_iter(store.entries().filter(|entry| entry.1.is_some())));
-    BTreeSet::from_iter(one.symmetric_difference(&other).map(|(key, ..)| *key))
+        [one, other].map(|store| SortedSet::from_iter(store.entries().filter(|entry| entry.1.is_some())));
+    SortedSet::from_iter(one.symmetric_difference(&other).map(|(key, ..)| *key))
 }

@@ -142,7 +142,7 @@ impl Rig {
     }
 
     fn violated(self) -> Vec<Property> {
-        BTreeSet::from_iter(self.outcome().violations.into_iter().map(|(property, _)| property))
+        SortedSet::from_iter(self.outcome().violations.into_iter().map(|(property, _)| property))
             .into_iter()
             .collect()
     }

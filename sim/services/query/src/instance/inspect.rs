@@ -1,10 +1,10 @@
 //! Reads an instance's state and stores from outside.
 
 use std::cmp::max_by_key;
-use std::collections::BTreeMap;
 
 use trial_client::producer::partition_for_key;
 use trial_node::{Offset, Time};
+use trial_sorted::SortedMap;
 use trial_streams::{Plan, Record, StoreId, Value};
 use trial_workloads::AssignedPartition;
 
@@ -78,7 +78,7 @@ impl Instance {
         let Some(keys) = keys.filter(|_| spec.is_partitioned_by_key()) else {
             return Some((0..count).map(|partition| answer(partition, keys)).collect());
         };
-        let mut by_partition: BTreeMap<usize, Vec<Value>> = BTreeMap::new();
+        let mut by_partition: SortedMap<usize, Vec<Value>> = SortedMap::new();
         for (key, bytes) in keys.iter().filter_map(|key| Some((key, spec.partition_key(key).ok()?))) {
             by_partition.entry(partition_for_key(&bytes, count)).or_default().push(key.clone());
         }

@@ -9,11 +9,10 @@ mod rebalance;
 mod restore;
 mod streams_group;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_client::admin::{Admin, CallId};
 use trial_client::consumer::{Consumer, ConsumerEvent};
 use trial_node::{ConnId, DecisionPace, Input, Io, Now, OpenError, ProducerId, Span, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Emitted, PartitionCounts, TopicId};
 use trial_wire::ErrorCode;
 use trial_workloads::{App, ClientView, conn_of, topic_name};
@@ -50,7 +49,7 @@ pub struct Instance {
     directory: StateDirectory,
     /// Empty until the topics are known.
     pub(crate) counts: PartitionCounts,
-    pub(crate) tasks: BTreeMap<TaskId, LocalTask>,
+    pub(crate) tasks: SortedMap<TaskId, LocalTask>,
     /// The tasks of all members, as of the last rebalance.
     placements: Vec<Placement>,
     session: ConsumerSession,
@@ -81,18 +80,18 @@ struct ConsumerSession {
     /// The member has its assignment and is not rejoining. Otherwise the group would refuse a commit.
     stable: bool,
     /// The task and the number of its input, by the consumer's partition index.
-    inputs: BTreeMap<usize, (TaskId, usize)>,
+    inputs: SortedMap<usize, (TaskId, usize)>,
     /// The partitions to give up after the next commit.
     revoking: Vec<usize>,
     rejoin_at: Option<Time>,
     /// The repartition inputs that are being moved to their start.
-    rewound: BTreeSet<usize>,
+    rewound: SortedSet<usize>,
     /// The time until which a shutdown waits for the open transaction to be aborted.
     abort_by: Time,
     commit: Option<Commit>,
     commit_at: Time,
     purge_at: Time,
-    end_lookups: BTreeMap<CallId, (TaskId, TopicId)>,
+    end_lookups: SortedMap<CallId, (TaskId, TopicId)>,
     producer_id: Option<ProducerId>,
 }
 
@@ -111,7 +110,7 @@ impl Instance {
             link: SchemaLink::new(config.registry.clone()),
             directory: StateDirectory::new(config.plan.application_id()),
             counts: PartitionCounts { topics: Vec::new(), tasks: Vec::new() },
-            tasks: BTreeMap::new(),
+            tasks: SortedMap::new(),
             placements: Vec::new(),
             session: ConsumerSession::default(),
             journal: Journal::new(config.audited),

@@ -1,11 +1,10 @@
 //! Takes part in a streams group (KIP-1071), whose coordinator creates the internal topics and assigns the tasks.
 
-use std::collections::BTreeSet;
-
 use trial_client::consumer::{StreamsApplication, StreamsTask};
 use trial_client::errors;
 use trial_client::network::TopicSlot;
 use trial_node::{Io, Now};
+use trial_sorted::SortedSet;
 use trial_streams::{SubTopology, TopicId, TopicKind};
 use trial_wire::messages::streams_group_heartbeat_request as wire;
 use trial_wire::messages::streams_group_heartbeat_response::TopicPartition;
@@ -100,7 +99,7 @@ impl Instance {
     /// Returns the tasks of the last assignment, if the group is a streams group.
     pub(super) fn assigned_tasks(&self) -> Option<Result<Placement, Interruption>> {
         let assigned = &self.consumer.streams()?.tasks;
-        let ids = |tasks: &BTreeSet<StreamsTask>| -> BTreeSet<TaskId> {
+        let ids = |tasks: &SortedSet<StreamsTask>| -> SortedSet<TaskId> {
             tasks.iter().map(|&(sub_topology, partition)| TaskId { sub_topology, partition }).collect()
         };
         let own = Placement {
@@ -109,7 +108,7 @@ impl Instance {
             ..Placement::default()
         };
 
-        let known = BTreeSet::from_iter(self.all_tasks());
+        let known = SortedSet::from_iter(self.all_tasks());
         Some(if own.active.is_subset(&known) && own.standby.is_subset(&known) {
             Ok(own)
         } else {
@@ -138,9 +137,9 @@ impl Instance {
     }
 
     /// Returns the tasks that read some partitions.
-    fn readers(&self, inputs: &[TopicPartition]) -> BTreeSet<TaskId> {
+    fn readers(&self, inputs: &[TopicPartition]) -> SortedSet<TaskId> {
         let plan = &self.config.plan;
-        let mut tasks = BTreeSet::new();
+        let mut tasks = SortedSet::new();
         for TopicPartition { topic, partitions, .. } in inputs {
             let reads =
                 |part: &SubTopology| plan.topic_id(topic).is_some_and(|id| part.sources.contains(&id));

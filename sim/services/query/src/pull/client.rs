@@ -1,8 +1,7 @@
 //! Repeats a pull query. It asks any instance first, and then those that hold the partitions still missing.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_streams::{Record, Value};
 
 use super::PartitionAnswer;
@@ -46,7 +45,7 @@ pub struct PullStats {
     /// The time of that answer, in milliseconds since the epoch.
     pub last_wall_ms: i64,
     /// The last answer for each partition that the audit can compare with the input.
-    pub(crate) active_answers: BTreeMap<i32, ActiveAnswer>,
+    pub(crate) active_answers: SortedMap<i32, ActiveAnswer>,
 }
 
 /// The rows that an active task had at known positions in its inputs.
@@ -70,7 +69,7 @@ pub(crate) struct PullClient {
     request: Option<(ConnId, Time)>,
     tried: Vec<String>,
     /// The best answer so far for each partition; `None` until an instance has responded.
-    partitions: Option<BTreeMap<i32, PartitionAnswer>>,
+    partitions: Option<SortedMap<i32, PartitionAnswer>>,
 }
 
 impl PullClient {
@@ -142,7 +141,7 @@ impl PullClient {
     }
 
     fn next_host(&self) -> Option<&String> {
-        let known = || self.partitions.iter().flat_map(BTreeMap::values);
+        let known = || self.partitions.iter().flat_map(SortedMap::values);
         let active = known().filter(|it| !it.is_current).flat_map(|it| &it.active);
         let standbys = known().filter(|it| it.rows.is_none()).flat_map(|it| &it.standbys);
         let lacks_route =

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 use trial_reports::draw::{LAG_CURVES_MAX, TimeAxis, lag_chart};
 use trial_reports::layout::{Block, Cell, Column, Section, Table, Text, shortened};
 use trial_reports::{ResultSet, RunRecord};
+use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, moment, span};
 
 use super::{QueryRecord, TaskRecord, topology};
@@ -41,7 +42,7 @@ fn entry(query: &QueryRecord, run: &RunRecord, time: TimeAxis) -> Vec<Block> {
 
 fn lag(tasks: &[TaskRecord], run: &RunRecord, time: TimeAxis) -> Block {
     let mut tasks = Vec::from_iter(tasks);
-    tasks.sort_by_key(|task| Reverse(task.lag_max()));
+    tasks.stable_sort_by_key(|task| Reverse(task.lag_max()));
     let worst = tasks.iter().take(LAG_CURVES_MAX).map(|task| (task.id.as_str(), task.lag.as_slice()));
     let highest = tasks.first().map_or(0, |task| task.lag_max());
 

@@ -1,10 +1,9 @@
 //! Compiles the SQL of a `[[query]]`.
 
-use std::collections::BTreeMap;
-
 use trial_node::OpenError;
 use trial_node::config::{Value, properties};
 use trial_service::{Problem, ScenarioTopic, ScenarioView, Spanned};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Caveat, Insert, Statement};
 use trial_streams::{COMPILER_SETTINGS, Plan};
 use trial_workloads::topic_name;
@@ -184,7 +183,7 @@ impl Compiler<'_> {
         })
     }
 
-    fn properties(&self) -> BTreeMap<String, String> {
+    fn properties(&self) -> SortedMap<String, String> {
         let mut all = self.scenario.login(self.entry.user.as_deref());
         all.insert("replication.factor".to_owned(), self.replication_factor().to_string());
         let set = self

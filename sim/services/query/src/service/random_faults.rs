@@ -1,6 +1,7 @@
 //! Picks the parts of `expect.queries` that must hold under random faults.
 
 use toml::{Table, Value};
+use trial_sorted::Sort;
 
 use super::{QueryDeployment, QueryEntry};
 
@@ -43,7 +44,7 @@ pub(super) fn keep_expectations(queries: &QueryDeployment, written: &Table, runs
     {
         expect.insert("queries".to_owned(), kept.into());
     }
-    dropped.sort();
+    dropped.stable_sort();
     dropped.dedup();
     dropped
 }

@@ -1,13 +1,12 @@
 //! Stands in for the registry while a scenario is read, since the registry does not run yet.
 
-use std::collections::BTreeMap;
-
 use trial_service::ScenarioView;
+use trial_sorted::SortedMap;
 use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
 
 /// The subjects that the statements so far will have registered. Others have the schema that a workload starts with.
 #[derive(Default)]
-pub(super) struct PlannedSubjects(BTreeMap<String, StoredSchema>);
+pub(super) struct PlannedSubjects(SortedMap<String, StoredSchema>);
 
 impl PlannedSubjects {
     pub fn answer(&mut self, request: &SchemaRequest, scenario: &dyn ScenarioView) -> SchemaAnswer {

@@ -1,11 +1,10 @@
 //! `[[query]]`: a stream program and the instances that run it.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_node::config::Value;
 use trial_node::{Span, Time};
 use trial_service::{NamedFile, Process, ScenarioView};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, PullQuery, Source};
 use trial_streams::Plan;
 use trial_text::quantity;
@@ -41,7 +40,7 @@ pub struct QueryEntry {
     pub user: Option<String>,
     /// Kafka Streams configs. They override `SET` statements.
     #[serde(default)]
-    pub config: BTreeMap<String, Value>,
+    pub config: SortedMap<String, Value>,
     /// The compiled statements.
     #[serde(skip)]
     pub(crate) program: Program,

@@ -3,14 +3,13 @@
 mod version;
 mod without_effect;
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::{Assignor, ConsumerConfig, GroupProtocol};
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::advice_if_unknown;
 use trial_client::properties::{ClientKind, Properties, Translation, invalid};
 use trial_node::config::plain_value;
 use trial_node::{OpenError, Span};
+use trial_sorted::SortedMap;
 use trial_streams::{COMPILER_SETTINGS, standard_setting_name};
 use trial_text::{folded, nearest};
 pub use version::VersionNeed;
@@ -56,7 +55,7 @@ const OF_CLASSIC_GROUPS: [&str; 6] = [
 const CLIENT_PREFIXES: [&str; 5] =
     ["producer.", "consumer.", "main.consumer.", "restore.consumer.", "admin."];
 
-type Given = BTreeMap<String, String>;
+type Given = SortedMap<String, String>;
 
 /// The settings of an application, with Kafka Streams' names and defaults.
 #[derive(Clone, Debug, Default)]
@@ -68,7 +67,7 @@ pub struct Settings {
     /// `replication.factor` of internal topics; −1 uses the brokers' default.
     pub replication_factor: i16,
     /// The configs of internal topics, from the prefix `topic.`.
-    pub topic: BTreeMap<String, String>,
+    pub topic: SortedMap<String, String>,
     /// The names that were accepted but have no effect.
     pub ignored: Vec<String>,
     /// The main consumer. An instance sets its `group.id`.
@@ -104,7 +103,7 @@ impl Settings {
     ///
     /// # Errors
     /// [`OpenError::Config`] for an invalid value, or for unknown names, all of which it lists.
-    pub fn from_properties(given: &BTreeMap<String, String>) -> Result<Settings, OpenError> {
+    pub fn from_properties(given: &SortedMap<String, String>) -> Result<Settings, OpenError> {
         let chooses_streams_group =
             |name: &str, value: &str| name == "group.protocol" && folded(value) == "streams";
         let streams_group =
@@ -365,6 +364,8 @@ fn client_properties(kind: ClientKind, given: &Given, prefixes: &[&str]) -> Resu
 
 #[cfg(test)]
 pub(crate) mod tests {
+    use trial_sorted::Sort;
+
     use super::*;
 
     pub fn read(given: &[(&str, &str)]) -> Result<Settings, OpenError> {
@@ -396,7 +397,7 @@ pub(crate) mod tests {
             ("metrics.num.samples", "2"),
         ];
         let mut ignored = read(&given).unwrap().ignored;
-        ignored.sort();
+        ignored.stable_sort();
         assert_eq!(
             ignored,
             ["consumer.group.id", "ksql.heartbeat.enable", "listeners", "metrics.num.samples"]

@@ -1,9 +1,8 @@
 //! Judges `rows` and `rows_include` of `expect.queries`.
 
-use std::collections::BTreeMap;
-
 use trial_reports::Expectation;
 use trial_reports::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_sorted::SortedMap;
 use trial_sql::{Row, Source, SourceKind, unmatched};
 use trial_text::format::counted;
 
@@ -68,7 +67,7 @@ fn final_rows(source: &Source, audit: &Audit) -> (Vec<Row>, u64) {
 
     if source.kind == SourceKind::Table {
         let key = source.key_columns();
-        let mut last = BTreeMap::new();
+        let mut last = SortedMap::new();
         last.extend(rows.into_iter().map(|row| (row.only(&key).cells, row)));
         rows = last.into_values().filter(|row| !row.is_tombstone).collect();
     }

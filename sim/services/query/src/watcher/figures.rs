@@ -1,9 +1,8 @@
 //! Samples the tasks of queries, and fills in their part of a run's record.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, Span, Time, TopicPartition};
 use trial_service::RunView;
+use trial_sorted::SortedMap;
 use trial_streams::{NodeDescription, Plan};
 
 use super::QueryWatcher;
@@ -20,15 +19,15 @@ const SAMPLE_FRACTION: u64 = 500;
 pub(super) struct QueryFigures {
     next_sample: Time,
     /// The high watermarks. That of a partition without a leader stays as it was.
-    ends: BTreeMap<TopicPartition, Offset>,
+    ends: SortedMap<TopicPartition, Offset>,
     /// By application id.
-    tasks: BTreeMap<String, BTreeMap<TaskId, TaskSamples>>,
+    tasks: SortedMap<String, SortedMap<TaskId, TaskSamples>>,
 }
 
 #[derive(Clone, Default)]
 struct TaskSamples {
     /// The furthest that any instance has processed. They outlast it, so lag grows while a task has no instance.
-    positions: BTreeMap<TopicPartition, Offset>,
+    positions: SortedMap<TopicPartition, Offset>,
     lag: Vec<(u64, u64)>,
     stores: Vec<StoreRecord>,
 }
@@ -102,7 +101,7 @@ impl QueryFigures {
     }
 
     fn note_lag(&mut self, now: Time) {
-        for task in self.tasks.values_mut().flat_map(BTreeMap::values_mut) {
+        for task in self.tasks.values_mut().flat_map(SortedMap::values_mut) {
             let behind =
                 task.positions.iter().filter_map(|(tp, at)| u64::try_from(self.ends.get(tp)?.0 - at.0).ok());
             let lag: u64 = behind.sum();
@@ -113,7 +112,7 @@ impl QueryFigures {
     }
 
     fn task_records(&self, outcome: &Outcome) -> Vec<TaskRecord> {
-        let mut records = BTreeMap::<TaskId, TaskRecord>::new();
+        let mut records = SortedMap::<TaskId, TaskRecord>::new();
         for start in &outcome.restorations {
             records.entry(start.task).or_default().restorations.push(RestorationRecord {
                 instance: start.instance.clone(),

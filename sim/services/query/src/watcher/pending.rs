@@ -1,15 +1,14 @@
 //! Finds what a persistent query still has to do.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Pending, Symptom, TopicPartition};
 use trial_service::LogEnds;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::AssignedPartition;
 
 use crate::service::Application;
 use crate::{Instance, InstanceState, InstanceView, TaskRole};
 
-type Ends = BTreeMap<TopicPartition, LogEnds>;
+type Ends = SortedMap<TopicPartition, LogEnds>;
 
 /// Names one thing. A failure comes first, because it explains why other instances wait.
 pub(super) fn of_application(
@@ -63,9 +62,9 @@ fn unread_partition(
     ends: &Ends,
 ) -> Option<Pending> {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
-    let read = BTreeSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
+    let read = SortedSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
     let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
-    let sources = BTreeSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
+    let sources = SortedSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
 
     let unread = ends.keys().find(|tp| sources.contains(tp.topic.as_str()) && !read.contains(tp))?;
     (!views.is_empty())

@@ -1,11 +1,10 @@
 //! Judges `expect.queries`, and notes what the queries skipped, repeated and answered.
 
-use std::collections::BTreeMap;
-
 use trial_client::consumer::ResetPolicy;
 use trial_reports::Mishandling::{Dropped, Failed, Late, Surplus};
 use trial_reports::{Expectation, Subject};
 use trial_service::RunView;
+use trial_sorted::SortedMap;
 use trial_sql::PullQuery;
 use trial_streams::Context;
 use trial_text::format::counted;
@@ -74,7 +73,7 @@ impl QueryWatcher {
         let ours = self.final_rows(query);
         let theirs = self.final_rows(other);
 
-        let mut surplus: BTreeMap<Content<'_>, i64> = BTreeMap::new();
+        let mut surplus: SortedMap<Content<'_>, i64> = SortedMap::new();
         for (rows, sign) in [(&ours, 1), (&theirs, -1)] {
             for row in rows.iter() {
                 *surplus.entry(*row).or_default() += sign;

@@ -1,8 +1,7 @@
 //! Reduces a query's input and output to hashes that can be compared between runs.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_reports::{ResultRow, ResultSet};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_sql::{Source, SourceKind, key_text, value_text};
 use trial_streams::{Plan, Subject};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
@@ -22,7 +21,7 @@ pub(super) fn final_rows<'a>(application: &Application, audit: &'a Audit) -> Vec
     if !is_table(application) {
         return rows.collect();
     }
-    let last: BTreeMap<_, _> = rows.map(|row| (&row.1.key, row)).collect();
+    let last: SortedMap<_, _> = rows.map(|row| (&row.1.key, row)).collect();
     last.into_values().filter(|(_, record)| record.value.is_some()).collect()
 }
 
@@ -48,7 +47,7 @@ pub(super) fn result(
     let sink = application.sink.as_ref();
     let schemas = audit.schemas();
     let mut rows = final_rows(application, audit);
-    rows.sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
+    rows.stable_sort_by_key(|&(_, record)| (record.timestamp, &record.key, &record.value));
     let kept = rows.iter().take(if all_rows { usize::MAX } else { ROWS_KEPT }).map(|(partition, record)| {
         ResultRow {
             timestamp_ms: record.timestamp,
@@ -80,12 +79,12 @@ pub(super) fn result(
 }
 
 /// Returns the ids of a plan and of those that feed it, and the topics upstream that no query writes.
-fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (BTreeSet<&'a str>, Vec<&'a str>) {
-    let mut plans = BTreeSet::from([plan.application_id()]);
+fn upstream<'a>(plan: &'a Plan, queries: &'a QueryDeployment) -> (SortedSet<&'a str>, Vec<&'a str>) {
+    let mut plans = SortedSet::from([plan.application_id()]);
     let mut origins = Vec::new();
 
     let mut unvisited = plan.input_topics();
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     while let Some(topic) = unvisited.pop() {
         if seen.insert(topic) {
             let writers =

@@ -1,8 +1,7 @@
 //! Parses schemas together with those that they refer to.
 
-use std::collections::BTreeMap;
-
 use trial_formats::Schema;
+use trial_sorted::SortedMap;
 
 use super::ApiError;
 use crate::content::Content;
@@ -15,13 +14,13 @@ const DEPTH_MAX: usize = 64;
 /// Parses each stored version at most once, however many paths lead to it.
 pub(super) struct Parser<'a> {
     state: &'a State,
-    parsed: BTreeMap<SubjectVersion, Schema>,
+    parsed: SortedMap<SubjectVersion, Schema>,
     depth: usize,
 }
 
 impl Parser<'_> {
     pub fn new(state: &State) -> Parser<'_> {
-        Parser { state, parsed: BTreeMap::new(), depth: 0 }
+        Parser { state, parsed: SortedMap::new(), depth: 0 }
     }
 
     /// Parses a schema that belongs to `context`.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_formats::Schema;
+use trial_sorted::Sort;
 
 use super::call::{Call, Wanted};
 use super::references::Parser;
@@ -63,7 +64,7 @@ impl Candidate {
         let mut schema = Parser::new(call.state).content(&subject.context, &content)?;
         if call.flag("normalize") || call.state.config(&Some(subject.clone())).normalize == Some(true) {
             schema = schema.normalized();
-            content.references.sort();
+            content.references.stable_sort();
             content.references.dedup();
         }
         schema.canonical().clone_into(&mut content.schema);

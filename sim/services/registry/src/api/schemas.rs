@@ -1,10 +1,10 @@
 //! `/schemas` and `/contexts`, and the form in which responses give a schema.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
 use serde::Serialize;
 use trial_formats::SchemaType;
+use trial_sorted::SortedSet;
 use trial_wire::http::StatusCode;
 
 use super::call::Call;
@@ -87,7 +87,7 @@ pub(super) fn text(call: &Call<'_>) -> Reply {
 }
 
 pub(super) fn subjects(call: &Call<'_>) -> Reply {
-    reply(call.page(BTreeSet::from_iter(users(call)?.into_iter().map(|key| key.subject))))
+    reply(call.page(SortedSet::from_iter(users(call)?.into_iter().map(|key| key.subject))))
 }
 
 pub(super) fn versions(call: &Call<'_>) -> Reply {

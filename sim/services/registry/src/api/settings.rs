@@ -1,9 +1,8 @@
 //! `/config` and `/mode`.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use trial_sorted::SortedMap;
 
 use super::call::Call;
 use super::{ApiError, Reply, delete, reply, write};
@@ -32,7 +31,7 @@ struct ConfigUpdate {
     #[serde(skip_serializing_if = "Option::is_none")]
     compatibility: Option<String>,
     #[serde(flatten, skip_serializing)]
-    others: BTreeMap<String, Value>,
+    others: SortedMap<String, Value>,
 }
 
 #[derive(Deserialize)]
@@ -114,7 +113,7 @@ pub(super) fn delete_mode(call: &Call<'_>) -> Reply {
 }
 
 /// Returns the subject of the path if it has no setting of its own.
-fn lacking<T>(call: &Call<'_>, settings: &BTreeMap<Scope, T>) -> Option<Subject> {
+fn lacking<T>(call: &Call<'_>, settings: &SortedMap<Scope, T>) -> Option<Subject> {
     call.segment("{subject}")?;
     let scope = call.scope();
     if settings.contains_key(&scope) { None } else { scope }

@@ -8,14 +8,13 @@ mod repairs;
 mod store;
 mod writes;
 
-use std::collections::BTreeMap;
-
 use trial_client::network::NetworkConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time,
 };
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_workloads::conn_of;
 
@@ -33,7 +32,7 @@ pub(crate) struct InstanceConfig {
     pub host: String,
     pub bootstrap: Vec<Endpoint>,
     /// The client properties with which it logs in.
-    pub login: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
     pub behavior: Behavior,
     pub level: Level,
     pub is_eligible: bool,

@@ -1,6 +1,6 @@
 //! An instance's use of `_schemas`: it creates the topic, replays it, and writes to it.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::admin::{Admin, AdminCall, AdminConfig, NewTopic};
 use trial_client::consumer::{Consumer, ConsumerConfig, ResetPolicy};
@@ -8,6 +8,7 @@ use trial_client::network::{Holdup, NetworkConfig, TopicSlot};
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_client::{errors, timeout};
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, ResponseKind};
 use trial_workloads::topic_name;
 
@@ -296,7 +297,7 @@ fn first_phase(config: &InstanceConfig) -> Result<Phase, OpenError> {
         partitions: 1,
         replication_factor,
         assignments: Vec::new(),
-        configs: BTreeMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]),
+        configs: SortedMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]),
     };
     Ok(Phase::Creating { admin, topic, retry_at })
 }

@@ -1,9 +1,8 @@
 //! Gathers what the workloads' clients do with schemas, across their restarts.
 
-use std::collections::BTreeMap;
-
 use trial_formats::SchemaId;
 use trial_node::Time;
+use trial_sorted::SortedMap;
 use trial_workloads::{SchemaEvent, SchemaLog};
 
 use super::record::{Refusal, RegistryRecord};
@@ -13,7 +12,7 @@ pub(super) struct ClientLogs {
     /// The events of all clients, oldest first.
     pub events: Vec<LoggedEvent>,
     /// The part of each process's log that has been seen, by host and start.
-    seen: BTreeMap<String, BTreeMap<Time, Seen>>,
+    seen: SortedMap<String, SortedMap<Time, Seen>>,
 }
 
 #[derive(Clone)]
@@ -35,7 +34,7 @@ struct Seen {
 impl ClientLogs {
     pub fn follow(&mut self, at: Time, host: &str, log: &SchemaLog) {
         if !self.seen.contains_key(host) {
-            self.seen.insert(host.to_owned(), BTreeMap::new());
+            self.seen.insert(host.to_owned(), SortedMap::new());
         }
         let seen = self.seen.get_mut(host).expect("it was just added").entry(log.started).or_default();
 
@@ -54,7 +53,7 @@ impl ClientLogs {
 
     /// Adds the clients' figures to a record.
     pub fn count(&self, record: &mut RegistryRecord) {
-        for seen in self.seen.values().flat_map(BTreeMap::values) {
+        for seen in self.seen.values().flat_map(SortedMap::values) {
             record.encoded += seen.encoded;
             record.decoded += seen.decoded;
             record.unreadable += seen.unreadable;

@@ -1,10 +1,10 @@
 //! Holds a registry to what it has told its clients, whether those are the scenario's or real ones.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use trial_node::Time;
 use trial_reports::ClientPeriod;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
 use super::properties::{Finding, LOST_SCHEMA, SCHEMA_ID};
@@ -17,9 +17,9 @@ use crate::node::Instance;
 #[derive(Clone, Default)]
 pub(super) struct Promises {
     /// The acknowledged schemas that nobody has asked to remove, by context and id.
-    promised: BTreeMap<(String, i32), Vec<Promise>>,
+    promised: SortedMap<(String, i32), Vec<Promise>>,
     /// A follower that is behind may acknowledge these again.
-    released: BTreeSet<Registration>,
+    released: SortedSet<Registration>,
     /// The first id with two schemas. Later ones mostly have the same cause.
     clash: Option<Finding>,
     /// The times at which an instance became the leader, oldest first.

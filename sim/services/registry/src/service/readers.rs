@@ -1,10 +1,9 @@
 //! Checks that every reader can read every record, and else names the change that broke it.
 
-use std::collections::BTreeSet;
-
 use trial_formats::{Schema, SchemaId};
 use trial_node::Time;
 use trial_service::CauseScope;
+use trial_sorted::SortedSet;
 use trial_workloads::{RecordPlace, SchemaEvent, Unreadable, UserSchema};
 
 use super::logs::{ClientLogs, LoggedEvent};
@@ -47,8 +46,8 @@ impl Readers<'_> {
     pub fn findings(&self) -> Vec<Finding> {
         let mut findings = Vec::new();
         // The ids whose schemas are gone or wrong. Whatever else goes wrong with them follows from that.
-        let mut broken = BTreeSet::new();
-        let mut reported = BTreeSet::new();
+        let mut broken = SortedSet::new();
+        let mut reported = SortedSet::new();
 
         for logged in &self.logs.events {
             match &logged.event {

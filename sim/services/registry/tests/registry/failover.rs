@@ -1,11 +1,12 @@
 //! The client of `trial-serdes` in a node, on a network without delays.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::task::Poll;
 
 use trial_client::testing::Files;
 use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now, Rng, Span, Time};
 use trial_serdes::{RegistryClient, RegistryConfig, RegistryError};
+use trial_sorted::SortedMap;
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use crate::Registry;
@@ -17,7 +18,7 @@ struct Network {
     registry: Registry,
     now: Time,
     last_conn: u64,
-    open: BTreeMap<ConnId, String>,
+    open: SortedMap<ConnId, String>,
     /// The hosts of all connections so far.
     tried: Vec<String>,
     inputs: VecDeque<Input>,
@@ -31,7 +32,7 @@ impl Network {
             registry: Registry::new(),
             now: Time::ZERO,
             last_conn: 0,
-            open: BTreeMap::new(),
+            open: SortedMap::new(),
             tried: Vec::new(),
             inputs: VecDeque::new(),
         }

@@ -1,10 +1,9 @@
 //! The questions to Kafka that several handlers share.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::{AdminCall, OffsetCall, RawCall, Recipient};
 use trial_metadata::check_topic_name;
 use trial_node::{NodeId, Offset, Span, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::DescribeConfigsResourceResult;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -68,7 +67,7 @@ pub(crate) fn creating_metadata(topics: &[TopicName]) -> AdminCall {
 /// Returns the cluster's id, its controller and its brokers in order.
 pub(super) fn cluster(call: &mut Call<'_>) -> Step<MetadataResponse> {
     let mut cluster = response!(Metadata, call.kafka(&metadata(&[], false))?);
-    cluster.brokers.sort_by_key(|broker| broker.node_id);
+    cluster.brokers.stable_sort_by_key(|broker| broker.node_id);
     Ok(cluster)
 }
 
@@ -88,7 +87,7 @@ pub(super) struct Topic {
 impl Topic {
     fn read(topic: MetadataResponseTopic) -> Topic {
         let mut partitions = topic.partitions.to_vec();
-        partitions.sort_by_key(|partition| partition.partition_index);
+        partitions.stable_sort_by_key(|partition| partition.partition_index);
         Topic { name: topic.name.unwrap_or_default(), is_internal: topic.is_internal, partitions }
     }
 
@@ -118,7 +117,7 @@ pub(super) fn topics(call: &mut Call<'_>) -> Step<Vec<Topic>> {
     let all = response!(Metadata, call.kafka(&AdminCall::ListTopics(None))?).topics;
     let listed = all.into_iter().filter(|topic| topic.error_code == 0 && !topic.is_internal);
     let mut topics = Vec::from_iter(listed.map(Topic::read));
-    topics.sort_by(|a, b| a.name.cmp(&b.name));
+    topics.stable_sort_by(|a, b| a.name.cmp(&b.name));
     Ok(topics)
 }
 
@@ -206,9 +205,9 @@ pub(super) fn log_range(call: &mut Call<'_>, partition: &TopicPartition) -> Step
 pub(super) fn committed(
     call: &mut Call<'_>,
     group: &str,
-) -> Step<BTreeMap<TopicPartition, (Offset, StrBytes)>> {
+) -> Step<SortedMap<TopicPartition, (Offset, StrBytes)>> {
     let fetch = AdminCall::Offsets(OffsetCall::Fetch(text(group)?));
-    let mut offsets = BTreeMap::new();
+    let mut offsets = SortedMap::new();
 
     for group in response!(OffsetFetch, call.kafka(&fetch)?).groups {
         ApiError::check(group.error_code, None)?;
@@ -267,7 +266,7 @@ impl ConfigOwner {
             ApiError::check(result.error_code, result.error_message.as_ref())?;
             configs.extend(result.configs);
         }
-        configs.sort_by(|a, b| a.name.cmp(&b.name));
+        configs.stable_sort_by(|a, b| a.name.cmp(&b.name));
         Ok(configs)
     }
 }

@@ -1,6 +1,6 @@
 //! A consumer instance. It polls only while a client reads, so it also rebalances and commits only then.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use regex::Regex;
 use trial_client::admin::{AdminCall, RawCall, Recipient};
@@ -8,6 +8,7 @@ use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_client::errors;
 use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
 use trial_node::{Now, Offset, Span, Time, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::{GroupId, OffsetCommitRequest};
 use trial_wire::{StrBytes, TopicName};
@@ -87,7 +88,7 @@ impl Instance {
 
     /// Replaces the subscription. The consumer cannot subscribe to nothing, so then it stays in its group.
     pub fn subscribe(&mut self, mut topics: Vec<TopicName>) {
-        topics.sort();
+        topics.stable_sort();
         topics.dedup();
         if topics != self.topics && !topics.is_empty() {
             self.consumer.subscribe(&topics);
@@ -106,12 +107,12 @@ impl Instance {
     }
 
     /// Returns its partitions, each with the consumer's index of it.
-    pub fn assignment(&self) -> BTreeMap<TopicPartition, usize> {
+    pub fn assignment(&self) -> SortedMap<TopicPartition, usize> {
         self.consumer.owned().map(|index| (self.partition(index), index)).collect()
     }
 
     /// Returns the offset after the last polled record of each partition.
-    pub fn positions(&self) -> BTreeMap<TopicPartition, Offset> {
+    pub fn positions(&self) -> SortedMap<TopicPartition, Offset> {
         let position = |index| Some((self.partition(index), self.consumer.position(index)?));
         self.consumer.owned().filter_map(position).collect()
     }
@@ -141,8 +142,8 @@ impl Instance {
     }
 
     /// Builds the commit of these offsets and their metadata, in the name of the consumer.
-    pub fn commit(&self, offsets: &BTreeMap<TopicPartition, (Offset, Option<StrBytes>)>) -> AdminCall {
-        let mut topics: BTreeMap<TopicName, Vec<_>> = BTreeMap::new();
+    pub fn commit(&self, offsets: &SortedMap<TopicPartition, (Offset, Option<StrBytes>)>) -> AdminCall {
+        let mut topics: SortedMap<TopicName, Vec<_>> = SortedMap::new();
         for (partition, (offset, metadata)) in offsets {
             let committed = OffsetCommitRequestPartition::default()
                 .with_partition_index(partition.partition)
@@ -169,7 +170,7 @@ impl Instance {
     /// Builds the commit of all positions, if it has any.
     pub fn commit_positions(&self) -> Option<AdminCall> {
         let positions = self.positions().into_iter().map(|(partition, offset)| (partition, (offset, None)));
-        Some(BTreeMap::from_iter(positions)).filter(|it| !it.is_empty()).map(|it| self.commit(&it))
+        Some(SortedMap::from_iter(positions)).filter(|it| !it.is_empty()).map(|it| self.commit(&it))
     }
 
     /// Returns the automatic commit that is due `at` this time. The consumer itself commits only as a member.

@@ -1,11 +1,11 @@
 //! The consumer instances of a proxy. They live in its memory only.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_client::admin::{Admin, AdminCall};
 use trial_client::consumer::Consumer;
 use trial_node::{ConnId, Input, Io, Now, Time};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::{Instance, InstanceOptions, ProxyConfig};
@@ -23,9 +23,9 @@ pub(crate) struct InstanceKey {
 #[derive(Clone, Debug)]
 pub(crate) struct Instances {
     config: Arc<ProxyConfig>,
-    open: BTreeMap<InstanceKey, Instance>,
+    open: SortedMap<InstanceKey, Instance>,
     /// The removed instances that are still leaving their groups, by number.
-    closing: BTreeMap<u64, Instance>,
+    closing: SortedMap<u64, Instance>,
     created: u64,
 }
 
@@ -39,7 +39,7 @@ pub(crate) struct Removed {
 
 impl Instances {
     pub(super) fn new(config: Arc<ProxyConfig>) -> Instances {
-        Instances { config, open: BTreeMap::new(), closing: BTreeMap::new(), created: 0 }
+        Instances { config, open: SortedMap::new(), closing: SortedMap::new(), created: 0 }
     }
 
     pub fn create(&mut self, now: Now, key: InstanceKey, options: InstanceOptions) -> Result<(), ApiError> {

@@ -8,7 +8,7 @@ mod instance;
 mod instances;
 mod writer;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -23,6 +23,7 @@ use trial_node::{
 };
 use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_service::stream;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::http::{HttpRequest, HttpResponse};
 use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::conn_of;
@@ -51,9 +52,9 @@ pub(crate) struct ProxyConfig {
     pub registry: Vec<Endpoint>,
     pub behavior: Behavior,
     /// The client properties with which it logs in. The next two have them too.
-    pub login: BTreeMap<String, String>,
-    pub producer: BTreeMap<String, String>,
-    pub consumer: BTreeMap<String, String>,
+    pub login: SortedMap<String, String>,
+    pub producer: SortedMap<String, String>,
+    pub consumer: SortedMap<String, String>,
     /// `consumer.instance.timeout.ms`.
     pub instance_timeout: Span,
 }
@@ -75,18 +76,18 @@ pub(crate) struct Served {
     pub instance: InstanceKey,
     pub count: u64,
     /// The range in which each partition's records lie.
-    pub offsets: BTreeMap<TopicPartition, Range<i64>>,
+    pub offsets: SortedMap<TopicPartition, Range<i64>>,
     /// The offsets from which the next read goes on. Empty while records wait in the instance's buffer.
-    pub positions: BTreeMap<TopicPartition, Offset>,
+    pub positions: SortedMap<TopicPartition, Offset>,
 }
 
 #[derive(Clone, Debug)]
 pub(crate) struct Proxy {
     pub backend: Backend,
-    exchanges: BTreeMap<ConnId, Exchange>,
-    pipelined: BTreeMap<ConnId, VecDeque<HttpRequest>>,
+    exchanges: SortedMap<ConnId, Exchange>,
+    pipelined: SortedMap<ConnId, VecDeque<HttpRequest>>,
     /// The connections whose last request was a piece of a body that goes on.
-    streams: BTreeSet<ConnId>,
+    streams: SortedSet<ConnId>,
     halt_at: Option<Time>,
 }
 
@@ -102,7 +103,7 @@ pub(crate) struct Backend {
     /// The events of the last step.
     pub events: Vec<Event>,
     /// The admin calls of the requests in progress, each with its answer once that has come.
-    answers: BTreeMap<CallId, Option<Result<ResponseKind, CallError>>>,
+    answers: SortedMap<CallId, Option<Result<ResponseKind, CallError>>>,
     /// Counts the steps in which the registry's client may have learned something.
     registry_steps: u64,
 }
@@ -113,9 +114,9 @@ impl Node for Proxy {
     fn open(config: ProxyConfig, _: &mut Io<'_>, _: Now) -> Result<Proxy, OpenError> {
         Ok(Proxy {
             backend: Backend::new(Arc::new(config))?,
-            exchanges: BTreeMap::new(),
-            pipelined: BTreeMap::new(),
-            streams: BTreeSet::new(),
+            exchanges: SortedMap::new(),
+            pipelined: SortedMap::new(),
+            streams: SortedSet::new(),
             halt_at: None,
         })
     }
@@ -236,7 +237,7 @@ impl Backend {
             registry: RegistryClient::new(RegistryConfig::new(config.registry.clone())),
             cluster_id: None,
             events: Vec::new(),
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
             registry_steps: 0,
             config,
         })

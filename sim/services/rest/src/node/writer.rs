@@ -1,11 +1,12 @@
 //! The one producer that all requests share, and the records that each waits for.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
 use trial_client::timeout;
 use trial_node::{Endpoint, Io, Now, Offset, OpenError, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 #[derive(Clone, Debug)]
@@ -31,9 +32,9 @@ pub(crate) struct JobId(u64);
 pub(crate) struct Writer {
     pub(super) producer: Producer,
     /// The topics that were looked up and have not been seen to change since.
-    trusted: BTreeSet<TopicName>,
+    trusted: SortedSet<TopicName>,
     /// Keyed by the token of its first record. The others follow without gaps.
-    jobs: BTreeMap<JobId, Job>,
+    jobs: SortedMap<JobId, Job>,
     next_token: u64,
 }
 
@@ -57,7 +58,7 @@ impl Writer {
         bootstrap: Vec<Endpoint>,
     ) -> Result<Writer, OpenError> {
         let producer = Producer::new(config, client_id, bootstrap)?;
-        Ok(Writer { producer, trusted: BTreeSet::new(), jobs: BTreeMap::new(), next_token: 0 })
+        Ok(Writer { producer, trusted: SortedSet::new(), jobs: SortedMap::new(), next_token: 0 })
     }
 
     /// Returns a topic's number of partitions, unless it has to be looked up.

@@ -1,12 +1,11 @@
 //! A scenario's client of the proxy, which reads a topic through a consumer instance.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_node::{
     ConnId, Disk, DiskError, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time,
 };
+use trial_sorted::SortedMap;
 use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, StatusCode, header};
 
 use super::GROUP;
@@ -62,7 +61,7 @@ enum Task {
     Subscribe,
     Read,
     /// The last offset that it has received of each partition.
-    Commit(BTreeMap<i32, i64>),
+    Commit(SortedMap<i32, i64>),
     Delete,
 }
 
@@ -175,7 +174,7 @@ impl Client {
     }
 
     fn receive(&mut self, records: Vec<Place>) -> Task {
-        let last = BTreeMap::from_iter(records.iter().map(|record| (record.partition, record.offset)));
+        let last = SortedMap::from_iter(records.iter().map(|record| (record.partition, record.offset)));
         self.read = Some((self.instance(), Read::Received(records)));
         if self.config.auto_commit || last.is_empty() { Task::Read } else { Task::Commit(last) }
     }

@@ -1,11 +1,12 @@
 //! A set of offsets, most of which follow one another.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
+
+use trial_sorted::SortedMap;
 
 /// The end of each run, by its start. Runs neither overlap nor touch.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Runs(BTreeMap<i64, i64>);
+pub(super) struct Runs(SortedMap<i64, i64>);
 
 impl Runs {
     pub fn insert(&mut self, Range { mut start, mut end }: Range<i64>) {
@@ -43,7 +44,7 @@ mod tests {
         for run in [6..8, 0..2, 3..4, 2..3, 10..12, 7..11] {
             runs.insert(run);
         }
-        assert_eq!(runs.0, BTreeMap::from([(0, 4), (6, 12)]));
+        assert_eq!(runs.0, SortedMap::from([(0, 4), (6, 12)]));
         assert!(runs.contains(3) && !runs.contains(4));
 
         runs.truncate(8);

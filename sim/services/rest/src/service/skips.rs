@@ -3,12 +3,12 @@
 //! The log says which records there are, and the clients say which they have. The proxy only says how far the group
 //! has come, and which response held a record.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, Offset, Time, TopicPartition};
 use trial_service::RunView;
+use trial_sorted::SortedMap;
 
 use super::client::Place;
 use super::runs::Runs;
@@ -19,9 +19,9 @@ pub(super) struct Ledger {
     topic: String,
     /// True if the consumers may leave out the records of transactions.
     is_read_committed: bool,
-    partitions: BTreeMap<i32, PartitionLedger>,
+    partitions: SortedMap<i32, PartitionLedger>,
     /// The positions of each instance at its last response. They count once its client has a response.
-    positions: BTreeMap<String, BTreeMap<i32, i64>>,
+    positions: SortedMap<String, SortedMap<i32, i64>>,
 }
 
 #[derive(Clone, Debug, Default)]

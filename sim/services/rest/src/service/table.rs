@@ -1,13 +1,12 @@
 //! The table `[rest]`, and its checks.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use trial_client::consumer::ConsumerConfig;
 use trial_client::producer::ProducerConfig;
 use trial_node::Span;
 use trial_node::config::{Value, plain_value};
 use trial_service::ScenarioView;
+use trial_sorted::SortedMap;
 use trial_text::quantity;
 
 use super::GROUP;
@@ -34,10 +33,10 @@ pub struct RestTable {
     pub instance_timeout: Option<Span>,
     /// Kafka configs of the proxy's producer.
     #[serde(default)]
-    pub producer: BTreeMap<String, Value>,
+    pub producer: SortedMap<String, Value>,
     /// Kafka configs of its consumer instances. The request that creates one overrides them.
     #[serde(default)]
-    pub consumer: BTreeMap<String, Value>,
+    pub consumer: SortedMap<String, Value>,
     /// The number of clients that read `topic` over HTTP, up to 100. They form the group `rest-readers`. The hosts are
     /// `rest-client-0`, and so on. Defaults to 0.
     #[serde(default)]
@@ -99,9 +98,9 @@ impl RestTable {
     /// Returns the proxy's login, and `configs` on top of it.
     pub(super) fn properties(
         &self,
-        configs: &BTreeMap<String, Value>,
+        configs: &SortedMap<String, Value>,
         scenario: &dyn ScenarioView,
-    ) -> BTreeMap<String, String> {
+    ) -> SortedMap<String, String> {
         let mut properties = scenario.login(self.user.as_deref());
         properties
             .extend(configs.iter().map(|(name, value)| (name.clone(), plain_value(name, &value.text()))));

@@ -8,6 +8,7 @@ use trial_reports::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSett
 use trial_service::{
     CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher,
 };
+use trial_sorted::Sort;
 use trial_text::format::counted;
 
 use super::client::{Client, Read};
@@ -116,7 +117,7 @@ impl RestWatcher {
                 format!("{client} read from a new instance, which starts at the committed offsets"),
             ),
         }));
-        steps.sort_by_key(|step| step.at_ns);
+        steps.stable_sort_by_key(|step| step.at_ns);
 
         let until = failed.map_or(lost.at, |read| read.at.max(lost.at));
         let period = |host: &str| ClientPeriod { host: host.to_owned(), from_ns: began.0, to_ns: until.0 };

@@ -11,10 +11,11 @@ mod case;
 mod records;
 mod registry;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::{env, fs, io};
 
 use serde_json::Value as Tree;
+use trial_sorted::{Sort, SortedMap};
 use trial_sql::{Catalog, PushQuery, Source, SourceKind, Statement};
 use trial_streams::format::json;
 use trial_streams::{Codec, Plan, RowColumn, TopicKind, TopologyDriver, Value};
@@ -36,10 +37,10 @@ fn main() -> io::Result<()> {
     let directory = env::args().nth(1).ok_or_else(|| io::Error::other("give the directory of the cases"))?;
     let mut paths =
         fs::read_dir(directory)?.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>()?;
-    paths.sort();
+    paths.stable_sort();
     let comments =
         regex::Regex::new(r#"("(?:[^"\\]|\\.)*")|//.*|(?s:/\*.*?\*/)"#).map_err(io::Error::other)?;
-    let mut totals = BTreeMap::<&str, BTreeMap<Outcome, usize>>::new();
+    let mut totals = SortedMap::<&str, SortedMap<Outcome, usize>>::new();
     for path in paths.iter().filter(|path| path.extension().is_some_and(|extension| extension == "json")) {
         let text = comments.replace_all(&fs::read_to_string(path)?, "$1").into_owned();
         let cases = Json(&text).list("tests");
@@ -103,7 +104,7 @@ fn compile(case: Json, script: &str) -> Result<(Catalog, Vec<Statement>, Registr
     let mut registry = Registry::of(case)?;
     let (mut catalog, mut statements) = (Catalog::default(), Vec::new());
     let declared = |topic: Json| Some((topic.get("name").text(), topic.number("partitions")? as u32));
-    let mut topics: BTreeMap<_, _> = case.list("topics").into_iter().filter_map(declared).collect();
+    let mut topics: SortedMap<_, _> = case.list("topics").into_iter().filter_map(declared).collect();
     for statement in trial_sql::split(script) {
         topics.extend(catalog.sources().map(|source| (source.topic.clone(), source.partitions)));
         catalog.set_topics(topics.clone());
@@ -169,7 +170,7 @@ fn compare_records(
     let answers = statements.iter().filter_map(|statement| answer(statement, catalog, &log, registry));
     let responses = case.list("responses").into_iter().filter(|response| !response.get("query").is_null());
     responses.zip(answers).try_for_each(|(response, rows)| compare_rows(response, rows))?;
-    let mut written = BTreeMap::<_, VecDeque<_>>::new();
+    let mut written = SortedMap::<_, VecDeque<_>>::new();
     log.into_iter().for_each(|message| written.entry(message.topic.clone()).or_default().push_back(message));
     for (index, &record) in outputs.iter().enumerate() {
         let Some(source) = source_of(record) else { continue };

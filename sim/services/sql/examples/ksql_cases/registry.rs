@@ -1,10 +1,9 @@
 //! A registry in memory, and records in its formats. It uses none of the SQL's own conversions.
 
-use std::collections::BTreeMap;
-
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde_json::Value as Tree;
 use trial_formats::{Codec, Datum, Field, Frame, Schema, SchemaType, Shape, TimeUnit};
+use trial_sorted::SortedMap;
 use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
 use trial_streams::format::json;
 use trial_streams::{Decimal, KnownSchemas, Subject};
@@ -17,8 +16,8 @@ const NO_PREFIX: [u8; 6] = [0; 6];
 /// Like the one in ksqlDB's harness, it accepts any change of a subject.
 #[derive(Default)]
 pub struct Registry {
-    by_id: BTreeMap<u32, Schema>,
-    latest: BTreeMap<String, u32>,
+    by_id: SortedMap<u32, Schema>,
+    latest: SortedMap<String, u32>,
     /// A case's schemas that state no id. They get one when they are first needed, as the cases assume.
     unnumbered: Vec<(String, Schema)>,
     pub known: KnownSchemas,

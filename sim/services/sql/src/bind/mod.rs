@@ -84,7 +84,7 @@ fn combine(form: &Form, mut args: Vec<Expr>, at: usize) -> Result<Expr> {
         Form::Array => (Op::Array, element_type(args.iter_mut().collect(), at)?.array()),
         Form::Map => {
             let key = element_type(args.iter_mut().step_by(2).collect(), at)?;
-            let mut seen = std::collections::BTreeSet::new();
+            let mut seen = trial_sorted::SortedSet::new();
             for (value, at) in args.iter().step_by(2).filter_map(|key| Some((key.constant()?, key.at))) {
                 ensure!(seen.insert(value), at, "the map has the key `{value}` twice; remove one");
             }
@@ -170,7 +170,7 @@ fn element_type(items: Vec<&mut Expr>, at: usize) -> Result<Type> {
 }
 
 fn struct_type(names: &[Name], values: &[Expr]) -> Result<Type> {
-    let mut seen = std::collections::BTreeSet::new();
+    let mut seen = trial_sorted::SortedSet::new();
     if let Some(name) = names.iter().find(|name| !seen.insert(&name.text)) {
         bail!(name.at, "the struct has two fields named `{}`; rename one", name.text);
     }

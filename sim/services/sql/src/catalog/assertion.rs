@@ -1,5 +1,6 @@
 //! Compiles the `ASSERT` statements of tests. They change nothing in the catalog.
 
+use trial_sorted::Sort;
 use trial_streams::{Codec, Format, RowColumn, Value, WindowKind};
 
 use super::Catalog;
@@ -143,7 +144,7 @@ impl Catalog {
         let mut facts = vec![("kind", create.kind.to_string(), source.kind.to_string())];
         if !columns.is_empty() {
             let (key, mut value): (Vec<_>, Vec<_>) = columns.iter().partition(|column| column.is_key);
-            value.sort_by_key(|column| column.header.is_some());
+            value.stable_sort_by_key(|column| column.header.is_some());
             let mut asserted = source.schema.clone();
             asserted.key = key.iter().map(|it| it.column.clone()).collect();
             asserted.value = value.iter().map(|it| it.column.clone()).collect();

@@ -1,6 +1,6 @@
 //! Finds queries that run as in ksqlDB, but whose result is not what their author is likely to expect.
 
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 use super::Catalog;
 use crate::expr::Op;
@@ -36,7 +36,7 @@ impl Catalog {
     fn tables_behind<'a>(&'a self, source: &'a Source) -> Vec<&'a Source> {
         let mut tables = Vec::new();
         let mut topics = vec![&source.topic];
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         while let Some(topic) = topics.pop() {
             if !seen.insert(topic) {
                 continue;

@@ -1,8 +1,7 @@
 //! `INSERT INTO ... VALUES`.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use trial_sorted::SortedMap;
 use trial_streams::{Codec, Context, KnownSchemas, Record, RowColumn, Type, Value};
 
 use super::Catalog;
@@ -53,7 +52,7 @@ impl Catalog {
     pub(super) fn encode_row(
         &self,
         mut sink: Source,
-        mut given: BTreeMap<String, Value>,
+        mut given: SortedMap<String, Value>,
         at: usize,
     ) -> Result<Insert> {
         let timestamp = given.get(ROWTIME).and_then(Value::as_i64);
@@ -91,7 +90,7 @@ impl Catalog {
         sink: &Source,
         names: &[Name],
         values: &[ExprNode],
-    ) -> Result<BTreeMap<String, Value>> {
+    ) -> Result<SortedMap<String, Value>> {
         let listed = || names.iter().map(|name| &*name.text).collect::<Vec<_>>().join(", ");
         ensure!(
             names.len() == values.len(),
@@ -103,7 +102,7 @@ impl Catalog {
 
         let row_time = RowColumn::new(ROWTIME, Type::BigInt);
         let columns = || sink.schema.columns().chain([&row_time]);
-        let mut given = BTreeMap::new();
+        let mut given = SortedMap::new();
         for (name, node) in names.iter().zip(values) {
             let unknown = || {
                 Mistake::unknown(

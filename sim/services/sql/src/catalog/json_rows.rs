@@ -2,8 +2,7 @@
 //!
 //! A topic's JSON is read leniently. Here a value that does not fit its column is refused, as in `INSERT`.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_streams::format::json;
 use trial_streams::{RowColumn, Type, Value};
 
@@ -39,7 +38,7 @@ fn name_of(written: &str) -> Name {
     Name { text: quoted.map_or_else(|| written.to_uppercase(), str::to_owned), at: 0 }
 }
 
-fn columns_of(sink: &Source, object: &str) -> Result<BTreeMap<String, Value>> {
+fn columns_of(sink: &Source, object: &str) -> Result<SortedMap<String, Value>> {
     let row_time = [RowColumn::new(ROWTIME, Type::BigInt)];
     let columns = [&sink.schema.key[..], &sink.schema.value, &row_time].concat();
     let given = members_of(object, &columns)?;
@@ -53,12 +52,12 @@ fn columns_of(sink: &Source, object: &str) -> Result<BTreeMap<String, Value>> {
     Ok(given)
 }
 
-fn members_of(object: &str, columns: &[RowColumn]) -> Result<BTreeMap<String, Value>> {
+fn members_of(object: &str, columns: &[RowColumn]) -> Result<SortedMap<String, Value>> {
     let Some(members) = json::members(object) else {
         bail!(0, "expected a JSON object of at most 200 levels, not {}", shown(object))
     };
 
-    let mut given = BTreeMap::new();
+    let mut given = SortedMap::new();
     for (name, text) in members {
         let named = |name: &str| columns.iter().find(|column| column.name == name);
         if let Some(RowColumn { name, ty }) = named(&name).or_else(|| named(&name_of(&name).text)) {

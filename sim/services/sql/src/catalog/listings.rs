@@ -1,7 +1,6 @@
 //! `SHOW`, `DESCRIBE` and `EXPLAIN`.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::SortedSet;
 use trial_streams::{Codec, RowColumn, Schema, Subject, WindowKind};
 
 use super::Catalog;
@@ -53,7 +52,7 @@ impl Catalog {
                 listing(["Query ID", "Sink Name", "Sink Kafka Topic", "Query String"], rows)
             }
             ShowSubject::Functions => {
-                let sorted: BTreeSet<_> =
+                let sorted: SortedSet<_> =
                     functions::all().map(|function| [function.name(), function.category()]).collect();
                 listing(["Function Name", "Type"], sorted.into_iter().map(|row| row.map(String::from)))
             }

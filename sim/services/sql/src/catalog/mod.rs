@@ -17,8 +17,7 @@ mod sharing;
 mod sources;
 mod subjects;
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_streams::Type;
 
 use crate::error::{Mistake, Result, bail, ensure, suggestion};
@@ -35,14 +34,14 @@ pub use properties::TimestampColumn;
 /// Compiles statements and remembers what they define.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
-    topics: BTreeMap<String, u32>,
-    sources: BTreeMap<String, Source>,
+    topics: SortedMap<String, u32>,
+    sources: SortedMap<String, Source>,
     queries: Vec<Query>,
-    types: BTreeMap<String, Type>,
-    properties: BTreeMap<String, String>,
+    types: SortedMap<String, Type>,
+    properties: SortedMap<String, String>,
     /// Settings of the compiler that override `properties`.
-    fixed_properties: BTreeMap<String, String>,
-    variables: BTreeMap<String, String>,
+    fixed_properties: SortedMap<String, String>,
+    variables: SortedMap<String, String>,
     service_id: Option<String>,
     default_partitions: Option<u32>,
     clock_ms: i64,
@@ -145,7 +144,7 @@ impl Catalog {
     }
 
     /// Returns the properties from `SET`.
-    pub fn properties(&self) -> &BTreeMap<String, String> {
+    pub fn properties(&self) -> &SortedMap<String, String> {
         &self.properties
     }
 
@@ -261,17 +260,17 @@ impl Catalog {
     }
 }
 
-fn names<T>(map: &BTreeMap<String, T>) -> Vec<&str> {
+fn names<T>(map: &SortedMap<String, T>) -> Vec<&str> {
     map.keys().map(String::as_str).collect()
 }
 
-fn fill<T: Clone>(map: &mut BTreeMap<String, T>, from: &BTreeMap<String, T>) {
+fn fill<T: Clone>(map: &mut SortedMap<String, T>, from: &SortedMap<String, T>) {
     for (name, value) in from {
         map.entry(name.clone()).or_insert_with(|| value.clone());
     }
 }
 
-fn assign(map: &mut BTreeMap<String, String>, name: &str, value: Option<String>) {
+fn assign(map: &mut SortedMap<String, String>, name: &str, value: Option<String>) {
     map.remove(name);
     map.extend(value.map(|value| (name.into(), value)));
 }

@@ -1,7 +1,6 @@
 //! Lets many sessions use one set of definitions, as the requests to a server do.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_streams::Type;
 
 use super::Catalog;
@@ -15,8 +14,8 @@ impl Catalog {
     /// The cause and the fix, if a property concerns the compiler and its value is invalid.
     pub fn set_session(
         &mut self,
-        properties: BTreeMap<String, String>,
-        variables: BTreeMap<String, String>,
+        properties: SortedMap<String, String>,
+        variables: SortedMap<String, String>,
     ) -> Result<(), String> {
         self.variables = variables.into_iter().map(|(name, value)| (name.to_uppercase(), value)).collect();
         self.properties.clear();
@@ -55,12 +54,12 @@ impl Catalog {
     }
 
     /// Returns the variables from `DEFINE`.
-    pub fn variables(&self) -> &BTreeMap<String, String> {
+    pub fn variables(&self) -> &SortedMap<String, String> {
         &self.variables
     }
 
     /// Returns the types from `CREATE TYPE`.
-    pub fn types(&self) -> &BTreeMap<String, Type> {
+    pub fn types(&self) -> &SortedMap<String, Type> {
         &self.types
     }
 }

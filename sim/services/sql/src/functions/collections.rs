@@ -1,7 +1,6 @@
 //! Functions on arrays, maps and nulls.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::{Sort, SortedSet};
 use trial_streams::{RowColumn, Type, Value};
 
 use super::Kind::*;
@@ -60,12 +59,12 @@ fn first_present(args: &Args) -> Option<Value> {
 }
 
 fn distinct(items: &mut dyn Iterator<Item = &Value>) -> Option<Value> {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     array_of(items.filter(|item| seen.insert(*item)).cloned())
 }
 
 fn select_by_membership(args: &Args, in_second: bool) -> Option<Value> {
-    let second: BTreeSet<_> = args.items(1)?.iter().collect();
+    let second: SortedSet<_> = args.items(1)?.iter().collect();
     distinct(&mut args.items(0)?.iter().filter(|item| second.contains(item) == in_second))
 }
 
@@ -80,7 +79,7 @@ fn join(args: &Args) -> Option<Value> {
 /// Sorts with nulls last in either direction.
 fn sort(args: &Args) -> Option<Value> {
     let mut items = args.items(0)?.to_vec();
-    items.sort_unstable();
+    items.stable_sort();
     let nulls = items.partition_point(Value::is_null);
     match args.str_or(1, "ASC")?.to_uppercase().as_str() {
         "ASC" | "ASCENDING" => items.rotate_left(nulls),

@@ -3,8 +3,7 @@
 //! Each task closes windows by its own stream time, as in Kafka Streams. A window can therefore be closed in one
 //! partition and open in another, and an aggregate by window then holds only a part of its results.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Record, Value, Window, Windows};
 
 use super::QueryAnalysis;
@@ -61,7 +60,7 @@ impl FinalResults {
         partition_of: impl Fn(&Value) -> usize,
     ) -> usize {
         // An entry has the timestamp of its latest record, so the latest entry of a task has its stream time.
-        let mut stream_times = BTreeMap::new();
+        let mut stream_times = SortedMap::new();
         for entry in fed {
             let time = stream_times.entry(partition_of(&entry.key)).or_insert(entry.timestamp);
             *time = entry.timestamp.max(*time);
@@ -72,7 +71,7 @@ impl FinalResults {
                 stream_times[&partition_of(&entry.key)].saturating_sub(self.windows.close_delay_ms());
             entry.window.filter(|window| window.end > closed_until).map(|window| self.bound_of(window))
         };
-        let open: BTreeSet<Value> = fed.iter().filter_map(open_bound).collect();
+        let open: SortedSet<Value> = fed.iter().filter_map(open_bound).collect();
 
         let before = entries.len();
         entries.retain(|entry| match self.key_part {

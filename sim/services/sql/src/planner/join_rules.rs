@@ -1,5 +1,6 @@
 //! Decides which kind of join each `JOIN` is, and what the result's key is.
 
+use trial_sorted::Sort;
 use trial_streams::{JoinWindows, RowColumn};
 
 use super::check_key_type;
@@ -95,7 +96,7 @@ fn sides(join: &JoinClause, index: usize, binder: &mut Binder) -> Result<[(usize
     };
 
     let mut sides = [side(0)?, side(1)?];
-    sides.sort_by_key(|(input, _)| *input);
+    sides.stable_sort_by_key(|(input, _)| *input);
     let [(left_input, left), (right_input, right)] = &sides;
     ensure!(
         *left_input < index && *right_input == index,

@@ -1,8 +1,8 @@
 //! Decides where a query finds the columns of its inputs, and reads the inputs.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use trial_sorted::SortedSet;
 use trial_streams::{Codec, Consumed, Format, Position, Record, Serde, StreamsBuilder, Type, Value};
 
 use super::{Flow, QueryAnalysis, QueryShape};
@@ -35,7 +35,7 @@ impl RowLayout {
         exprs.extend(
             query.keys.iter().map(|key| &key.0).filter(|_| !matches!(query.shape, QueryShape::Project)),
         );
-        let used: BTreeSet<_> = exprs.into_iter().flat_map(Expr::parts).filter_map(Expr::column).collect();
+        let used: SortedSet<_> = exprs.into_iter().flat_map(Expr::parts).filter_map(Expr::column).collect();
         let is_table = query.inputs[0].source.kind == SourceKind::Table;
         let gets_lost = |id: &ColumnId| id.slot.is_position() || (is_table && id.slot == Slot::Timestamp);
         if query.joins.is_empty() && !used.iter().any(gets_lost) {

@@ -1,7 +1,6 @@
 //! Queries that read the store of a running query.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::{Sort, SortedSet};
 use trial_streams::{Codec, Context, Record, RowColumn, Type, Value, WindowKind};
 
 use super::{FinalResults, QueryAnalysis, Ranking, RowLayout, TableView};
@@ -71,7 +70,7 @@ impl PullQuery {
 
     /// Computes the result from the store's entries of all partitions. Without `ORDER BY`, it is sorted by key.
     pub fn rows(&self, mut entries: Vec<Record>, context: &Context) -> Vec<Vec<Value>> {
-        entries.sort_by(|a, b| (&a.key, a.window).cmp(&(&b.key, b.window)));
+        entries.stable_sort_by(|a, b| (&a.key, a.window).cmp(&(&b.key, b.window)));
 
         let mut ranking = self.ranking.clone();
         for row in entries.into_iter().filter_map(|entry| self.row(&entry.within(context.clone()))) {
@@ -123,7 +122,7 @@ fn keys(filter: &Expr, columns: &[RowColumn]) -> Option<Vec<Value>> {
 }
 
 /// Lists the values to which a condition confines one column.
-fn candidates(condition: &Expr, column: Slot, ty: &Type) -> Option<BTreeSet<Value>> {
+fn candidates(condition: &Expr, column: Slot, ty: &Type) -> Option<SortedSet<Value>> {
     let constant = |expr: &Expr| {
         let is_constant = expr.find(|op| matches!(op, Op::Read(_) | Op::Call(_))).is_none();
         let is_exact =

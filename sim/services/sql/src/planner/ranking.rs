@@ -2,6 +2,7 @@
 
 use std::cmp::Ordering;
 
+use trial_sorted::Sort;
 use trial_streams::Value;
 
 use super::Item;
@@ -104,7 +105,7 @@ impl Ranking {
     fn cut(&mut self) {
         if self.is_sorted() {
             // The whole row breaks ties, so that the result does not depend on partitions.
-            self.rows.sort_by(|a, b| {
+            self.rows.stable_sort_by(|a, b| {
                 let by_key = self.keys.iter().map(|key| key.compare(a, b)).find(|order| order.is_ne());
                 by_key.unwrap_or_else(|| a.cmp(b))
             });

@@ -1,7 +1,6 @@
 //! Expands and names the items of a `SELECT` list, and divides them into key and value.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::{Sort, SortedSet};
 use trial_streams::{RowColumn, Schema, Type};
 
 use super::QueryAnalysis;
@@ -32,7 +31,7 @@ impl Item {
 }
 
 /// Makes up names that no column of the inputs has.
-pub struct Aliases(BTreeSet<(String, u32)>);
+pub struct Aliases(SortedSet<(String, u32)>);
 
 impl Aliases {
     pub fn new(inputs: &[FromSource]) -> Aliases {
@@ -154,7 +153,7 @@ fn new_keys_first(mut rest: Vec<Item>, select: &Select, keys: &[Expr], binder: &
             from_star: true,
         }));
     }
-    rest.sort_by_key(|item| item.expr.column().map(|id| (id.input, id.slot.is_key())));
+    rest.stable_sort_by_key(|item| item.expr.column().map(|id| (id.input, id.slot.is_key())));
     items.extend(rest);
     items
 }
@@ -166,7 +165,7 @@ impl QueryAnalysis {
         let is_key = |item: &Item| self.keys.iter().any(|(key, _)| *key == item.expr);
         values.retain(|item| !item.from_star || system_slot(&item.name).is_none() || is_key(item));
 
-        let mut names = BTreeSet::new();
+        let mut names = SortedSet::new();
         for Item { name, expr, from_star } in &values {
             ensure!(
                 *from_star || system_slot(name).is_none(),

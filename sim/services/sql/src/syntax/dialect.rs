@@ -4,12 +4,12 @@
 //! into an [`ExprNode`], sets it aside, and hands `sqlparser` a placeholder. Lowering puts the nodes back.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 
 use sqlparser::ast::{BinaryOperator, Expr, Ident};
 use sqlparser::dialect::{Dialect, Precedence};
 use sqlparser::parser::{Parser, ParserError};
 use sqlparser::tokenizer::Token;
+use trial_sorted::SortedMap;
 use trial_streams::{Type, Value};
 
 use super::{Cursor, ExprNode, Form, NESTING_MAX};
@@ -26,7 +26,7 @@ type Parsed<T> = std::result::Result<T, ParserError>;
 #[derive(Debug, Default)]
 pub struct Ksql {
     pub text: String,
-    pub types: BTreeMap<String, Type>,
+    pub types: SortedMap<String, Type>,
     operands: RefCell<Vec<Option<ExprNode>>>,
     operators: Cell<usize>,
     /// The mistake behind the error that is passing through `sqlparser`.
@@ -71,7 +71,7 @@ impl Dialect for Ksql {
 }
 
 impl Ksql {
-    pub fn new(text: &str, types: &BTreeMap<String, Type>) -> Ksql {
+    pub fn new(text: &str, types: &SortedMap<String, Type>) -> Ksql {
         Ksql { text: text.into(), types: types.clone(), ..Ksql::default() }
     }
 

@@ -10,10 +10,9 @@ mod select;
 mod tree;
 mod types;
 
-use std::collections::BTreeMap;
-
 use sqlparser::parser::Parser;
 use sqlparser::tokenizer::{Location, Span, Token, TokenWithSpan, Tokenizer};
+use trial_sorted::SortedMap;
 use trial_streams::Type;
 
 use crate::error::{Mistake, Result, ensure};
@@ -30,14 +29,14 @@ pub use types::check_size;
 const NESTING_MAX: usize = 40;
 
 /// Parses one statement. `types` holds the results of `CREATE TYPE`.
-pub fn parse(text: &str, types: &BTreeMap<String, Type>) -> Result<ParsedStatement> {
+pub fn parse(text: &str, types: &SortedMap<String, Type>) -> Result<ParsedStatement> {
     parse_with(text, types, |cursor| cursor.command())
 }
 
 /// Parses all of `text` with `read`.
 pub fn parse_with<T>(
     text: &str,
-    types: &BTreeMap<String, Type>,
+    types: &SortedMap<String, Type>,
     read: fn(&mut Cursor) -> Result<T>,
 ) -> Result<T> {
     ensure!(text.len() <= STATEMENT_BYTES_MAX, 0, "the statement is longer than 1 MiB; split it");

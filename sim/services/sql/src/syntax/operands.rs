@@ -129,7 +129,7 @@ impl Cursor<'_, '_> {
             _ => return self.expression(),
         };
         self.expect_token(Token::RArrow)?;
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = trial_sorted::SortedSet::new();
         if let Some(name) = parameters.iter().find(|name| !seen.insert(&name.text)) {
             bail!(name.at, "the lambda has two parameters named `{}`; rename one", name.text);
         }

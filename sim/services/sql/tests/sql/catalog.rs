@@ -1,7 +1,6 @@
 //! Statements that list, explain, replace and stop queries.
 
-use std::collections::BTreeSet;
-
+use trial_sorted::SortedSet;
 use trial_sql::{Catalog, Statement};
 
 use crate::session::Session;
@@ -105,5 +104,5 @@ fn the_manual_lists_exactly_the_functions() {
     let documented = rows.flat_map(|names| names.split('`').skip(1).step_by(2)).chain(["LIKE"]);
     let shown = Session::default().run("SHOW FUNCTIONS").unwrap();
     let shown = shown.iter().filter_map(|row| row.split(' ').next());
-    assert_eq!(BTreeSet::from_iter(documented), BTreeSet::from_iter(shown));
+    assert_eq!(SortedSet::from_iter(documented), SortedSet::from_iter(shown));
 }

@@ -1,9 +1,10 @@
 //! A query gives the same results on many partitions as on one, and repartitions only when it must.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use trial_sorted::{Sort, SortedMap};
 use trial_sql::{Catalog, Insert, Statement};
 use trial_streams::{Plan, Position, Route, SourceRecord, Task, TopicKind};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
@@ -77,10 +78,10 @@ struct Message {
 /// Runs each record to its end before the next, so that nothing races.
 #[derive(Default)]
 struct Cluster {
-    partitions: BTreeMap<String, u32>,
+    partitions: SortedMap<String, u32>,
     plans: Vec<Arc<Plan>>,
     /// By plan, sub-topology and partition.
-    tasks: BTreeMap<(usize, usize, u32), Task>,
+    tasks: SortedMap<(usize, usize, u32), Task>,
     results: Vec<(Option<Bytes>, Option<Bytes>, i64)>,
 }
 
@@ -98,7 +99,7 @@ impl Cluster {
                 _ => {}
             }
         }
-        cluster.results.sort();
+        cluster.results.stable_sort();
         cluster
     }
 

@@ -1,9 +1,8 @@
 //! Formats with a schema, and header columns. The test plays the registry and the producers.
 
-use std::collections::BTreeMap;
-
 use expect_test::expect;
 use trial_formats::{Codec, Frame, Schema, SchemaType};
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, PushQuery, SchemaAnswer, SchemaRequest, Statement, StoredSchema};
 use trial_streams::{Header, KnownSchemas, TopologyDriver};
 
@@ -24,7 +23,7 @@ struct Lab {
     catalog: Catalog,
     /// The id of each is its index plus 1.
     schemas: Vec<Schema>,
-    subjects: BTreeMap<String, u32>,
+    subjects: SortedMap<String, u32>,
 }
 
 impl Lab {

@@ -1,7 +1,6 @@
 //! Carries out statements in memory.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Listing, PushQuery, SourceKind, SqlError, Statement};
 use trial_streams::{Codec, Context, Plan, RowColumn, TopicKind, TopologyDriver, Value};
 
@@ -63,7 +62,7 @@ impl Session {
                 );
             }
             Statement::Push(mut push) if push.until_end => {
-                let mut rows = BTreeMap::new();
+                let mut rows = SortedMap::new();
                 for (index, out) in self.replay(&push.plan).read(PushQuery::TOPIC).into_iter().enumerate() {
                     let place = if push.kind == SourceKind::Table { (0, out.key) } else { (index, None) };
                     rows.insert(place, Codec::INTERNAL.decode(out.value.as_deref()).unwrap());

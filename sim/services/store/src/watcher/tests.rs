@@ -24,7 +24,7 @@ fn judge() -> Judge {
         let crc = trial_wire::Batch::peek(&batch(offset, b"x")).unwrap().crc;
         ledger.commit(Print { last_offset: Offset(offset), epoch: LeaderEpoch(0), crc });
     }
-    Judge { ledgers: BTreeMap::from([(TP, (TopicPartition::new("orders", 0), ledger))]), ..Judge::default() }
+    Judge { ledgers: SortedMap::from([(TP, (TopicPartition::new("orders", 0), ledger))]), ..Judge::default() }
 }
 
 fn put(judge: &mut Judge, name: &str, part: Bytes) {

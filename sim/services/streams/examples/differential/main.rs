@@ -9,6 +9,7 @@ use std::error::Error;
 use std::io::{BufWriter, Write, stdout};
 
 use random_plan::Case;
+use trial_sorted::Sort;
 use trial_streams::{Emitted, Plan, TopicKind, TopologyDriver};
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -35,7 +36,7 @@ fn print_case(seed: u64, case: &Case, out: &mut impl Write) -> Result<(), Box<dy
         let value = input.value.map_or("-".into(), |value| value.to_string());
         writeln!(out, "in {} {} {value} {}", input.topic, input.key.unwrap_or("-"), input.timestamp)?;
         let mut output = input.pipe(&mut driver);
-        output.sort_by_key(|record| &case.plan.topic(record.topic).name);
+        output.stable_sort_by_key(|record| &case.plan.topic(record.topic).name);
         for line in output.iter().filter_map(|record| comparable(&case.plan, record)) {
             writeln!(out, "out {line}")?;
         }

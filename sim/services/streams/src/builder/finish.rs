@@ -1,7 +1,8 @@
 //! Turns the graph into a plan: final names, changelog topics and sub-topologies.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::graph::{DraftTopic, Graph};
 use super::names::Name;
@@ -45,7 +46,7 @@ impl Graph {
 
     /// Lets null keys through each repartition topic that has a left or outer join anywhere downstream.
     fn keep_null_keys_for_joins(&mut self) {
-        let mut feeds_join = BTreeSet::<NodeId>::new();
+        let mut feeds_join = SortedSet::<NodeId>::new();
         for (id, node) in self.nodes.iter_mut().enumerate().rev() {
             if feeds_join.contains(&id) || node.operator.accepts_null_keys() {
                 feeds_join.extend(&node.parents);
@@ -57,11 +58,11 @@ impl Graph {
     }
 
     /// Groups the nodes that share an edge, a store or a source topic. A global table is in every group that reads it.
-    fn connected_parts(&self) -> Vec<BTreeSet<NodeId>> {
-        let mut parts: Vec<BTreeSet<NodeId>> = Vec::new();
-        let mut first_readers = BTreeMap::new();
+    fn connected_parts(&self) -> Vec<SortedSet<NodeId>> {
+        let mut parts: Vec<SortedSet<NodeId>> = Vec::new();
+        let mut first_readers = SortedMap::new();
         for (id, node) in self.nodes.iter().enumerate().filter(|&(id, _)| !self.is_global(id)) {
-            let mut part = BTreeSet::from([id]);
+            let mut part = SortedSet::from([id]);
             let mut neighbors = match node.operator {
                 Operator::Source { topic, .. } => vec![*first_readers.entry(topic).or_insert(id)],
                 _ => node.parents.clone(),
@@ -75,11 +76,11 @@ impl Graph {
             );
             parts.push(part);
         }
-        parts.sort_by_key(|part| part.iter().copied().find(|&node| !self.is_global(node)));
+        parts.stable_sort_by_key(|part| part.iter().copied().find(|&node| !self.is_global(node)));
         parts
     }
 
-    fn finish_stores(&mut self, parts: &[BTreeSet<NodeId>]) -> Vec<StoreSpec> {
+    fn finish_stores(&mut self, parts: &[SortedSet<NodeId>]) -> Vec<StoreSpec> {
         let mut stores = Vec::new();
         for (owner, draft) in std::mem::take(&mut self.stores).into_iter().filter(|(_, draft)| draft.needed) {
             let id = StoreId(stores.len());
@@ -125,7 +126,7 @@ impl Graph {
         PlanTopic { name: format!("{application_id}-{name}"), kind, configs, partitions }
     }
 
-    fn sub_topology(&self, nodes: BTreeSet<NodeId>) -> SubTopology {
+    fn sub_topology(&self, nodes: SortedSet<NodeId>) -> SubTopology {
         let mut part = SubTopology::default();
         for id in nodes {
             part.nodes.push(id);
@@ -149,7 +150,7 @@ impl Graph {
 /// Checks the names of internal topics. The cluster judges those of the others.
 fn check_names(topics: &[PlanTopic]) -> Result<(), PlanError> {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     for PlanTopic { name, kind, .. } in topics {
         if *kind != TopicKind::External && (name.len() > 249 || !name.bytes().all(is_legal)) {
             return Err(PlanError::InvalidTopicName { name: name.clone() });

@@ -1,6 +1,6 @@
 //! A plan under construction.
 
-use std::collections::{BTreeMap, BTreeSet};
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::names::{Name, Names};
 use crate::plan::operator::{Node, NodeId, Operator, SinkMode};
@@ -14,10 +14,10 @@ pub(super) struct Graph {
     pub nodes: Vec<Node>,
     pub node_names: Vec<Name>,
     pub topics: Vec<DraftTopic>,
-    pub stores: BTreeMap<NodeId, DraftStore>,
-    pub copartition_groups: Vec<BTreeSet<TopicId>>,
+    pub stores: SortedMap<NodeId, DraftStore>,
+    pub copartition_groups: Vec<SortedSet<TopicId>>,
     /// The repartitioned copy of each rekeyed stream that was joined. Further joins share it.
-    pub join_inputs: BTreeMap<NodeId, NodeId>,
+    pub join_inputs: SortedMap<NodeId, NodeId>,
     pub error: Option<PlanError>,
 }
 
@@ -142,7 +142,7 @@ impl Graph {
             Operator::Source { topic, .. } => Some(*topic),
             _ => None,
         });
-        let mut group = BTreeSet::from_iter(sources);
+        let mut group = SortedSet::from_iter(sources);
         let overlapping: Vec<_> =
             self.copartition_groups.extract_if(.., |other| !other.is_disjoint(&group)).collect();
         group.extend(overlapping.into_iter().flatten());
@@ -159,7 +159,7 @@ impl Graph {
 
     /// Follows every path upstream until `select` finds something.
     fn nearest<T>(&self, from: &[NodeId], select: impl Fn(&Operator) -> Option<T>) -> Vec<T> {
-        let mut pending: BTreeSet<NodeId> = from.iter().copied().collect();
+        let mut pending: SortedSet<NodeId> = from.iter().copied().collect();
         let mut found = Vec::new();
         while let Some(node) = pending.pop_last() {
             match select(&self.nodes[node].operator) {

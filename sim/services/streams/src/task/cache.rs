@@ -1,7 +1,8 @@
 //! Reads and updates tables through the record cache, which keeps only each key's last update until a flush.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+
+use trial_sorted::{Sort, SortedMap};
 
 use super::step::Step;
 use crate::plan::operator::NodeId;
@@ -17,7 +18,7 @@ const ENTRY_OVERHEAD_BYTES: usize = 64;
 pub(super) struct CachedStore {
     pub store: Store,
     layout: Layout,
-    dirty: BTreeMap<Slot, Dirty>,
+    dirty: SortedMap<Slot, Dirty>,
     dirty_bytes: usize,
     updates: u64,
 }
@@ -35,7 +36,7 @@ impl CachedStore {
         Self {
             store: Store::new(spec),
             layout: spec.layout,
-            dirty: BTreeMap::new(),
+            dirty: SortedMap::new(),
             dirty_bytes: 0,
             updates: 0,
         }
@@ -55,7 +56,7 @@ impl CachedStore {
         };
         let from = times.start().max(&0).to_be_bytes();
         let in_range = |key: &[u8]| leading_time(&key[prefix.len()..]) <= Some(*times.end());
-        let mut found = BTreeMap::new();
+        let mut found = SortedMap::new();
         for (key, entry) in self.store.scan(prefix, &from).take_while(|(key, _)| in_range(key)) {
             found.insert(key, (entry.value(), entry.timestamp));
         }
@@ -70,7 +71,7 @@ impl CachedStore {
     pub fn rows(&self, format: &KeyFormat) -> Vec<Record> {
         let stored = self.store.entries().map(|(key, ..)| key);
         let mut keys: Vec<&[u8]> = stored.chain(self.dirty.keys().map(|slot| &*slot.key)).collect();
-        keys.sort_unstable_by_key(|key| self.layout.split(key));
+        keys.stable_sort_by_key(|key| self.layout.split(key));
         keys.dedup();
         let row = |bytes| {
             let (key, window) = format.decode(bytes).ok()?;
@@ -143,7 +144,7 @@ impl Step<'_> {
             }
             // The rows stay cached meanwhile: lookups downstream must see those that are not written yet.
             let mut pending = Vec::from_iter(self.state.stores[index].dirty.clone());
-            pending.sort_unstable_by_key(|(_, dirty)| dirty.sequence);
+            pending.stable_sort_by_key(|(_, dirty)| dirty.sequence);
             for (Slot { key, .. }, Dirty { row, .. }) in pending {
                 let old = self.store(spec.owner).get(&key).map(Entry::value).unwrap_or_default();
                 if !(row.value.is_null() && old.is_null()) {

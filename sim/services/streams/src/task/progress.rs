@@ -1,8 +1,9 @@
 //! A task's clocks, and their form in commit metadata.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
+
+use trial_sorted::SortedMap;
 
 use crate::plan::operator::NodeId;
 
@@ -13,9 +14,9 @@ use crate::plan::operator::NodeId;
 pub struct Progress {
     stream_time: Option<i64>,
     /// The latest timestamp that reached each operator. Windows close by this, not by the task's stream time.
-    observed: BTreeMap<NodeId, i64>,
+    observed: SortedMap<NodeId, i64>,
     /// For each left or outer join, the timestamp whose window must close before it looks for unmatched records.
-    pub(super) next_unmatched: BTreeMap<NodeId, i64>,
+    pub(super) next_unmatched: SortedMap<NodeId, i64>,
 }
 
 /// Commit metadata that is not a [`Progress`].

@@ -6,9 +6,10 @@ mod text;
 mod types;
 
 use std::cmp::Ordering;
-use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
+
+use trial_sorted::SortedMap;
 
 pub use decimal::{Decimal, Rounding};
 pub use types::{RowColumn, Schema, Type};
@@ -63,7 +64,7 @@ impl Value {
 
     /// Builds a map. The last entry of a key wins.
     pub fn map(entries: Vec<(Value, Value)>) -> Value {
-        let mut sorted = BTreeMap::new();
+        let mut sorted = SortedMap::new();
         sorted.extend(entries);
         Value::Map(sorted.into_iter().collect())
     }

@@ -1,8 +1,7 @@
 //! Properties of random plans: a rebuilt task cannot be told from one that never stopped.
 
-use std::collections::BTreeSet;
-
 use expect_test::expect;
+use trial_sorted::SortedSet;
 use trial_streams::{Emitted, Plan, StoreId, TopicKind, TopologyDriver};
 use xxhash_rust::xxh3::Xxh3;
 
@@ -19,7 +18,7 @@ fn from_changelogs() {
 fn from_changelogs_that_were_compacted_under_a_standby() {
     check_recovery(|plan, _, written, rebuilt| {
         let (read, unread) = written.split_at(written.len() / 3);
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut compacted: Vec<_> = unread
             .iter()
             .rev()

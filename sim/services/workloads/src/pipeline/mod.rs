@@ -3,7 +3,6 @@
 mod exactly_once;
 mod plain;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
@@ -12,6 +11,7 @@ use trial_client::producer::ProducerConfig;
 use trial_client::properties::invalid;
 use trial_node::config::Value;
 use trial_node::{Content, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_text::quantity;
 use trial_wire::{RecordRef, StrBytes, TopicName};
 
@@ -58,10 +58,10 @@ pub struct PipelineEntry {
     pub rebalance_listener: bool,
     /// Kafka consumer configs.
     #[serde(default)]
-    pub consumer: BTreeMap<String, Value>,
+    pub consumer: SortedMap<String, Value>,
     /// Kafka producer configs.
     #[serde(default)]
-    pub producer: BTreeMap<String, Value>,
+    pub producer: SortedMap<String, Value>,
 }
 
 fn hundred_millis() -> Span {
@@ -166,10 +166,10 @@ pub struct PipelineWorkload {
     /// Kafka consumer configs. `enable.auto.commit` is always off. `auto.offset.reset` defaults to
     /// `earliest`; for exactly-once, `isolation.level` defaults to `read_committed`. `-<client>` is appended
     /// to any `group.instance.id`.
-    pub consumer: BTreeMap<String, String>,
+    pub consumer: SortedMap<String, String>,
     /// Kafka producer configs. For exactly-once, client `i` appends `-<i>` to the `transactional.id`, which
     /// defaults to the group name.
-    pub producer: BTreeMap<String, String>,
+    pub producer: SortedMap<String, String>,
 }
 
 /// A pipeline's delivery guarantee.
@@ -260,7 +260,7 @@ const MAX_OUTSTANDING: u64 = 1_000;
 
 /// The half-open range of offsets read but not yet committed, by partition index.
 #[derive(Clone, Debug, Default)]
-struct UncommittedOffsets(BTreeMap<usize, (Offset, Offset)>);
+struct UncommittedOffsets(SortedMap<usize, (Offset, Offset)>);
 
 impl UncommittedOffsets {
     fn is_empty(&self) -> bool {

@@ -1,10 +1,9 @@
 //! Carries the requests of one lane of a walk to their brokers.
 
-use std::collections::BTreeMap;
-
 use trial_client::network::{Completion, NetworkClient, Outgoing, TopicSlot};
 use trial_client::timeout;
 use trial_node::{ConnId, Input, Io, NodeId, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::FindCoordinatorRequest;
 use trial_wire::{ApiKey, RequestKind, ResponseKind, StrBytes, TopicName, api, message};
 
@@ -26,7 +25,7 @@ pub(super) struct Lane {
     /// The context of a request is the key whose coordinator it looks for.
     network: NetworkClient<Option<Key>>,
     topic: TopicSlot,
-    coordinators: BTreeMap<Key, (NodeId, Time)>,
+    coordinators: SortedMap<Key, (NodeId, Time)>,
     state: State,
 }
 
@@ -46,7 +45,7 @@ impl Lane {
         from: Time,
     ) -> Lane {
         let topic = network.metadata_mut().add_topic(topic);
-        Lane { number, network, topic, coordinators: BTreeMap::new(), state: State::IdleUntil(from) }
+        Lane { number, network, topic, coordinators: SortedMap::new(), state: State::IdleUntil(from) }
     }
 
     pub fn owns(&self, conn: ConnId) -> bool {

@@ -10,13 +10,13 @@ mod partitions;
 mod transactions;
 mod walk;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_client::network::{NetworkClient, NetworkConfig};
 use trial_client::properties::Properties;
 use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 
 use super::app::App;
@@ -80,7 +80,7 @@ impl Kind for ProbeEntry {
 
         let mut own =
             Vec::from_iter([&self.partitions, &self.transactions, &self.controller].into_iter().flatten());
-        own.sort();
+        own.stable_sort();
         if own.windows(2).any(|pair| pair[0] == pair[1]) {
             let what = "`partitions`, `transactions` and `controller` each need a topic of their own".into();
             return Err(InvalidField { needle: "probe", what });
@@ -104,7 +104,7 @@ impl Kind for ProbeEntry {
 struct ProbeWorkload {
     walks: Vec<(TopicName, Box<dyn Walk>)>,
     start_at: Time,
-    login: BTreeMap<String, String>,
+    login: SortedMap<String, String>,
 }
 
 impl ProbeWorkload {

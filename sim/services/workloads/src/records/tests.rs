@@ -1,7 +1,6 @@
-use std::collections::BTreeSet;
-
 use serde_json::Value as Json;
 use trial_node::{Span, Time};
+use trial_sorted::SortedSet;
 
 use super::{RecordGenerator, StructuredRecords};
 
@@ -59,7 +58,7 @@ fn draws_follow_their_odds_and_depend_on_the_number_alone() {
     assert_eq!(generate(text, 500..510), all[500..510]);
     let values: Vec<Json> = all.iter().filter_map(|(_, value, _)| value.as_ref()?.parse().ok()).collect();
     let count = |name: &str, value: Json| values.iter().filter(|it| it[name] == value).count();
-    let distinct = |name: &str| values.iter().map(|it| it[name].to_string()).collect::<BTreeSet<_>>().len();
+    let distinct = |name: &str| values.iter().map(|it| it[name].to_string()).collect::<SortedSet<_>>().len();
     assert!((1740..1860).contains(&values.len()));
     assert!((380..520).contains(&count("user", "b".into())));
     assert!((55..125).contains(&count("home", 0.into())));

@@ -1,11 +1,11 @@
 //! Decodes a consumer's records with their writers' schemas, which it fetches by id.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::task::Poll;
 
 use trial_formats::{Codec, Frame, KEY_SCHEMA_HEADER, RecordError, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_node::{Endpoint, Offset, RecordId, RunMark, Span, Time, TopicPartition};
 use trial_serdes::{RegistryClient, RegistryConfig};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::RecordRef;
 
 use super::{AwaitedSchema, KeyAndValue, RecordPlace, SchemaEvent, SchemaLog, Unreadable, UserSchema};
@@ -33,12 +33,12 @@ pub(crate) struct Deserializer {
     decodes: KeyAndValue<bool>,
     own: KeyAndValue<Option<(UserSchema, Codec)>>,
     mark: RunMark,
-    writers: BTreeMap<SchemaId, Schema>,
-    held: BTreeMap<SchemaId, Held>,
+    writers: SortedMap<SchemaId, Schema>,
+    held: SortedMap<SchemaId, Held>,
     /// The producers and ids that the log has as resolved.
-    resolved: BTreeSet<(Option<u32>, SchemaId)>,
+    resolved: SortedSet<(Option<u32>, SchemaId)>,
     /// The ids that the log has as unreadable. `None` stands for records without one.
-    reported: BTreeSet<Option<SchemaId>>,
+    reported: SortedSet<Option<SchemaId>>,
 }
 
 /// The records that wait for one schema.
@@ -83,10 +83,10 @@ impl Deserializer {
             decodes: schemas.decodes,
             own: KeyAndValue { key: with_codec(&schemas.own.key), value: with_codec(&schemas.own.value) },
             mark,
-            writers: BTreeMap::new(),
-            held: BTreeMap::new(),
-            resolved: BTreeSet::new(),
-            reported: BTreeSet::new(),
+            writers: SortedMap::new(),
+            held: SortedMap::new(),
+            resolved: SortedSet::new(),
+            reported: SortedSet::new(),
         }
     }
 

@@ -1,10 +1,10 @@
 //! A schema of the user's, with the schemas that it refers to.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
 use trial_formats::{Codec, Schema, SchemaError, SchemaType};
+use trial_sorted::SortedMap;
 use trial_text::folded;
 
 /// The longest chain of references that a registry takes.
@@ -24,7 +24,7 @@ pub struct SchemaFile {
     pub message: Option<String>,
     /// The texts of the schemas that it needs, by the names of their imports, types or `$ref`s.
     #[serde(default)]
-    pub references: BTreeMap<String, String>,
+    pub references: SortedMap<String, String>,
 }
 
 /// Returns the text that defines a name.
@@ -32,8 +32,8 @@ type Find<'a> = &'a mut dyn FnMut(SchemaType, &str) -> Option<String>;
 
 impl SchemaFile {
     /// Collects the texts that belong into `references`, as far as `find` has them.
-    pub fn gather(&self, find: Find<'_>) -> BTreeMap<String, String> {
-        let mut texts = BTreeMap::new();
+    pub fn gather(&self, find: Find<'_>) -> SortedMap<String, String> {
+        let mut texts = SortedMap::new();
         let mut keep = |schema_type, name: &str| {
             find(schema_type, name).inspect(|text| _ = texts.insert(name.to_owned(), text.clone()))
         };

@@ -1,10 +1,10 @@
 //! The dealings of one client with schemas, for observers.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use trial_formats::{Schema, SchemaId};
 use trial_node::{Offset, Time, TopicPartition};
+use trial_sorted::SortedMap;
 
 use super::UserSchema;
 
@@ -24,7 +24,7 @@ pub struct SchemaLog {
     /// The number of records that it has read, but for which it has no schema.
     pub undecoded: u64,
     /// The schemas that it is asking for.
-    pub awaited: BTreeMap<SchemaId, AwaitedSchema>,
+    pub awaited: SortedMap<SchemaId, AwaitedSchema>,
 }
 
 /// A schema that a consumer needs and does not have.

@@ -16,7 +16,7 @@ fn pipeline(semantics: Semantics) -> Arc<dyn WorkloadConfig> {
         share: Share::whole(20, 1),
         first_consumer: 30,
         consumer: properties(&[("group.protocol", "consumer"), ("fetch.max.wait.ms", "20")]),
-        producer: BTreeMap::new(),
+        producer: SortedMap::new(),
     })
 }
 
@@ -30,8 +30,8 @@ fn bench_of(semantics: Semantics, transaction_version: i16) -> Bench<ClientNode>
 }
 
 /// Counts the copies written of each input record.
-fn copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
-    let mut copies = BTreeMap::new();
+fn copies(history: &[ClientEvent]) -> SortedMap<(TopicPartition, Offset), u32> {
+    let mut copies = SortedMap::new();
     for event in history {
         if let ClientEvent::SendInvoked { content: Content::Copy { source, offset }, .. } = event {
             *copies.entry((source.clone(), *offset)).or_insert(0) += 1;
@@ -41,7 +41,7 @@ fn copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
 }
 
 /// Like `copies`, but counts only committed transactions.
-fn committed_copies(history: &[ClientEvent]) -> BTreeMap<(TopicPartition, Offset), u32> {
+fn committed_copies(history: &[ClientEvent]) -> SortedMap<(TopicPartition, Offset), u32> {
     let mut committed = Vec::new();
     let mut open = Vec::new();
     for event in history {

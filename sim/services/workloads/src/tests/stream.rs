@@ -3,6 +3,7 @@
 mod same;
 
 use trial_node::{Intended, Measure};
+use trial_sorted::Sort;
 
 use super::*;
 
@@ -49,7 +50,7 @@ fn acked(measures: &[Measure]) -> Vec<Time> {
             Measure::Read { .. } => {}
         }
     }
-    times.sort_unstable();
+    times.stable_sort();
     times
 }
 
@@ -171,7 +172,7 @@ fn drain_reads_every_batch_once() {
         cluster.group.assignment = vec![(cluster.topics[&topic_name("orders")].0, (0..6).collect())];
         let mut bench = bench(cluster, vec![Arc::new(plan), drain(group, decode)]);
         bench.run_until(seconds(5));
-        let mut next: BTreeMap<TopicPartition, Offset> = BTreeMap::new();
+        let mut next: SortedMap<TopicPartition, Offset> = SortedMap::new();
         let mut read = 0;
         let mut sizes = [0, 0];
         for measure in &bench.world.measures {

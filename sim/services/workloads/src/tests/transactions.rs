@@ -27,8 +27,8 @@ fn lists() -> Arc<dyn WorkloadConfig> {
         rate_changes: Vec::new(),
         start_at: seconds(1),
         abort_percent: 20,
-        consumer: BTreeMap::new(),
-        producer: BTreeMap::new(),
+        consumer: SortedMap::new(),
+        producer: SortedMap::new(),
     })
 }
 
@@ -58,7 +58,7 @@ fn bank_transfers_between_partitions_and_aborts_its_share() {
     bench.run_until(seconds(4));
     assert!(bench.machine.is_done());
     let history = bench.history();
-    let mut sums = BTreeMap::new();
+    let mut sums = SortedMap::new();
     for event in &history {
         if let ClientEvent::SendInvoked { id, content, .. } = event {
             let Content::Transfer { amount, .. } = content else { panic!("{content:?}") };
@@ -118,11 +118,11 @@ fn lists_are_read_and_appended_to_within_transactions() {
     bench.run_until(seconds(4));
     assert!(bench.machine.is_done());
     let history = bench.history();
-    let mut open = BTreeMap::new();
+    let mut open = SortedMap::new();
     let mut appended = 0;
     let mut polled = 0;
     let mut polled_again = 0;
-    let mut last_append = BTreeMap::new();
+    let mut last_append = SortedMap::new();
     let begun =
         |event: &ClientEvent| matches!(event, ClientEvent::Transaction(TransactionEvent::Begun { .. }));
     let last = history.iter().rposition(begun).unwrap();

@@ -1,6 +1,6 @@
 //! Trial's own clients in a try: they write the input and read the output, from the host `outside`.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
 use trial_client::consumer::{Consumer, ConsumerConfig};
@@ -10,6 +10,7 @@ use trial_node::{CloseReason, ConnId, Effect, Endpoint, Input, Io, Message, Now,
 use trial_runner::{OutsideHost, Run};
 use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_server::ServedCluster;
+use trial_sorted::SortedMap;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::{ErrorCode, RecordRef, StrBytes};
 use trial_workloads::{conn_of, topic_name};
@@ -28,7 +29,7 @@ pub(crate) struct Feeder {
     /// The ids of the key's and the value's schema, if Trial has encoded them.
     pub schema_ids: [Option<u32>; 2],
     /// The offset of the last acknowledged record in each partition.
-    pub last_offsets: BTreeMap<i32, i64>,
+    pub last_offsets: SortedMap<i32, i64>,
     /// The number of acknowledged records.
     pub written: usize,
     /// The first error that cost a record.
@@ -57,10 +58,10 @@ pub(crate) struct OwnClients {
     pub registries: Vec<RegistryClient>,
     host: HostCore,
     /// The cluster's id for each open connection.
-    conns: BTreeMap<ConnId, ConnId>,
+    conns: SortedMap<ConnId, ConnId>,
 }
 
-fn properties(pairs: &[(&str, &str)]) -> BTreeMap<String, String> {
+fn properties(pairs: &[(&str, &str)]) -> SortedMap<String, String> {
     pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
 }
 
@@ -82,7 +83,7 @@ impl Feeder {
             topic: topic.to_owned(),
             unsent: VecDeque::new(),
             schema_ids: [None, None],
-            last_offsets: BTreeMap::new(),
+            last_offsets: SortedMap::new(),
             written: 0,
             error: None,
         }
@@ -223,7 +224,7 @@ impl OwnClients {
             reader,
             registries: configs.map(RegistryClient::new).collect(),
             host: HostCore::new(0, "trial".to_owned(), Vec::new(), wall_start_ms),
-            conns: BTreeMap::new(),
+            conns: SortedMap::new(),
         }
     }
 

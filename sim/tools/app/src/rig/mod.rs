@@ -10,7 +10,6 @@ mod schemas;
 mod setup;
 mod tap;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,6 +25,7 @@ use trial_runner::{OutsideHost, Run};
 use trial_scenarios::{HttpService, app_host};
 use trial_server::session::{SessionEntry, SessionOutcome};
 use trial_server::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Server};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{Engine, HostState};
 
 pub(crate) use clients::{OwnClients, Reader};
@@ -72,22 +72,22 @@ pub(crate) struct Seen {
     /// The ends that nobody asked for, with their instances.
     pub exits: Vec<(u32, Exit)>,
     /// The instances that have sent a request.
-    pub connected: BTreeSet<u32>,
+    pub connected: SortedSet<u32>,
     /// Known once an instance has sent a request.
     pub follows_clock: Option<bool>,
     /// The ids that an application without input has reported, each with the start that did so last.
-    pub acknowledged: BTreeMap<String, usize>,
+    pub acknowledged: SortedMap<String, usize>,
     /// True if it reported an id again after another start, so that each start may write the same ids.
     pub repeats_ids: bool,
     /// The committed offsets when a fault first killed an instance.
-    pub committed_at_kill: Option<BTreeMap<i32, i64>>,
+    pub committed_at_kill: Option<SortedMap<i32, i64>>,
     /// True if a try needed one more instance, which did not come up.
     pub lacks_spare: bool,
     /// True if a process was seen with a TCP connection to anything but the cluster.
     pub has_other_peers: bool,
     /// The number of looks at which an instance was computing.
     pub busy_looks: u64,
-    pub oddities: BTreeSet<Oddity>,
+    pub oddities: SortedSet<Oddity>,
 }
 
 impl Seen {

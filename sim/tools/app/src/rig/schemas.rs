@@ -1,12 +1,13 @@
 //! Decodes the records of a try that have a schema id.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use bytes::Bytes;
 use trial_delivery::{Entry, IdSource, Place};
 use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_serdes::{Answer, RegistryClient, RegistryError};
+use trial_sorted::SortedMap;
 
 use crate::encoding::plain;
 
@@ -26,10 +27,10 @@ pub(super) struct RawRecord {
 pub(super) struct Decoder {
     pub waiting: VecDeque<RawRecord>,
     /// The number of registry clients that have denied an id. A follower may not have read its schema yet.
-    denials: BTreeMap<SchemaId, usize>,
+    denials: SortedMap<SchemaId, usize>,
     /// The ids without a schema, so that each is asked for once.
-    missing: BTreeMap<SchemaId, String>,
-    topics: BTreeMap<String, Values>,
+    missing: SortedMap<SchemaId, String>,
+    topics: SortedMap<String, Values>,
 }
 
 /// The values that were seen in one topic.

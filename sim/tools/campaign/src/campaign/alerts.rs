@@ -1,11 +1,11 @@
 //! Counts how often and how early each alert fires.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::Span;
 use trial_reports::Alerts;
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 /// The alerts of one run, as the journal keeps them.
@@ -45,7 +45,7 @@ pub struct RuleTotals {
     /// The runs in which the rule lacked a metric.
     blind: u64,
     /// The number of runs for each delay from a fault to the first firing, in seconds, rounded up.
-    delays_s: BTreeMap<u64, u64>,
+    delays_s: SortedMap<u64, u64>,
 }
 
 impl RunAlerts {

@@ -1,6 +1,5 @@
 //! The journal: one line of JSON per run, in order of seed. Everything else in the folder derives from it.
 
-use std::collections::BTreeSet;
 use std::fs::{File, TryLockError};
 use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
@@ -10,6 +9,7 @@ use trial_impact::coverage::Reached;
 use trial_reports::JunitCase;
 use trial_runner::spec::Build;
 use trial_service::Cost;
+use trial_sorted::SortedSet;
 
 use super::alerts::RunAlerts;
 use super::plans::SeedPlan;
@@ -28,7 +28,7 @@ pub(super) struct Entry {
     pub(super) failure: Option<(RunFailure, String)>,
     /// The settings that are blamed for it.
     #[serde(default)]
-    pub(super) settings: BTreeSet<String>,
+    pub(super) settings: SortedSet<String>,
     pub(super) facts: Facts,
     pub(super) junit: JunitCase,
     /// The build that made the run, unless it is the one in the folder's setup.
@@ -65,7 +65,7 @@ impl Entry {
             Ok(mut run) => {
                 let results = super::results::of_run(&run.record);
                 // One example per property keeps the JUnit file of a thousand failures readable.
-                let mut seen = BTreeSet::new();
+                let mut seen = SortedSet::new();
                 run.record.violations.retain(|v| !v.expected && seen.insert(v.property.clone()));
                 (JunitCase::ended(name, &run.record), Facts::new(*run, results))
             }

@@ -1,10 +1,10 @@
 //! Joins the folders of several shards into one campaign.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 use trial_runner::spec::Build;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::journal::Reader;
 use super::plans::SeedPlan;
@@ -79,7 +79,7 @@ impl Campaign {
 
     /// Copies the journals' entries in order of seed. Returns the number of entries in each.
     fn interleave(&mut self, parts: &[Part<'_>]) -> Result<Vec<u64>, CampaignError> {
-        let mut heads = BTreeMap::new();
+        let mut heads = SortedMap::new();
         for (index, part) in parts.iter().enumerate() {
             let mut reader = Reader::open(part.folder)?;
             heads.extend(reader.read()?.map(|entry| ((entry.seed, index), (entry, reader))));
@@ -117,11 +117,11 @@ impl Part<'_> {
 
 /// Lists the shards whose siblings are among the parts, but which are not.
 fn missing(parts: &[Part<'_>]) -> impl Iterator<Item = Shard> {
-    let present: BTreeSet<_> =
+    let present: SortedSet<_> =
         parts.iter().filter_map(|p| Some((p.setup.first_seed, p.setup.shard?))).collect();
     let siblings = |&(seed, shard): &(u64, Shard)| {
         (1..=shard.count).map(move |number| (seed, Shard { number, ..shard }))
     };
-    let expected: BTreeSet<_> = present.iter().flat_map(siblings).collect();
+    let expected: SortedSet<_> = present.iter().flat_map(siblings).collect();
     expected.into_iter().filter(move |shard| !present.contains(shard)).map(|(_, shard)| shard)
 }

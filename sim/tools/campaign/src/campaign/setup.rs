@@ -1,6 +1,5 @@
 //! The choices that define a campaign.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::str::FromStr;
@@ -11,6 +10,7 @@ use trial_faults::FaultPlan;
 use trial_monitoring::prometheus::Monitoring;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
+use trial_sorted::SortedMap;
 
 use super::stored;
 use trial_scenarios::write::{pin_variant, render, section, tables};
@@ -70,7 +70,7 @@ pub fn alerts_digest(monitoring: Option<&Monitoring>) -> u64 {
 fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
     let mut written = scenario.file();
     let mut file = scenario.clone().under_nemesis().file();
-    let mut of_services = BTreeMap::new();
+    let mut of_services = SortedMap::new();
     for service in &scenario.services {
         let left_out = service.deployment.keep_under_random_faults(&written, &mut file);
         of_services.extend(left_out.map(|left_out| (service.manifest.plural, left_out)));

@@ -1,10 +1,9 @@
 //! The results of a campaign so far, as `campaign.json` has them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::Serialize;
 use trial_impact::coverage;
 use trial_runner::spec::Build;
+use trial_sorted::{SortedMap, SortedSet};
 
 use super::alerts::AlertTotals;
 use super::journal::Entry;
@@ -41,7 +40,7 @@ pub struct CampaignSummary {
     /// The runs that passed with harm that a setting allows, such as records that expired unread.
     pub allowed: Option<AllowedHarm>,
     /// The number of runs in which each known cause struck without failing the run.
-    pub tolerated: BTreeMap<String, u64>,
+    pub tolerated: SortedMap<String, u64>,
     /// The worst case of each figure of a failover.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub worst_cases: Vec<WorstCase>,
@@ -53,7 +52,7 @@ pub struct CampaignSummary {
     pub alerts: Option<AlertTotals>,
     /// The different results of services, under the key that each has in a run's record.
     #[serde(flatten)]
-    pub results: BTreeMap<&'static str, Vec<ResultTotals>>,
+    pub results: SortedMap<&'static str, Vec<ResultTotals>>,
     /// For a merged campaign: the shards that are missing or did not finish.
     pub gaps: Vec<String>,
     /// The runs by the build that made them. It is shown only if another build than this one made some.
@@ -99,7 +98,7 @@ pub struct FailureGroup {
     /// The failure of the first run.
     pub failure: RunFailure,
     /// The settings that are suspected in all of its runs, as `key=value`.
-    pub settings: BTreeSet<String>,
+    pub settings: SortedSet<String>,
     /// A line of evidence from the first run.
     pub evidence: String,
     /// The number of runs.
@@ -137,7 +136,7 @@ pub struct Area {
     /// The state machine, or `event`.
     pub name: &'static str,
     /// The number of runs that reached each state or transition.
-    pub reached: BTreeMap<String, u64>,
+    pub reached: SortedMap<String, u64>,
     /// The states and transitions that no run reached.
     pub never_reached: Vec<String>,
 }

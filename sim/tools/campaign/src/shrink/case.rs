@@ -259,7 +259,7 @@ impl Case {
     pub(super) fn moments(&self) -> Vec<Span> {
         let faults = self.faults.iter().flat_map(|fault| [fault.at, end_of(fault)]);
         let steps = timed_lists().into_iter().flat_map(|list| tables(&self.file, list)).filter_map(step_time);
-        let moments: std::collections::BTreeSet<Span> =
+        let moments: trial_sorted::SortedSet<Span> =
             faults.chain(steps).chain([self.warmup, self.duration]).collect();
         moments.range(self.warmup..).copied().collect()
     }

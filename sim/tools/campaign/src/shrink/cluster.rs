@@ -1,10 +1,9 @@
 //! Passes that reduce what takes part: clients, topics, partitions, brokers and settings.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use toml::{Table, Value};
 use trial_faults::Target;
 use trial_node::{Span, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Rate;
 
 use super::case::Case;
@@ -176,7 +175,7 @@ fn fewer_named_brokers(case: &Case) -> Vec<Edit> {
 
 /// Aims the faults on removed brokers at those that no fault names, so that different victims stay different.
 fn move_to_spared_brokers(case: &mut Case) {
-    let mut victims = BTreeSet::new();
+    let mut victims = SortedSet::new();
     for entry in &case.faults {
         entry.fault.for_each_target(&mut |target| {
             if let Target::Host(host) = target {
@@ -185,7 +184,7 @@ fn move_to_spared_brokers(case: &mut Case) {
         });
     }
     let spared = (1..=case.brokers()).filter(|broker| !victims.contains(broker));
-    let heirs: BTreeMap<_, _> = victims.range(case.brokers() + 1..).zip(spared).collect();
+    let heirs: SortedMap<_, _> = victims.range(case.brokers() + 1..).zip(spared).collect();
     case.rename_hosts(&|host| Some(format!("broker-{}", heirs.get(&number(host, "broker")?)?)));
     rotate_brokers(case, 0);
 }

@@ -1,8 +1,7 @@
 //! Decides whether a smaller case still fails in the same way.
 
-use std::collections::BTreeSet;
-
 use trial_node::Property;
+use trial_sorted::SortedSet;
 
 use super::Case;
 use crate::{CampaignError, JobResult, RunFailure};
@@ -14,7 +13,7 @@ pub(super) struct Goal {
     /// The group of the original's first failure. No new one may take its place at the head of the report.
     head: String,
     /// The settings that are blamed for the last of `kept`. A smaller case must not fail for other ones.
-    settings: BTreeSet<String>,
+    settings: SortedSet<String>,
     /// True if it may need further weak settings of its scenario. A session may not: its topics would be created
     /// with defaults that the original never had.
     may_blame_more: bool,
@@ -67,7 +66,7 @@ impl Goal {
 fn named(failures: &[RunFailure], wanted: String) -> Result<&RunFailure, CampaignError> {
     failures.iter().find(|failure| failure.property() == wanted || failure.group() == wanted).ok_or_else(
         || {
-            let found: BTreeSet<String> = failures.iter().map(|f| f.property().to_owned()).collect();
+            let found: SortedSet<String> = failures.iter().map(|f| f.property().to_owned()).collect();
             CampaignError::NoSuchViolation { wanted, found: found.into_iter().collect() }
         },
     )

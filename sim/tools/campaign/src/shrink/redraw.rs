@@ -4,11 +4,10 @@
 //! any of them moves that moment, so all seem to be needed. A nemesis finds the moment again, and has an easier
 //! task than the first one: a short run, a reduced cluster, and only the kinds of faults that are left.
 
-use std::collections::BTreeSet;
-
 use toml::Table;
 use trial_faults::{Attack, FaultKind};
 use trial_node::Span;
+use trial_sorted::SortedSet;
 
 use super::case::Case;
 use super::cluster;
@@ -21,7 +20,7 @@ const SEEDS: usize = 300;
 
 /// Proposes short runs under `nemesis`, which drew the faults that `case` has left.
 pub(super) fn redraw(case: &Case, nemesis: &Table, allowed: &[Attack]) -> Vec<Edit> {
-    let left: BTreeSet<&str> = case.faults.iter().map(|entry| entry.fault.kind().name()).collect();
+    let left: SortedSet<&str> = case.faults.iter().map(|entry| entry.fault.kind().name()).collect();
     let has = |kind: FaultKind| left.contains(kind.name());
     let kinds = allowed.iter().filter(|attack| match attack {
         Attack::Fault(kind) | Attack::Aimed(kind) => has(*kind),

@@ -1,9 +1,8 @@
 //! Passes that reduce what happens and when: faults, recorded inputs and time.
 
-use std::collections::BTreeSet;
-
 use trial_faults::{Fault, FaultEntry, Links, Target, Trigger};
 use trial_node::Span;
+use trial_sorted::SortedSet;
 
 use super::case::{Case, end_of, map_targets};
 use super::search::{Edit, chunks, edit};
@@ -27,7 +26,7 @@ pub(super) fn drop_faults(case: &Case) -> Vec<Edit> {
 }
 
 pub(super) fn drop_connections(case: &Case) -> Vec<Edit> {
-    let connections: BTreeSet<_> = case.inputs().iter().map(|input| input.connection).collect();
+    let connections: SortedSet<_> = case.inputs().iter().map(|input| input.connection).collect();
     let connections: Vec<_> = connections.into_iter().collect();
     let ids = chunks(connections.len()).map(|range| connections[range.start]..=connections[range.end - 1]);
     ids.map(|ids| edit(move |case| case.retain_inputs(|input| !ids.contains(&input.connection)))).collect()
@@ -116,7 +115,7 @@ fn joined(first: &FaultEntry, second: &FaultEntry) -> Vec<FaultEntry> {
 }
 
 fn union<'a>(targets: impl Iterator<Item = &'a Target>) -> Target {
-    let targets: BTreeSet<&Target> = targets.collect();
+    let targets: SortedSet<&Target> = targets.collect();
     let mut targets: Vec<Target> = targets.into_iter().cloned().collect();
     if targets.len() == 1 { targets.remove(0) } else { Target::Many(targets) }
 }

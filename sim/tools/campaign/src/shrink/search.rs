@@ -1,6 +1,6 @@
 //! The greedy search: adopt the first edit after which the failure remains, until none is left.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::ops::Range;
 
 use super::case::Case;
@@ -12,6 +12,7 @@ use super::{cluster, schedule};
 use crate::proof::edited;
 use crate::{CampaignError, Job, JobResult, Pool};
 use trial_scenarios::write::tables;
+use trial_sorted::SortedSet;
 
 /// A change that makes a case simpler. The result may be invalid.
 pub(super) type Edit = Box<dyn Fn(&mut Case)>;
@@ -90,12 +91,12 @@ pub(super) struct Search<'a> {
     original: Case,
     /// True if a candidate must also pass without its faults, as the original does.
     needs_faults: bool,
-    tried: BTreeSet<u64>,
+    tried: SortedSet<u64>,
 }
 
 impl<'a> Search<'a> {
     pub(super) fn new(pool: &'a mut Pool, case: Case, goal: Goal, runs_max: u32) -> Search<'a> {
-        let tried = BTreeSet::from([case.fingerprint()]);
+        let tried = SortedSet::from([case.fingerprint()]);
         Search {
             pool,
             original: case.clone(),
@@ -233,7 +234,7 @@ impl<'a> Search<'a> {
         });
 
         let mut submitted = VecDeque::new();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut found = None;
         while found.is_none() && self.runs < self.runs_max {
             while self.pool.has_room()

@@ -6,11 +6,11 @@ mod restart;
 mod service;
 mod variables;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description, Node, listed};
@@ -65,7 +65,7 @@ fn services(file: &Yaml) -> Yaml {
 pub(crate) fn default_files(folder: &Path, options: &ImportOptions) -> Result<Vec<PathBuf>, ImportError> {
     let first =
         |names: [&str; 4]| names.iter().map(|name| folder.join(name)).find(|path| files::exists(path));
-    let variables = project::variables(&options.variables, &[folder.join(".env")], &mut BTreeSet::new())?;
+    let variables = project::variables(&options.variables, &[folder.join(".env")], &mut SortedSet::new())?;
     if let Some(list) = variables.get("COMPOSE_FILE") {
         return Ok(list.split([':', ';']).map(|name| folder.join(name)).collect());
     }
@@ -100,7 +100,7 @@ pub(crate) fn read(
     cluster.leave_out("services other than brokers and controllers", &names);
 
     // A job that changes topics waits for the one that creates them.
-    others.sort_by_key(|other| !tools::creates_topics(&other.trace));
+    others.stable_sort_by_key(|other| !tools::creates_topics(&other.trace));
     let other_hosts: Vec<String> = foreign.iter().flat_map(Container::hosts).collect();
     for server in &servers {
         if let Some(release) = server.image().release() {
@@ -146,7 +146,7 @@ fn keep_active(
     variables: &Configs,
     cluster: &mut Description,
 ) -> Result<(), ImportError> {
-    let known: BTreeSet<&String> =
+    let known: SortedSet<&String> =
         containers.iter().flat_map(|container| &container.service.profiles).collect();
     if let Some(unknown) = options.profiles.iter().find(|name| *name != "*" && !known.contains(name)) {
         let known = listed(&Vec::from_iter(known.into_iter().cloned()));

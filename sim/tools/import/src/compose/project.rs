@@ -1,10 +1,10 @@
 //! Assembles a project's services from its files, following `include` and `extends`.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::Yaml;
 
 use super::service::{Context, Service, cleared, is_reset, kept, replaces, short_or};
@@ -21,10 +21,10 @@ const INCLUDED_MAX: usize = 500;
 #[derive(Default)]
 pub(super) struct Project {
     pub services: Vec<Service>,
-    configs: BTreeMap<String, Content>,
-    secrets: BTreeMap<String, Content>,
+    configs: SortedMap<String, Content>,
+    secrets: SortedMap<String, Content>,
     /// The variables that are not set, outside of services.
-    pub unset: BTreeSet<String>,
+    pub unset: SortedSet<String>,
     /// The included files that do not exist.
     pub missing: Vec<String>,
     included: usize,
@@ -43,7 +43,7 @@ pub(super) enum Content {
 pub(super) fn variables(
     shell: &Configs,
     env_files: &[PathBuf],
-    unset: &mut BTreeSet<String>,
+    unset: &mut SortedSet<String>,
 ) -> Result<Configs, ImportError> {
     let mut variables = Configs::new();
     for path in env_files.iter().filter(|path| files::exists(path)) {
@@ -70,7 +70,7 @@ impl Project {
 
         cleared(&mut self.services, &file.yaml.at(&["services"]));
         let definitions = kept(&super::services(&file.yaml));
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         for (name, _) in definitions.fields().filter(|(name, _)| seen.insert(*name)) {
             let definition = definitions.at(&[name]);
             if replaces(&definition) {
@@ -133,7 +133,7 @@ impl Project {
     pub fn mounts(&self, service: &Service) -> Mounts {
         let volumes =
             service.volumes.iter().map(|(target, source)| (target.clone(), Content::File(source.clone())));
-        let mut by_target: BTreeMap<String, Content> = volumes.collect();
+        let mut by_target: SortedMap<String, Content> = volumes.collect();
         for (grants, contents) in [(&service.configs, &self.configs), (&service.secrets, &self.secrets)] {
             for (target, name) in grants {
                 by_target.insert(target.clone(), contents.get(name).cloned().unwrap_or(Content::External));
@@ -145,7 +145,7 @@ impl Project {
 
 /// The files that a container gets from outside.
 pub(super) struct Mounts {
-    pub by_target: BTreeMap<String, Content>,
+    pub by_target: SortedMap<String, Content>,
     working_dir: String,
 }
 

@@ -1,10 +1,10 @@
 //! Merges the definitions of a compose service, by Compose's rules for each field.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::yaml::Yaml;
 
 use super::variables::Scope;
@@ -41,14 +41,14 @@ pub(super) struct Service {
     pub health_check: Vec<String>,
     pub hooks: Vec<Vec<String>>,
     /// A name without a value removes that of an environment file.
-    environment: BTreeMap<String, Option<String>>,
+    environment: SortedMap<String, Option<String>>,
     env_files: Vec<EnvFile>,
     /// The sources of mounts, by their paths in the container.
-    pub volumes: BTreeMap<String, PathBuf>,
-    pub configs: BTreeMap<String, String>,
-    pub secrets: BTreeMap<String, String>,
+    pub volumes: SortedMap<String, PathBuf>,
+    pub configs: SortedMap<String, String>,
+    pub secrets: SortedMap<String, String>,
     /// The variables that the definitions use but that are not set.
-    pub unset: BTreeSet<String>,
+    pub unset: SortedSet<String>,
     /// The files that the service names but that do not exist.
     pub missing: Vec<String>,
 }
@@ -212,7 +212,7 @@ fn merge_text(field: &mut String, value: &Yaml, scope: &mut Scope) {
 }
 
 /// Merges the `configs` or `secrets` that a service mounts.
-fn merge_grants(mounts: &mut BTreeMap<String, String>, value: &Yaml, folder: &str, scope: &mut Scope) {
+fn merge_grants(mounts: &mut SortedMap<String, String>, value: &Yaml, folder: &str, scope: &mut Scope) {
     let mounts = cleared(mounts, value);
     for entry in kept(value).items() {
         let Some(source) = short_or(entry, "source").map(|name| scope.substitute(&name)) else { continue };

@@ -1,9 +1,9 @@
 //! Substitutes `$NAME` and `${NAME:-default}` as Docker Compose does, and reads `.env` files.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedSet;
 
 use crate::shell::name_length;
 use crate::{ImportError, files};
@@ -16,7 +16,7 @@ const VALUE_MAX: usize = 128 << 10;
 /// Variables in order of precedence, and the names that were asked for in vain.
 pub(super) struct Scope<'a> {
     pub layers: &'a [&'a Configs],
-    pub unset: &'a mut BTreeSet<String>,
+    pub unset: &'a mut SortedSet<String>,
 }
 
 impl Scope<'_> {
@@ -161,7 +161,7 @@ mod tests {
         let file = "# A=0\nexport A = 1 # one\nB='x # $A'\nEMPTY=\r\nC: \"${A}\\$\n2\" # two\nS=file\nD=$S${NO:-7}\n";
         let shell = Configs::from([("S".to_owned(), "shell".to_owned())]);
         let mut entries = Configs::new();
-        let mut unset = BTreeSet::new();
+        let mut unset = SortedSet::new();
         Scope { layers: &[&shell], unset: &mut unset }.parse(file, &mut entries).unwrap();
 
         let mut scope = Scope { layers: &[&entries], unset: &mut unset };

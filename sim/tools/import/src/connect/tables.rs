@@ -1,10 +1,9 @@
 //! Makes up the tables that connectors read and write, and points the connectors at them.
 
-use std::collections::BTreeSet;
-
 use trial_database::{NeededTable, tables_of};
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::{DraftSection, TableSpec};
+use trial_sorted::SortedSet;
 
 use super::Connector;
 use crate::description::listed;
@@ -74,7 +73,7 @@ impl Databases {
         let given = |column: Option<String>| column.filter(|column| !column.trim().is_empty());
         let key = given(key).unwrap_or_else(|| "id".to_owned());
         let timestamp = given(timestamp).filter(|_| is_read);
-        let mut columns = if is_read { columns_in_transforms(config) } else { BTreeSet::new() };
+        let mut columns = if is_read { columns_in_transforms(config) } else { SortedSet::new() };
         columns.retain(|column| {
             ![&key, timestamp.as_deref().unwrap_or("updated_at"), "revision"].contains(&column.as_str())
         });
@@ -117,7 +116,7 @@ fn is_plain(name: &&str) -> bool {
 }
 
 /// Lists the fields that transforms name, since a task fails if its table lacks one.
-fn columns_in_transforms(config: &Configs) -> BTreeSet<String> {
+fn columns_in_transforms(config: &Configs) -> SortedSet<String> {
     let names_fields = |name: &str| {
         name.starts_with("transforms.")
             && name.splitn(3, '.').last().is_some_and(|it| it == "fields" || it == "field")

@@ -1,8 +1,8 @@
 //! Recognizes values for Bitnami's kafka chart, and layers several files as Helm does.
 
-use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use trial_sorted::SortedMap;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::layouts::OLD_SETTINGS;
@@ -216,8 +216,8 @@ impl Values<'_> {
     }
 
     /// The fields of a merged mapping. A null removes an earlier file's field.
-    pub fn fields(&self, path: &[&str]) -> BTreeMap<String, Yaml> {
-        let mut merged = BTreeMap::new();
+    pub fn fields(&self, path: &[&str]) -> SortedMap<String, Yaml> {
+        let mut merged = SortedMap::new();
         for (_, mapping) in self.layers(path).iter().rev() {
             merged.extend(mapping.fields().map(|(name, value)| (name.to_owned(), value.clone())));
         }

@@ -3,8 +3,7 @@
 mod confluent;
 mod strimzi;
 
-use std::collections::BTreeSet;
-
+use trial_sorted::SortedSet;
 use trial_text::yaml::Yaml;
 
 use crate::description::{BROKERS_MAX, Description};
@@ -101,12 +100,12 @@ pub(crate) fn read(
 
 /// A later resource replaces its namesake, as with `kubectl apply`.
 fn keep_last_definitions(resources: &mut Vec<&Document>, cluster: &mut Description) {
-    let mut seen = BTreeSet::new();
+    let mut seen = SortedSet::new();
     resources.reverse();
     let replaced = resources.extract_if(.., |resource| {
         !name(resource).is_empty() && !seen.insert((title(resource), namespace(resource)))
     });
-    let replaced: BTreeSet<String> = replaced.map(title).collect();
+    let replaced: SortedSet<String> = replaced.map(title).collect();
 
     resources.reverse();
     cluster.leave_out("earlier definitions of resources that are given twice", &Vec::from_iter(replaced));

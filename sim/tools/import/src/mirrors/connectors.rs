@@ -1,8 +1,7 @@
 //! Makes one flow of MirrorMaker's three connectors, each of which has a config of its own on a Connect cluster.
 
-use std::collections::BTreeMap;
-
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedMap;
 
 use super::{Mirroring, Site};
 use crate::ImportError;
@@ -35,7 +34,7 @@ pub(crate) fn is_of_mirror(connector: &Connector) -> bool {
 }
 
 pub(super) fn read(connectors: &[Connector], mirroring: &mut Mirroring) -> Result<(), ImportError> {
-    let mut flows: BTreeMap<[String; 2], (&Connector, Trio)> = BTreeMap::new();
+    let mut flows: SortedMap<[String; 2], (&Connector, Trio)> = SortedMap::new();
     for connector in connectors {
         let aliases = ["source", "target"].map(|side| site(&connector.config, side).alias);
         let (_, trio) = flows.entry(aliases).or_insert_with(|| (connector, Trio::default()));

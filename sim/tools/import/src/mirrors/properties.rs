@@ -1,10 +1,9 @@
 //! Reads `mm2.properties`. As in MirrorMaker, a setting counts only in the places where it is looked for.
 
-use std::collections::BTreeSet;
-
 use trial_connector::with_prefix;
 use trial_mirror::{ConfigUse, config_use};
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedSet;
 
 use super::settings::{IDENTITY_POLICY, POLICY, SEPARATOR};
 use super::{Mirroring, Site};
@@ -25,7 +24,7 @@ pub(crate) fn is_of_mirror_maker(file: &Configs) -> bool {
 
 pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Result<(), ImportError> {
     let aliases = aliases(place, file)?;
-    let mut misplaced = BTreeSet::new();
+    let mut misplaced = SortedSet::new();
     let known_flows = mirroring.flows.len();
 
     let pairs = aliases.iter().flat_map(|from| aliases.iter().map(move |to| (*from, *to)));
@@ -98,7 +97,7 @@ fn flow_config(
     file: &Configs,
     aliases: &[&str],
     (from, to): (&str, &str),
-    misplaced: &mut BTreeSet<String>,
+    misplaced: &mut SortedSet<String>,
 ) -> Configs {
     let mut config = Configs::new();
     for (side, alias) in [("source", from), ("target", to)] {

@@ -5,6 +5,7 @@ use trial_mirror::FlowSettings;
 use trial_node::Span;
 use trial_scenarios::server_properties::LeftOut;
 use trial_scenarios::write::{DraftSection, FaultTarget};
+use trial_sorted::Sort;
 
 use super::{Flow, Mirroring, clusters, examples};
 use crate::connect::ConnectSetup;
@@ -43,7 +44,7 @@ pub(crate) fn scenario(
     let mut entries = Vec::new();
     let mut moved_topics = Vec::new();
     let mut sites = Vec::from_iter(&mirroring.sites);
-    sites.sort_by_key(|site| site.alias != main.from);
+    sites.stable_sort_by_key(|site| site.alias != main.from);
 
     for site in sites {
         let is_loaded = site.alias == main.from;

@@ -7,10 +7,10 @@ mod syntax;
 mod tokens;
 mod words;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::topics::matches;
 use syntax::{Arm, Command, Link};
@@ -29,9 +29,9 @@ pub(crate) struct Trace {
     /// The calls of the programs that were asked for.
     pub calls: Vec<Invocation>,
     /// The names of the `.properties` files that the script writes or edits.
-    pub edited: BTreeSet<String>,
+    pub edited: SortedSet<String>,
     /// The scripts that it starts and that could not be found.
-    pub missing: BTreeSet<String>,
+    pub missing: SortedSet<String>,
     /// True if a part was too complex to follow.
     pub is_incomplete: bool,
 }
@@ -61,10 +61,10 @@ impl Container<'_> {
         let mut shell = Shell {
             container: self,
             trace: Trace::default(),
-            variables: BTreeMap::new(),
+            variables: SortedMap::new(),
             exported: self.environment.keys().cloned().collect(),
             locals: Vec::new(),
-            functions: BTreeMap::new(),
+            functions: SortedMap::new(),
             arguments: Vec::new(),
             input: None,
             output: None,
@@ -119,11 +119,11 @@ type Variable = Rc<Vec<Entry>>;
 struct Shell<'a> {
     container: &'a Container<'a>,
     trace: Trace,
-    variables: BTreeMap<String, Variable>,
-    exported: BTreeSet<String>,
+    variables: SortedMap<String, Variable>,
+    exported: SortedSet<String>,
     /// The values that `local` has hidden.
     locals: Vec<(String, Option<Variable>)>,
-    functions: BTreeMap<String, Rc<Command>>,
+    functions: SortedMap<String, Rc<Command>>,
     arguments: Vec<String>,
     /// The standard input of the next command, if it is known.
     input: Option<String>,

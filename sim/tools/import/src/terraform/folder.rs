@@ -1,9 +1,9 @@
 //! Parses the files of a folder into the definitions of one module.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use hcl::{Body, Expression, Structure};
+use trial_sorted::{Sort, SortedMap};
 
 use super::Source;
 use crate::{ImportError, files};
@@ -34,7 +34,7 @@ pub(super) fn argument<'a>(body: &'a Body, name: &str) -> Option<&'a Expression>
 pub(super) struct Folder {
     pub path: PathBuf,
     /// By address: `var.size`, `local.name`, `output.arn`, `module.kafka`, `data.type.name` or `type.name`.
-    pub definitions: BTreeMap<String, Definition>,
+    pub definitions: SortedMap<String, Definition>,
     /// The files that were not asked for and could not be parsed.
     pub unread: Vec<String>,
 }
@@ -133,7 +133,7 @@ pub(super) fn files_in(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(Path::new(".").join(folder)).into_iter().flatten().flatten();
     let mut files: Vec<PathBuf> =
         entries.map(|entry| folder.join(entry.file_name())).filter(|path| path.is_file()).collect();
-    files.sort();
+    files.stable_sort();
     files
 }
 

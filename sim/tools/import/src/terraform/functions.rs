@@ -1,5 +1,6 @@
 //! The functions of Terraform that clusters and their configs are usually computed with.
 
+use trial_sorted::Sort;
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::expressions::equals;
@@ -61,9 +62,9 @@ fn collect(name: &str, arguments: &[Value]) -> Option<Value> {
         ("toset" | "distinct" | "sort", [list]) => {
             let mut items = list.items()?.to_vec();
             if name != "distinct" {
-                items.sort_by_key(Value::text);
+                items.stable_sort_by_key(Value::text);
             }
-            let mut seen = std::collections::BTreeSet::new();
+            let mut seen = trial_sorted::SortedSet::new();
             items.retain(|item| name == "sort" || item.text().is_none_or(|text| seen.insert(text)));
             Value::list(items)
         }

@@ -8,9 +8,10 @@ mod msk;
 mod plan;
 mod value;
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use crate::description::Description;
 use crate::{ImportError, ImportOptions, files};
@@ -52,7 +53,7 @@ pub(crate) fn read(
 ) -> Result<(), ImportError> {
     let (variables, code): (Vec<&Source>, Vec<&Source>) =
         sources.iter().partition(|source| is_variables(&source.path));
-    let mut folders: BTreeMap<PathBuf, Vec<&Source>> = BTreeMap::new();
+    let mut folders: SortedMap<PathBuf, Vec<&Source>> = SortedMap::new();
     for source in &code {
         folders.entry(source.path.with_file_name("")).or_default().extend(source.is_named.then_some(*source));
     }
@@ -66,7 +67,7 @@ pub(crate) fn read(
     }
 
     // A folder that another one calls is no root.
-    let called: BTreeSet<PathBuf> = plans.iter().flat_map(|(_, plan)| plan.called.clone()).collect();
+    let called: SortedSet<PathBuf> = plans.iter().flat_map(|(_, plan)| plan.called.clone()).collect();
     plans.retain(|(path, _)| {
         !Path::new(".").join(path).canonicalize().is_ok_and(|path| called.contains(&path))
     });
@@ -178,7 +179,7 @@ fn inputs<'a>(
     let found = files_in(root.root).into_iter().filter(|path| is_variables(path));
     let (mut loaded, others): (Vec<_>, Vec<_>) =
         found.partition(|path| stem(path) == "terraform.tfvars" || stem(path).ends_with(".auto.tfvars"));
-    loaded.sort_by_key(|path| stem(path) != "terraform.tfvars");
+    loaded.stable_sort_by_key(|path| stem(path) != "terraform.tfvars");
     loaded.extend(named.iter().filter(|source| source.is_named).map(|source| source.path.clone()));
     if named.iter().all(|source| !source.is_named) {
         plan.notes.extend(

@@ -1,11 +1,11 @@
 //! One instance of a module, whose variables, locals, resources and child modules are evaluated when asked for.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 use hcl::{Body, Expression, Structure};
+use trial_sorted::SortedMap;
 
 use super::expressions::Scope;
 use super::folder::{Definition, Folder, argument};
@@ -21,7 +21,7 @@ const INSTANCES_MAX: u32 = 10_000;
 /// The state that all modules of an import share.
 #[derive(Default)]
 pub(super) struct Evaluation {
-    folders: RefCell<BTreeMap<PathBuf, Rc<Folder>>>,
+    folders: RefCell<SortedMap<PathBuf, Rc<Folder>>>,
     steps: Cell<usize>,
     depth: Cell<u32>,
 }

@@ -1,8 +1,9 @@
 //! Finds the clusters and topics among a module's resources and module calls.
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::rc::Rc;
+
+use trial_sorted::SortedSet;
 
 use super::folder::Definition;
 use super::module::{Instance, Module};
@@ -34,7 +35,7 @@ pub(super) struct FoundResources {
     /// The clusters that cannot be read.
     pub foreign: Vec<ImportError>,
     /// The folders of the modules that were called.
-    pub called: BTreeSet<PathBuf>,
+    pub called: SortedSet<PathBuf>,
 }
 
 impl FoundResources {

@@ -1,12 +1,13 @@
 //! The values of Terraform's language, including those that only `terraform apply` would know.
 
-use std::collections::BTreeMap;
 use std::rc::Rc;
+
+use trial_sorted::SortedMap;
 
 /// The most elements and bytes in one value. Locals that refer to each other can double it.
 pub(super) const SIZE_MAX: usize = 500_000;
 
-pub(super) type Fields = BTreeMap<String, Value>;
+pub(super) type Fields = SortedMap<String, Value>;
 
 #[derive(Clone, Debug, Default)]
 pub(super) enum Value {

@@ -3,11 +3,11 @@
 pub(crate) mod procfs;
 mod ps;
 
-use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
+use trial_sorted::SortedMap;
 
 pub(crate) const HAS_PROCFS: bool = cfg!(target_os = "linux");
 
@@ -28,13 +28,13 @@ pub(crate) struct Tree {
     keeper: i32,
     group: i32,
     /// All processes of the machine. With `/proc`, a row is only as fresh as its parent: see [`procfs::update`].
-    table: BTreeMap<i32, Status>,
+    table: SortedMap<i32, Status>,
     scanned_at: Option<Instant>,
 }
 
 impl Tree {
     pub(crate) fn new(keeper: i32, group: i32) -> Tree {
-        Tree { keeper, group, table: BTreeMap::new(), scanned_at: None }
+        Tree { keeper, group, table: SortedMap::new(), scanned_at: None }
     }
 
     /// Lists the processes, parents first. The keeper is not among them.

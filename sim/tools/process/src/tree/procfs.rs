@@ -1,16 +1,17 @@
 //! Reads processes and threads from Linux's `/proc`. Any of them may vanish at any moment.
 
-use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
+use trial_sorted::{Sort, SortedMap};
+
 use super::Status;
 
 /// Brings `table` up to date. Reads only the rows of new processes and of orphans, since no other parent changes.
-pub(super) fn update(table: &mut BTreeMap<i32, Status>) {
+pub(super) fn update(table: &mut SortedMap<i32, Status>) {
     let mut pids = numbers_in("/proc");
-    pids.sort_unstable();
+    pids.stable_sort();
     let exists = |pid: &i32| pids.binary_search(pid).is_ok();
     table.retain(|pid, status| exists(pid) && (status.parent == 0 || exists(&status.parent)));
 

@@ -1,13 +1,14 @@
 //! The table of processes on systems without Linux's `/proc`.
 
-use std::collections::BTreeMap;
 use std::process::{Command, Stdio};
 use std::time::Duration;
+
+use trial_sorted::SortedMap;
 
 use super::Status;
 
 /// Is empty if `ps` fails; signals then reach only the command's process group.
-pub(super) fn table() -> BTreeMap<i32, Status> {
+pub(super) fn table() -> SortedMap<i32, Status> {
     let mut command = Command::new("/bin/ps");
     command.args(["-A", "-o", "pid=", "-o", "ppid=", "-o", "pgid=", "-o", "state=", "-o", "time="]);
     let output = command.env("LC_ALL", "C").stdin(Stdio::null()).output();
@@ -15,7 +16,7 @@ pub(super) fn table() -> BTreeMap<i32, Status> {
 
     // The keeper's own run of `ps` is its child, but no part of the command.
     let own = std::process::id().cast_signed();
-    let rows = String::from_utf8_lossy(&text).lines().filter_map(parse).collect::<BTreeMap<_, _>>();
+    let rows = String::from_utf8_lossy(&text).lines().filter_map(parse).collect::<SortedMap<_, _>>();
     let own_group = rows.get(&own).map(|status| status.group);
     rows.into_iter().filter(|(_, status)| Some(status.group) != own_group && status.state != b'Z').collect()
 }

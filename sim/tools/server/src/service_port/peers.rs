@@ -1,10 +1,11 @@
 //! The cluster thread's side of the services' ports.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tokio::sync::oneshot;
 use trial_node::{ConnId, Endpoint};
 use trial_runner::OutsideHost;
+use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse};
 
 use crate::cluster::ServedCluster;
@@ -30,8 +31,8 @@ pub(crate) enum HttpEvent {
 /// The sockets on the services' ports, and their simulated connections.
 #[derive(Debug, Default)]
 pub(crate) struct HttpPeers {
-    conns: BTreeMap<PeerId, ConnId>,
-    sockets: BTreeMap<ConnId, HttpSocket>,
+    conns: SortedMap<PeerId, ConnId>,
+    sockets: SortedMap<ConnId, HttpSocket>,
 }
 
 #[derive(Debug)]

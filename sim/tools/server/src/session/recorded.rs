@@ -1,12 +1,12 @@
 //! A cluster wrapper that records all external inputs.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::{Bytes, BytesMut};
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
 use trial_runner::OutsideHost;
+use trial_sorted::SortedMap;
 use trial_wire::frame::encode_request_frame;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
@@ -59,7 +59,7 @@ impl<C: ServedCluster> Recorded<C> {
         cluster: C,
         journal: Journal,
         brokers: Vec<Endpoint>,
-        users: BTreeMap<String, Password>,
+        users: SortedMap<String, Password>,
     ) -> Recorded<C> {
         Recorded {
             cluster,

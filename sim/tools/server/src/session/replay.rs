@@ -1,11 +1,11 @@
 //! Replays a recorded session against a new cluster.
 
-use std::collections::BTreeMap;
 use std::io::Read;
 
 use trial_net::edge;
 use trial_node::{ConnId, Endpoint, Time};
 use trial_runner::OutsideHost;
+use trial_sorted::SortedMap;
 use trial_wire::http::HttpRequest;
 
 use super::entry::{RecordedCheckpoint, SessionEntry, SessionOutcome};
@@ -191,12 +191,12 @@ pub(super) struct RecordedClients<'a> {
     brokers: &'a [Endpoint],
     /// The cluster's id for each recorded connection, or `None` if it could not be opened. A cluster numbers
     /// connections in the order of opening, so one that is missing shifts all later ids.
-    opened: BTreeMap<ConnId, Option<ConnId>>,
+    opened: SortedMap<ConnId, Option<ConnId>>,
 }
 
 impl RecordedClients<'_> {
     pub(super) fn new(brokers: &[Endpoint]) -> RecordedClients<'_> {
-        RecordedClients { brokers, opened: BTreeMap::new() }
+        RecordedClients { brokers, opened: SortedMap::new() }
     }
 
     /// Returns true if the recorded connection has been opened in this replay.

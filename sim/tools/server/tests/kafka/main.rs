@@ -7,7 +7,6 @@ mod remote;
 mod session;
 mod tls;
 
-use std::collections::BTreeMap;
 use std::io::{Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::path::PathBuf;
@@ -24,6 +23,7 @@ use trial_server::{
     BrokerListeners, ControlCommand, FaultId, Limits, ListenerState, Scrape, ServedCluster, Server,
     ServerStats, Stop, TimeScale,
 };
+use trial_sorted::SortedMap;
 use trial_wire::frame::{decode_response_frame, encode_request_frame, split};
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::{MessageError, request_api};
@@ -51,7 +51,7 @@ impl TestCluster {
 
     /// Creates a cluster with the given broker properties and users.
     fn with(properties: &[(&str, &str)], users: &[(&str, &str)]) -> TestCluster {
-        let map = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
+        let map = |pairs: &[(&str, &str)]| -> SortedMap<String, String> {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
         };
         let mut world = World::new(WorldConfig::new(1));

@@ -1,6 +1,5 @@
 //! Tests Trial's clients against a cluster over real sockets.
 
-use std::collections::BTreeMap;
 use std::net::TcpListener;
 use std::ops::ControlFlow;
 use std::path::Path;
@@ -11,6 +10,7 @@ use trial_client::NewTopic;
 use trial_net::engine::Driver;
 use trial_node::{ClientEvent, Effect, Endpoint, RunMark, Span, Time};
 use trial_remote::{ClientProperties, ClusterAdmin, ConnectFailure, Remote, Security};
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 use trial_workloads::{
     ClientConfig, ClientNode, ConsumeWorkload, Corpus, Keys, ProduceWorkload, Rate, SetupWorkload, Share,
@@ -102,9 +102,9 @@ fn groups_with_dead_members_can_be_deleted() {
     let server = TestServer::start();
     let names = ["classic", "consumer"];
     for protocol in names {
-        let config = BTreeMap::from([("group.protocol".to_owned(), protocol.to_owned())]);
+        let config = SortedMap::from([("group.protocol".to_owned(), protocol.to_owned())]);
         let mut driver =
-            driver(load(&server, &BTreeMap::new(), Some(protocol), config), &Security::default());
+            driver(load(&server, &SortedMap::new(), Some(protocol), config), &Security::default());
         let mut seen = Seen { wanted: 1, ..Seen::default() };
         assert_eq!(run(&mut driver, &mut seen, 120_000), Ok(RunEnd::Stopped));
         // Dropping the driver kills the consumer without leaving the group.
@@ -120,9 +120,9 @@ fn groups_with_dead_members_can_be_deleted() {
 /// A client that creates a topic, produces to it and consumes from it.
 fn load(
     server: &TestServer,
-    config: &BTreeMap<String, String>,
+    config: &SortedMap<String, String>,
     group: Option<&'static str>,
-    consumer: BTreeMap<String, String>,
+    consumer: SortedMap<String, String>,
 ) -> HostSpec<ClientConfig> {
     let bootstrap = server.addresses.iter().map(|at| Endpoint::new(at.ip().to_string(), at.port())).collect();
     let topic = TopicName(StrBytes::from_static_str("orders"));
@@ -132,7 +132,7 @@ fn load(
         partitions: 3,
         replication_factor: 3,
         assignments: vec![],
-        configs: BTreeMap::new(),
+        configs: SortedMap::new(),
     };
     let produce = ProduceWorkload {
         schemas: None,
@@ -153,7 +153,7 @@ fn load(
         Arc::new(SetupWorkload {
             brokers: 3,
             topics: vec![new],
-            group_configs: BTreeMap::new(),
+            group_configs: SortedMap::new(),
             config: config.clone(),
         }),
         Arc::new(produce),
@@ -195,8 +195,12 @@ fn write_and_read(server: &TestServer, security: &Security) {
 fn connection_errors_are_recorded() {
     let closed =
         TcpListener::bind("127.0.0.1:0").expect("a port is free").local_addr().expect("it has one").port();
-    let setup =
-        SetupWorkload { brokers: 1, topics: vec![], group_configs: BTreeMap::new(), config: BTreeMap::new() };
+    let setup = SetupWorkload {
+        brokers: 1,
+        topics: vec![],
+        group_configs: SortedMap::new(),
+        config: SortedMap::new(),
+    };
     let to = Endpoint::new("127.0.0.1", closed);
     let mut driver = driver(client(vec![to.clone()], vec![Arc::new(setup)]), &Security::default());
     while driver.fabric().errors().is_empty() {

@@ -3,6 +3,7 @@
 use bytes::{Bytes, BytesMut};
 use proptest::prelude::*;
 use trial_messages::{ApiKey, DecodeError, ELEMENTS_MAX, Place, RequestKind, ResponseKind, Shape};
+use trial_sorted::Sort;
 
 use crate::api::{APIS, Api};
 use crate::message::{decode_request, decode_response, encode_request, encode_response};
@@ -92,7 +93,7 @@ impl Sample {
                 tags.push((usize::try_from(tag).unwrap(), std::mem::replace(&mut self.out, before)));
             }
         }
-        tags.sort();
+        tags.stable_sort();
 
         match &mut self.filling {
             Filling::Random { random, .. } if random.clone().one_in(8) => {

@@ -1,15 +1,15 @@
 //! The profiles in `~/.aws/config` and `~/.aws/credentials`.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
+use trial_sorted::SortedMap;
 use trial_text::decode_text;
 
 use crate::certificates::read;
 use crate::login::environment::Environment;
 
 /// A profile's settings, by lowercase name.
-pub(super) type Profile = BTreeMap<String, String>;
+pub(super) type Profile = SortedMap<String, String>;
 
 /// Reads a profile from both files; the credentials file wins. Returns `None` if neither has it.
 pub(super) fn load(name: &str, environment: &Environment) -> Result<Option<Profile>, String> {

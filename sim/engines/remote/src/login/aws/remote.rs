@@ -1,11 +1,11 @@
 //! The services that hand out temporary AWS credentials: STS, a container's agent, and EC2's metadata service.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::{Duration, SystemTime};
 
 use hyper::Method;
 use quick_xml::events::Event;
+use trial_sorted::SortedMap;
 
 use super::SIGNED_FOR;
 use super::chain::Role;
@@ -156,9 +156,9 @@ async fn body(http: &Http, method: Method, headers: &[(&str, &str)]) -> Result<S
 }
 
 /// The text of the named XML elements, as far as the document is well formed.
-fn elements(xml: &str, names: &[&'static str]) -> BTreeMap<&'static str, String> {
+fn elements(xml: &str, names: &[&'static str]) -> SortedMap<&'static str, String> {
     let mut reader = quick_xml::Reader::from_str(xml);
-    let mut found = BTreeMap::new();
+    let mut found = SortedMap::new();
     while let Ok(event) = reader.read_event()
         && event != Event::Eof
     {

@@ -4,9 +4,8 @@
 //! sent before that moment may be in either topic, so they count as the old one's. So do those sent while a
 //! broker that has not heard the news still appends to the old topic.
 
-use std::collections::BTreeMap;
-
 use trial_node::{ClientEvent, Offset, RecordId, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{TopicName, Uuid};
 
 use super::History;
@@ -39,7 +38,7 @@ impl History {
     }
 
     /// Applies the newest metadata: each topic's id and partition count.
-    pub(crate) fn learn_topics(&mut self, topics: &BTreeMap<TopicName, (Uuid, i32)>) {
+    pub(crate) fn learn_topics(&mut self, topics: &SortedMap<TopicName, (Uuid, i32)>) {
         let mut lineages = std::mem::take(&mut self.lineages);
         for (name, lineage) in &mut lineages {
             if lineage.id.take_if(|id| topics.get(name).is_none_or(|(now, _)| now != id)).is_some() {

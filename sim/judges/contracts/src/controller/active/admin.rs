@@ -1,9 +1,8 @@
 //! The rules for what an operator asks: elections (KIP-460), reassignments (KIP-455) and the configs that bear on them.
 
-use std::collections::BTreeSet;
-
 use trial_metadata::{ConfigResource, LeaderRecoveryState, MetadataRecord, PartitionRegistration};
 use trial_node::{KafkaFault, NodeId};
+use trial_sorted::SortedSet;
 use trial_wire::ErrorCode;
 use trial_wire::messages::{
     AlterPartitionReassignmentsRequest, ElectLeadersRequest, IncrementalAlterConfigsRequest,
@@ -16,7 +15,7 @@ use super::partition::{Election, Rules, without};
 use crate::controller::require;
 
 fn sorted(nodes: impl IntoIterator<Item = NodeId>) -> Vec<NodeId> {
-    Vec::from_iter(BTreeSet::from_iter(nodes))
+    Vec::from_iter(SortedSet::from_iter(nodes))
 }
 
 fn is_moving(state: &PartitionRegistration) -> bool {
@@ -53,7 +52,7 @@ impl Model {
 
     pub fn reassign(&mut self, request: &AlterPartitionReassignmentsRequest) -> Answer {
         let image = self.image.clone();
-        let mut seen = BTreeSet::new();
+        let mut seen = SortedSet::new();
         let mut topics = Vec::new();
         for topic in &request.topics {
             let partitions = topic.partitions.iter().map(|asked| {

@@ -5,6 +5,7 @@ use trial_metadata::{
     BrokerEndpoint, BrokerFeature, BrokerRegistration, MetadataRecord, RESERVED_DIRECTORIES,
 };
 use trial_node::{KafkaFault, NodeId, Offset, Time};
+use trial_sorted::Sort;
 use trial_wire::messages::{BrokerHeartbeatRequest, BrokerRegistrationRequest};
 use trial_wire::{ErrorCode, Uuid};
 
@@ -169,7 +170,7 @@ fn registration(request: &BrokerRegistrationRequest, offset: Offset) -> BrokerRe
         max_supported_version: it.max_supported_version,
     });
     let mut log_dirs = request.log_dirs.clone();
-    log_dirs.sort_unstable();
+    log_dirs.stable_sort();
 
     BrokerRegistration {
         broker_id: NodeId(*request.broker_id),

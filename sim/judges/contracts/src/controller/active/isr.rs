@@ -1,9 +1,8 @@
 //! The rules for AlterPartition (KIP-497, KIP-704, KIP-841, KIP-903).
 
-use std::collections::BTreeSet;
-
 use trial_metadata::{LeaderRecoveryState, PartitionRegistration};
 use trial_node::NodeId;
+use trial_sorted::SortedSet;
 use trial_wire::ErrorCode;
 use trial_wire::messages::AlterPartitionRequest;
 use trial_wire::messages::alter_partition_request::PartitionData;
@@ -55,7 +54,7 @@ impl Model {
         let is_alone_since_election = old.leader_recovery_state == recovery && isr.len() == 1;
         let is_valid = isr.contains(&sender)
             && without(&isr, &old.replicas).is_empty()
-            && BTreeSet::from_iter(&isr).len() == isr.len()
+            && SortedSet::from_iter(&isr).len() == isr.len()
             && (recovery == LeaderRecoveryState::Recovered || is_alone_since_election);
         require(is_valid, ErrorCode::InvalidRequest)?;
 

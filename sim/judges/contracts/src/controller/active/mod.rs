@@ -9,13 +9,12 @@ mod partition;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_metadata::controller::inspect::Elections;
 use trial_metadata::{ConfigResource, MetadataDelta, MetadataImage, QuorumController};
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, Input, LeaderEpoch, NodeId, Now, Offset, Request, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, RequestKind};
 
 use super::calls::{Calls, response_on};
@@ -35,7 +34,7 @@ pub(super) struct ControllerWatch {
     /// The quorum epoch in which the node has the active controller.
     epoch: Option<LeaderEpoch>,
     begun: Option<(Model, Occasion)>,
-    unanswered: BTreeMap<ConnId, Decided>,
+    unanswered: SortedMap<ConnId, Decided>,
 }
 
 #[derive(Clone)]

@@ -1,13 +1,12 @@
 //! The controller as it should be after one decision.
 
-use std::collections::BTreeMap;
-
 use trial_metadata::config::topic_value;
 use trial_metadata::controller::inspect::Session;
 use trial_metadata::{
     ControllerConfig, MetadataImage, MetadataRecord, PartitionRegistration, TopicImage, UNASSIGNED_DIRECTORY,
 };
 use trial_node::{Behavior, KafkaFault, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use super::partition::{Election, Rules};
@@ -26,7 +25,7 @@ pub(super) struct Model {
     pub image: MetadataImage,
     /// The offset of the decision's first record.
     pub next_offset: Offset,
-    pub sessions: BTreeMap<NodeId, Session>,
+    pub sessions: SortedMap<NodeId, Session>,
     /// One for each record that is due, with the same effect.
     pub records: Vec<MetadataRecord>,
 }

@@ -4,6 +4,7 @@ use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, LeaderEpoch, Offset};
 use trial_raft::OffsetAndEpoch;
+use trial_sorted::Sort;
 
 use super::messages::Content;
 
@@ -51,7 +52,7 @@ impl Log {
             self.snapshots.push((id, disk.len(file).cast_signed()));
             disk.close(file);
         }
-        self.snapshots.sort_unstable();
+        self.snapshots.stable_sort();
         Ok(())
     }
 

@@ -10,13 +10,12 @@ mod requests;
 mod tests;
 mod timers;
 
-use std::collections::BTreeMap;
-
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
 use trial_node::{ConnId, Effect, Input, Message, NodeId, Now, Offset, Request, Signal, Span, Time};
 use trial_raft::RaftConfig;
 use trial_raft::inspect::{Member, Role};
+use trial_sorted::SortedMap;
 
 use super::calls::{Calls, response_on};
 use super::differs;
@@ -30,7 +29,7 @@ use model::Model;
 pub(super) struct QuorumWatch {
     /// The log as of the last step, if it could be read.
     log: Option<Log>,
-    fetches: BTreeMap<ConnId, AcceptedFetch>,
+    fetches: SortedMap<ConnId, AcceptedFetch>,
     begun: Option<Begun>,
 }
 

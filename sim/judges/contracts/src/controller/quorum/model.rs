@@ -3,6 +3,7 @@
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Span, Time};
 use trial_raft::RaftConfig;
 use trial_raft::inspect::{Leadership, Member, Progress, Role, Tally};
+use trial_sorted::Sort;
 
 use super::log::Log;
 
@@ -131,7 +132,7 @@ impl Model<'_> {
     pub fn resign(&mut self) {
         let Some(leadership) = self.leadership().filter(|it| !it.voters.is_empty()) else { return };
         let mut voters = leadership.voters.clone();
-        voters.sort_by_key(|it| (std::cmp::Reverse(it.last_fetch.map(|fetch| fetch.offset)), it.id));
+        voters.stable_sort_by_key(|it| (std::cmp::Reverse(it.last_fetch.map(|fetch| fetch.offset)), it.id));
 
         let preferred = Vec::from_iter(voters.iter().map(|voter| voter.id));
         self.take_role(Role::Resigned { deadline: self.drawn, unacknowledged: preferred.clone(), preferred });

@@ -3,6 +3,7 @@
 use trial_node::{LeaderEpoch, NodeId, Offset, Span};
 use trial_raft::OffsetAndEpoch;
 use trial_raft::inspect::{LastFetch, Progress, Role};
+use trial_sorted::Sort;
 use trial_wire::ErrorCode;
 
 use super::messages::{Ask, Content, Described, Fetch, Reply};
@@ -207,7 +208,7 @@ impl Model<'_> {
         leadership.observers.retain(|it| it.last_fetch.is_some_and(is_recent));
         let observers = leadership.observers.iter().map(described).collect();
         let mut voters = Vec::from_iter(leadership.voters.iter().map(described).chain([itself]));
-        voters.sort_by_key(|voter| voter.id);
+        voters.stable_sort_by_key(|voter| voter.id);
 
         let high_watermark = leadership.high_watermark.map_or(-1, |it| it.0);
         Reply { error: None, view, endpoints, content: Content::Quorum { high_watermark, voters, observers } }

@@ -1,11 +1,10 @@
 //! Describes, lists and deletes groups (KIP-229, KIP-518, KIP-1043, KIP-1099).
 
-use std::collections::BTreeSet;
-
 use bytes::Bytes;
 use trial_coordinator::group::inspect::{
     ClassicFacts, ClassicPhase as Phase, ConsumerFacts, GroupFacts, Progress,
 };
+use trial_sorted::SortedSet;
 use trial_wire::ErrorCode::*;
 use trial_wire::StrBytes;
 use trial_wire::messages::{
@@ -98,7 +97,7 @@ impl Model<'_> {
     pub(super) fn delete_groups(&mut self, caller: &Caller, body: &DeleteGroupsRequest) {
         let mut items = Vec::new();
         let mut doomed = Vec::new();
-        for id in BTreeSet::from_iter(body.groups_names.iter().filter(|id| self.owns(id))) {
+        for id in SortedSet::from_iter(body.groups_names.iter().filter(|id| self.owns(id))) {
             let group = self.facts.groups.get(&id.0).ok_or(GroupIdNotFound);
             let result = group.and_then(|group| require(is_empty(group), NonEmptyGroup));
             items.push(Subject::Group(id.0.clone()).result(result.err()));

@@ -1,14 +1,13 @@
 //! The promises of the server-side assignors (KIP-848).
 
-use std::collections::BTreeMap;
-
 use trial_coordinator::group::inspect::{ConsumerFacts, ConsumerMemberFacts};
 use trial_node::TopicIdPartition;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::groups::answer::Partitions;
 
-type Targets = BTreeMap<StrBytes, Partitions>;
+type Targets = SortedMap<StrBytes, Partitions>;
 
 /// Returns the assignor that most members prefer. A tie goes to the one that the broker offers first.
 pub(super) fn assignor<'a>(group: &ConsumerFacts, offered: &'a [String]) -> &'a str {
@@ -56,7 +55,7 @@ fn gap(group: &ConsumerFacts, targets: &Targets) -> Option<String> {
 /// Cuts each topic into ranges, the longer ones first. Static members come first, in the order of their instance ids.
 fn ranges(group: &ConsumerFacts) -> Targets {
     let mut members = Vec::from_iter(&group.members);
-    members.sort_by_key(|(_, member)| (member.instance_id.is_none(), &member.instance_id));
+    members.stable_sort_by_key(|(_, member)| (member.instance_id.is_none(), &member.instance_id));
 
     let mut targets = Targets::from_iter(group.members.keys().map(|id| (id.clone(), Partitions::new())));
     for (name, &(topic_id, partitions)) in &group.topics {

@@ -1,13 +1,12 @@
 //! The rebalances of a classic group, and its SyncGroup, Heartbeat and LeaveGroup (KIP-62, KIP-134, KIP-345, KIP-559).
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_coordinator::group::inspect::{
     ClassicFacts, ClassicMemberFacts, ClassicPhase as Phase, ClassicTimer as Timer, GroupFacts, InitialWait,
     TimerFacts,
 };
 use trial_node::Span;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::ErrorCode::{self, *};
 use trial_wire::StrBytes;
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -107,7 +106,7 @@ impl Classic<'_, '_> {
         }
         if self.leads(id) {
             let given = body.assignments.iter().map(|it| (it.member_id.clone(), it.assignment.clone()));
-            let assignments = BTreeMap::from_iter(given);
+            let assignments = SortedMap::from_iter(given);
             self.log(Then::Assign { group: self.id.clone(), generation: self.group.generation, assignments });
         }
         Ok(())
@@ -117,7 +116,7 @@ impl Classic<'_, '_> {
     pub fn assigned(
         &mut self,
         generation: i32,
-        assignments: BTreeMap<StrBytes, Bytes>,
+        assignments: SortedMap<StrBytes, Bytes>,
         failure: Option<ErrorCode>,
     ) {
         if (self.group.phase, self.group.generation) != (Phase::Completing, generation) {
@@ -405,8 +404,8 @@ pub(super) fn metadata_of(group: &ClassicFacts, member: &ClassicMemberFacts) -> 
     own.map(|(_, metadata)| metadata.clone()).unwrap_or_default()
 }
 
-pub(super) fn subscribed_topics(group: &ClassicFacts) -> Option<BTreeSet<StrBytes>> {
-    let mut topics = has_consumers(group).then(BTreeSet::new)?;
+pub(super) fn subscribed_topics(group: &ClassicFacts) -> Option<SortedSet<StrBytes>> {
+    let mut topics = has_consumers(group).then(SortedSet::new)?;
     for member in group.members.values() {
         topics.extend(embedded::topics(&metadata_of(group, member))?.into_iter().map(|name| name.0));
     }

@@ -1,9 +1,8 @@
 //! The subscriptions and assignments that consumers embed in the classic protocol.
 
-use std::collections::BTreeSet;
-
 use bytes::{BufMut, Bytes};
 use trial_coordinator::ClusterMetadata;
+use trial_sorted::SortedSet;
 use trial_wire::primitive::Reader;
 use trial_wire::{StrBytes, TopicName};
 
@@ -16,7 +15,7 @@ const VERSION_MAX: i16 = 3;
 type NamedPartitions = Vec<(TopicName, Vec<i32>)>;
 
 pub(super) struct Subscription {
-    pub topics: BTreeSet<TopicName>,
+    pub topics: SortedSet<TopicName>,
     pub owned: NamedPartitions,
     pub rack_id: Option<StrBytes>,
 }

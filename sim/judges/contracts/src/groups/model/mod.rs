@@ -15,8 +15,6 @@ mod mixed;
 mod offsets;
 mod reconcile;
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use regex::Regex;
 use trial_broker::{CoordinatorEvent as Event, Token};
@@ -24,6 +22,7 @@ use trial_coordinator::group::inspect::{ClassicFacts, CoordinatorFacts, GroupFac
 use trial_coordinator::{ClusterMetadata, CoordinatorCallId, Ticket, partition_for};
 use trial_metadata::BrokerConfig;
 use trial_node::{Now, Offset, Request, Span};
+use trial_sorted::SortedMap;
 use trial_wire::messages::JoinGroupRequest;
 use trial_wire::{ErrorCode, RequestKind, StrBytes, TopicName};
 
@@ -51,16 +50,16 @@ pub(super) struct Surroundings<'a> {
 #[derive(Clone, Default)]
 pub(super) struct Memory {
     /// The generations that classic groups have written, as a load should find them.
-    generations: BTreeMap<StrBytes, Vec<ClassicFacts>>,
+    generations: SortedMap<StrBytes, Vec<ClassicFacts>>,
     /// Regexes in compiled form, or `None` for invalid ones.
-    patterns: BTreeMap<StrBytes, Option<Regex>>,
+    patterns: SortedMap<StrBytes, Option<Regex>>,
 }
 
 /// The work that waits for a coordinator's log.
 #[derive(Clone, Default)]
 pub(super) struct Waiting {
-    writes: BTreeMap<Ticket, Then>,
-    reads: BTreeMap<CoordinatorCallId, Vec<Item>>,
+    writes: SortedMap<Ticket, Then>,
+    reads: SortedMap<CoordinatorCallId, Vec<Item>>,
 }
 
 /// The sequel of a write.
@@ -73,7 +72,7 @@ enum Then {
     Assign {
         group: StrBytes,
         generation: i32,
-        assignments: BTreeMap<StrBytes, Bytes>,
+        assignments: SortedMap<StrBytes, Bytes>,
     },
     Replace(join::Replacement),
 }

@@ -1,12 +1,11 @@
 //! Commits, reads, deletes and expires offsets (KIP-211, KIP-447, KIP-496, KIP-848).
 
-use std::collections::BTreeSet;
-
 use trial_coordinator::Marker;
 use trial_coordinator::group::inspect::{
     ClassicFacts, ClassicPhase as Phase, ConsumerFacts, GroupFacts, OffsetFacts, OffsetKey,
 };
 use trial_node::{KafkaFault, KafkaVersion, Offset, ProducerId, TopicIdPartition};
+use trial_sorted::SortedSet;
 use trial_wire::ErrorCode::{self, *};
 use trial_wire::messages::{
     OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest, TxnOffsetCommitRequest,
@@ -261,7 +260,7 @@ impl Model<'_> {
         };
 
         let mut items = vec![Subject::Request.ok()];
-        let mut doomed = BTreeSet::new();
+        let mut doomed = SortedSet::new();
         for topic in &body.topics {
             for index in topic.partitions.iter().map(|it| it.partition_index) {
                 let is_unused = require(!is_subscribed(group, &topic.name), GroupSubscribedToTopic);
@@ -294,7 +293,7 @@ impl Model<'_> {
 
         let facts = &*self.facts;
         let expired = facts.offsets.iter().filter(|(key, offset)| self.has_expired(key, offset));
-        let expired = BTreeSet::from_iter(expired.map(|(key, _)| key.clone()));
+        let expired = SortedSet::from_iter(expired.map(|(key, _)| key.clone()));
         let is_in_use = |id: &StrBytes| {
             facts.open_transactions.iter().any(|(group, _)| group == id)
                 || facts.offsets.keys().any(|key| key.group == *id && !expired.contains(key))

@@ -1,10 +1,9 @@
 //! The three epochs of KIP-848: that of the group, that of its target assignment, and that of each member.
 
-use std::collections::BTreeSet;
-
 use regex::Regex;
 use trial_coordinator::group::inspect::{ConsumerFacts, ConsumerMemberFacts, GroupFacts, Progress, Standing};
 use trial_node::{KafkaVersion, TopicIdPartition};
+use trial_sorted::SortedSet;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use super::{Model, assignment};
@@ -122,7 +121,7 @@ impl Model<'_> {
 
         let metadata = self.around.metadata;
         let named = members.values().flat_map(|member| &member.topics);
-        let names = BTreeSet::from_iter(named.chain(group.regexes.values().flat_map(|(topics, _)| topics)));
+        let names = SortedSet::from_iter(named.chain(group.regexes.values().flat_map(|(topics, _)| topics)));
         let look_up = |name: &TopicName| {
             Some((name.clone(), (metadata.topic_id(name)?, metadata.partition_count(name)?)))
         };
@@ -137,7 +136,7 @@ impl Model<'_> {
             let pattern = self.memory.patterns.entry(regex.clone()).or_insert_with(compile);
             let pattern = pattern.as_ref().ok_or(ErrorCode::InvalidRegularExpression)?;
 
-            let mut topics = BTreeSet::new();
+            let mut topics = SortedSet::new();
             metadata.topic_names(&mut |name| topics.extend(pattern.is_match(name).then(|| name.clone())));
             if group.regexes.get(regex).is_none_or(|(known, at)| *known != topics && *at < metadata.version())
             {

@@ -1,6 +1,7 @@
 //! The rules for the content of a Fetch response.
 
 use trial_node::{Disk, TopicIdPartition};
+use trial_sorted::Sort;
 use trial_wire::ErrorCode;
 use trial_wire::messages::FetchResponse;
 use trial_wire::messages::fetch_response::PartitionData;
@@ -266,10 +267,10 @@ impl Pending {
             leaders.extend(leader.map(|it| it.broker_id.0));
         }
 
-        leaders.sort_unstable();
+        leaders.stable_sort();
         leaders.dedup();
         let mut named = Vec::from_iter(response.node_endpoints.iter().map(|node| node.node_id.0));
-        named.sort_unstable();
+        named.stable_sort();
         if named != leaders {
             out.push(format!("told {:?} the endpoints of {named:?}; due: {leaders:?}", self.reader));
         }

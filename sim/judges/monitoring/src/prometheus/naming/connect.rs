@@ -1,7 +1,8 @@
 //! The MBeans of Connect and MirrorMaker, and the names that the usual rules for them give.
 
-use std::collections::BTreeMap;
 use std::sync::LazyLock;
+
+use trial_sorted::SortedMap;
 
 use super::Named;
 use super::beans::{Attribute, Role};
@@ -28,8 +29,8 @@ const BEANS: [(&str, &str, &str); 9] = [
 ];
 
 /// The metrics by their MBean's type and their attribute.
-static METRICS: LazyLock<BTreeMap<&str, BTreeMap<String, Metric>>> = LazyLock::new(|| {
-    let mut metrics: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+static METRICS: LazyLock<SortedMap<&str, SortedMap<String, Metric>>> = LazyLock::new(|| {
+    let mut metrics: SortedMap<_, SortedMap<_, _>> = SortedMap::new();
     for attribute in Metric::ALL.iter().filter_map(|metric| attribute(*metric, &[])) {
         metrics.entry(attribute.kind).or_default().insert(attribute.name, attribute.metric);
     }

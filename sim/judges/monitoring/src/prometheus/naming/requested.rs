@@ -1,7 +1,8 @@
 //! Matches the names that alert rules ask for with the names that exporters give.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
+
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::beans::{Attribute, Role, is_of_jmx};
 use super::presets::RuleSet;
@@ -27,8 +28,8 @@ static EXPORTERS: LazyLock<Vec<Exporter>> = LazyLock::new(|| {
 });
 
 /// Their names, in lower case.
-static USUAL: LazyLock<BTreeMap<String, Vec<Usual>>> = LazyLock::new(|| {
-    let mut usual: BTreeMap<_, Vec<_>> = BTreeMap::new();
+static USUAL: LazyLock<SortedMap<String, Vec<Usual>>> = LazyLock::new(|| {
+    let mut usual: SortedMap<_, Vec<_>> = SortedMap::new();
     for attribute in Attribute::examples() {
         for (exporter, named) in
             EXPORTERS.iter().enumerate().filter_map(|(n, it)| Some((n, it.name(&attribute)?)))
@@ -38,7 +39,7 @@ static USUAL: LazyLock<BTreeMap<String, Vec<Usual>>> = LazyLock::new(|| {
         }
     }
     for all in usual.values_mut() {
-        all.sort_by_key(|usual| usual.exporter);
+        all.stable_sort_by_key(|usual| usual.exporter);
     }
     usual
 });
@@ -49,7 +50,7 @@ pub(crate) struct Naming {
     /// The user's exporter. Without one, every metric has its own name.
     pub(in crate::prometheus) exporter: Option<Arc<Exporter>>,
     /// Other names that rules ask for, each with an exporter that gives it in some case. Empty with an `exporter`.
-    pub(in crate::prometheus) requested: BTreeMap<String, &'static Exporter>,
+    pub(in crate::prometheus) requested: SortedMap<String, &'static Exporter>,
 }
 
 /// The state of a name under the user's exporter.
@@ -65,7 +66,7 @@ impl Naming {
     pub fn new(exporter: Option<Arc<Exporter>>, rules: Option<&Rules>) -> Naming {
         let requests = rules.filter(|_| exporter.is_none()).map(Rules::requests).unwrap_or_default();
         let choose =
-            |(name, words): (&str, BTreeSet<&str>)| Some((name.to_owned(), other_exporter(name, &words)?));
+            |(name, words): (&str, SortedSet<&str>)| Some((name.to_owned(), other_exporter(name, &words)?));
         Naming { exporter, requested: requests.into_iter().filter_map(choose).collect() }
     }
 
@@ -75,8 +76,8 @@ impl Naming {
     }
 
     /// Returns the metrics that `rules` may read.
-    pub fn read_by(&self, rules: &Rules) -> BTreeSet<Metric> {
-        let mut metrics: BTreeSet<_> =
+    pub fn read_by(&self, rules: &Rules) -> SortedSet<Metric> {
+        let mut metrics: SortedSet<_> =
             Metric::ALL.iter().copied().filter(|metric| rules.reads(metric.name())).collect();
         match self.exporter() {
             // A config can put a topic's name into a metric's, so examples do not show all its names.
@@ -96,9 +97,9 @@ impl Naming {
     }
 
     /// Returns every name that a run can have, except those that depend on its topics or requests.
-    pub fn names(&self) -> BTreeSet<String> {
+    pub fn names(&self) -> SortedSet<String> {
         let own = Metric::ALL.iter().filter(|metric| self.exporter.is_none() || !is_of_jmx(**metric));
-        let mut names: BTreeSet<_> = own.map(|metric| metric.name().to_owned()).collect();
+        let mut names: SortedSet<_> = own.map(|metric| metric.name().to_owned()).collect();
         names.extend(self.requested.keys().cloned());
         if let Some(exporter) = self.exporter() {
             names.extend(Attribute::examples().filter_map(|it| exporter.name(&it)).map(|named| named.name));
@@ -107,17 +108,17 @@ impl Naming {
     }
 
     /// Returns the metrics to which any of the usual exporters gives this name.
-    pub fn metrics_called(name: &str) -> BTreeSet<Metric> {
+    pub fn metrics_called(name: &str) -> SortedSet<Metric> {
         usual(name).iter().map(|usual| usual.attribute.metric).collect()
     }
 
     /// Returns the metric that a usual exporter means by `name`, with these `words` in the selector.
-    pub fn meaning(name: &str, words: &BTreeSet<&str>) -> Option<Metric> {
+    pub fn meaning(name: &str, words: &SortedSet<&str>) -> Option<Metric> {
         attribute(name, words).map(|attribute| attribute.metric).or(Metric::named(name))
     }
 
     /// Says what the user's exporter makes of the attribute that another one calls `name`.
-    pub fn advice(&self, name: &str, words: &BTreeSet<&str>) -> Option<Advice> {
+    pub fn advice(&self, name: &str, words: &SortedSet<&str>) -> Option<Advice> {
         let (exporter, attribute) = self.exporter().zip(attribute(name, words))?;
         let Some(Named { name, labels, .. }) = exporter.name(attribute) else {
             return Some(Advice::NotExported);
@@ -141,7 +142,7 @@ fn usual(name: &str) -> &'static [Usual] {
 }
 
 /// Counts the names and values of a series' labels that are among a rule's `words`.
-fn agreement(named: &Named, words: &BTreeSet<&str>) -> usize {
+fn agreement(named: &Named, words: &SortedSet<&str>) -> usize {
     named
         .labels
         .iter()
@@ -151,11 +152,11 @@ fn agreement(named: &Named, words: &BTreeSet<&str>) -> usize {
 }
 
 /// Returns the first of the usual series with this name whose labels agree best with `words`.
-fn likeliest(name: &str, words: &BTreeSet<&str>) -> Option<&'static Usual> {
+fn likeliest(name: &str, words: &SortedSet<&str>) -> Option<&'static Usual> {
     usual(name).iter().rev().max_by_key(|usual| agreement(&usual.named, words))
 }
 
-fn attribute(name: &str, words: &BTreeSet<&str>) -> Option<&'static Attribute> {
+fn attribute(name: &str, words: &SortedSet<&str>) -> Option<&'static Attribute> {
     // A name that many MBeans share means the one that the selector names.
     let fits = |usual: &&Usual| {
         let is_shared = usual.named.labels.iter().any(|(label, _)| label == "name");
@@ -166,7 +167,7 @@ fn attribute(name: &str, words: &BTreeSet<&str>) -> Option<&'static Attribute> {
 }
 
 /// Returns the exporter whose `name` rules mean, unless Trial's own series of that name serves them as well.
-fn other_exporter(name: &str, words: &BTreeSet<&str>) -> Option<&'static Exporter> {
+fn other_exporter(name: &str, words: &SortedSet<&str>) -> Option<&'static Exporter> {
     let best = likeliest(name, words)?;
     // The first exporter with one of Trial's own names also has the same labels.
     let is_own = Metric::named(name).is_some() && best.exporter == usual(name)[0].exporter;

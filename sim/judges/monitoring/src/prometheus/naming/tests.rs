@@ -1,4 +1,4 @@
-use std::collections::BTreeSet;
+use trial_sorted::SortedSet;
 
 use super::*;
 use crate::prometheus::Metric;
@@ -47,7 +47,7 @@ fn presets_give_the_names_of_real_scrapes() {
 
 #[test]
 fn every_metric_of_kafka_has_an_mbean_that_explains_its_name() {
-    let none = BTreeSet::new();
+    let none = SortedSet::new();
     let others = ["kafka_broker", "kafka_topic_", "kafka_consumergroup_", "kafka_sharegroup_"];
     for &metric in Metric::ALL.iter().filter(|metric| metric.name().starts_with("kafka_")) {
         assert_eq!(

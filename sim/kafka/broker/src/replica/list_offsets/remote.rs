@@ -1,8 +1,7 @@
 //! Lookups by timestamp that start in the object store (KIP-1075).
 
-use std::collections::BTreeMap;
-
 use trial_node::{Span, Time, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_storage::TimestampAndOffset;
 use trial_wire::messages::ListOffsetsResponse;
 use trial_wire::messages::list_offsets_request::ListOffsetsPartition;
@@ -22,7 +21,7 @@ pub(in crate::replica) struct DelayedLookup {
     /// The response, in which the partitions that are still open have timed out.
     response: ListOffsetsResponse,
     /// Those partitions, by the ids of their reads.
-    open: BTreeMap<u64, OpenLookup>,
+    open: SortedMap<u64, OpenLookup>,
     deadline: Time,
 }
 
@@ -57,7 +56,7 @@ impl ReplicaManager {
         &mut self,
         now: Time,
         (request, token, params): (u64, Token, LookupParams),
-        (response, open): (ListOffsetsResponse, BTreeMap<u64, OpenLookup>),
+        (response, open): (ListOffsetsResponse, SortedMap<u64, OpenLookup>),
         timeout_ms: i32,
     ) {
         let given = u64::try_from(timeout_ms).ok().filter(|ms| *ms > 0).map(Span::from_millis);

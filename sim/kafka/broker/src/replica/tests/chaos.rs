@@ -16,7 +16,7 @@ struct Chaos {
     acknowledged: Vec<(TopicIdPartition, i64, u32)>,
     appended: u32,
     /// Disks of brokers whose process is not running.
-    stopped: BTreeMap<NodeId, SimDisk>,
+    stopped: SortedMap<NodeId, SimDisk>,
     next_epoch: i64,
 }
 
@@ -32,7 +32,7 @@ impl Chaos {
             awaited: Vec::new(),
             acknowledged: Vec::new(),
             appended: 0,
-            stopped: BTreeMap::new(),
+            stopped: SortedMap::new(),
             next_epoch: 1_000,
         }
     }

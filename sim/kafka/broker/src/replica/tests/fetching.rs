@@ -136,9 +136,9 @@ fn max_bytes_lets_the_first_batch_through_and_turns_to_the_others_next() {
     let next = fetch_request((session, 2), 0, &[]).with_max_bytes(1);
     let token = cluster.fetch(A, next);
     let second = told(&cluster.fetched(token).unwrap());
-    let served: BTreeSet<i32> =
+    let served: SortedSet<i32> =
         answers.iter().chain(&second).filter(|a| !a.3.is_empty()).map(|a| a.0).collect();
-    assert_eq!(served, BTreeSet::from([0, 1]), "nobody starves");
+    assert_eq!(served, SortedSet::from([0, 1]), "nobody starves");
 }
 
 #[test]

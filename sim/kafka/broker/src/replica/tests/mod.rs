@@ -10,7 +10,7 @@ mod restarting;
 mod throttling;
 mod transactions;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_disk::SimDisk;
@@ -19,6 +19,7 @@ use trial_node::view::BatchView;
 use trial_node::{
     ConnId, Endpoint, LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time, TopicIdPartition, TraceEvent,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::alter_partition_response::{PartitionData, TopicData};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
@@ -73,11 +74,11 @@ struct Assigned {
 
 #[derive(Clone, Debug, Default)]
 struct TestMetadata {
-    partitions: BTreeMap<TopicIdPartition, Assigned>,
-    brokers: BTreeMap<NodeId, Registered>,
-    configs: BTreeMap<&'static str, String>,
-    racks: BTreeMap<NodeId, trial_wire::StrBytes>,
-    names: BTreeMap<Uuid, TopicName>,
+    partitions: SortedMap<TopicIdPartition, Assigned>,
+    brokers: SortedMap<NodeId, Registered>,
+    configs: SortedMap<&'static str, String>,
+    racks: SortedMap<NodeId, trial_wire::StrBytes>,
+    names: SortedMap<Uuid, TopicName>,
 }
 
 impl MetadataCache for TestMetadata {
@@ -127,7 +128,7 @@ type ToController = (NodeId, RequestId, RequestKind);
 
 #[derive(Clone, Debug)]
 struct Cluster {
-    nodes: BTreeMap<NodeId, TestNode>,
+    nodes: SortedMap<NodeId, TestNode>,
     now: Time,
     /// The committed metadata. Nodes receive it through [`Cluster::publish`].
     metadata: TestMetadata,
@@ -135,7 +136,7 @@ struct Cluster {
     controller_is_prompt: bool,
     to_controller: VecDeque<ToController>,
     /// Nodes that no other node can reach.
-    cut: BTreeSet<NodeId>,
+    cut: SortedSet<NodeId>,
     answers: Vec<(Token, ResponseKind)>,
     traces: Vec<(NodeId, TraceEvent)>,
     unanswered: Vec<(Token, bool)>,
@@ -147,7 +148,7 @@ struct Cluster {
     failed_directories: Vec<(NodeId, String)>,
     /// The time of each directory assignment request. Partitions in the next field are rejected.
     assignments_asked: Vec<(Time, TopicIdPartition)>,
-    assignments_refused: BTreeSet<TopicIdPartition>,
+    assignments_refused: SortedSet<TopicIdPartition>,
     /// Requests between brokers that are not answered: from, id, to.
     in_flight: Vec<(NodeId, RequestId, NodeId)>,
 }
@@ -179,12 +180,12 @@ impl Cluster {
             metadata.partitions.insert(tp, assigned);
         }
         let mut cluster = Cluster {
-            nodes: BTreeMap::new(),
+            nodes: SortedMap::new(),
             now: Time::ZERO,
             metadata,
             controller_is_prompt: true,
             to_controller: VecDeque::new(),
-            cut: BTreeSet::new(),
+            cut: SortedSet::new(),
             answers: Vec::new(),
             traces: Vec::new(),
             unanswered: Vec::new(),
@@ -193,7 +194,7 @@ impl Cluster {
             fetches: 0,
             failed_directories: Vec::new(),
             assignments_asked: Vec::new(),
-            assignments_refused: BTreeSet::new(),
+            assignments_refused: SortedSet::new(),
             in_flight: Vec::new(),
         };
         for id in [A, B, C] {

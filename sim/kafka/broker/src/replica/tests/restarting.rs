@@ -93,10 +93,10 @@ fn a_folder_of_an_older_topic_of_the_same_name_is_not_taken_for_the_new_one() {
     cluster.start(A, disk);
     let new = Uuid::from_u128(8);
     let mut metadata = cluster.metadata.clone();
-    metadata.names = BTreeMap::from([(new, topic())]);
+    metadata.names = SortedMap::from([(new, topic())]);
     let old = metadata.partitions.remove(&P0).unwrap();
     let tp = TopicIdPartition { topic_id: new, partition: 0 };
-    metadata.partitions = BTreeMap::from([(tp, old)]);
+    metadata.partitions = SortedMap::from([(tp, old)]);
     cluster.metadata = metadata;
     cluster.publish_to(A);
     assert_eq!(cluster.log_end_offset(A, tp), 0);
@@ -147,8 +147,8 @@ fn a_topic_does_not_inherit_the_checkpoints_of_a_deleted_one_of_its_name() {
     let new = Uuid::from_u128(8);
     let tp = TopicIdPartition { topic_id: new, partition: 0 };
     let old = cluster.metadata.partitions.remove(&P0).unwrap();
-    cluster.metadata.names = BTreeMap::from([(new, topic())]);
-    cluster.metadata.partitions = BTreeMap::from([(tp, old)]);
+    cluster.metadata.names = SortedMap::from([(new, topic())]);
+    cluster.metadata.partitions = SortedMap::from([(tp, old)]);
     let node = cluster.nodes.get_mut(&A).unwrap();
     node.metadata = cluster.metadata.clone();
     let changes = MetadataChanges {

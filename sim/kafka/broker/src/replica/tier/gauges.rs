@@ -1,7 +1,6 @@
 //! The figures behind Kafka's metrics of tiered storage.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 
 use super::record::SegmentState;
@@ -53,9 +52,9 @@ pub struct RemoteGauges {
 
 impl Broker {
     /// Reads the gauges of each tiered topic that has a replica here, by its id.
-    pub fn remote_gauges(&self) -> BTreeMap<Uuid, RemoteGauges> {
+    pub fn remote_gauges(&self) -> SortedMap<Uuid, RemoteGauges> {
         let tier = &self.replicas.tier;
-        let mut topics: BTreeMap<Uuid, RemoteGauges> = BTreeMap::new();
+        let mut topics: SortedMap<Uuid, RemoteGauges> = SortedMap::new();
         for partition in self.replicas.partitions.values().filter(|it| it.log.config().tiering.is_some()) {
             let gauges = topics.entry(partition.id.topic_id).or_default();
             gauges.counts = tier.counts.get(&partition.id.topic_id).copied().unwrap_or_default();

@@ -18,10 +18,11 @@ mod segments;
 mod tests;
 mod topic;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use bytes::Bytes;
 use trial_node::{NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::RequestKind;
 use trial_wire::http::HttpRequest;
 
@@ -81,29 +82,29 @@ pub(super) struct Tier {
     /// True if [`ReplicaManager::drive_tier`] may have something to do.
     pub is_woken: bool,
     topic: MetadataTopic,
-    segments: BTreeMap<TopicIdPartition, RemoteSegments>,
+    segments: SortedMap<TopicIdPartition, RemoteSegments>,
     uploads: Pool<Upload>,
     deletions: Pool<Deletion>,
     /// The partitions that were deleted or untiered under this leader, and may still have remote segments.
-    purging: BTreeSet<TopicIdPartition>,
+    purging: SortedSet<TopicIdPartition>,
     reads: Reads,
     indexes: IndexCache,
     pub copy_throttle: Throttle,
     pub fetch_throttle: Throttle,
-    counts: BTreeMap<trial_wire::Uuid, RemoteCounts>,
+    counts: SortedMap<trial_wire::Uuid, RemoteCounts>,
 }
 
 /// A thread pool whose tasks are partitions.
 #[derive(Clone, Debug)]
 struct Pool<T> {
-    running: BTreeMap<TopicIdPartition, T>,
+    running: SortedMap<TopicIdPartition, T>,
     queue: VecDeque<TopicIdPartition>,
-    queued: BTreeSet<TopicIdPartition>,
+    queued: SortedSet<TopicIdPartition>,
 }
 
 impl<T> Pool<T> {
     fn new() -> Pool<T> {
-        Pool { running: BTreeMap::new(), queue: VecDeque::new(), queued: BTreeSet::new() }
+        Pool { running: SortedMap::new(), queue: VecDeque::new(), queued: SortedSet::new() }
     }
 
     fn submit(&mut self, tp: TopicIdPartition) {
@@ -125,15 +126,15 @@ impl Tier {
         Tier {
             is_woken: false,
             topic: MetadataTopic::default(),
-            segments: BTreeMap::new(),
+            segments: SortedMap::new(),
             uploads: Pool::new(),
             deletions: Pool::new(),
-            purging: BTreeSet::new(),
+            purging: SortedSet::new(),
             reads: Reads::default(),
             indexes: IndexCache::default(),
             copy_throttle: Throttle::new(),
             fetch_throttle: Throttle::new(),
-            counts: BTreeMap::new(),
+            counts: SortedMap::new(),
         }
     }
 

@@ -1,11 +1,12 @@
 //! Runs remote reads on a pool of threads with a bounded queue.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_node::view::AbortedTransactionView;
 use trial_node::{Decision, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::{RemoteIndexes, TimestampAndOffset};
 use trial_wire::{ErrorCode, Uuid};
 
@@ -30,7 +31,7 @@ pub(in crate::replica) enum Purpose {
 #[derive(Clone, Debug, Default)]
 pub(in crate::replica) struct RemoteData {
     pub records: Bytes,
-    pub aborted: BTreeSet<AbortedTransactionView>,
+    pub aborted: SortedSet<AbortedTransactionView>,
 }
 
 enum Found {
@@ -55,7 +56,7 @@ struct Read {
 /// All unfinished reads.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reads {
-    by_id: BTreeMap<u64, Read>,
+    by_id: SortedMap<u64, Read>,
     pub queue: VecDeque<u64>,
     busy_threads: usize,
     last_id: u64,
@@ -64,7 +65,7 @@ pub(super) struct Reads {
 /// The indexes that were fetched last (`RemoteIndexCache` in Kafka).
 #[derive(Clone, Debug, Default)]
 pub(super) struct IndexCache {
-    by_id: BTreeMap<Uuid, Arc<RemoteIndexes>>,
+    by_id: SortedMap<Uuid, Arc<RemoteIndexes>>,
     /// The ids with the sizes of their objects, oldest first.
     order: VecDeque<(Uuid, usize)>,
     bytes: usize,

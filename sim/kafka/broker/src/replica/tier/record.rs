@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use trial_metadata::check_topic_name;
 use trial_node::partitioning::partition_for_key;
 use trial_node::{LeaderEpoch, NodeId, Offset, TopicIdPartition, TopicPartition};
+use trial_sorted::Sort;
 use trial_wire::primitive::{
     ReadError, Reader, put_compact_array_len, put_compact_bytes, put_compact_string, put_tagged_fields,
     put_uuid, put_uvarint,
@@ -135,7 +136,7 @@ fn read(reader: &mut Reader<'_>) -> Result<Option<SegmentRecord>, ReadError> {
         epochs.push((LeaderEpoch(reader.i32()?), Offset(reader.i64()?)));
         reader.skip_tagged_fields()?;
     }
-    epochs.sort_unstable();
+    epochs.stable_sort();
     let size = reader.u32()?;
 
     let is_valid = OFFSETS.contains(&start) && OFFSETS.contains(&last) && check_topic_name(topic).is_ok();

@@ -2,13 +2,13 @@
 //!
 //! A search that lacks an object stops with a [`Stop`], and runs again once the object has arrived.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
 use trial_node::view::AbortedTransactionView;
 use trial_node::{LeaderEpoch, Offset};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::{FetchData, RemoteIndexes, TimestampAndOffset, UnifiedLog};
 use trial_wire::{Batches, ErrorCode, Uuid};
 
@@ -35,7 +35,7 @@ pub(super) struct Gathered {
     /// The offset below which there is nothing to find.
     pub cursor: Offset,
     /// The indexes that it has used, which a full cache must not take from it.
-    pub indexes: BTreeMap<Uuid, Arc<RemoteIndexes>>,
+    pub indexes: SortedMap<Uuid, Arc<RemoteIndexes>>,
     /// The records at the cursor, with the id of their segment.
     pub records: Option<(Uuid, Bytes)>,
 }
@@ -64,8 +64,8 @@ impl<'a> Search<'a> {
     }
 
     /// Lists the aborted transactions that overlap `from..to`. Their markers may be in later segments, or local.
-    pub fn aborted(&mut self, from: Offset, to: Offset) -> Result<BTreeSet<AbortedTransactionView>, Stop> {
-        let mut aborted = BTreeSet::new();
+    pub fn aborted(&mut self, from: Offset, to: Offset) -> Result<SortedSet<AbortedTransactionView>, Stop> {
+        let mut aborted = SortedSet::new();
         let mut offset = self.gathered.cursor;
         while offset < self.log.log_start_offset() {
             let (segment, end) = self.segment_at(offset)?;

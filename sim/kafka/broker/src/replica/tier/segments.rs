@@ -3,10 +3,8 @@
 //! Segments overlap after a leader change, and after lost records some are of another history. Two logs that have
 //! the same leader epoch at an offset agree up to there, so the epochs tell how much of a segment a log can use.
 
-use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
-
 use trial_node::{LeaderEpoch, Offset};
+use trial_sorted::{Entry, SortedMap};
 use trial_storage::UnifiedLog;
 use trial_wire::Uuid;
 
@@ -15,8 +13,8 @@ use super::record::{RemoteSegment, SegmentState};
 /// The result of replaying a partition's records in `__remote_log_metadata`.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RemoteSegments {
-    by_end: BTreeMap<(Offset, Uuid), RemoteSegment>,
-    ends: BTreeMap<Uuid, Offset>,
+    by_end: SortedMap<(Offset, Uuid), RemoteSegment>,
+    ends: SortedMap<Uuid, Offset>,
     /// The last of the finished segments that a leader has begun to delete.
     last_deleted: Option<RemoteSegment>,
 }
@@ -39,7 +37,7 @@ impl RemoteSegment {
 
 impl RemoteSegments {
     pub const EMPTY: &RemoteSegments =
-        &RemoteSegments { by_end: BTreeMap::new(), ends: BTreeMap::new(), last_deleted: None };
+        &RemoteSegments { by_end: SortedMap::new(), ends: SortedMap::new(), last_deleted: None };
 
     pub fn add(&mut self, segment: RemoteSegment) {
         // A write that was retried may arrive twice.

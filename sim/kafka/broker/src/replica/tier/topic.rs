@@ -3,10 +3,9 @@
 //! A broker reads those of its partitions that concern a replica it has or had, from their start. A write is done
 //! once it has been read back.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_coordinator::REMOTE_LOG_METADATA;
 use trial_node::{LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::fetch_request::{FetchPartition, FetchTopic};
 use trial_wire::messages::fetch_response::PartitionData;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -35,11 +34,11 @@ pub(super) struct MetadataTopic {
     /// The number of its partitions, or 0 before any is read.
     count: i32,
     /// Replicas whose records are needed from now on.
-    wanted: BTreeSet<TopicIdPartition>,
-    readers: BTreeMap<i32, Reader>,
+    wanted: SortedSet<TopicIdPartition>,
+    readers: SortedMap<i32, Reader>,
     /// The unanswered request to each leader: its partitions, with the offsets or timestamps asked for.
-    asked: BTreeMap<NodeId, BTreeMap<i32, i64>>,
-    writes: BTreeMap<Job, Write>,
+    asked: SortedMap<NodeId, SortedMap<i32, i64>>,
+    writes: SortedMap<Job, Write>,
     create_at: Time,
 }
 
@@ -56,7 +55,7 @@ struct Reader {
     /// True if the last fetch has shown that the partition lost records.
     is_cut: bool,
     /// The replicas that wait for it to load.
-    waiting: BTreeSet<TopicIdPartition>,
+    waiting: SortedSet<TopicIdPartition>,
     retry_at: Time,
 }
 
@@ -188,7 +187,7 @@ impl ReplicaManager {
             }
         }
 
-        let mut idle: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
+        let mut idle: SortedMap<NodeId, Vec<_>> = SortedMap::new();
         for (&partition, reader) in topic.readers.iter().filter(|(_, reader)| reader.retry_at <= now) {
             if let Some((leader, epoch)) =
                 led(partition).filter(|(leader, _)| !topic.asked.contains_key(leader))
@@ -291,7 +290,7 @@ impl ReplicaManager {
     }
 
     fn replay(&mut self, ctx: &mut ReplicaContext<'_>, records: Vec<SegmentRecord>) {
-        let mut changed = BTreeSet::new();
+        let mut changed = SortedSet::new();
         for record in records {
             match record {
                 SegmentRecord::Added(segment) => {
@@ -340,18 +339,18 @@ fn produce(topic_id: Uuid, write: &Write, timeout_ms: i32) -> RequestKind {
 }
 
 /// Builds the lookups that the readers need, if any.
-fn list_offsets(readers: &[Due<'_>]) -> Option<(BTreeMap<i32, i64>, RequestKind)> {
+fn list_offsets(readers: &[Due<'_>]) -> Option<(SortedMap<i32, i64>, RequestKind)> {
     let partitions = Vec::from_iter(readers.iter().filter_map(|(index, epoch, reader)| {
         let wanted = ListOffsetsPartition::default().with_partition_index(*index);
         Some(wanted.with_current_leader_epoch(epoch.0).with_timestamp(reader.lookup()?))
     }));
-    let asked = BTreeMap::from_iter(partitions.iter().map(|it| (it.partition_index, it.timestamp)));
+    let asked = SortedMap::from_iter(partitions.iter().map(|it| (it.partition_index, it.timestamp)));
     let topic = ListOffsetsTopic::default().with_name(TOPIC).with_partitions(partitions);
     let request = ListOffsetsRequest::default().with_replica_id(BrokerId(-1)).with_topics(vec![topic]);
     (!asked.is_empty()).then(|| (asked, request.into()))
 }
 
-fn fetch(topic_id: Uuid, readers: &[Due<'_>]) -> (BTreeMap<i32, i64>, RequestKind) {
+fn fetch(topic_id: Uuid, readers: &[Due<'_>]) -> (SortedMap<i32, i64>, RequestKind) {
     let partitions = Vec::from_iter(readers.iter().map(|(index, epoch, reader)| {
         FetchPartition::default()
             .with_partition(*index)

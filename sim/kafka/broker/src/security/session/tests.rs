@@ -1,7 +1,6 @@
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_security::{SaslClient, ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{ApiVersionsRequest, MetadataRequest};
 
 use super::*;
@@ -9,7 +8,7 @@ use super::*;
 const SHA_256: SaslMechanism = SaslMechanism::Scram(ScramMechanism::Sha256);
 
 /// Alice, whose password is `secret`, and Bob, whose is `hidden`.
-struct Users(BTreeMap<&'static str, ScramCredential>);
+struct Users(SortedMap<&'static str, ScramCredential>);
 
 impl Credentials for Users {
     fn password(&self, user: &str) -> Option<&str> {
@@ -35,7 +34,7 @@ impl Test {
         let alice = ScramCredential::new(ScramMechanism::Sha256, b"secret", salt, 4096);
         Test {
             session: SaslSession::new(mechanisms.into()),
-            users: Users(BTreeMap::from([("alice", alice)])),
+            users: Users(SortedMap::from([("alice", alice)])),
             now: Time::ZERO,
             version: 1,
             session_lifetime: Span::ZERO,

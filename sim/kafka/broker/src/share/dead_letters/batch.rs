@@ -1,8 +1,7 @@
 //! The records of a dead letter queue: six headers, and on request the key and value of the original.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
+use trial_sorted::SortedMap;
 use trial_wire::{BatchBuilder, Batches};
 
 use super::super::hosted::Hosted;
@@ -11,7 +10,7 @@ use super::super::partition::DeadLetters;
 /// The keys and values of the records that are to be copied next.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Originals {
-    by_offset: BTreeMap<i64, (Option<Bytes>, Option<Bytes>)>,
+    by_offset: SortedMap<i64, (Option<Bytes>, Option<Bytes>)>,
     /// The offset up to which a missing record cannot be had, so that its letter has only headers.
     pub last: i64,
 }
@@ -19,7 +18,7 @@ pub(super) struct Originals {
 impl Originals {
     /// No copies for any offset up to `last`.
     pub fn none(last: i64) -> Originals {
-        Originals { by_offset: BTreeMap::new(), last }
+        Originals { by_offset: SortedMap::new(), last }
     }
 
     /// Picks `first..=last` from whole batches. It skips a record that exceeds `bytes_max`, and a compressed batch

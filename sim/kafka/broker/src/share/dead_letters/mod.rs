@@ -6,11 +6,12 @@
 
 mod batch;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_metadata::ConfigResource;
 use trial_node::trace::ShareChange;
 use trial_node::{Decision, Io, NodeId, Now, Offset, Time, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::api::latest_in;
 use trial_wire::message::request_api;
 use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -65,15 +66,15 @@ enum InFlight {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct DeadLetterQueues {
-    jobs: BTreeMap<u64, Job>,
+    jobs: SortedMap<u64, Job>,
     /// The jobs that can take their next step.
     ready: VecDeque<u64>,
     /// The jobs that wait to be produced, by the queue's leader.
-    queued: BTreeMap<NodeId, Vec<u64>>,
+    queued: SortedMap<NodeId, Vec<u64>>,
     /// The brokers that have a Produce request in flight.
-    busy: BTreeSet<NodeId>,
-    in_flight: BTreeMap<u64, InFlight>,
-    pub counts: BTreeMap<StrBytes, DeadLetterCounts>,
+    busy: SortedSet<NodeId>,
+    in_flight: SortedMap<u64, InFlight>,
+    pub counts: SortedMap<StrBytes, DeadLetterCounts>,
 }
 
 impl DeadLetterQueues {
@@ -251,7 +252,7 @@ impl Broker {
             return;
         }
 
-        let mut batches = BTreeMap::new();
+        let mut batches = SortedMap::new();
         let mut included = Vec::new();
         for id in queued.remove(&node).unwrap_or_default() {
             let Some(Job {

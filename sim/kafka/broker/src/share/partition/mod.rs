@@ -9,10 +9,9 @@ mod in_flight;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use trial_node::trace::ShareChange;
 use trial_node::{Behavior, KafkaFault, KnownBug, Offset, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 pub(super) use acknowledge::{AcknowledgeError, Acknowledgement, DeadLetters, RENEW, StateWrite};
@@ -67,7 +66,7 @@ pub(super) struct SharePartition {
     /// The last offset in flight, or the start offset if there is none.
     end_offset: i64,
     /// By first offset.
-    batches: BTreeMap<i64, InFlightBatch>,
+    batches: SortedMap<i64, InFlightBatch>,
     gap_window: Option<GapWindow>,
     /// True if records in flight may be available.
     may_redeliver: bool,
@@ -90,7 +89,7 @@ impl SharePartition {
             outputs: Vec::new(),
             start_offset,
             end_offset: start_offset,
-            batches: BTreeMap::new(),
+            batches: SortedMap::new(),
             gap_window: None,
             may_redeliver: !stored.is_empty(),
             next_expiry: Time::MAX,

@@ -273,7 +273,7 @@ fn no_record_has_two_holders_and_all_finish() {
     for seed in 0..200 {
         let mut rng = Rng::named(seed, "queue");
         let mut queue = Queue::new(rules());
-        let mut holders: BTreeMap<i64, (&'static str, Time)> = BTreeMap::new();
+        let mut holders: SortedMap<i64, (&'static str, Time)> = SortedMap::new();
         let mut deliveries = [0; 100];
         let mut is_accepted = [false; 100];
 

@@ -4,6 +4,7 @@
 
 use bytes::Bytes;
 use trial_node::TopicPartition;
+use trial_sorted::Sort;
 use trial_wire::messages::sync_group_request::SyncGroupRequestAssignment;
 
 use crate::consumer::Consumer;
@@ -47,7 +48,7 @@ impl Consumer {
         let classic = self.classic();
         let members = classic.elected.iter().flat_map(|elected| &elected.members);
         let assignments = members.zip(assignments).map(|(member, (mut partitions, data))| {
-            partitions.sort();
+            partitions.stable_sort();
             SyncGroupRequestAssignment::default()
                 .with_member_id(member.member_id.clone())
                 .with_assignment(embedded::encode_assignment_with(&partitions, Some(&data)))

@@ -4,9 +4,8 @@
 //! An application with neither may therefore commit offsets of partitions that it has lost since it polled,
 //! under an epoch that the coordinator accepts.
 
-use std::collections::BTreeMap;
-
 use trial_node::{Io, KafkaFault, Now, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::consumer::Consumer;
 
@@ -16,7 +15,7 @@ use super::{MemberIdAndEpoch, Ownership};
 #[derive(Clone, Debug, Default)]
 pub(super) struct SincePoll {
     /// The partitions that were given up, by index. They may have been assigned back since.
-    released: BTreeMap<usize, Release>,
+    released: SortedMap<usize, Release>,
     /// The member's identity before it was fenced.
     fenced_as: Option<MemberIdAndEpoch>,
     /// The assignment changed. As in Java, new partitions get their positions in the next poll.

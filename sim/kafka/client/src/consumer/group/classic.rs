@@ -3,10 +3,9 @@
 //! All members join, the leader assigns partitions, and the coordinator distributes the assignment. Covers
 //! KIP-62, KIP-345, KIP-394 and KIP-429.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::{Decision, DecisionEffect, Io, KafkaFault, Now, Span, Time, TopicPartition};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::join_group_response::JoinGroupResponseMember;
 use trial_wire::messages::leave_group_request::MemberIdentity;
@@ -54,7 +53,7 @@ pub(super) struct Classic {
     /// Leader only: the members and their subscriptions, kept until SyncGroup is sent.
     pub elected: Option<LeaderInfo>,
     /// Leader only: the partition counts used for the assignment. A change triggers a rebalance.
-    counts: Option<BTreeMap<TopicName, usize>>,
+    counts: Option<SortedMap<TopicName, usize>>,
     /// The assignment from SyncGroup, kept until the application polls.
     synced: Option<Bytes>,
     /// The previous assignment and its generation, for the sticky assignor.
@@ -241,8 +240,8 @@ impl Consumer {
     }
 
     fn assigned_classic(&mut self, now: Now, mut assigned: Vec<TopicPartition>) {
-        assigned.sort();
-        let target: BTreeSet<(TopicSlot, i32)> =
+        assigned.stable_sort();
+        let target: SortedSet<(TopicSlot, i32)> =
             assigned.iter().map(|tp| (self.topic(&tp.topic), tp.partition)).collect();
         let classic = self.classic();
         classic.last = Some((assigned, classic.generation));
@@ -255,7 +254,7 @@ impl Consumer {
 
     /// Takes ownership of newly assigned partitions. If any were revoked, rejoins so that a second rebalance
     /// can reassign them.
-    pub(super) fn adopt_classic(&mut self, now: Now, given_up: bool, added: &BTreeSet<(TopicSlot, i32)>) {
+    pub(super) fn adopt_classic(&mut self, now: Now, given_up: bool, added: &SortedSet<(TopicSlot, i32)>) {
         let classic = self.classic();
         // The member may have been removed from the group during revocation.
         if !classic.is_stable() {
@@ -319,7 +318,7 @@ impl Consumer {
                     partition: self.partitions[index].partition,
                 })
                 .collect();
-            owned.sort();
+            owned.stable_sort();
             owned
         };
 
@@ -505,8 +504,8 @@ impl Consumer {
             })
             .collect();
 
-        let mut counts = BTreeMap::new();
-        let topics: BTreeSet<TopicName> =
+        let mut counts = SortedMap::new();
+        let topics: SortedSet<TopicName> =
             subscribers.iter().flat_map(|member| member.topics.iter().cloned()).collect();
         for name in topics {
             let slot = self.topic(&name);

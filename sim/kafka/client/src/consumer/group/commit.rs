@@ -1,8 +1,7 @@
 //! Commits offsets, either on request or automatically (`enable.auto.commit`).
 
-use std::collections::BTreeMap;
-
 use trial_node::{Decision, Io, LeaderEpoch, Now, Offset, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::{GroupId, OffsetCommitRequest, OffsetCommitResponse};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, TopicName};
@@ -20,7 +19,7 @@ pub struct CommitId(pub u64);
 /// Pending commits. They are sent one at a time, so a retry never overwrites a newer commit.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Commits {
-    pending: BTreeMap<CommitId, Commit>,
+    pending: SortedMap<CommitId, Commit>,
     next: u64,
     /// The time of the next auto-commit.
     pub auto_at: Option<Time>,
@@ -222,7 +221,7 @@ impl Consumer {
         joined: &MemberIdAndEpoch,
         offsets: &[(Ownership, FetchPosition)],
     ) -> OffsetCommitRequest {
-        let mut topics: BTreeMap<TopicName, Vec<OffsetCommitRequestPartition>> = BTreeMap::new();
+        let mut topics: SortedMap<TopicName, Vec<OffsetCommitRequestPartition>> = SortedMap::new();
         for (ownership, position) in offsets {
             let partition = OffsetCommitRequestPartition::default()
                 .with_partition_index(self.partitions[ownership.index].partition)

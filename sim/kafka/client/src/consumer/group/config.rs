@@ -130,7 +130,8 @@ fn identifier(key: &str, value: &str) -> Result<StrBytes, OpenError> {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
+
+    use trial_sorted::SortedMap;
 
     use crate::consumer::ConsumerConfig;
 
@@ -139,7 +140,7 @@ mod tests {
         let read = |value: &str| {
             let given = [("enable.auto.commit", value), ("session.timeout.ms", "10000")];
             let given = given.map(|(key, value)| (key.to_owned(), value.to_owned()));
-            ConsumerConfig::from_properties(&BTreeMap::from(given))
+            ConsumerConfig::from_properties(&SortedMap::from(given))
         };
         assert_eq!(read("false").unwrap().group, None);
         assert_eq!(read("true").unwrap_err().to_string(), "config enable.auto.commit: requires group.id");
@@ -147,7 +148,7 @@ mod tests {
 
     #[test]
     fn a_group_id_must_fit_a_protocol_string() {
-        let read = |id| ConsumerConfig::from_properties(&BTreeMap::from([("group.id".to_owned(), id)]));
+        let read = |id| ConsumerConfig::from_properties(&SortedMap::from([("group.id".to_owned(), id)]));
         assert!(read("g".repeat(32_767)).is_ok());
         assert!(read("é".repeat(16_384)).unwrap_err().to_string().contains("has 32768 bytes"));
     }

@@ -22,9 +22,8 @@ mod reconcile;
 mod revocation;
 mod streams;
 
-use std::collections::BTreeSet;
-
 use trial_node::{Decision, DecisionEffect, Io, NodeId, Now, Offset, Span, Time};
+use trial_sorted::{Sort, SortedSet};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use crate::network::{NetworkFailure, Outgoing, TopicSlot};
@@ -197,7 +196,7 @@ impl Consumer {
         }
         let group = self.group.as_mut().expect("subscribe requires group.id");
         group.topics = topics.to_vec();
-        group.topics.sort();
+        group.topics.stable_sort();
         group.topics.dedup();
         match &mut group.membership {
             Membership::Classic(classic) => classic.request_rejoin(),
@@ -584,15 +583,15 @@ impl Consumer {
     }
 
     /// Takes ownership of newly assigned partitions and notifies the application.
-    fn adopt(&mut self, now: Now, epoch: i32, partitions: &BTreeSet<(TopicSlot, i32)>) {
+    fn adopt(&mut self, now: Now, epoch: i32, partitions: &SortedSet<(TopicSlot, i32)>) {
         let mut indexes: Vec<usize> =
             partitions.iter().map(|(topic, partition)| self.own(*topic, *partition)).collect();
-        indexes.sort_unstable();
+        indexes.stable_sort();
         self.events.push(ConsumerEvent::Assigned { epoch, partitions: indexes });
         self.begin_auto_commit(now);
     }
 
-    fn owned_partitions(&self) -> BTreeSet<(TopicSlot, i32)> {
+    fn owned_partitions(&self) -> SortedSet<(TopicSlot, i32)> {
         self.owned().map(|index| self.partition(index)).collect()
     }
 

@@ -1,8 +1,7 @@
 //! Fetches the group's committed offsets (OffsetFetch) to set the positions of newly assigned partitions.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Io, LeaderEpoch, Now, Offset, Time};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::offset_fetch_request::{OffsetFetchRequestGroup, OffsetFetchRequestTopics};
 use trial_wire::messages::offset_fetch_response::OffsetFetchResponsePartitions;
 use trial_wire::messages::{GroupId, OffsetFetchRequest, OffsetFetchResponse};
@@ -17,7 +16,7 @@ use super::{GroupProtocol, GroupRequest, Ownership};
 /// Tracks the partitions that are waiting for their committed offset.
 #[derive(Clone, Debug, Default)]
 pub(super) struct CommittedOffsets {
-    waiting: BTreeSet<usize>,
+    waiting: SortedSet<usize>,
     asking: bool,
     retry_at: Time,
     failures: u32,
@@ -49,7 +48,7 @@ impl Consumer {
 
         let waiting = std::mem::take(&mut self.group_mut().committed.waiting);
         // The application may have called `seek` in the meantime.
-        let waiting: BTreeSet<usize> = waiting
+        let waiting: SortedSet<usize> = waiting
             .into_iter()
             .filter(|index| self.partitions[*index].state == FetchState::AwaitCommitted)
             .collect();
@@ -59,7 +58,7 @@ impl Consumer {
         }
         let Some(coordinator) = self.coordinator(now, io, ApiKey::OffsetFetch) else { return };
 
-        let mut topics: BTreeMap<TopicName, Vec<i32>> = BTreeMap::new();
+        let mut topics: SortedMap<TopicName, Vec<i32>> = SortedMap::new();
         let mut asked = Vec::new();
         for index in waiting {
             let assigned = &self.partitions[index];

@@ -3,9 +3,8 @@
 //! The coordinator sends a target assignment. The member revokes any partitions outside it, then
 //! acknowledges.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Io, NodeId, Now, Span, Time};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use trial_wire::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, GroupId};
 use trial_wire::{ApiKey, ErrorCode, RequestKind, StrBytes, Uuid};
@@ -42,7 +41,7 @@ pub(super) struct Reconciler {
     /// The next heartbeat lists the owned partitions.
     acknowledge: bool,
     /// The target assignment, until it is reconciled.
-    target: Option<BTreeSet<(Uuid, i32)>>,
+    target: Option<SortedSet<(Uuid, i32)>>,
     /// A leave heartbeat is due because the application stopped polling.
     pending_leave: bool,
     /// The member is out because the coordinator fenced it, not because it left.
@@ -156,7 +155,7 @@ impl Consumer {
 
         let Some(target) = self.reconciler().target.clone() else { return self.reconcile_tasks(now) };
         let metadata = self.network.metadata();
-        let known: BTreeSet<(TopicSlot, i32)> = target
+        let known: SortedSet<(TopicSlot, i32)> = target
             .iter()
             .filter_map(|(id, partition)| Some((metadata.slot_by_id(*id)?, *partition)))
             .collect();
@@ -179,7 +178,7 @@ impl Consumer {
     }
 
     /// Takes ownership of newly assigned partitions and schedules the acknowledgement.
-    pub(super) fn adopt_reconciled(&mut self, now: Now, added: &BTreeSet<(TopicSlot, i32)>) {
+    pub(super) fn adopt_reconciled(&mut self, now: Now, added: &SortedSet<(TopicSlot, i32)>) {
         let reconciler = self.reconciler();
         // The member may have been fenced during revocation.
         if reconciler.state != State::Member {
@@ -259,13 +258,13 @@ impl Consumer {
     }
 
     fn owned_by_topic(&self) -> Vec<TopicPartitions> {
-        let mut topics: BTreeMap<Uuid, Vec<i32>> = BTreeMap::new();
+        let mut topics: SortedMap<Uuid, Vec<i32>> = SortedMap::new();
         for index in self.owned() {
             let (topic, partition) = self.partition(index);
             topics.entry(self.network.metadata().topic(topic).id).or_default().push(partition);
         }
         let topics = topics.into_iter().map(|(id, mut partitions)| {
-            partitions.sort_unstable();
+            partitions.stable_sort();
             TopicPartitions::default().with_topic_id(id).with_partitions(partitions)
         });
         topics.collect()

@@ -1,9 +1,8 @@
 //! Partition revocation. The consumer commits offsets (with `enable.auto.commit`), waits for the application
 //! (`onPartitionsRevoked`), and only then notifies the group.
 
-use std::collections::BTreeSet;
-
 use trial_node::Now;
+use trial_sorted::SortedSet;
 
 use crate::consumer::{Consumer, ConsumerEvent};
 use crate::network::TopicSlot;
@@ -33,7 +32,7 @@ pub(super) enum AfterRevocation {
     /// Send JoinGroup.
     Join,
     /// Take ownership of the newly assigned partitions.
-    Adopt(BTreeSet<(TopicSlot, i32)>),
+    Adopt(SortedSet<(TopicSlot, i32)>),
     /// Leave the group.
     Leave,
 }

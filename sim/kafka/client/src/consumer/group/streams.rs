@@ -3,9 +3,8 @@
 //! Epochs, timers and revocation are those of [`super::reconcile`]. This module translates between tasks and
 //! the partitions that the consumer reads for them.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Io, Now};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::streams_group_heartbeat_request::{Endpoint, TaskIds, TaskOffset, Topology};
 use trial_wire::messages::streams_group_heartbeat_response::{self, EndpointToPartitions, Status};
 use trial_wire::messages::{
@@ -29,9 +28,9 @@ pub type StreamsTask = (usize, i32);
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StreamsTasks {
     /// The tasks that process records. The consumer owns their partitions.
-    pub active: BTreeSet<StreamsTask>,
+    pub active: SortedSet<StreamsTask>,
     /// The tasks that only follow their changelogs.
-    pub standby: BTreeSet<StreamsTask>,
+    pub standby: SortedSet<StreamsTask>,
 }
 
 /// The application that a consumer joins a streams group for.
@@ -53,7 +52,7 @@ pub struct StreamsMember {
     /// The tasks as of the last [`ConsumerEvent::Assigned`](crate::consumer::ConsumerEvent::Assigned).
     pub tasks: StreamsTasks,
     /// The sum of the changelog offsets of each task with local state. The application keeps it up to date.
-    pub offsets: BTreeMap<StreamsTask, i64>,
+    pub offsets: SortedMap<StreamsTask, i64>,
     /// The partitions behind each member's endpoint, until the application takes them.
     pub endpoints: Option<Vec<EndpointToPartitions>>,
     /// The statuses of the last response.
@@ -126,7 +125,7 @@ impl StreamsMember {
             .with_heartbeat_interval_ms(response.heartbeat_interval_ms)
     }
 
-    fn partitions(&self, tasks: &BTreeSet<StreamsTask>) -> BTreeSet<(TopicSlot, i32)> {
+    fn partitions(&self, tasks: &SortedSet<StreamsTask>) -> SortedSet<(TopicSlot, i32)> {
         let of_task = |&(subtopology, partition): &StreamsTask| {
             let inputs = self.application.inputs.get(subtopology).into_iter().flatten();
             inputs
@@ -184,7 +183,7 @@ impl Consumer {
     }
 }
 
-fn task_ids(tasks: &BTreeSet<StreamsTask>) -> Vec<TaskIds> {
+fn task_ids(tasks: &SortedSet<StreamsTask>) -> Vec<TaskIds> {
     let tasks = Vec::from_iter(tasks.iter().copied());
     let lists = tasks.chunk_by(|(one, _), (other, _)| one == other).map(|tasks| {
         let (subtopology, _) = tasks[0];
@@ -202,7 +201,7 @@ fn task_offset(((subtopology, partition), offset): (&StreamsTask, &i64)) -> Task
         .with_offset(*offset)
 }
 
-fn tasks(lists: &[streams_group_heartbeat_response::TaskIds]) -> BTreeSet<StreamsTask> {
+fn tasks(lists: &[streams_group_heartbeat_response::TaskIds]) -> SortedSet<StreamsTask> {
     let lists = lists.iter().filter_map(|list| Some((list.subtopology_id.parse().ok()?, &list.partitions)));
     lists
         .flat_map(|(subtopology, partitions)| {

@@ -5,6 +5,7 @@ mod commits;
 mod reconcile;
 
 use trial_node::{Input, Io, NodeId, Now, Offset, Span, Time, TopicPartition};
+use trial_sorted::Sort;
 use trial_wire::messages::fetch_response::{FetchableTopicResponse, PartitionData};
 use trial_wire::messages::find_coordinator_response::Coordinator as Told;
 use trial_wire::messages::offset_commit_response::{
@@ -273,7 +274,7 @@ impl Bench<App> {
             }
             self.world.put_back(waiting);
         }
-        all.sort_unstable();
+        all.stable_sort();
         all
     }
 }

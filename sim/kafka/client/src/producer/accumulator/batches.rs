@@ -1,5 +1,7 @@
 //! Holds a producer's queued and in-flight batches.
 
+use trial_sorted::Sort;
+
 use crate::producer::batch::ProducerBatch;
 
 /// Identifies a batch within a producer. Ids increase in creation order.
@@ -26,7 +28,7 @@ impl Batches {
     /// Lists the ids in creation order.
     pub fn ids(&self) -> Vec<BatchId> {
         let mut ids: Vec<BatchId> = self.places.iter().flatten().map(|(id, _)| *id).collect();
-        ids.sort_unstable();
+        ids.stable_sort();
         ids
     }
 

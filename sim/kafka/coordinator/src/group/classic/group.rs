@@ -1,9 +1,8 @@
 //! The state of a classic group, with its accessors and request validation.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::Span;
 use trial_node::view::CoordinatorEntry;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::describe_groups_response::{DescribedGroup, DescribedGroupMember};
 use trial_wire::primitive::Reader;
 use trial_wire::{ErrorCode, StrBytes};
@@ -32,16 +31,16 @@ pub(in crate::group) struct ClassicGroup {
     /// The selected assignor.
     pub(super) protocol: Option<StrBytes>,
     pub(super) leader: Option<StrBytes>,
-    pub(super) members: BTreeMap<StrBytes, ClassicGroupMember>,
+    pub(super) members: SortedMap<StrBytes, ClassicGroupMember>,
     /// Maps each static member's instance id to its member id.
-    pub(super) static_members: BTreeMap<StrBytes, StrBytes>,
+    pub(super) static_members: SortedMap<StrBytes, StrBytes>,
     /// Member ids that were issued but have not yet been used to join (KIP-394).
-    pub(super) pending_join: BTreeSet<StrBytes>,
+    pub(super) pending_join: SortedSet<StrBytes>,
     pub(super) successions: Successions,
     /// Members that have not sent SyncGroup in this generation.
-    pub(super) pending_sync: BTreeSet<StrBytes>,
+    pub(super) pending_sync: SortedSet<StrBytes>,
     /// The union of the members' subscriptions, if known.
-    pub(super) subscribed_topics: Option<BTreeSet<StrBytes>>,
+    pub(super) subscribed_topics: Option<SortedSet<StrBytes>>,
     /// The generation in which a load skipped the rebalance after a downgrade, until that is reported.
     pub(super) skipped_rebalance: Option<i32>,
 }
@@ -96,11 +95,11 @@ impl ClassicGroup {
             protocol_type: None,
             protocol: None,
             leader: None,
-            members: BTreeMap::new(),
-            static_members: BTreeMap::new(),
-            pending_join: BTreeSet::new(),
+            members: SortedMap::new(),
+            static_members: SortedMap::new(),
+            pending_join: SortedSet::new(),
             successions: Successions::default(),
-            pending_sync: BTreeSet::new(),
+            pending_sync: SortedSet::new(),
             subscribed_topics: None,
             skipped_rebalance: None,
         }
@@ -283,7 +282,7 @@ impl ClassicGroup {
     /// The assignor that most members prefer among those that all support.
     pub(super) fn select_protocol(&self) -> Option<StrBytes> {
         let is_candidate = |name: &str| self.members.values().all(|member| member.params.supports(name));
-        let mut votes: BTreeMap<&StrBytes, usize> = BTreeMap::new();
+        let mut votes: SortedMap<&StrBytes, usize> = SortedMap::new();
         for member in self.members.values() {
             if let Some((name, _)) = member.params.protocols.iter().find(|(name, _)| is_candidate(name)) {
                 *votes.entry(name).or_default() += 1;
@@ -349,11 +348,11 @@ impl ClassicGroup {
     }
 
     /// Collects the subscribed topics. Every version of a consumer's metadata starts with its topic list.
-    pub(super) fn compute_subscribed_topics(&self) -> Option<BTreeSet<StrBytes>> {
+    pub(super) fn compute_subscribed_topics(&self) -> Option<SortedSet<StrBytes>> {
         if !self.uses_consumer_protocol() {
             return None;
         }
-        let mut topics = BTreeSet::new();
+        let mut topics = SortedSet::new();
         for member in self.members.values() {
             let metadata = member.metadata(self.protocol.as_deref()?);
             let mut reader = Reader::new(&metadata);

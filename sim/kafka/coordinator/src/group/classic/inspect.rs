@@ -1,9 +1,8 @@
 //! Copies a classic group into plain facts, for observers.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::Span;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::StrBytes;
 
 use super::group::{ClassicGroup, ClassicGroupState, InitialDelay};
@@ -28,15 +27,15 @@ pub struct ClassicFacts {
     /// The leader's member id.
     pub leader: Option<StrBytes>,
     /// The members by id.
-    pub members: BTreeMap<StrBytes, ClassicMemberFacts>,
+    pub members: SortedMap<StrBytes, ClassicMemberFacts>,
     /// The member ids that were given out and not yet used (KIP-394).
-    pub unused_ids: BTreeSet<StrBytes>,
+    pub unused_ids: SortedSet<StrBytes>,
     /// The member ids that were offered to the successors of static members, by instance id.
-    pub offered_ids: BTreeMap<StrBytes, StrBytes>,
+    pub offered_ids: SortedMap<StrBytes, StrBytes>,
     /// The members that owe a SyncGroup.
-    pub unsynced: BTreeSet<StrBytes>,
+    pub unsynced: SortedSet<StrBytes>,
     /// The topics of this generation's subscriptions, if they could be read.
-    pub subscribed: Option<BTreeSet<StrBytes>>,
+    pub subscribed: Option<SortedSet<StrBytes>>,
 }
 
 /// The phase of a classic group's rebalance.

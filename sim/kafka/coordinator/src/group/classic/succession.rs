@@ -1,8 +1,7 @@
 //! Tells a static member's successor from the late JoinGroup of a process that has died.
 
-use std::collections::BTreeMap;
-
 use trial_node::KafkaFault;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::group::context::GroupContext;
@@ -11,9 +10,9 @@ use crate::group::context::GroupContext;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Successions {
     /// The member id that a successor must send back to show that it is alive.
-    pub(super) offered: BTreeMap<StrBytes, StrBytes>,
+    pub(super) offered: SortedMap<StrBytes, StrBytes>,
     /// The old and the new member id, until either is heard from.
-    unconfirmed: BTreeMap<StrBytes, (StrBytes, StrBytes)>,
+    unconfirmed: SortedMap<StrBytes, (StrBytes, StrBytes)>,
 }
 
 impl Successions {

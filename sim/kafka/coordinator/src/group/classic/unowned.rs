@@ -2,9 +2,8 @@
 //!
 //! Kafka's coordinator does not look for them. It relies on a member to ask for the next rebalance.
 
-use std::collections::BTreeSet;
-
 use trial_node::{KafkaFault, TopicPartition};
+use trial_sorted::SortedSet;
 use trial_wire::{StrBytes, TopicName};
 
 use super::group::ClassicGroup;
@@ -17,7 +16,7 @@ impl ClassicGroup {
     pub(super) fn unowned_partitions(&self, ctx: &GroupContext<'_, '_>) -> Vec<TopicPartition> {
         let assignments =
             self.members.values().filter_map(|member| decode_assignment(&member.assignment).ok());
-        let owned: BTreeSet<(&str, i32)> = assignments
+        let owned: SortedSet<(&str, i32)> = assignments
             .flatten()
             .flat_map(|each| each.partitions.into_iter().map(move |partition| (each.topic, partition)))
             .collect();

@@ -1,9 +1,9 @@
 //! Computes the records by which a heartbeat updates the member, group epoch and target assignment.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use trial_node::KafkaVersion;
+use trial_sorted::SortedMap;
 use trial_wire::{StrBytes, TopicName};
 
 use super::assignor::Partitions;
@@ -67,7 +67,7 @@ pub(super) struct Change<'a, 'g> {
 pub(super) struct EpochUpdate<'g> {
     pub(super) epoch: i32,
     /// The subscribed topics that exist.
-    pub(super) topics: Cow<'g, BTreeMap<TopicName, TopicMetadata>>,
+    pub(super) topics: Cow<'g, SortedMap<TopicName, TopicMetadata>>,
     /// The resolved regex subscriptions.
     pub(super) regexes: Cow<'g, Regexes>,
     /// True if the logged topic metadata is known to be up to date.

@@ -1,9 +1,8 @@
 //! Copies a KIP-848 group into plain facts, for observers.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::{Offset, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::ConsumerGroup;
@@ -15,17 +14,17 @@ pub struct ConsumerFacts {
     /// The group epoch.
     pub epoch: i32,
     /// The members by id.
-    pub members: BTreeMap<StrBytes, ConsumerMemberFacts>,
+    pub members: SortedMap<StrBytes, ConsumerMemberFacts>,
     /// The id and partition count of each subscribed topic.
-    pub topics: BTreeMap<TopicName, (Uuid, i32)>,
+    pub topics: SortedMap<TopicName, (Uuid, i32)>,
     /// The topics that match each regex, and the metadata offset at which they were found.
-    pub regexes: BTreeMap<StrBytes, (BTreeSet<TopicName>, Offset)>,
+    pub regexes: SortedMap<StrBytes, (SortedSet<TopicName>, Offset)>,
     /// The epoch of the target assignment.
     pub target_epoch: i32,
     /// The time of the target assignment in Unix milliseconds, or 0 if it does not delay the next.
     pub target_timestamp_ms: i64,
     /// The target assignment by member.
-    pub targets: BTreeMap<StrBytes, BTreeSet<TopicIdPartition>>,
+    pub targets: SortedMap<StrBytes, SortedSet<TopicIdPartition>>,
 }
 
 /// A member of a KIP-848 group.
@@ -38,7 +37,7 @@ pub struct ConsumerMemberFacts {
     /// `client.id`.
     pub client_id: StrBytes,
     /// The topics that it names.
-    pub topics: BTreeSet<TopicName>,
+    pub topics: SortedSet<TopicName>,
     /// Its regex.
     pub regex: Option<StrBytes>,
     /// Its rebalance timeout.
@@ -61,11 +60,11 @@ pub struct Standing {
     /// Its progress towards the target.
     pub progress: Progress,
     /// The partitions that it may read.
-    pub assigned: BTreeSet<TopicIdPartition>,
+    pub assigned: SortedSet<TopicIdPartition>,
     /// The partitions that it must give up.
-    pub revoking: BTreeSet<TopicIdPartition>,
+    pub revoking: SortedSet<TopicIdPartition>,
     /// The epoch in which it got each partition, from Kafka 4.3 on.
-    pub since: BTreeMap<TopicIdPartition, i32>,
+    pub since: SortedMap<TopicIdPartition, i32>,
 }
 
 /// A member's progress towards its target.

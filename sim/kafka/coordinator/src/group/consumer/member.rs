@@ -1,9 +1,8 @@
 //! The metadata and current assignment of a KIP-848 group member.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use bytes::Bytes;
 use trial_node::TopicIdPartition;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::ConsumerGroupHeartbeatRequest;
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
@@ -51,7 +50,7 @@ pub(super) struct MemberMetadata {
     pub(super) client_id: StrBytes,
     pub(super) client_host: StrBytes,
     /// Topics subscribed to by name. They need not exist.
-    pub(super) subscribed_topic_names: BTreeSet<TopicName>,
+    pub(super) subscribed_topic_names: SortedSet<TopicName>,
     /// An additional regex subscription. Never empty.
     pub(super) subscribed_topic_regex: Option<StrBytes>,
     /// The time allowed for revoking partitions, or -1 if not reported.
@@ -88,7 +87,7 @@ impl Default for MemberMetadata {
             rack_id: None,
             client_id: StrBytes::new(),
             client_host: StrBytes::new(),
-            subscribed_topic_names: BTreeSet::new(),
+            subscribed_topic_names: SortedSet::new(),
             subscribed_topic_regex: None,
             rebalance_timeout_ms: -1,
             server_assignor: None,
@@ -234,7 +233,7 @@ pub(super) struct MemberAssignment {
     /// Partitions the member must revoke but may still be reading.
     pub(super) pending_revocation: Partitions,
     /// The epoch in which the member got each partition that it holds (KIP-1251). Empty before Kafka 4.3.
-    pub(super) assignment_epochs: BTreeMap<TopicIdPartition, i32>,
+    pub(super) assignment_epochs: SortedMap<TopicIdPartition, i32>,
 }
 
 impl Default for MemberAssignment {
@@ -245,7 +244,7 @@ impl Default for MemberAssignment {
             state: MemberState::Stable,
             assigned: Partitions::new(),
             pending_revocation: Partitions::new(),
-            assignment_epochs: BTreeMap::new(),
+            assignment_epochs: SortedMap::new(),
         }
     }
 }

@@ -32,10 +32,9 @@ mod target;
 pub(super) mod tests;
 mod timeout;
 
-use std::collections::BTreeMap;
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{KafkaVersion, Offset, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
 
 use self::member::{ConsumerGroupMember, LEAVE_EPOCH, MemberAssignment, MemberMetadata};
@@ -55,8 +54,8 @@ pub(super) struct ConsumerGroup {
     /// The group epoch.
     epoch: i32,
     /// Metadata of the subscribed topics as of the last refresh.
-    topics: BTreeMap<TopicName, TopicMetadata>,
-    members: BTreeMap<StrBytes, ConsumerGroupMember>,
+    topics: SortedMap<TopicName, TopicMetadata>,
+    members: SortedMap<StrBytes, ConsumerGroupMember>,
     /// The latest resolution of each regex subscription.
     regexes: Regexes,
     /// The group epoch the target assignment was computed for.
@@ -64,7 +63,7 @@ pub(super) struct ConsumerGroup {
     /// The time at which it was computed, in Unix milliseconds. 0 lets the next one follow at once (KIP-1263).
     target_timestamp_ms: i64,
     /// The target assignment by member.
-    targets: BTreeMap<StrBytes, Partitions>,
+    targets: SortedMap<StrBytes, Partitions>,
     /// True if `topics` may be stale. Not persisted.
     topics_outdated: bool,
     /// The metadata offset of the last topic or ACL change. Not persisted.
@@ -84,12 +83,12 @@ impl ConsumerGroup {
         ConsumerGroup {
             group_id,
             epoch: 0,
-            topics: BTreeMap::new(),
-            members: BTreeMap::new(),
+            topics: SortedMap::new(),
+            members: SortedMap::new(),
             regexes: Regexes::new(),
             target_epoch: 0,
             target_timestamp_ms: 0,
-            targets: BTreeMap::new(),
+            targets: SortedMap::new(),
             topics_outdated: true,
             topics_version: Offset(-1),
         }

@@ -1,7 +1,6 @@
 //! Builds the log records of a KIP-848 group.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 use super::assignor::Partitions;
@@ -16,7 +15,7 @@ impl ConsumerGroup {
         ConsumerGroupRecord::Metadata { group: &self.group_id, epoch: Some(epoch) }.encode()
     }
 
-    pub(super) fn topics_record(&self, topics: &BTreeMap<TopicName, TopicMetadata>) -> CoordinatorRecord {
+    pub(super) fn topics_record(&self, topics: &SortedMap<TopicName, TopicMetadata>) -> CoordinatorRecord {
         let topics = topics
             .iter()
             .map(|(name, topic)| record::TopicMetadata {

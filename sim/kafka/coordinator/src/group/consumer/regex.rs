@@ -5,9 +5,9 @@
 //! result. The result is logged, so it survives a coordinator failover.
 
 use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
 
 use trial_node::Offset;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName};
 
 use super::ConsumerGroup;
@@ -18,12 +18,12 @@ use crate::group::record::RegularExpression;
 use crate::{CoordinatorContext, CoordinatorRecord, pattern};
 
 /// Resolved subscriptions, keyed by regex.
-pub(super) type Regexes = BTreeMap<StrBytes, ResolvedRegex>;
+pub(super) type Regexes = SortedMap<StrBytes, ResolvedRegex>;
 
 /// The topics that match a regex.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct ResolvedRegex {
-    pub(super) topics: BTreeSet<TopicName>,
+    pub(super) topics: SortedSet<TopicName>,
     /// The metadata offset at resolution.
     pub(super) version: Offset,
     /// Time of resolution, in Unix milliseconds.
@@ -101,7 +101,7 @@ impl ConsumerGroup {
                     return Err(why);
                 }
                 // The regex was accepted by a coordinator with slightly different syntax rules.
-                Err(_) => BTreeSet::new(),
+                Err(_) => SortedSet::new(),
             };
 
             if known.is_none_or(|known| known.topics != topics) {
@@ -139,7 +139,7 @@ fn matching(
     regex: &StrBytes,
     env: &CoordinatorContext<'_>,
     describes: Option<&dyn Fn(&TopicName) -> bool>,
-) -> Result<BTreeSet<TopicName>, InvalidRegex> {
+) -> Result<SortedSet<TopicName>, InvalidRegex> {
     let pattern = pattern::whole(regex).map_err(|error| {
         let why = pattern::reason(&error);
         InvalidRegex(format!(
@@ -147,7 +147,7 @@ fn matching(
             regex.as_str()
         ))
     })?;
-    let mut topics = BTreeSet::new();
+    let mut topics = SortedSet::new();
     env.metadata.topic_names(&mut |name| {
         if pattern.is_match(name) && describes.is_none_or(|describes| describes(name)) {
             topics.insert(name.clone());

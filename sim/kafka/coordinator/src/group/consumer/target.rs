@@ -1,7 +1,6 @@
 //! Computes a group's subscribed topics and target assignment, including changes not yet in the log.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::assignor::{PartitionCounts, Partitions, Subscriber, Subscribers};
@@ -14,7 +13,7 @@ use crate::group::ServerAssignor;
 /// A view of a group's members with pending additions, updates and removals applied.
 pub(super) struct Members<'a> {
     group: &'a ConsumerGroup,
-    metadata: BTreeMap<&'a str, &'a MemberMetadata>,
+    metadata: SortedMap<&'a str, &'a MemberMetadata>,
     /// The new and old ids of a replaced static member.
     successor: Option<(&'a str, &'a str)>,
 }
@@ -41,7 +40,7 @@ impl<'a> Members<'a> {
         self
     }
 
-    pub(super) fn regexes(&self) -> BTreeSet<&'a StrBytes> {
+    pub(super) fn regexes(&self) -> SortedSet<&'a StrBytes> {
         self.metadata.values().filter_map(|member| member.subscribed_topic_regex.as_ref()).collect()
     }
 
@@ -50,8 +49,8 @@ impl<'a> Members<'a> {
         &self,
         metadata: &dyn ClusterMetadata,
         regexes: &Regexes,
-    ) -> BTreeMap<TopicName, TopicMetadata> {
-        let mut topics = BTreeMap::new();
+    ) -> SortedMap<TopicName, TopicMetadata> {
+        let mut topics = SortedMap::new();
         let named = self.metadata.values().flat_map(|member| &member.subscribed_topic_names);
         let matching = self.regexes().into_iter().filter_map(|regex| regexes.get(regex));
         for name in named.chain(matching.flat_map(|resolved| &resolved.topics)) {
@@ -77,9 +76,9 @@ impl<'a> Members<'a> {
     pub(super) fn assign(
         &self,
         assignor: ServerAssignor,
-        topics: &BTreeMap<TopicName, TopicMetadata>,
+        topics: &SortedMap<TopicName, TopicMetadata>,
         regexes: &Regexes,
-    ) -> BTreeMap<&'a str, Partitions> {
+    ) -> SortedMap<&'a str, Partitions> {
         static NOTHING: Partitions = Partitions::new();
         let counts: PartitionCounts = topics.values().map(|topic| (topic.id, topic.partitions)).collect();
         let subscribers: Subscribers<'a> = self
@@ -99,9 +98,9 @@ impl<'a> Members<'a> {
 /// Returns the existing topics that a member subscribes to.
 pub(super) fn subscribed_ids(
     member: &MemberMetadata,
-    topics: &BTreeMap<TopicName, TopicMetadata>,
+    topics: &SortedMap<TopicName, TopicMetadata>,
     regexes: &Regexes,
-) -> BTreeSet<Uuid> {
+) -> SortedSet<Uuid> {
     let resolved = member.subscribed_topic_regex.as_ref().and_then(|regex| regexes.get(regex));
     let matching = resolved.into_iter().flat_map(|resolved| &resolved.topics);
     let names = member.subscribed_topic_names.iter().chain(matching);

@@ -203,7 +203,7 @@ impl Offsets {
 
     fn topic_tombstones(&self, topic: &StrBytes, records: &mut Vec<CoordinatorRecord>) {
         for (group, offsets) in &self.groups {
-            let partitions: std::collections::BTreeSet<i32> = offsets
+            let partitions: trial_sorted::SortedSet<i32> = offsets
                 .pending
                 .values()
                 .chain([&offsets.committed])

@@ -5,10 +5,9 @@ mod delete;
 mod fetch;
 pub(super) mod inspect;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, Uuid};
 
 pub(super) use commit::{commit, commit_in_transaction};
@@ -22,11 +21,11 @@ use crate::{CoordinatorRecord, Marker};
 /// The offsets of all groups. Only records and markers change them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Offsets {
-    groups: BTreeMap<StrBytes, GroupOffsets>,
+    groups: SortedMap<StrBytes, GroupOffsets>,
     /// The groups in which a producer's open transaction has committed offsets.
-    open: BTreeMap<ProducerId, BTreeSet<StrBytes>>,
+    open: SortedMap<ProducerId, SortedSet<StrBytes>>,
     /// The ids of topics seen so far, used to detect deletions.
-    topics: BTreeMap<StrBytes, Uuid>,
+    topics: SortedMap<StrBytes, Uuid>,
 }
 
 /// A group's offsets.
@@ -34,11 +33,11 @@ pub(super) struct Offsets {
 pub(super) struct GroupOffsets {
     committed: TopicOffsets,
     /// Offsets that take effect when their transaction commits (KIP-98).
-    pending: BTreeMap<ProducerId, TopicOffsets>,
+    pending: SortedMap<ProducerId, TopicOffsets>,
 }
 
 /// Offsets by topic and partition.
-type TopicOffsets = BTreeMap<StrBytes, BTreeMap<i32, CommittedOffset>>;
+type TopicOffsets = SortedMap<StrBytes, SortedMap<i32, CommittedOffset>>;
 
 #[derive(Clone, Debug)]
 struct CommittedOffset {
@@ -143,7 +142,7 @@ impl Offsets {
     pub(super) fn tombstones(&self, group: &StrBytes, records: &mut Vec<CoordinatorRecord>) {
         let Some(offsets) = self.groups.get(group) else { return };
         let all = offsets.pending.values().chain([&offsets.committed]).flat_map(iter);
-        let keys: BTreeSet<_> =
+        let keys: SortedSet<_> =
             all.map(|(topic, partition, _)| OffsetCommitKey { group, topic, partition }).collect();
         records.extend(keys.into_iter().map(tombstone));
     }

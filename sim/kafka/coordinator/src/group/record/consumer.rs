@@ -1,8 +1,7 @@
 //! Codec for the records of KIP-848 groups. All values use version 0, which is a flexible version.
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicIdPartition;
+use trial_sorted::SortedMap;
 use trial_wire::Uuid;
 use trial_wire::primitive::{
     ReadError, Reader, put_compact_array_len, put_compact_bytes, put_compact_string, put_tagged_fields,
@@ -148,7 +147,7 @@ pub struct CurrentMemberAssignment {
     /// Partitions the member has yet to revoke.
     pub pending_revocation: Vec<TopicPartitions>,
     /// The epoch in which the member got each partition of both lists (KIP-1251). Empty before Kafka 4.3.
-    pub assignment_epochs: BTreeMap<TopicIdPartition, i32>,
+    pub assignment_epochs: SortedMap<TopicIdPartition, i32>,
 }
 
 /// The topics that match a regex.
@@ -265,7 +264,7 @@ impl<'a> ConsumerGroupRecord<'a> {
                 group,
                 member: string(key)?,
                 value: decode(kind, value, |reader| {
-                    let mut assignment_epochs = BTreeMap::new();
+                    let mut assignment_epochs = SortedMap::new();
                     Ok(CurrentMemberAssignment {
                         member_epoch: reader.i32()?,
                         previous_member_epoch: reader.i32()?,
@@ -388,7 +387,7 @@ pub(super) fn put_partitions(out: &mut Vec<u8>, topic: &TopicPartitions) {
 /// Reads a member's partitions, and adds their assignment epochs to `epochs`.
 fn held(
     reader: &mut Reader<'_>,
-    epochs: &mut BTreeMap<TopicIdPartition, i32>,
+    epochs: &mut SortedMap<TopicIdPartition, i32>,
 ) -> Result<Vec<TopicPartitions>, ReadError> {
     let mut topics = Vec::new();
     for _ in 0..reader.compact_array_len()? {
@@ -404,7 +403,7 @@ fn held(
     Ok(topics)
 }
 
-fn put_held(out: &mut Vec<u8>, topic: &TopicPartitions, epochs: &BTreeMap<TopicIdPartition, i32>) {
+fn put_held(out: &mut Vec<u8>, topic: &TopicPartitions, epochs: &SortedMap<TopicIdPartition, i32>) {
     let epochs: Option<Vec<i32>> = topic.each().map(|partition| epochs.get(&partition).copied()).collect();
     let Some(epochs) = epochs.filter(|epochs| !epochs.is_empty()) else { return put_partitions(out, topic) };
 

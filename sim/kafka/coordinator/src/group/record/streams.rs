@@ -2,8 +2,7 @@
 //!
 //! Kafka assigns no warm-up tasks yet, so their lists are written empty and skipped when read.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::primitive::{
     ReadError, Reader, put_compact_array_len, put_compact_string, put_tagged_fields, put_uvarint,
 };
@@ -50,7 +49,7 @@ pub struct StreamsGroupEpoch {
     /// The topology's epoch if its topics fit it, and otherwise −1.
     pub validated_topology_epoch: i32,
     /// The assignor's settings.
-    pub assignment_configs: BTreeMap<StrBytes, StrBytes>,
+    pub assignment_configs: SortedMap<StrBytes, StrBytes>,
 }
 
 /// The identity and settings of one stream thread.
@@ -73,7 +72,7 @@ pub struct StreamsMemberMetadata {
     /// The host and port of `application.server`.
     pub endpoint: Option<(StrBytes, u16)>,
     /// The settings with the prefix `client.tag.`.
-    pub client_tags: BTreeMap<StrBytes, StrBytes>,
+    pub client_tags: SortedMap<StrBytes, StrBytes>,
 }
 
 /// The origin of a target assignment.
@@ -98,18 +97,18 @@ pub struct TaskId {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tasks {
     /// The tasks that process records.
-    pub active: BTreeSet<TaskId>,
+    pub active: SortedSet<TaskId>,
     /// The tasks that only follow their changelogs.
-    pub standby: BTreeSet<TaskId>,
+    pub standby: SortedSet<TaskId>,
 }
 
 /// Tasks that a member has been given.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct HeldTasks {
     /// The active tasks, each with the epoch since which the member has it.
-    pub active: BTreeMap<TaskId, i32>,
+    pub active: SortedMap<TaskId, i32>,
     /// The standby tasks.
-    pub standby: BTreeSet<TaskId>,
+    pub standby: SortedSet<TaskId>,
 }
 
 /// A member's progress towards its target.
@@ -145,7 +144,7 @@ pub struct Topology {
     /// The topology epoch.
     pub epoch: i32,
     /// The subtopologies by id.
-    pub subtopologies: BTreeMap<StrBytes, Subtopology>,
+    pub subtopologies: SortedMap<StrBytes, Subtopology>,
 }
 
 /// A connected part of a topology. It runs as one task per partition.
@@ -271,7 +270,7 @@ fn epoch(reader: &mut Reader<'_>) -> Result<StreamsGroupEpoch, ReadError> {
         epoch: reader.i32()?,
         metadata_hash: reader.i64()?,
         validated_topology_epoch: -1,
-        assignment_configs: BTreeMap::new(),
+        assignment_configs: SortedMap::new(),
     };
     reader.tagged_fields(|tag, mut field| {
         match tag {
@@ -407,8 +406,8 @@ fn put_held(out: &mut Vec<u8>, held: &HeldTasks) {
     put_compact_array_len(out, 0);
 }
 
-fn tasks(reader: &mut Reader<'_>, member_epoch: i32) -> Result<BTreeMap<TaskId, i32>, ReadError> {
-    let mut tasks = BTreeMap::new();
+fn tasks(reader: &mut Reader<'_>, member_epoch: i32) -> Result<SortedMap<TaskId, i32>, ReadError> {
+    let mut tasks = SortedMap::new();
     for _ in 0..reader.compact_array_len()? {
         let subtopology = text(reader)?;
         let partitions: Vec<i32> = list(reader, Reader::i32)?;
@@ -428,7 +427,7 @@ fn tasks(reader: &mut Reader<'_>, member_epoch: i32) -> Result<BTreeMap<TaskId, 
     Ok(tasks)
 }
 
-fn put_tasks(out: &mut Vec<u8>, tasks: &BTreeSet<TaskId>) {
+fn put_tasks(out: &mut Vec<u8>, tasks: &SortedSet<TaskId>) {
     put_list(out, by_subtopology(tasks), |out, (subtopology, partitions)| {
         put_text(out, &subtopology);
         put_list(out, &partitions, put_i32);

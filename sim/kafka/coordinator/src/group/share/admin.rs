@@ -1,8 +1,7 @@
 //! Describes and deletes share groups, and alters and deletes their offsets.
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicIdPartition;
+use trial_sorted::SortedMap;
 use trial_wire::messages::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponsePartition as AlteredPartition,
     AlterShareGroupOffsetsResponseTopic as AlteredTopic,
@@ -91,7 +90,7 @@ pub(in crate::group) fn alter_offsets(
         }
     };
 
-    let mut start_offsets = BTreeMap::new();
+    let mut start_offsets = SortedMap::new();
     for topic in body.topics {
         let topic_id = ctx.env.metadata.topic_id(&topic.topic_name).unwrap_or_default();
         let count = ctx.env.metadata.partition_count(&topic.topic_name).unwrap_or(i32::MIN);

@@ -1,8 +1,9 @@
 //! Kafka's `simple` assignor: every partition gets the same number of members, and no member is left out.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::TopicIdPartition;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::Uuid;
 
 use crate::group::consumer::Partitions;
@@ -13,17 +14,17 @@ pub(super) const NAME: &str = "simple";
 /// The assignor's view of one member.
 pub(super) struct Subscriber<'a> {
     /// The subscribed topics that exist.
-    pub topics: BTreeSet<Uuid>,
+    pub topics: SortedSet<Uuid>,
     /// The member's last target.
     pub before: Option<&'a Partitions>,
 }
 
 /// Returns the members' partitions, in their order. If subscriptions differ, each topic is assigned by itself.
 pub(super) fn assign(members: &[Subscriber<'_>], assignable: &Partitions) -> Vec<Partitions> {
-    let topics: BTreeSet<Uuid> = members.iter().flat_map(|member| &member.topics).copied().collect();
+    let topics: SortedSet<Uuid> = members.iter().flat_map(|member| &member.topics).copied().collect();
     let rounds = match members.iter().all(|member| member.topics == topics) {
         true => vec![topics],
-        false => topics.into_iter().map(|topic| BTreeSet::from([topic])).collect(),
+        false => topics.into_iter().map(|topic| SortedSet::from([topic])).collect(),
     };
 
     let mut assigned = vec![Partitions::new(); members.len()];
@@ -51,7 +52,7 @@ fn spread(partitions: &Partitions, before: &[Option<&Partitions>]) -> Vec<Partit
     let quota =
         |member: usize| (places * (member + 1)).div_ceil(members) - (places * member).div_ceil(members);
 
-    let mut vacancies: BTreeMap<TopicIdPartition, usize> =
+    let mut vacancies: SortedMap<TopicIdPartition, usize> =
         partitions.iter().map(|tp| (*tp, sharing)).collect();
     for (member, had) in before.iter().enumerate() {
         for tp in had.iter().copied().flatten() {

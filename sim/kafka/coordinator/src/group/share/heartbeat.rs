@@ -1,8 +1,7 @@
 //! Handles ShareGroupHeartbeat, and removes members that leave or fall silent.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{Decision, KafkaVersion, Span};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use trial_wire::messages::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use trial_wire::{ErrorCode, StrBytes, TopicName, Uuid};
@@ -82,7 +81,7 @@ impl ShareGroup {
             client_host: owned(caller.client_host),
             topics: body
                 .subscribed_topic_names
-                .map_or_else(|| member.metadata.topics.clone(), BTreeSet::from_iter),
+                .map_or_else(|| member.metadata.topics.clone(), SortedSet::from_iter),
         };
         if reported != member.metadata {
             records.push(self.member_record(id, &reported));
@@ -90,7 +89,7 @@ impl ShareGroup {
 
         let mut subscriptions = self.subscriptions_without(id);
         subscriptions.insert(id, &reported.topics);
-        let topics: BTreeSet<&TopicName> = subscriptions.values().copied().flatten().collect();
+        let topics: SortedSet<&TopicName> = subscriptions.values().copied().flatten().collect();
         let hash = metadata_hash(topics.iter().copied(), ctx.env.metadata);
 
         let (mut epoch, mut target_epoch) = self.epochs(ctx.config.behavior);
@@ -174,7 +173,7 @@ impl ShareGroup {
         )
     }
 
-    fn subscriptions_without(&self, member: &StrBytes) -> BTreeMap<&StrBytes, &BTreeSet<TopicName>> {
+    fn subscriptions_without(&self, member: &StrBytes) -> SortedMap<&StrBytes, &SortedSet<TopicName>> {
         let others = self.members.iter().filter(|(id, _)| *id != member);
         others.map(|(id, member)| (id, &member.metadata.topics)).collect()
     }
@@ -182,7 +181,7 @@ impl ShareGroup {
     /// Returns true if a partition was initialized after the last target assignment.
     fn has_unassigned_partitions(
         &self,
-        topics: &BTreeSet<&TopicName>,
+        topics: &SortedSet<&TopicName>,
         metadata: &dyn ClusterMetadata,
     ) -> bool {
         let Some(states) = &self.states else { return false };
@@ -204,10 +203,10 @@ impl ShareGroup {
     fn assign<'m>(
         &self,
         ctx: &GroupContext<'_, '_>,
-        subscriptions: &BTreeMap<&'m StrBytes, &BTreeSet<TopicName>>,
+        subscriptions: &SortedMap<&'m StrBytes, &SortedSet<TopicName>>,
         epoch: i32,
         records: &mut Vec<CoordinatorRecord>,
-    ) -> BTreeMap<&'m StrBytes, Partitions> {
+    ) -> SortedMap<&'m StrBytes, Partitions> {
         let subscribers = subscriptions.iter().map(|(id, topics)| Subscriber {
             topics: topic_ids(*topics, ctx.env.metadata),
             before: self.targets.get(*id),
@@ -215,7 +214,7 @@ impl ShareGroup {
         let none = Partitions::new();
         let assignable = self.states.as_ref().map_or(&none, |states| &states.initialized);
         let assigned = assignor::assign(&subscribers.collect::<Vec<_>>(), assignable);
-        let targets: BTreeMap<&StrBytes, Partitions> = subscriptions.keys().copied().zip(assigned).collect();
+        let targets: SortedMap<&StrBytes, Partitions> = subscriptions.keys().copied().zip(assigned).collect();
 
         for (id, target) in &targets {
             if self.targets.get(*id) != Some(target) {
@@ -260,7 +259,7 @@ impl ShareGroup {
 
     /// Returns the records that remove a member. Its locks are the business of the partitions' leaders.
     fn removal(&self, ctx: &GroupContext<'_, '_>, id: &StrBytes) -> Vec<CoordinatorRecord> {
-        let topics: BTreeSet<&TopicName> = self.subscriptions_without(id).into_values().flatten().collect();
+        let topics: SortedSet<&TopicName> = self.subscriptions_without(id).into_values().flatten().collect();
         let (epoch, _) = self.epochs(ctx.config.behavior);
         let epoch =
             ShareGroupEpoch { epoch: epoch + 1, metadata_hash: metadata_hash(topics, ctx.env.metadata) };
@@ -316,7 +315,7 @@ impl ShareGroup {
 
 impl MemberAssignment {
     /// Takes over a target, which may be older than the member's subscription.
-    fn reach(&mut self, target_epoch: i32, mut target: Partitions, subscribed: &BTreeSet<Uuid>) {
+    fn reach(&mut self, target_epoch: i32, mut target: Partitions, subscribed: &SortedSet<Uuid>) {
         if self.epoch != target_epoch {
             self.previous_epoch = std::mem::replace(&mut self.epoch, target_epoch);
         }
@@ -328,7 +327,7 @@ impl MemberAssignment {
 fn topic_ids<'a>(
     names: impl IntoIterator<Item = &'a TopicName>,
     metadata: &dyn ClusterMetadata,
-) -> BTreeSet<Uuid> {
+) -> SortedSet<Uuid> {
     names.into_iter().filter_map(|name| metadata.topic_id(name)).collect()
 }
 

@@ -17,10 +17,9 @@ mod states;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{Behavior, KafkaVersion, TopicIdPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
 use self::states::StatePartitions;
@@ -42,9 +41,9 @@ pub(super) struct ShareGroup {
     id: StrBytes,
     /// The epoch is 0 before the first record; see [`ShareGroup::epochs`].
     epoch: ShareGroupEpoch,
-    members: BTreeMap<StrBytes, Member>,
+    members: SortedMap<StrBytes, Member>,
     target_epoch: ShareTargetEpoch,
-    targets: BTreeMap<StrBytes, Partitions>,
+    targets: SortedMap<StrBytes, Partitions>,
     /// `None` until the group first needs a share coordinator.
     states: Option<StatePartitions>,
 }
@@ -60,7 +59,7 @@ struct MemberMetadata {
     rack_id: Option<StrBytes>,
     client_id: StrBytes,
     client_host: StrBytes,
-    topics: BTreeSet<TopicName>,
+    topics: SortedSet<TopicName>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,8 +1,7 @@
 //! Runs work that needs other brokers: one call for each partition, and a last step when all have ended.
 
-use std::collections::BTreeMap;
-
 use trial_node::{TopicIdPartition, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::{
     BrokerId, DeleteShareGroupStateRequest, InitializeShareGroupStateRequest, ListOffsetsRequest,
@@ -74,7 +73,7 @@ pub(super) enum Ask {
 #[derive(Clone, Debug, Default)]
 pub(in crate::group) struct Operations {
     /// By the id of their first call. The ids of the other calls follow on.
-    running: BTreeMap<SendId, Operation>,
+    running: SortedMap<SendId, Operation>,
     sent: u64,
 }
 

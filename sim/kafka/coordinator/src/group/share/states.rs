@@ -2,9 +2,8 @@
 //!
 //! Each intention is logged before a share coordinator is asked, so no state is left behind after a failover.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::{KafkaFault, KafkaVersion, TopicIdPartition, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName, Uuid};
 
 use super::operation::{Ask, Call};
@@ -22,9 +21,9 @@ pub(super) struct StatePartitions {
     pub initializing: Partitions,
     /// Only these may be assigned.
     pub initialized: Partitions,
-    pub deleting: BTreeSet<Uuid>,
+    pub deleting: SortedSet<Uuid>,
     /// The names in the last record, which outlive their topics.
-    names: BTreeMap<Uuid, StrBytes>,
+    names: SortedMap<Uuid, StrBytes>,
 }
 
 impl StatePartitions {
@@ -106,7 +105,7 @@ impl ShareGroup {
     pub(super) fn initialize(
         &self,
         ctx: &mut GroupContext<'_, '_>,
-        topics: &BTreeSet<&TopicName>,
+        topics: &SortedSet<&TopicName>,
         state_epoch: i32,
         records: &mut Vec<CoordinatorRecord>,
     ) -> Vec<Call> {

@@ -1,9 +1,8 @@
 //! Runs a group coordinator together with a share coordinator.
 
-use std::collections::BTreeSet;
-
 use proptest::prelude::*;
 use trial_node::{Behavior, KafkaVersion, TopicIdPartition};
+use trial_sorted::SortedSet;
 use trial_wire::messages::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -267,7 +266,7 @@ proptest! {
         for (count, partitions, all_read_both) in steps {
             let of_topic = |topic_id| (0..partitions).map(move |partition| TopicIdPartition { topic_id, partition });
             let assignable: Partitions = topics.into_iter().flat_map(of_topic).collect();
-            let subscription = |member| BTreeSet::from_iter(topics.into_iter().take(if all_read_both || member == 0 { 2 } else { 1 }));
+            let subscription = |member| SortedSet::from_iter(topics.into_iter().take(if all_read_both || member == 0 { 2 } else { 1 }));
             let assign_after = |before: &[Partitions]| {
                 let members = (0..count).map(|member| Subscriber { topics: subscription(member), before: before.get(member) });
                 assign(&members.collect::<Vec<_>>(), &assignable)

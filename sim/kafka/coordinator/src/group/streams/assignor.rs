@@ -5,8 +5,8 @@
 //! Where Kafka breaks a tie by the order of a hash map, the order of the ids decides here.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
 
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::StrBytes;
 
 use crate::group::record::{TaskId, Tasks};
@@ -17,7 +17,7 @@ pub(super) struct Candidate<'a> {
     /// The tasks that it had.
     pub previous: Tasks,
     /// The sum of the changelog offsets of each task that it has state for.
-    pub offsets: Option<&'a BTreeMap<TaskId, i64>>,
+    pub offsets: Option<&'a SortedMap<TaskId, i64>>,
 }
 
 /// Returns the tasks of each member, in order. `stateful` is a part of `tasks`, and both are sorted.
@@ -66,7 +66,7 @@ impl Quota {
 #[derive(Default)]
 struct Process<'a> {
     members: Vec<usize>,
-    tasks: BTreeSet<&'a TaskId>,
+    tasks: SortedSet<&'a TaskId>,
 }
 
 impl Process<'_> {
@@ -79,10 +79,10 @@ impl Process<'_> {
 /// An assignment in the making. Members are indexes.
 struct Draft<'a> {
     members: &'a [Candidate<'a>],
-    processes: BTreeMap<&'a StrBytes, Process<'a>>,
-    owners: BTreeMap<&'a TaskId, usize>,
+    processes: SortedMap<&'a StrBytes, Process<'a>>,
+    owners: SortedMap<&'a TaskId, usize>,
     /// The members with state of a task: standbys first, then by the amount of state.
-    keepers: BTreeMap<&'a TaskId, Vec<usize>>,
+    keepers: SortedMap<&'a TaskId, Vec<usize>>,
     active_quota: Quota,
     total_quota: Quota,
     assigned: Vec<Tasks>,
@@ -90,19 +90,19 @@ struct Draft<'a> {
 
 impl<'a> Draft<'a> {
     fn new(members: &'a [Candidate<'a>], active_tasks: usize, all_tasks: usize) -> Draft<'a> {
-        let mut processes: BTreeMap<_, Process<'_>> = BTreeMap::new();
-        let mut owners = BTreeMap::new();
-        let mut keepers: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        let mut processes: SortedMap<_, Process<'_>> = SortedMap::new();
+        let mut owners = SortedMap::new();
+        let mut keepers: SortedMap<_, Vec<usize>> = SortedMap::new();
         for (index, member) in members.iter().enumerate() {
             processes.entry(member.process_id).or_default().members.push(index);
             owners.extend(member.previous.active.iter().map(|task| (task, index)));
-            let on_disk = member.offsets.into_iter().flat_map(BTreeMap::keys);
-            for task in BTreeSet::from_iter(member.previous.standby.iter().chain(on_disk)) {
+            let on_disk = member.offsets.into_iter().flat_map(SortedMap::keys);
+            for task in SortedSet::from_iter(member.previous.standby.iter().chain(on_disk)) {
                 keepers.entry(task).or_default().push(index);
             }
         }
         for (task, keepers) in &mut keepers {
-            keepers.sort_by_key(|index| {
+            keepers.stable_sort_by_key(|index| {
                 let Candidate { previous, offsets, .. } = &members[*index];
                 let state = offsets.and_then(|offsets| offsets.get(*task)).copied().unwrap_or(0);
                 Reverse((previous.standby.contains(*task), state))
@@ -123,11 +123,11 @@ impl<'a> Draft<'a> {
     fn place_active(&mut self, tasks: &'a [TaskId]) {
         // In this order, a member that keeps only some tasks keeps some of each subtopology.
         let mut left = Vec::from_iter(tasks);
-        left.sort_by_key(|task| task.partition);
+        left.stable_sort_by_key(|task| task.partition);
         left.retain(|task| !self.offer(task, self.owners.get(task).copied(), Role::Active));
         left.retain(|task| !self.offer(task, self.lightest_keeper(task), Role::Active));
 
-        left.sort();
+        left.stable_sort();
         for task in left {
             self.give_to_lightest(task, Role::Active);
         }
@@ -135,8 +135,8 @@ impl<'a> Draft<'a> {
 
     fn place_standbys(&mut self, stateful: &'a [TaskId], replicas: usize) {
         let mut tasks = Vec::from_iter(stateful);
-        tasks.sort_by_key(|task| task.partition);
-        let mut left = BTreeMap::new();
+        tasks.stable_sort_by_key(|task| task.partition);
+        let mut left = SortedMap::new();
         for task in tasks.into_iter().rev() {
             let mut missing = replicas;
             while missing > 0

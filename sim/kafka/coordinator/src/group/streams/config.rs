@@ -1,8 +1,7 @@
 //! The settings of streams groups: the broker's, and each group's own.
 
-use std::collections::BTreeMap;
-
 use trial_node::{KafkaVersion, Span};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use crate::group::context::GroupContext;
@@ -65,9 +64,9 @@ impl StreamsConfig {
     }
 
     /// The settings whose change calls for a new assignment.
-    pub(super) fn for_assignor(&self, rack_tags: &[&str]) -> BTreeMap<StrBytes, StrBytes> {
+    pub(super) fn for_assignor(&self, rack_tags: &[&str]) -> SortedMap<StrBytes, StrBytes> {
         let mut configs =
-            BTreeMap::from([(STANDBY_REPLICAS.into(), self.standby_replicas.to_string().into())]);
+            SortedMap::from([(STANDBY_REPLICAS.into(), self.standby_replicas.to_string().into())]);
         if !rack_tags.is_empty() {
             configs.insert(RACK_TAGS.into(), rack_tags.join(",").into());
         }
@@ -82,6 +81,6 @@ pub(super) fn rack_tags<'m>(ctx: &GroupContext<'_, 'm>, group: &StrBytes) -> Vec
 }
 
 /// Reads the number of standbys back from the result of [`StreamsConfig::for_assignor`].
-pub(super) fn standby_replicas(configs: &BTreeMap<StrBytes, StrBytes>) -> usize {
+pub(super) fn standby_replicas(configs: &SortedMap<StrBytes, StrBytes>) -> usize {
     configs.get(STANDBY_REPLICAS.as_bytes()).and_then(|count| count.parse().ok()).unwrap_or(0)
 }

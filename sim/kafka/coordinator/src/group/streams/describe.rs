@@ -1,7 +1,6 @@
 //! Handles StreamsGroupDescribe.
 
-use std::collections::BTreeMap;
-
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::streams_group_describe_response as wire;
 use trial_wire::messages::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
@@ -73,10 +72,10 @@ impl StreamsGroup {
 }
 
 /// Without `counts`, internal topics have the partition counts that the member sent.
-fn topology(topology: &Topology, counts: Option<&BTreeMap<TopicName, i32>>) -> wire::Topology {
+fn topology(topology: &Topology, counts: Option<&SortedMap<TopicName, i32>>) -> wire::Topology {
     let names = |names: &[TopicName]| {
         let mut names = names.to_vec();
-        names.sort();
+        names.stable_sort();
         names
     };
     let internal = |topics: &[InternalTopic]| {
@@ -88,7 +87,7 @@ fn topology(topology: &Topology, counts: Option<&BTreeMap<TopicName, i32>>) -> w
                 .with_replication_factor(topic.replication_factor)
                 .with_topic_configs(topic.configs.iter().cloned().map(key_value).collect())
         }));
-        topics.sort_by(|a, b| a.name.cmp(&b.name));
+        topics.stable_sort_by(|a, b| a.name.cmp(&b.name));
         topics
     };
 
@@ -115,7 +114,7 @@ fn tasks(tasks: &Tasks) -> wire::Assignment {
     wire::Assignment::default().with_active_tasks(active).with_standby_tasks(standby)
 }
 
-fn task_offsets(offsets: BTreeMap<TaskId, i64>) -> Vec<wire::TaskOffset> {
+fn task_offsets(offsets: SortedMap<TaskId, i64>) -> Vec<wire::TaskOffset> {
     let offsets = offsets.into_iter().map(|(TaskId { subtopology, partition }, offset)| {
         wire::TaskOffset::default()
             .with_subtopology_id(subtopology)

@@ -21,11 +21,11 @@ mod tests;
 mod timeout;
 mod topology;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_node::Time;
 use trial_node::view::CoordinatorEntry;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use self::topology::ConfiguredTopology;
@@ -57,9 +57,9 @@ pub(super) struct StreamsGroup {
     id: StrBytes,
     current: StreamsGroupEpoch,
     topology: Option<Arc<Topology>>,
-    members: BTreeMap<StrBytes, Member>,
+    members: SortedMap<StrBytes, Member>,
     target_epoch: TargetEpoch,
-    targets: BTreeMap<StrBytes, Tasks>,
+    targets: SortedMap<StrBytes, Tasks>,
     memory: Memory,
 }
 
@@ -75,7 +75,7 @@ struct Memory {
     configured: Option<Arc<ConfiguredTopology>>,
     /// Topics have changed since `configured` was checked.
     topics_outdated: bool,
-    reports: BTreeMap<StrBytes, Report>,
+    reports: SortedMap<StrBytes, Report>,
     /// The first member that asked the whole application to stop.
     shutdown_by: Option<StrBytes>,
     /// Rises whenever the tasks behind an endpoint change.
@@ -86,8 +86,8 @@ struct Memory {
 #[derive(Clone, Debug, Default)]
 struct Report {
     /// The sum of the changelog offsets of each task that it has state for.
-    offsets: BTreeMap<TaskId, i64>,
-    end_offsets: BTreeMap<TaskId, i64>,
+    offsets: SortedMap<TaskId, i64>,
+    end_offsets: SortedMap<TaskId, i64>,
     /// The time at which it listed other tasks than it was assigned, and was not corrected.
     mistaken_since: Option<Time>,
 }
@@ -103,7 +103,7 @@ impl Default for StreamsMemberMetadata {
             topology_epoch: -1,
             process_id: StrBytes::new(),
             endpoint: None,
-            client_tags: BTreeMap::new(),
+            client_tags: SortedMap::new(),
         }
     }
 }
@@ -134,12 +134,12 @@ impl StreamsGroup {
                 epoch: FIRST_EPOCH,
                 metadata_hash: 0,
                 validated_topology_epoch: -1,
-                assignment_configs: BTreeMap::new(),
+                assignment_configs: SortedMap::new(),
             },
             topology: None,
-            members: BTreeMap::new(),
+            members: SortedMap::new(),
             target_epoch: TargetEpoch { epoch: FIRST_EPOCH, timestamp_ms: 0 },
-            targets: BTreeMap::new(),
+            targets: SortedMap::new(),
             memory: Memory::default(),
         }
     }

@@ -1,8 +1,7 @@
 //! Checks the form of a StreamsGroupHeartbeat, and converts its parts.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::KafkaVersion;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::StreamsGroupHeartbeatRequest as Request;
 use trial_wire::messages::streams_group_heartbeat_request as wire;
 use trial_wire::{ErrorCode, StrBytes};
@@ -135,7 +134,7 @@ pub(super) fn updated_metadata(
 
 /// Returns the tasks that the member says it runs, if the heartbeat lists them.
 pub(super) fn owned_tasks(body: &Request) -> Option<Tasks> {
-    let set = |lists: &[wire::TaskIds]| -> BTreeSet<TaskId> {
+    let set = |lists: &[wire::TaskIds]| -> SortedSet<TaskId> {
         let each =
             lists.iter().flat_map(|list| list.partitions.iter().map(move |partition| (list, *partition)));
         each.map(|(list, partition)| TaskId { subtopology: list.subtopology_id.clone(), partition }).collect()
@@ -143,8 +142,8 @@ pub(super) fn owned_tasks(body: &Request) -> Option<Tasks> {
     Some(Tasks { active: set(body.active_tasks.as_ref()?), standby: set(body.standby_tasks.as_ref()?) })
 }
 
-pub(super) fn task_offsets(reported: &[wire::TaskOffset]) -> Result<BTreeMap<TaskId, i64>, Refusal> {
-    let mut offsets = BTreeMap::new();
+pub(super) fn task_offsets(reported: &[wire::TaskOffset]) -> Result<SortedMap<TaskId, i64>, Refusal> {
+    let mut offsets = SortedMap::new();
     for wire::TaskOffset { subtopology_id, partition, offset, .. } in reported {
         let task = TaskId { subtopology: subtopology_id.clone(), partition: *partition };
         if offsets.insert(task, *offset).is_some() {
@@ -192,7 +191,7 @@ fn key_and_value(pair: &wire::KeyValue) -> (StrBytes, StrBytes) {
 /// Collects a map. Kafka throws if a key comes twice.
 pub(super) fn unique<K: Ord, V>(
     entries: impl ExactSizeIterator<Item = (K, V)>,
-) -> Result<BTreeMap<K, V>, Refusal> {
+) -> Result<SortedMap<K, V>, Refusal> {
     let count = entries.len();
-    Some(BTreeMap::from_iter(entries)).filter(|map| map.len() == count).ok_or(UNEXPECTED)
+    Some(SortedMap::from_iter(entries)).filter(|map| map.len() == count).ok_or(UNEXPECTED)
 }

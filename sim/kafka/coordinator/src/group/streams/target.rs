@@ -1,8 +1,7 @@
 //! Computes the target assignment for a group epoch.
 
-use std::collections::BTreeMap;
-
 use trial_node::KafkaVersion;
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 
 use super::assignor::{Candidate, assign};
@@ -19,7 +18,7 @@ pub(super) struct Standing<'a> {
     pub target: Option<&'a Tasks>,
 }
 
-pub(super) type Roster<'a> = BTreeMap<&'a StrBytes, Standing<'a>>;
+pub(super) type Roster<'a> = SortedMap<&'a StrBytes, Standing<'a>>;
 
 impl StreamsGroup {
     /// The members as the log has them.
@@ -39,7 +38,7 @@ impl StreamsGroup {
         (topology, configured): (&Topology, &ConfiguredTopology),
         epoch: &StreamsGroupEpoch,
         records: &mut Vec<CoordinatorRecord>,
-    ) -> BTreeMap<&'r StrBytes, Tasks> {
+    ) -> SortedMap<&'r StrBytes, Tasks> {
         let kafka = ctx.config.behavior.kafka();
         let counts = configured.ready().into_iter().flatten();
         let tasks = Vec::from_iter(counts.flat_map(|(id, count)| {

@@ -1,9 +1,8 @@
 //! Tests of streams groups through the coordinator's interface. The differential test compares single answers
 //! with Kafka's; these cover time, failover and random histories.
 
-use std::collections::BTreeSet;
-
 use trial_node::{Behavior, KafkaFault, KafkaVersion, Rng, Span};
+use trial_sorted::SortedSet;
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::streams_group_heartbeat_request::{Subtopology, TaskIds, TopicInfo, Topology};
 use trial_wire::messages::{
@@ -234,15 +233,15 @@ fn no_task_has_two_owners_and_every_history_settles() {
                 _ => drop(threads[some].beat(driver)),
             }
             let active = Vec::from_iter(threads.iter().flat_map(|thread| &thread.active));
-            assert_eq!(active.len(), BTreeSet::from_iter(&active).len(), "seed {seed}: {threads:?}");
+            assert_eq!(active.len(), SortedSet::from_iter(&active).len(), "seed {seed}: {threads:?}");
             let held = threads
                 .iter()
                 .flat_map(|it| it.active.iter().chain(&it.standby).map(move |task| (&it.process, task)));
-            assert_eq!(held.clone().count(), BTreeSet::from_iter(held).len(), "seed {seed}: {threads:?}");
+            assert_eq!(held.clone().count(), SortedSet::from_iter(held).len(), "seed {seed}: {threads:?}");
         }
 
         settle(driver, &mut threads);
-        let processes = BTreeSet::from_iter(threads.iter().map(|thread| &thread.process)).len();
+        let processes = SortedSet::from_iter(threads.iter().map(|thread| &thread.process)).len();
         let active: usize = threads.iter().map(|thread| thread.active.len()).sum();
         let standby: usize = threads.iter().map(|thread| thread.standby.len()).sum();
         assert_eq!(active + standby, 6 * processes.min(2), "seed {seed}: {threads:?}");

@@ -1,8 +1,7 @@
 //! Fits a topology to the cluster's topics: derives the partition counts of its internal topics and the
 //! number of its tasks (`InternalTopicManager` in Kafka).
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -28,9 +27,9 @@ pub(super) struct ConfiguredTopology {
     /// The hash of those topics.
     pub metadata_hash: i64,
     /// The number of tasks of each subtopology; `None` if a source is missing or partition counts conflict.
-    pub tasks: Option<BTreeMap<StrBytes, i32>>,
+    pub tasks: Option<SortedMap<StrBytes, i32>>,
     /// The partition count of each internal topic.
-    pub internal: BTreeMap<TopicName, i32>,
+    pub internal: SortedMap<TopicName, i32>,
     /// The internal topics to create.
     pub missing: Vec<CreatableTopic>,
     /// The reason why no task can run.
@@ -39,7 +38,7 @@ pub(super) struct ConfiguredTopology {
 
 impl ConfiguredTopology {
     /// The number of tasks of each subtopology, if they can run.
-    pub fn ready(&self) -> Option<&BTreeMap<StrBytes, i32>> {
+    pub fn ready(&self) -> Option<&SortedMap<StrBytes, i32>> {
         self.tasks.as_ref().filter(|_| self.problem.is_none())
     }
 }
@@ -84,7 +83,7 @@ impl Topology {
     }
 
     /// The topics that must exist before a task can run.
-    pub(super) fn required_topics(&self) -> BTreeSet<&TopicName> {
+    pub(super) fn required_topics(&self) -> SortedSet<&TopicName> {
         let parts = self.subtopologies.values();
         parts.flat_map(|part| part.inputs().chain(part.changelogs.iter().map(|topic| &topic.name))).collect()
     }
@@ -96,7 +95,7 @@ impl Topology {
         metadata: &dyn ClusterMetadata,
         metadata_hash: i64,
     ) -> Result<ConfiguredTopology, Refusal> {
-        match (Sizing { topology: self, metadata, decided: BTreeMap::new() }).configure() {
+        match (Sizing { topology: self, metadata, decided: SortedMap::new() }).configure() {
             Ok(configured) => Ok(ConfiguredTopology { metadata_hash, ..configured }),
             Err(Misfit::Topics(code, detail)) => {
                 Ok(ConfiguredTopology { metadata_hash, problem: Some((code, detail)), ..Default::default() })
@@ -110,7 +109,7 @@ struct Sizing<'a> {
     topology: &'a Topology,
     metadata: &'a dyn ClusterMetadata,
     /// The partition counts that the internal topics should have.
-    decided: BTreeMap<TopicName, i32>,
+    decided: SortedMap<TopicName, i32>,
 }
 
 impl<'a> Sizing<'a> {
@@ -118,7 +117,7 @@ impl<'a> Sizing<'a> {
         let groups = self.copartition_groups()?;
         let sources = self.parts().flat_map(|part| &part.sources);
         let absent =
-            BTreeSet::from_iter(sources.filter(|name| self.metadata.partition_count(name).is_none()));
+            SortedSet::from_iter(sources.filter(|name| self.metadata.partition_count(name).is_none()));
         if !absent.is_empty() {
             let detail = format!("Source topics {} are missing.", summary(absent.into_iter()));
             return Err(Misfit::Topics(StatusCode::MissingSourceTopics, detail));
@@ -151,7 +150,7 @@ impl<'a> Sizing<'a> {
         self.metadata.partition_count(topic).or(self.decided.get(topic).copied()).unwrap_or(0)
     }
 
-    fn copartition_groups(&self) -> Result<Vec<BTreeSet<&'a TopicName>>, Refusal> {
+    fn copartition_groups(&self) -> Result<Vec<SortedSet<&'a TopicName>>, Refusal> {
         let mut groups = Vec::new();
         for part in self.parts() {
             for group in &part.copartition_groups {
@@ -208,10 +207,10 @@ impl<'a> Sizing<'a> {
     }
 
     /// Gives the repartition topics of a join the count of their partners.
-    fn copartition(&mut self, group: &BTreeSet<&TopicName>) -> Result<(), Misfit> {
+    fn copartition(&mut self, group: &SortedSet<&TopicName>) -> Result<(), Misfit> {
         let fixed = self.repartition_topics().filter(|topic| topic.partitions != 0);
-        let fixed = BTreeSet::from_iter(fixed.map(|topic| &topic.name));
-        let (internal, external): (BTreeMap<_, _>, BTreeMap<_, _>) = (group.iter())
+        let fixed = SortedSet::from_iter(fixed.map(|topic| &topic.name));
+        let (internal, external): (SortedMap<_, _>, SortedMap<_, _>) = (group.iter())
             .map(|name| (*name, self.count(name)))
             .partition(|(name, _)| self.repartition_topics().any(|topic| topic.name == **name));
 
@@ -239,8 +238,8 @@ impl<'a> Sizing<'a> {
     }
 
     /// Gives each subtopology one task for each partition of its widest input.
-    fn size_tasks_and_changelogs(&mut self) -> Result<BTreeMap<StrBytes, i32>, Misfit> {
-        let mut tasks = BTreeMap::new();
+    fn size_tasks_and_changelogs(&mut self) -> Result<SortedMap<StrBytes, i32>, Misfit> {
+        let mut tasks = SortedMap::new();
         for (id, part) in &self.topology.subtopologies {
             let Some(count) = part.inputs().map(|name| self.count(name)).max() else {
                 return invalid(format!("No source topics found for subtopology {id}"));
@@ -252,11 +251,11 @@ impl<'a> Sizing<'a> {
     }
 
     /// Returns the partition counts of all internal topics, and the topics that do not exist.
-    fn internal_topics(&self) -> Result<(BTreeMap<TopicName, i32>, Vec<CreatableTopic>), Misfit> {
+    fn internal_topics(&self) -> Result<(SortedMap<TopicName, i32>, Vec<CreatableTopic>), Misfit> {
         let topics = self.parts().flat_map(Subtopology::internal_topics);
-        let mut counts = BTreeMap::new();
+        let mut counts = SortedMap::new();
         let mut missing = Vec::new();
-        for (name, topic) in BTreeMap::from_iter(topics.map(|topic| (&topic.name, topic))) {
+        for (name, topic) in SortedMap::from_iter(topics.map(|topic| (&topic.name, topic))) {
             let needed = if topic.partitions == 0 { self.decided[name] } else { topic.partitions };
             let configs = unique(topic.configs.iter().cloned())?;
             match self.metadata.partition_count(name) {
@@ -277,8 +276,11 @@ impl<'a> Sizing<'a> {
 }
 
 /// Returns the one value of `counts`, which must not be empty. Otherwise the status lists `shown`.
-fn common_count(counts: impl Iterator<Item = i32>, shown: &BTreeMap<&TopicName, i32>) -> Result<i32, Misfit> {
-    if let [count] = Vec::from_iter(BTreeSet::from_iter(counts))[..] {
+fn common_count(
+    counts: impl Iterator<Item = i32>,
+    shown: &SortedMap<&TopicName, i32>,
+) -> Result<i32, Misfit> {
+    if let [count] = Vec::from_iter(SortedSet::from_iter(counts))[..] {
         return Ok(count);
     }
     let shown = Vec::from_iter(shown.iter().map(|(name, count)| format!("{}={count}", name.as_str())));
@@ -291,7 +293,7 @@ fn common_count(counts: impl Iterator<Item = i32>, shown: &BTreeMap<&TopicName, 
 fn creatable(
     topic: &InternalTopic,
     partitions: i32,
-    configs: BTreeMap<StrBytes, StrBytes>,
+    configs: SortedMap<StrBytes, StrBytes>,
 ) -> CreatableTopic {
     let configs = (configs.into_iter())
         .map(|(name, value)| CreatableTopicConfig::default().with_name(name).with_value(Some(value)));

@@ -1,12 +1,11 @@
 //! Test driver that runs a coordinator on a log whose commits can be delayed or failed.
 
-use std::collections::BTreeMap;
-
 use bytes::{Bytes, BytesMut};
 use trial_node::view::CoordinatorEntry;
 use trial_node::{
     LeaderEpoch, NodeId, Now, Offset, ProducerEpoch, ProducerId, Rng, Span, Time, TopicPartition,
 };
+use trial_sorted::SortedMap;
 use trial_wire::message::encode_response;
 use trial_wire::messages::heartbeat_request::HeartbeatRequest;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
@@ -31,7 +30,7 @@ pub(super) fn text(text: &str) -> StrBytes {
 
 /// Topics with their ids and partition counts.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Topics(pub(super) BTreeMap<TopicName, (Uuid, i32)>);
+pub(super) struct Topics(pub(super) SortedMap<TopicName, (Uuid, i32)>);
 
 impl ClusterMetadata for Topics {
     fn topic_id(&self, name: &TopicName) -> Option<Uuid> {
@@ -83,8 +82,8 @@ pub(super) struct Driver {
     /// Appends fail at once.
     pub(super) fail: Option<ErrorCode>,
     held: Vec<Ticket>,
-    versions: BTreeMap<CoordinatorCallId, i16>,
-    answers: BTreeMap<CoordinatorCallId, ResponseKind>,
+    versions: SortedMap<CoordinatorCallId, i16>,
+    answers: SortedMap<CoordinatorCallId, ResponseKind>,
 }
 
 impl Driver {
@@ -104,8 +103,8 @@ impl Driver {
             hold: false,
             fail: None,
             held: Vec::new(),
-            versions: BTreeMap::new(),
-            answers: BTreeMap::new(),
+            versions: SortedMap::new(),
+            answers: SortedMap::new(),
         };
         driver.topics.0.insert(TopicName(text("orders")), (Uuid::from_u128(7), 4));
         driver.with_env(|coordinator, env| coordinator.activate(env, LeaderEpoch(0)));
@@ -256,7 +255,7 @@ impl Driver {
             Entry::Record(None, record) => Some(record.key.clone()),
             Entry::Record(Some(_), _) | Entry::Marker(_) => None,
         };
-        let last: BTreeMap<_, _> =
+        let last: SortedMap<_, _> =
             self.log.iter().enumerate().filter_map(|(offset, entry)| Some((key(entry)?, offset))).collect();
         let is_last = |offset, entry: &Entry| key(entry).is_none_or(|key| last[&key] == offset);
         let tombstone =

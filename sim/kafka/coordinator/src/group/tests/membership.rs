@@ -1,6 +1,7 @@
 //! Tests for joining, syncing, timing out of and leaving a classic group.
 
 use trial_node::Span;
+use trial_sorted::Sort;
 use trial_wire::messages::leave_group_request::MemberIdentity;
 use trial_wire::messages::{
     DeleteGroupsRequest, DescribeGroupsRequest, LeaveGroupRequest, ListGroupsRequest, SyncGroupRequest,
@@ -48,7 +49,7 @@ fn join_waits_for_all_members_and_sync_waits_for_the_commit() {
     assert_eq!(leader.protocol_name, Some(text("range")));
     let known: Vec<_> = leader.members.iter().map(|m| (m.member_id.clone(), m.metadata.clone())).collect();
     let mut both = vec![(first.clone(), subscription()), (second.clone(), subscription())];
-    both.sort();
+    both.stable_sort();
     assert_eq!(known, both);
     let follower = driver.joined(joins[1]).expect("likewise");
     assert_eq!((follower.generation_id, &follower.leader, follower.members.len()), (1, &first, 0));

@@ -1,8 +1,7 @@
 //! Runs any coordinator on a log that commits at once.
 
-use std::collections::BTreeMap;
-
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind, TopicName, Uuid};
 
 use crate::{
@@ -59,7 +58,7 @@ pub struct Host<C: Coordinator> {
     pub log: Vec<CoordinatorRecord>,
     pub log_start: usize,
     calls: u64,
-    pub answers: BTreeMap<CoordinatorCallId, ResponseKind>,
+    pub answers: SortedMap<CoordinatorCallId, ResponseKind>,
     /// The requests for other brokers that have not been answered.
     pub sent: Vec<(SendId, RequestKind)>,
 }
@@ -74,7 +73,7 @@ impl<C: Coordinator> Host<C> {
             log: Vec::new(),
             log_start: 0,
             calls: 0,
-            answers: BTreeMap::new(),
+            answers: SortedMap::new(),
             sent: Vec::new(),
         }
     }

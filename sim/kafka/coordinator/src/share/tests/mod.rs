@@ -1,9 +1,8 @@
 pub mod host;
 
-use std::collections::BTreeMap;
-
 use proptest::prelude::*;
 use trial_node::{Behavior, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::{
     InitializeShareGroupStateRequest, ReadShareGroupStateRequest, WriteShareGroupStateRequest,
     initialize_share_group_state_request as initialize, read_share_group_state_request as read,
@@ -189,7 +188,7 @@ proptest! {
         });
         let batches: Vec<StateBatch> = batches.collect();
         let by_offset = |batches: &[StateBatch], from: i64| {
-            let mut states = BTreeMap::new();
+            let mut states = SortedMap::new();
             for batch in batches {
                 for offset in batch.first_offset.max(from)..=batch.last_offset {
                     let state = states.entry(offset).or_insert((0, 0));

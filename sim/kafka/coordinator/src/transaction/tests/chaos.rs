@@ -2,10 +2,9 @@
 //!
 //! The coordinator must act only on committed state, and every transaction must eventually complete.
 
-use std::collections::BTreeSet;
-
 use trial_node::view::TransactionState;
 use trial_node::{Rng, Span};
+use trial_sorted::SortedSet;
 use trial_wire::{ErrorCode, StrBytes};
 
 use super::{Harness, NEW, Producer, record};
@@ -21,7 +20,7 @@ struct Chaos {
     /// The number of committed records.
     committed: usize,
     /// Markers that have been checked.
-    checked: BTreeSet<crate::SendId>,
+    checked: SortedSet<crate::SendId>,
 }
 
 impl Chaos {
@@ -155,7 +154,7 @@ fn acts_only_on_committed_state_and_always_completes() {
         }
         let rng = Rng::named(seed, "chaos");
         let committed = harness.log.len();
-        let mut chaos = Chaos { harness, rng, committed, checked: BTreeSet::new() };
+        let mut chaos = Chaos { harness, rng, committed, checked: SortedSet::new() };
         for _ in 0..STEPS {
             chaos.step();
         }

@@ -12,12 +12,13 @@ mod markers;
 mod time;
 mod transactions;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use trial_node::view::CoordinatorEntry;
 use trial_node::{
     Behavior, KafkaFault, LeaderEpoch, NodeId, Now, Offset, ProducerId, Rng, Span, TopicPartition,
 };
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -39,7 +40,7 @@ use crate::{
 /// Topics with their partitions' leaders.
 #[derive(Clone, Debug, Default)]
 struct Metadata {
-    leaders: BTreeMap<String, Vec<Option<NodeId>>>,
+    leaders: SortedMap<String, Vec<Option<NodeId>>>,
     transaction_version: i16,
 }
 
@@ -90,7 +91,7 @@ struct Harness {
     traces: Vec<String>,
     calls: u64,
     /// Unanswered requests.
-    waiting: BTreeSet<CoordinatorCallId>,
+    waiting: SortedSet<CoordinatorCallId>,
 }
 
 const START_MS: i64 = 1_000_000;
@@ -117,7 +118,7 @@ impl Harness {
             id: "t",
             traces: Vec::new(),
             calls: 0,
-            waiting: BTreeSet::new(),
+            waiting: SortedSet::new(),
         };
         assert_eq!(harness.with(|c, env| c.activate(env, LeaderEpoch(7))), [""; 0]);
         harness

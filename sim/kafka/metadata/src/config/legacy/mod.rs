@@ -2,8 +2,7 @@
 
 mod tables;
 
-use std::collections::BTreeMap;
-
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use super::resolve::Layers;
@@ -39,7 +38,7 @@ pub(super) fn validate(scope: ConfigScope, name: &str, value: &str) -> Result<()
 pub(super) fn describe(
     scope: ConfigScope,
     layers: &Layers<'_>,
-    identity: &BTreeMap<&'static str, String>,
+    identity: &SortedMap<&'static str, String>,
     wanted: impl Fn(ConfigSource) -> bool,
 ) -> Vec<ConfigEntry> {
     let entry = |def: &'static ConfigDef| {

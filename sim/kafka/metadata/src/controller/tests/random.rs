@@ -2,11 +2,10 @@
 //!
 //! Every replay of the log must produce the same image, and the partition invariants must always hold.
 
-use std::collections::BTreeMap;
-
 use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use trial_node::{NodeId, Span, TopicIdPartition};
+use trial_sorted::SortedMap;
 use trial_wire::messages::alter_partition_reassignments_request::{ReassignablePartition, ReassignableTopic};
 use trial_wire::messages::assign_replicas_to_dirs_request::{
     DirectoryData, PartitionData as AssignedPartition, TopicData as AssignedTopic,
@@ -253,7 +252,7 @@ fn take(cluster: &mut TestCluster, event: Event) {
     }
 }
 
-type Partitions = BTreeMap<TopicIdPartition, PartitionRegistration>;
+type Partitions = SortedMap<TopicIdPartition, PartitionRegistration>;
 
 fn partitions(image: &MetadataImage) -> Partitions {
     let topics = image.topics().values();

@@ -1,9 +1,8 @@
 //! Checks that compaction removed all the records it had to, and none that it had to keep.
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::Offset;
+use trial_sorted::SortedMap;
 use trial_wire::{Batch, Record};
 
 use super::model::{LIMIT, aborted, producers, transactions};
@@ -26,11 +25,12 @@ pub(super) struct Cleaning {
 /// Compares the log's batches before and after a cleaning.
 pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
     let aborted = aborted(before);
-    let kept: BTreeMap<i64, &Batch> = after.iter().map(|batch| (batch.header().base_offset, batch)).collect();
+    let kept: SortedMap<i64, &Batch> =
+        after.iter().map(|batch| (batch.header().base_offset, batch)).collect();
     let mut matched = 0;
-    let mut last_of_key: BTreeMap<Bytes, i64> = BTreeMap::new();
+    let mut last_of_key: SortedMap<Bytes, i64> = SortedMap::new();
     let below = |batch: &&Batch, bound: Offset| batch.header().next_offset() <= bound.0;
-    let of_key = |batch: &Batch, last_of_key: &mut BTreeMap<Bytes, i64>| {
+    let of_key = |batch: &Batch, last_of_key: &mut SortedMap<Bytes, i64>| {
         if !batch.header().is_control() && !aborted.contains(&batch.header().base_offset) {
             for record in batch.records(LIMIT).unwrap() {
                 last_of_key.extend(record.key.map(|key| (key, record.offset)));
@@ -39,7 +39,7 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
     };
     before.iter().filter(|batch| below(batch, cleaning.bound)).for_each(|b| of_key(b, &mut last_of_key));
     // Only a completed cleaning has to remove obsolete records.
-    let mut last_of_key_done = BTreeMap::new();
+    let mut last_of_key_done = SortedMap::new();
     let done_to = cleaning.done_to.unwrap_or(Offset(0));
     before.iter().filter(|batch| below(batch, done_to)).for_each(|b| of_key(b, &mut last_of_key_done));
 
@@ -68,15 +68,15 @@ pub(super) fn check(cleaning: Cleaning, before: &[Batch], after: &[Batch]) {
             }
         }
         let records = |batch: &Batch| batch.records(LIMIT).unwrap().into_iter().map(|r| (r.offset, r));
-        let now: BTreeMap<i64, Record> = found.into_iter().flat_map(|batch| records(batch)).collect();
-        let was: BTreeMap<i64, Record> = records(batch).collect();
+        let now: SortedMap<i64, Record> = found.into_iter().flat_map(|batch| records(batch)).collect();
+        let was: SortedMap<i64, Record> = records(batch).collect();
         assert!(now.iter().all(|(offset, record)| was.get(offset) == Some(record)), "a record has changed");
         if header.is_control() {
             continue;
         }
         let is_aborted = aborted.contains(&header.base_offset);
         for (offset, record) in &was {
-            let superseded = |last: &BTreeMap<Bytes, i64>| {
+            let superseded = |last: &SortedMap<Bytes, i64>| {
                 record.key.as_ref().is_none_or(|key| last.get(key).is_some_and(|last| last > offset))
             };
             let tombstone = record.value.is_none() && is_over;

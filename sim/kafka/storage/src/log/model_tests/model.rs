@@ -1,9 +1,8 @@
 //! A reference model of a log's expected content.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::BatchView;
 use trial_node::{LeaderEpoch, Offset, ProducerEpoch, ProducerId};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::{Batch, BatchBuilder, Compression};
 
 use crate::leader_epoch::LeaderEpochCache;
@@ -157,7 +156,7 @@ impl Model {
 }
 
 /// Rebuilds producer state from the batches.
-pub(super) fn producers(batches: &[Batch]) -> BTreeMap<ProducerId, Producer> {
+pub(super) fn producers(batches: &[Batch]) -> SortedMap<ProducerId, Producer> {
     let mut manager = ProducerStateManager::default();
     for batch in batches {
         manager.update(batch.header(), batch.header().is_control().then_some(batch));
@@ -165,7 +164,7 @@ pub(super) fn producers(batches: &[Batch]) -> BTreeMap<ProducerId, Producer> {
     last_of_each(&manager)
 }
 
-pub(super) fn last_of_each(manager: &ProducerStateManager) -> BTreeMap<ProducerId, Producer> {
+pub(super) fn last_of_each(manager: &ProducerStateManager) -> SortedMap<ProducerId, Producer> {
     let last = |entry: &ProducerStateEntry| {
         // Kafka's snapshots keep only one timestamp per producer, and a later marker overwrites the batch's.
         let batch = entry.last_batch().map(|batch| BatchMetadata { timestamp: 0, ..*batch });
@@ -198,7 +197,7 @@ fn commits(marker: &Batch) -> bool {
 }
 
 /// The first offsets of the batches that belong to aborted transactions.
-pub(super) fn aborted(batches: &[Batch]) -> BTreeSet<i64> {
+pub(super) fn aborted(batches: &[Batch]) -> SortedSet<i64> {
     let txns = transactions(batches);
     let is_aborted = |batch: &&Batch| {
         let header = batch.header();
@@ -214,9 +213,9 @@ pub(super) fn aborted(batches: &[Batch]) -> BTreeSet<i64> {
 
 /// Returns the final value of each key for a `read_committed` consumer that reads `start..stable`. A
 /// tombstone removes its key, and records without keys are ignored.
-pub(super) fn values(batches: &[Batch], start: Offset, stable: Offset) -> BTreeMap<Vec<u8>, Vec<u8>> {
+pub(super) fn values(batches: &[Batch], start: Offset, stable: Offset) -> SortedMap<Vec<u8>, Vec<u8>> {
     let aborted = aborted(batches);
-    let mut values = BTreeMap::new();
+    let mut values = SortedMap::new();
     for batch in batches {
         if batch.header().is_control() || aborted.contains(&batch.header().base_offset) {
             continue;

@@ -8,12 +8,13 @@ mod group;
 mod putting;
 mod subscription;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::consumer::{CommitId, Consumer};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Settings, SinkRecord, SinkTask};
 use trial_node::{ConnId, Input, Io, Now, Offset, Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 use trial_workloads::conn_of;
 
@@ -41,7 +42,7 @@ pub(super) struct SinkRun {
     dead_letters: Option<DeadLetters>,
 
     /// The assigned partitions, by their index in the consumer.
-    partitions: BTreeMap<usize, Partition>,
+    partitions: SortedMap<usize, Partition>,
     is_assigned: bool,
     /// True while the consumer's partitions are paused.
     is_held: bool,
@@ -83,7 +84,7 @@ impl SinkRun {
             subscription: Subscription::new(&setup, &sink),
             topics: TopicAdmin::new(setup.admin(&setup.consumer_properties())?),
             dead_letters: DeadLetters::new(&setup, &sink)?,
-            partitions: BTreeMap::new(),
+            partitions: SortedMap::new(),
             is_assigned: false,
             is_held: false,
             revocation: None,

@@ -3,6 +3,7 @@
 use trial_client::consumer::Consumer;
 use trial_connector::{Pattern, Settings};
 use trial_node::{Now, Span, Time};
+use trial_sorted::Sort;
 use trial_wire::TopicName;
 
 use crate::task::config::{Setup, SinkSettings};
@@ -48,7 +49,7 @@ impl Subscription {
         self.list_at = Some(now.mono + self.list_interval);
         self.has_listed = true;
         listed.retain(|name| pattern.matches(name));
-        listed.sort();
+        listed.stable_sort();
         if !listed.is_empty() && listed != self.topics {
             consumer.subscribe(&listed);
             self.topics = listed;

@@ -5,13 +5,14 @@ mod sending;
 mod submitted;
 mod transactions;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_client::network::TopicSlot;
 use trial_client::producer::{Producer, ProducerTransactionState};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Settings, SourceOffsets, SourceRecord, SourceTask};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_sorted::SortedMap;
 use trial_wire::{ErrorCode, TopicName};
 use trial_workloads::conn_of;
 
@@ -37,7 +38,7 @@ pub(super) struct SourceRun {
     task: Option<Box<dyn SourceTask>>,
     pipeline: Pipeline,
     producer: Producer,
-    slots: BTreeMap<TopicName, TopicSlot>,
+    slots: SortedMap<TopicName, TopicSlot>,
     topics: TopicAdmin,
     creation: CreationGroups,
     /// The records of the last poll that the producer has not taken.
@@ -84,7 +85,7 @@ impl SourceRun {
             task: None,
             pipeline: Pipeline::new(&setup),
             producer,
-            slots: BTreeMap::new(),
+            slots: SortedMap::new(),
             topics: TopicAdmin::new(admin),
             creation: source.creation,
             backlog: VecDeque::new(),

@@ -1,9 +1,10 @@
 //! Tracks a source's records until they are acknowledged, and finds the offsets that are safe to commit.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use trial_connector::{Acknowledged, SourceOffset, SourceOffsets, SourcePartition};
 use trial_node::{Offset, TopicPartition};
+use trial_sorted::SortedMap;
 
 /// A token has the index of its record's lane above these bits, and the record's number in the lane below.
 const NUMBER_BITS: u32 = 40;
@@ -12,7 +13,7 @@ const NUMBER_BITS: u32 = 40;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Submitted {
     lanes: Vec<Lane>,
-    indexes: BTreeMap<SourcePartition, usize>,
+    indexes: SortedMap<SourcePartition, usize>,
     /// The lane of the last record. The next one mostly has the same.
     last: usize,
     unacknowledged: usize,

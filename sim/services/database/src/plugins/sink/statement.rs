@@ -1,9 +1,8 @@
 //! Turns a record into a statement.
 
-use std::collections::BTreeMap;
-
 use trial_connector::{ConnectError, Data, Record};
 use trial_formats::Datum;
+use trial_sorted::SortedMap;
 
 use super::{Dialect, KeyMode, SinkSettings};
 use crate::protocol::{Action, Origin, Statement};
@@ -34,7 +33,7 @@ impl SinkSettings {
             action,
             table: self.table_of(record.topic.as_str()),
             key: key.iter().map(|(name, _)| name.clone()).collect(),
-            values: BTreeMap::from_iter(others.into_iter().chain(key)),
+            values: SortedMap::from_iter(others.into_iter().chain(key)),
             origin,
         }))
     }

@@ -1,10 +1,9 @@
 //! `sync.group.offsets.enabled`: commits the translated offsets on the target.
 
-use std::collections::BTreeMap;
-
 use trial_client::admin::{AdminCall, Recipient};
 use trial_connector::ConnectError;
 use trial_node::{Io, Now, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::{GroupId, OffsetCommitRequest};
@@ -15,7 +14,7 @@ use crate::connectors::scheduler::{Every, Rounds, raw};
 use crate::{Checkpoint, Side};
 
 /// The last checkpoints of each group.
-pub(super) type Checkpoints = BTreeMap<String, BTreeMap<TopicPartition, Checkpoint>>;
+pub(super) type Checkpoints = SortedMap<String, SortedMap<TopicPartition, Checkpoint>>;
 
 #[derive(Clone, Debug)]
 pub(super) struct GroupSync {

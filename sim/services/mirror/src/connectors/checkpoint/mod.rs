@@ -5,12 +5,12 @@ mod reader;
 mod store;
 mod task;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_client::admin::{AdminCall, OffsetCall, Recipient};
 use trial_connector::{ConnectError, Connector, FixedTasks, Properties};
 use trial_node::{NodeId, Offset, Time, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::ListGroupsRequest;
 use trial_wire::{ResponseKind, StrBytes};
 
@@ -22,7 +22,7 @@ use crate::{FlowSettings, Side};
 const ASSIGNED_GROUPS: &str = "task.assigned.groups";
 
 /// A group's offsets, each with its metadata.
-type Committed = BTreeMap<TopicPartition, (Offset, String)>;
+type Committed = SortedMap<TopicPartition, (Offset, String)>;
 
 pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Connector>, ConnectError> {
     let settings = Arc::clone(&clients.settings);
@@ -74,7 +74,7 @@ impl GroupJobs {
                 of_consumers.map(|it| it.group_id.to_string()).filter(|it| self.settings.copies_group(it)),
             );
         }
-        groups.sort();
+        groups.stable_sort();
         groups.dedup();
         groups
     }

@@ -3,9 +3,8 @@
 //! Each partition has 64 slots, with the newest sync in the first. Slot `n` is at most about `2^n` records behind
 //! the newest, so the further a group lags, the coarser its translation, and the more it reads again (KAFKA-14666).
 
-use std::collections::BTreeMap;
-
 use trial_node::{Offset, TopicPartition};
+use trial_sorted::SortedMap;
 
 use crate::OffsetSync;
 
@@ -13,7 +12,7 @@ const SLOTS: usize = 64;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct SyncStore {
-    partitions: BTreeMap<TopicPartition, Slots>,
+    partitions: SortedMap<TopicPartition, Slots>,
     added: u64,
 }
 

@@ -2,7 +2,6 @@
 //!
 //! It first reads the checkpoints of earlier tasks, so that none goes backwards, and then the offset syncs.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::json;
@@ -11,6 +10,7 @@ use trial_connector::{
     Acknowledged, ConnectError, Machine, MetricSink, SourcePartition, SourceRecord, SourceTask,
 };
 use trial_node::{ConnId, Input, Io, Now, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_workloads::conn_of;
 
 use super::group_sync::{Checkpoints, GroupSync};
@@ -44,7 +44,7 @@ pub(in crate::connectors) struct CheckpointTask {
     group_sync: Option<GroupSync>,
     /// The checkpoints that Connect has not taken yet.
     ready: Vec<SourceRecord>,
-    latencies: BTreeMap<SourcePartition, Statistic>,
+    latencies: SortedMap<SourcePartition, Statistic>,
 }
 
 #[derive(Clone, Debug)]
@@ -110,7 +110,7 @@ impl CheckpointTask {
             is_fetching: false,
             group_sync: settings.sync_group_offsets.map(|_| GroupSync::new(clients)).transpose()?,
             ready: Vec::new(),
-            latencies: BTreeMap::new(),
+            latencies: SortedMap::new(),
             translator: Translator { settings, store: SyncStore::default(), checkpoints: Checkpoints::new() },
         })
     }

@@ -5,13 +5,13 @@ mod acls;
 mod syncs;
 mod task;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use trial_client::admin::{AdminCall, AlterConfig, ConfigTarget, NewTopic};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Connector, FixedTasks, Properties};
 use trial_node::Time;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use trial_wire::{ResponseKind, TopicName};
 
@@ -27,7 +27,7 @@ const STATIC_BROKER_CONFIG: i8 = 4;
 const DEFAULT_CONFIG: i8 = 5;
 
 /// Topics with their numbers of partitions.
-type Topics = BTreeMap<TopicName, i32>;
+type Topics = SortedMap<TopicName, i32>;
 
 pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Connector>, ConnectError> {
     let settings = &clients.settings;

@@ -1,6 +1,5 @@
 //! `MirrorSourceTask`: reads partitions of the source, and hands their records to Connect.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
@@ -12,6 +11,7 @@ use trial_connector::{
     SourcePartition, SourceRecord, SourceTask,
 };
 use trial_node::{ConnId, Input, Io, Now, Offset, Time, TopicPartition};
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::{RecordRef, TopicName};
 use trial_workloads::conn_of;
 
@@ -38,7 +38,7 @@ pub(crate) struct CopyTask {
     consumer: Consumer,
     /// By the consumer's indexes.
     partitions: Vec<Copied>,
-    indexes: BTreeMap<SourcePartition, usize>,
+    indexes: SortedMap<SourcePartition, usize>,
     syncs: Option<SyncWriter>,
     buffer: BytesMut,
 }
@@ -65,7 +65,7 @@ impl CopyTask {
             Some(TopicPartition::new(topic.to_owned(), partition.parse().ok()?))
         };
         let mut assigned = Vec::from_iter(clients.list(ASSIGNED_PARTITIONS).iter().filter_map(parse));
-        assigned.sort();
+        assigned.stable_sort();
         assigned.dedup();
         let partitions = Vec::from_iter(assigned.iter().map(|source| Copied::new(&settings, source)));
 

@@ -1,12 +1,11 @@
 //! Produce in version 3: each record names its formats and schemas, and gets a report of its own.
 
-use std::collections::BTreeSet;
-
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value, json};
 use trial_service::stream::goes_on;
+use trial_sorted::SortedSet;
 use trial_wire::http::StatusCode;
 
 use super::schema::{SchemaChoice, Source, Subject};
@@ -112,7 +111,7 @@ pub(crate) fn batch(call: &mut Call<'_>) -> Reply {
 
 fn read_batch(request: &Request) -> Result<Drafts, ApiError> {
     let Batch { entries } = request.body()?;
-    let ids = BTreeSet::from_iter(entries.iter().filter_map(|entry| entry.id.as_ref()).map(|Loose(id)| id));
+    let ids = SortedSet::from_iter(entries.iter().filter_map(|entry| entry.id.as_ref()).map(|Loose(id)| id));
     if !(1..=ENTRIES_MAX).contains(&entries.len()) {
         return Err(ApiError::InvalidBatch(format!("A batch must have 1 to {ENTRIES_MAX} entries.")));
     }

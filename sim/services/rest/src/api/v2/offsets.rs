@@ -1,13 +1,12 @@
 //! An instance's committed offsets and positions.
 
-use std::collections::BTreeMap;
-
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::admin::AdminCall;
 use trial_client::errors;
 use trial_node::{Offset, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
 
 use super::{check_count, instance, partition, partition_json, partitions_in_body};
@@ -100,7 +99,7 @@ fn prepare_commit(call: &mut Call<'_>) -> Step<Option<AdminCall>> {
     check_count(given.len())?;
     let assignment = instance(call)?.assignment();
 
-    let mut offsets = BTreeMap::new();
+    let mut offsets = SortedMap::new();
     for named in given {
         let partition = partition(&named.topic, named.partition)?;
         // A client would retry an unknown partition until its timeout.

@@ -1,6 +1,5 @@
 //! `GET records`: polls an instance until the response is full or its time is up.
 
-use std::collections::BTreeMap;
 use std::fmt::{Display, Write as _};
 use std::ops::Range;
 
@@ -9,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use serde::de::IgnoredAny;
 use trial_formats::Frame;
 use trial_node::{Span, Time, TopicPartition};
+use trial_sorted::SortedMap;
 use trial_wire::http::StatusCode;
 
 use super::{instance, key};
@@ -36,7 +36,7 @@ pub(crate) struct Reading {
     /// The records so far, with commas between them.
     body: String,
     count: u64,
-    offsets: BTreeMap<TopicPartition, Range<i64>>,
+    offsets: SortedMap<TopicPartition, Range<i64>>,
 }
 
 pub(crate) fn read(call: &mut Call<'_>) -> Reply {
@@ -91,7 +91,7 @@ fn begin(call: &mut Call<'_>) -> Step<Reading> {
         bytes: 0,
         body: String::new(),
         count: 0,
-        offsets: BTreeMap::new(),
+        offsets: SortedMap::new(),
     };
 
     instance.used_until = instance.used_until.max(reading.until);

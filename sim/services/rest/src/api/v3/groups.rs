@@ -1,11 +1,10 @@
 //! Consumer groups of both protocols, their members and the members' partitions.
 
-use std::collections::BTreeSet;
-
 use serde_json::{Value, json};
 use trial_client::admin::{AdminCall, OffsetCall, Recipient};
 use trial_client::consumer::decode_assignment;
 use trial_node::{NodeId, TopicPartition};
+use trial_sorted::SortedSet;
 use trial_wire::messages::consumer_group_describe_response::DescribedGroup as ConsumerGroup;
 use trial_wire::messages::describe_groups_response::DescribedGroup as ClassicGroup;
 use trial_wire::messages::{ConsumerGroupDescribeRequest, DescribeGroupsRequest, GroupId, ListGroupsRequest};
@@ -33,13 +32,13 @@ pub(super) struct Member {
     pub id: StrBytes,
     pub instance_id: Option<StrBytes>,
     pub client_id: StrBytes,
-    pub partitions: BTreeSet<TopicPartition>,
+    pub partitions: SortedSet<TopicPartition>,
 }
 
 pub(crate) fn groups(call: &mut Call<'_>) -> Reply {
     let cluster = Cluster::in_path(call)?;
     let ids = match call.request.segment("{group}") {
-        Some(id) => BTreeSet::from([kafka::text(id)?]),
+        Some(id) => SortedSet::from([kafka::text(id)?]),
         None => list_ids(call)?,
     };
     let find_coordinator = |id: &StrBytes| AdminCall::Offsets(OffsetCall::FindCoordinator(id.clone()));
@@ -120,12 +119,12 @@ pub(super) fn by_partition<'a>(
 }
 
 /// Each broker knows only the groups that it coordinates.
-fn list_ids(call: &mut Call<'_>) -> Step<BTreeSet<StrBytes>> {
+fn list_ids(call: &mut Call<'_>) -> Step<SortedSet<StrBytes>> {
     let brokers = kafka::cluster(call)?.brokers;
     let calls =
         brokers.iter().map(|it| raw(Recipient::Broker(NodeId(it.node_id.0)), ListGroupsRequest::default()));
 
-    let mut ids = BTreeSet::new();
+    let mut ids = SortedSet::new();
     for listed in call.kafka_all(&Vec::from_iter(calls))? {
         let listed = response!(ListGroups, listed);
         ApiError::check(listed.error_code, None)?;
@@ -193,7 +192,7 @@ impl Group {
             "is_mixed_consumer_group": group.members.iter().any(|member| member.member_type == CLASSIC_MEMBER),
         });
         let members = group.members.into_iter().map(|member| {
-            let mut partitions = BTreeSet::new();
+            let mut partitions = SortedSet::new();
             for topic in member.assignment.topic_partitions {
                 let named = |partition| TopicPartition { topic: topic.topic_name.clone(), partition };
                 partitions.extend(topic.partitions.iter().copied().map(named));

@@ -1,10 +1,9 @@
 //! Lists, creates, grows and deletes topics.
 
-use std::collections::BTreeMap;
-
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::admin::{AdminCall, Recipient};
+use trial_sorted::SortedMap;
 use trial_wire::http::StatusCode;
 use trial_wire::messages::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig,
@@ -26,7 +25,7 @@ struct NewTopic {
     topic_name: String,
     partitions_count: Option<Loose<i32>>,
     replication_factor: Option<Loose<i16>>,
-    replicas_assignments: Option<BTreeMap<i32, Vec<i32>>>,
+    replicas_assignments: Option<SortedMap<i32, Vec<i32>>>,
     configs: Option<Vec<NewConfig>>,
     validate_only: Option<Loose<bool>>,
 }

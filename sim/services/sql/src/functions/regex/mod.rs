@@ -2,9 +2,8 @@
 
 mod translate;
 
-use std::collections::BTreeMap;
-
 use fancy_regex::{Captures, RegexBuilder};
+use trial_sorted::SortedMap;
 use trial_streams::Value;
 
 use super::Kind::*;
@@ -24,7 +23,7 @@ pub(super) static FUNCTIONS: &[Function] = &[
 #[derive(Debug)]
 pub(super) struct Regex {
     engine: fancy_regex::Regex,
-    names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
 }
 
 type Found<'t> = Result<Captures<'t, str>, &'static str>;

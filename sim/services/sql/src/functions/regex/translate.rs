@@ -3,7 +3,7 @@
 //! The two syntaxes look alike and often mean different things. So the result uses no flags and no shorthand:
 //! every character, class and anchor is spelled out.
 
-use std::collections::BTreeMap;
+use trial_sorted::SortedMap;
 
 const NESTING_MAX: usize = 50;
 const LINE_ENDS: &str = r"\n\r\x{85}\x{2028}\x{2029}";
@@ -46,7 +46,7 @@ type Result<T> = std::result::Result<T, String>;
 pub struct RegexTranslation {
     pub pattern: String,
     /// The numbers of the named groups.
-    pub names: BTreeMap<String, usize>,
+    pub names: SortedMap<String, usize>,
     /// A back reference ignores the case of all letters, not only of ASCII.
     pub has_unicode_reference: bool,
 }
@@ -107,7 +107,7 @@ struct Reader<'a> {
     rest: &'a str,
     flags: Flags,
     groups: usize,
-    names: BTreeMap<String, usize>,
+    names: SortedMap<String, usize>,
     has_unicode_reference: bool,
     depth: usize,
 }

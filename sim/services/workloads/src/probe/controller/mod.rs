@@ -8,10 +8,9 @@ mod brokers;
 mod mirror;
 mod quorum;
 
-use std::collections::BTreeMap;
-
 use trial_metadata::{LeaderRecoveryState, TopicImage};
 use trial_node::{Endpoint, NodeId, Rng, Span};
+use trial_sorted::SortedMap;
 use trial_wire::messages::DescribeClusterRequest;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
@@ -34,7 +33,7 @@ type Versioned = (i16, RequestKind);
 #[derive(Clone, Debug, Default)]
 pub(super) struct ControllerWalk {
     /// The voters' controller listeners, once a DescribeQuorum has told them.
-    voters: BTreeMap<NodeId, Endpoint>,
+    voters: SortedMap<NodeId, Endpoint>,
     cluster_id: Option<StrBytes>,
     mirror: Mirror,
     visit: Option<Visit>,

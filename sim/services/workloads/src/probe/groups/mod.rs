@@ -11,9 +11,8 @@ mod offsets;
 mod operator;
 mod scene;
 
-use std::collections::BTreeMap;
-
 use trial_node::{Rng, Span};
+use trial_sorted::SortedMap;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
 use super::walk::{Address, Ask, Move, Turn, Walk};
@@ -30,7 +29,7 @@ pub(super) struct GroupWalk {
     scene: Option<Scene>,
     operator: Operator,
     /// The member for which each lane has asked.
-    asking: BTreeMap<usize, Ticket>,
+    asking: SortedMap<usize, Ticket>,
     /// The lanes that have paused since their last request.
     rested: [bool; LANES],
 }

@@ -1,8 +1,7 @@
 //! Keeps a producer's sequence numbers, and builds its batches and markers.
 
-use std::collections::BTreeMap;
-
 use trial_node::Rng;
+use trial_sorted::SortedMap;
 use trial_wire::messages::describe_producers_request::TopicRequest;
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
@@ -29,7 +28,7 @@ pub(super) struct Sent {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sequences {
     /// The latest accepted batches of each partition, oldest first.
-    accepted: BTreeMap<i32, Vec<Sent>>,
+    accepted: SortedMap<i32, Vec<Sent>>,
     /// A partition that has refused the sequence that seemed right.
     lost: Option<i32>,
 }

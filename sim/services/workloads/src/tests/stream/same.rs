@@ -166,7 +166,7 @@ fn case() -> impl Strategy<Value = Case> {
 /// Returns the values a stream sent, by record number. Every record must have been acknowledged or rejected
 /// up front.
 fn values(bench: &Bench<ClientNode>, rate: Rate) -> Vec<Bytes> {
-    let mut values = BTreeMap::new();
+    let mut values = SortedMap::new();
     let number = |at: Time| (at.since(seconds(1)).0 * rate.records).div_ceil(rate.per.0);
     for measure in &bench.world.measures {
         match measure {
@@ -205,7 +205,7 @@ proptest! {
         if reuse && !told {
             corpus.truncate(1);
         }
-        let mut config: BTreeMap<String, String> =
+        let mut config: SortedMap<String, String> =
             case.config.iter().map(|(name, value)| (name.to_string(), value.clone())).collect();
         if reuse {
             // Different timestamps would compress to different sizes.

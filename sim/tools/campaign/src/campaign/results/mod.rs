@@ -5,7 +5,6 @@
 mod parting;
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -13,6 +12,7 @@ use trial_node::Property;
 use trial_reports::{ResultSet, RunRecord};
 use trial_scenarios::Services;
 use trial_service::Manifest;
+use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;
 
 use super::Campaign;
@@ -38,7 +38,7 @@ pub(super) struct RunResult {
 }
 
 /// A run's results, under the key that their service has in its record.
-pub(super) type RunResults = BTreeMap<String, Vec<RunResult>>;
+pub(super) type RunResults = SortedMap<String, Vec<RunResult>>;
 
 /// Lists a run's results, unless it ended before its services had caught up.
 pub(super) fn of_run(record: &RunRecord) -> RunResults {
@@ -90,7 +90,7 @@ pub struct ResultTotals {
     /// The two most common results side by side.
     parting: Option<Parting>,
     #[serde(skip)]
-    inputs: BTreeMap<String, SameInput>,
+    inputs: SortedMap<String, SameInput>,
 }
 
 #[derive(Debug, Default)]
@@ -99,7 +99,7 @@ struct SameInput {
     /// The first run's partitions.
     placement: Option<String>,
     other_partitions: bool,
-    results: BTreeMap<String, SameResult>,
+    results: SortedMap<String, SameResult>,
 }
 
 /// The runs with one result, and the first of them.
@@ -111,7 +111,7 @@ struct SameResult {
 }
 
 impl ResultTotals {
-    pub(super) fn add_run(all: &mut BTreeMap<&'static str, Vec<ResultTotals>>, entry: &Entry) {
+    pub(super) fn add_run(all: &mut SortedMap<&'static str, Vec<ResultTotals>>, entry: &Entry) {
         for service in Services::built_in().manifests() {
             let Some(results) = entry.facts.results.get(service.plural) else { continue };
             let totals = all.entry(service.plural).or_default();
@@ -156,7 +156,7 @@ impl ResultTotals {
 
     fn two_most_common(&self) -> Option<[SameResult; 2]> {
         let mut results = Vec::from_iter(self.usual_input()?.results.values());
-        results.sort_by_key(|result| (Reverse(result.runs), result.seed));
+        results.stable_sort_by_key(|result| (Reverse(result.runs), result.seed));
         results.first_chunk().map(|two| two.map(SameResult::clone))
     }
 }

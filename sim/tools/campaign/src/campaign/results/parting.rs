@@ -1,10 +1,10 @@
 //! Puts two results side by side.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::Serialize;
 use trial_reports::{ResultRow, ResultSet};
+use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 /// The characters per line in each of the two columns.
@@ -59,7 +59,7 @@ fn lacking<'a>(rows: &'a [ResultRow], others: &'a [ResultRow]) -> Vec<&'a Result
 /// Subtracts one multiset from another.
 fn without<'a>(rows: &[&'a ResultRow], others: &[&'a ResultRow], by_time: bool) -> Vec<&'a ResultRow> {
     let identity = |row: &'a ResultRow| (&row.key, &row.value, by_time.then_some(row.timestamp_ms));
-    let mut copies = BTreeMap::<_, i64>::new();
+    let mut copies = SortedMap::<_, i64>::new();
     others.iter().for_each(|row| *copies.entry(identity(row)).or_default() += 1);
     let rest = rows
         .iter()

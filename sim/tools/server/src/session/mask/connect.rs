@@ -46,14 +46,14 @@ fn mask_value(name: &str, value: &mut Value, mask: &Mask) {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeMap;
 
+    use trial_sorted::SortedMap;
     use trial_wire::http::Method;
 
     use super::*;
 
     fn masked(target: &str, body: &'static str) -> String {
-        let mask = Mask::standing_in(&BTreeMap::from([("alice".to_owned(), "wonder".to_owned())]));
+        let mask = Mask::standing_in(&SortedMap::from([("alice".to_owned(), "wonder".to_owned())]));
         let mut request = HttpRequest::new(Method::PUT, target, body);
         mask_connectors(&mut request, &mask);
         String::from_utf8(request.body.into()).unwrap()

@@ -10,12 +10,11 @@ mod scram;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-
 use bytes::Bytes;
 use trial_node::{ConnId, Input};
 use trial_scenarios::secret::{HIDDEN, Mask};
 use trial_security::SaslMechanism;
+use trial_sorted::SortedMap;
 use trial_wire::http::HttpRequest;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
@@ -34,9 +33,9 @@ pub struct Password {
 impl Password {
     /// Pairs the passwords that clients know with those of the recorded scenario, by user.
     pub fn pair(
-        real: &BTreeMap<String, String>,
-        recorded: &BTreeMap<String, String>,
-    ) -> BTreeMap<String, Password> {
+        real: &SortedMap<String, String>,
+        recorded: &SortedMap<String, String>,
+    ) -> SortedMap<String, Password> {
         let pair = |(user, real): (&String, &String)| {
             Some((user.clone(), Password { real: real.clone(), stand_in: recorded.get(user)?.clone() }))
         };
@@ -47,9 +46,9 @@ impl Password {
 /// Rewrites the requests and responses that hold secrets.
 #[derive(Debug, Default)]
 pub(super) struct Masker {
-    users: BTreeMap<String, Password>,
+    users: SortedMap<String, Password>,
     keys: Keys,
-    logins: BTreeMap<ConnId, Login>,
+    logins: SortedMap<ConnId, Login>,
 }
 
 /// The login that a connection's last handshake asked for.
@@ -63,7 +62,7 @@ enum Login {
 }
 
 impl Masker {
-    pub fn new(users: BTreeMap<String, Password>) -> Masker {
+    pub fn new(users: SortedMap<String, Password>) -> Masker {
         Masker { users, ..Masker::default() }
     }
 
@@ -150,7 +149,7 @@ impl Login {
 }
 
 /// Masks a PLAIN token. It keeps its form, so that the broker finds the same fault with it.
-fn plain(token: &[u8], users: &BTreeMap<String, Password>) -> Bytes {
+fn plain(token: &[u8], users: &SortedMap<String, Password>) -> Bytes {
     let Ok(text) = str::from_utf8(token) else { return Bytes::from_static(&[0xff]) };
     let parts: Vec<&str> = text.splitn(4, '\0').collect();
     let mut masked: Vec<&str> = parts.iter().map(|part| if part.is_empty() { "" } else { HIDDEN }).collect();

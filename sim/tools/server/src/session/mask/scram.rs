@@ -2,13 +2,12 @@
 //!
 //! Both exchanges share their nonces, salt and iteration count, so only the proof and the signature differ.
 
-use std::collections::BTreeMap;
-
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use trial_security::scram::{MAX_ITERATIONS, MIN_ITERATIONS, ScramClient, ScramServer};
 use trial_security::{SaslServerStep, ScramCredential, ScramMechanism};
+use trial_sorted::SortedMap;
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 
 use super::{HIDDEN, Password};
@@ -16,7 +15,7 @@ use super::{HIDDEN, Password};
 /// The credentials that clients have sent with AlterUserScramCredentials, by user. The cluster may have refused or
 /// replaced any of them, so each has its own stand-in, and the cluster decides.
 #[derive(Debug, Default)]
-pub(super) struct Keys(BTreeMap<String, Vec<Key>>);
+pub(super) struct Keys(SortedMap<String, Vec<Key>>);
 
 #[derive(Clone, Debug)]
 struct Key {
@@ -71,7 +70,12 @@ impl Exchange {
     }
 
     /// Returns the message to send in place of the client's, or `None` if the login is to fail.
-    pub fn token(&mut self, message: &str, users: &BTreeMap<String, Password>, keys: &Keys) -> Option<Bytes> {
+    pub fn token(
+        &mut self,
+        message: &str,
+        users: &SortedMap<String, Password>,
+        keys: &Keys,
+    ) -> Option<Bytes> {
         match self.first.take() {
             None => self.begin(message),
             Some(first) => self.prove(&first, message, users, keys),
@@ -106,7 +110,7 @@ impl Exchange {
         &mut self,
         first: &ClientFirst,
         proof: &str,
-        users: &BTreeMap<String, Password>,
+        users: &SortedMap<String, Password>,
         keys: &Keys,
     ) -> Option<Bytes> {
         let challenge = self.challenge.take()?;

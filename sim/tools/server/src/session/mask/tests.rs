@@ -31,7 +31,7 @@ impl Credentials for Alice {
 
 fn masker() -> Masker {
     let password = Password { real: "right".to_owned(), stand_in: "stand-in".to_owned() };
-    Masker::new(BTreeMap::from([("alice".to_owned(), password)]))
+    Masker::new(SortedMap::from([("alice".to_owned(), password)]))
 }
 
 fn shake_hands(masker: &mut Masker, mechanism: &'static str) {

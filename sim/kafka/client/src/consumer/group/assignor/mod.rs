@@ -8,9 +8,8 @@ mod range;
 mod round_robin;
 mod sticky;
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::TopicPartition;
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::{StrBytes, TopicName};
 
 use super::embedded::{self, Subscription};
@@ -59,7 +58,7 @@ pub(super) struct Member {
     id: StrBytes,
     instance_id: Option<StrBytes>,
     /// The subscribed topics.
-    pub topics: BTreeSet<TopicName>,
+    pub topics: SortedSet<TopicName>,
     /// The partitions the member owned in `generation`.
     owned: Vec<TopicPartition>,
     generation: i32,
@@ -93,10 +92,10 @@ impl Member {
 pub(super) fn assign(
     assignor: Assignor,
     members: &[Member],
-    counts: &BTreeMap<TopicName, usize>,
+    counts: &SortedMap<TopicName, usize>,
 ) -> Vec<Vec<TopicPartition>> {
     let mut order: Vec<usize> = (0..members.len()).collect();
-    order.sort_by_key(|member| members[*member].rank());
+    order.stable_sort_by_key(|member| members[*member].rank());
     let ranked: Vec<&Member> = order.iter().map(|member| &members[*member]).collect();
     let assigned = match assignor {
         Assignor::Range => range::assign(&ranked, counts),
@@ -111,14 +110,14 @@ pub(super) fn assign(
     };
     let mut by_member = vec![Vec::new(); members.len()];
     for (member, mut partitions) in order.into_iter().zip(assigned) {
-        partitions.sort();
+        partitions.stable_sort();
         by_member[member] = partitions;
     }
     by_member
 }
 
 /// Iterates over all partitions in order.
-fn partitions(counts: &BTreeMap<TopicName, usize>) -> impl Iterator<Item = TopicPartition> + '_ {
+fn partitions(counts: &SortedMap<TopicName, usize>) -> impl Iterator<Item = TopicPartition> + '_ {
     counts.iter().flat_map(|(topic, count)| {
         (0..*count as i32).map(move |partition| TopicPartition { topic: topic.clone(), partition })
     })

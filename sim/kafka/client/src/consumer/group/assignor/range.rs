@@ -1,8 +1,7 @@
 //! Kafka's RangeAssignor: splits each topic into contiguous ranges of partitions.
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicPartition;
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 use super::Member;
@@ -10,7 +9,7 @@ use super::Member;
 /// Gives each subscriber an equal, contiguous range of a topic's partitions. If they do not divide evenly,
 /// the first subscribers get one extra. Topics with the same partition count and subscribers are assigned
 /// alike, so co-partitioned data goes to the same member.
-pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
+pub(super) fn assign(members: &[&Member], counts: &SortedMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
     let mut assigned = vec![Vec::new(); members.len()];
     for (topic, count) in counts {
         let subscribers: Vec<usize> =

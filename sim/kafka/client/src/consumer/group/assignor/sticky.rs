@@ -1,15 +1,14 @@
 //! Kafka's StickyAssignor: balances partitions while moving as few as possible (KIP-54).
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicPartition;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::TopicName;
 
 use super::Member;
 
 /// Leaves partitions with their owners and gives unowned ones to the least loaded subscriber. Then moves
 /// partitions one at a time while an owner has at least two more than another eligible member.
-pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
+pub(super) fn assign(members: &[&Member], counts: &SortedMap<TopicName, usize>) -> Vec<Vec<TopicPartition>> {
     let mut assigned: Vec<Vec<TopicPartition>> = vec![Vec::new(); members.len()];
     let owners = owners(members);
     let mut free = Vec::new();
@@ -21,7 +20,9 @@ pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -
         }
     }
     // Assign partitions with the fewest subscribers first; the rest can even out the result.
-    free.sort_by_cached_key(|tp| members.iter().filter(|member| member.topics.contains(&tp.topic)).count());
+    free.stable_sort_by_cached_key(|tp| {
+        members.iter().filter(|member| member.topics.contains(&tp.topic)).count()
+    });
     for tp in free {
         let subscribers = (0..members.len()).filter(|member| members[*member].topics.contains(&tp.topic));
         if let Some(member) = subscribers.min_by_key(|member| assigned[*member].len()) {
@@ -34,14 +35,14 @@ pub(super) fn assign(members: &[&Member], counts: &BTreeMap<TopicName, usize>) -
 
 /// Maps each partition to its previous owner. If two members claim it, the later generation wins (KIP-792); a
 /// tie yields `None`.
-fn owners(members: &[&Member]) -> BTreeMap<TopicPartition, Option<usize>> {
+fn owners(members: &[&Member]) -> SortedMap<TopicPartition, Option<usize>> {
     #[derive(Clone, Copy)]
     struct Claim {
         generation: i32,
         owner: Option<usize>,
     }
 
-    let mut claims: BTreeMap<TopicPartition, Claim> = BTreeMap::new();
+    let mut claims: SortedMap<TopicPartition, Claim> = SortedMap::new();
     for (index, member) in members.iter().enumerate() {
         for tp in &member.owned {
             let claim = Claim { generation: member.generation, owner: Some(index) };
@@ -59,7 +60,7 @@ fn owners(members: &[&Member]) -> BTreeMap<TopicPartition, Option<usize>> {
 /// Moves one partition to a less loaded member. Returns false if no move improves the balance.
 fn move_one(members: &[&Member], assigned: &mut [Vec<TopicPartition>]) -> bool {
     let mut takers: Vec<usize> = (0..members.len()).collect();
-    takers.sort_by_key(|member| assigned[*member].len());
+    takers.stable_sort_by_key(|member| assigned[*member].len());
     for taker in &takers {
         for giver in takers.iter().rev() {
             if assigned[*giver].len() < assigned[*taker].len() + 2 {

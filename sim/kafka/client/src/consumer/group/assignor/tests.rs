@@ -1,4 +1,5 @@
 use proptest::prelude::*;
+use trial_sorted::Sort;
 
 use super::*;
 
@@ -20,7 +21,7 @@ fn tp(topic: usize, partition: i32) -> TopicPartition {
     TopicPartition { topic: name(topic), partition }
 }
 
-fn counts(of: &[usize]) -> BTreeMap<TopicName, usize> {
+fn counts(of: &[usize]) -> SortedMap<TopicName, usize> {
     of.iter().enumerate().map(|(topic, count)| (name(topic), *count)).collect()
 }
 
@@ -85,7 +86,7 @@ fn moving_partition_is_unassigned_for_one_generation() {
 }
 
 /// Generates topics, and members with arbitrary subscriptions and ownership claims.
-fn any_group() -> impl Strategy<Value = (Vec<Member>, BTreeMap<TopicName, usize>)> {
+fn any_group() -> impl Strategy<Value = (Vec<Member>, SortedMap<TopicName, usize>)> {
     let owned = proptest::collection::btree_set((0..4usize, 0..8i32), 0..10);
     let any_member = (proptest::collection::btree_set(0..4usize, 1..5), owned, 0..3i32, any::<bool>());
     let members = proptest::collection::vec(any_member, 1..7);
@@ -107,7 +108,7 @@ proptest! {
         for assignor in [Assignor::Range, Assignor::RoundRobin, Assignor::Sticky] {
             let assigned = assign(assignor, &members, &counts);
             let mut given: Vec<&TopicPartition> = assigned.iter().flatten().collect();
-            given.sort();
+            given.stable_sort();
             let all: Vec<TopicPartition> = partitions(&counts)
                 .filter(|tp| members.iter().any(|member| member.topics.contains(&tp.topic)))
                 .collect();
@@ -172,7 +173,7 @@ proptest! {
         for round in 0..3 {
             let assigned = assign(Assignor::CooperativeSticky, &members, &counts);
             let mut given: Vec<&TopicPartition> = assigned.iter().flatten().collect();
-            given.sort();
+            given.stable_sort();
             let before = given.len();
             given.dedup();
             prop_assert_eq!(before, given.len());

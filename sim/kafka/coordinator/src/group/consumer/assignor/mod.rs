@@ -3,9 +3,8 @@
 //! An assignor is a pure function of the subscriptions, the topics and the previous target assignment. It
 //! assigns each partition of a subscribed topic to exactly one subscriber.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::TopicIdPartition;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::Uuid;
 
 use crate::group::ServerAssignor;
@@ -13,7 +12,7 @@ use crate::group::ServerAssignor;
 mod range;
 mod uniform;
 
-pub(in crate::group) type Partitions = BTreeSet<TopicIdPartition>;
+pub(in crate::group) type Partitions = SortedSet<TopicIdPartition>;
 
 /// An assignor's view of a member.
 #[derive(Clone, Debug)]
@@ -21,16 +20,16 @@ pub(super) struct Subscriber<'a> {
     /// `group.instance.id`, if the member is static (KIP-345).
     pub(super) instance_id: Option<&'a str>,
     /// The subscribed topics. All are present in `PartitionCounts`.
-    pub(super) topics: BTreeSet<Uuid>,
+    pub(super) topics: SortedSet<Uuid>,
     /// The member's previous target assignment.
     pub(super) target: &'a Partitions,
 }
 
 /// The members of a group by member id.
-pub(super) type Subscribers<'a> = BTreeMap<&'a str, Subscriber<'a>>;
+pub(super) type Subscribers<'a> = SortedMap<&'a str, Subscriber<'a>>;
 
 /// The partition count of each subscribed topic.
-pub(super) type PartitionCounts = BTreeMap<Uuid, i32>;
+pub(super) type PartitionCounts = SortedMap<Uuid, i32>;
 
 impl ServerAssignor {
     /// Computes each member's target assignment.
@@ -38,7 +37,7 @@ impl ServerAssignor {
         self,
         members: &Subscribers<'a>,
         topics: &PartitionCounts,
-    ) -> BTreeMap<&'a str, Partitions> {
+    ) -> SortedMap<&'a str, Partitions> {
         match self {
             ServerAssignor::Uniform => uniform::assign(members, topics),
             ServerAssignor::Range => range::assign(members, topics),

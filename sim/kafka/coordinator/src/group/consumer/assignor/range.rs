@@ -1,8 +1,7 @@
 //! The range assignor, which gives each subscriber a contiguous range of a topic's partitions.
 
-use std::collections::BTreeMap;
-
 use trial_node::TopicIdPartition;
+use trial_sorted::{Sort, SortedMap};
 
 use super::{PartitionCounts, Partitions, Subscribers};
 
@@ -13,11 +12,11 @@ use super::{PartitionCounts, Partitions, Subscribers};
 pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,
-) -> BTreeMap<&'a str, Partitions> {
+) -> SortedMap<&'a str, Partitions> {
     let mut ordered: Vec<_> = members.iter().collect();
-    ordered.sort_by_key(|(id, member)| (member.instance_id.is_none(), member.instance_id, **id));
+    ordered.stable_sort_by_key(|(id, member)| (member.instance_id.is_none(), member.instance_id, **id));
 
-    let mut assignment: BTreeMap<&str, Partitions> =
+    let mut assignment: SortedMap<&str, Partitions> =
         members.keys().map(|id| (*id, Partitions::new())).collect();
     for (&topic_id, &partitions) in topics {
         let subscribers: Vec<&str> = ordered

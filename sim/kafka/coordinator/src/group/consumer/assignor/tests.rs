@@ -14,7 +14,7 @@ fn set(partitions: &[(u8, i32)]) -> Partitions {
     partitions.iter().map(|&(n, partition)| TopicIdPartition { topic_id: topic(n), partition }).collect()
 }
 
-type Members = BTreeMap<String, (Option<String>, BTreeSet<Uuid>, Partitions)>;
+type Members = SortedMap<String, (Option<String>, SortedSet<Uuid>, Partitions)>;
 
 fn subscribers(members: &Members) -> Subscribers<'_> {
     members
@@ -27,7 +27,7 @@ fn subscribers(members: &Members) -> Subscribers<'_> {
 }
 
 fn members(ids: &[&str], topics: &PartitionCounts) -> Members {
-    let topics: BTreeSet<Uuid> = topics.keys().copied().collect();
+    let topics: SortedSet<Uuid> = topics.keys().copied().collect();
     ids.iter().map(|id| ((*id).to_owned(), (None, topics.clone(), Partitions::new()))).collect()
 }
 
@@ -66,7 +66,7 @@ fn sole_subscriber_of_a_topic_gets_fewer_shared_partitions() {
 }
 
 /// Asserts that every subscribed partition has exactly one owner, which subscribes to its topic.
-fn assert_complete(assignment: &BTreeMap<&str, Partitions>, members: &Members, topics: &PartitionCounts) {
+fn assert_complete(assignment: &SortedMap<&str, Partitions>, members: &Members, topics: &PartitionCounts) {
     let mut owned = Partitions::new();
     for (id, partitions) in assignment {
         for &partition in partitions {
@@ -84,7 +84,7 @@ fn assert_complete(assignment: &BTreeMap<&str, Partitions>, members: &Members, t
 
 /// Runs the assignor and stores the result as the members' target.
 fn settle(members: &mut Members, assignor: ServerAssignor, topics: &PartitionCounts) {
-    let assignment: BTreeMap<String, Partitions> = assignor
+    let assignment: SortedMap<String, Partitions> = assignor
         .assign(&subscribers(members), topics)
         .into_iter()
         .map(|(id, partitions)| (id.to_owned(), partitions))
@@ -94,8 +94,8 @@ fn settle(members: &mut Members, assignor: ServerAssignor, topics: &PartitionCou
     }
 }
 
-fn load_range(assignment: &BTreeMap<&str, Partitions>) -> (usize, usize) {
-    let loads = || assignment.values().map(BTreeSet::len);
+fn load_range(assignment: &SortedMap<&str, Partitions>) -> (usize, usize) {
+    let loads = || assignment.values().map(SortedSet::len);
     (loads().min().unwrap_or(0), loads().max().unwrap_or(0))
 }
 
@@ -137,7 +137,7 @@ proptest! {
     ) {
         let id = |i: &u8| format!("m{i}");
         let mut topics = counts(&partitions);
-        let all: BTreeSet<Uuid> = topics.keys().copied().collect();
+        let all: SortedSet<Uuid> = topics.keys().copied().collect();
         let mut members: Members = old.iter().map(|i| (id(i), (None, all.clone(), Partitions::new()))).collect();
         settle(&mut members, ServerAssignor::Uniform, &topics);
 

@@ -1,9 +1,9 @@
 //! The uniform assignor, which spreads partitions evenly and keeps assignments sticky.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use trial_node::TopicIdPartition;
+use trial_sorted::{Sort, SortedMap};
 use trial_wire::Uuid;
 
 use super::{PartitionCounts, Partitions, Subscribers};
@@ -20,7 +20,7 @@ use super::{PartitionCounts, Partitions, Subscribers};
 pub(super) fn assign<'a>(
     members: &Subscribers<'a>,
     topics: &PartitionCounts,
-) -> BTreeMap<&'a str, Partitions> {
+) -> SortedMap<&'a str, Partitions> {
     let mut plan = DraftAssignment::new(members, topics);
     for topic in 0..plan.topics.len() {
         plan.keep_and_fill(topic);
@@ -80,7 +80,7 @@ impl<'a> DraftAssignment<'a> {
             .collect();
 
         // Topics with the most partitions per subscriber go first; they are the hardest to balance later.
-        topics.sort_by(|a, b| {
+        topics.stable_sort_by(|a, b| {
             let per_subscriber = |x: &Topic, y: &Topic| x.owners.len() * y.subscribers.len();
             per_subscriber(b, a)
                 .cmp(&per_subscriber(a, b))
@@ -104,7 +104,7 @@ impl<'a> DraftAssignment<'a> {
     /// Moves a topic's partitions to less loaded members and returns the number of moves.
     fn balance(&mut self, topic: usize) -> usize {
         let Topic { subscribers, owners, .. } = &mut self.topics[topic];
-        let mut owned: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+        let mut owned: SortedMap<usize, Vec<usize>> = SortedMap::new();
         for (partition, owner) in owners.iter().enumerate() {
             owned.entry(owner.expect("every partition has an owner")).or_default().push(partition);
         }
@@ -130,7 +130,7 @@ impl<'a> DraftAssignment<'a> {
         moves
     }
 
-    fn finish(self) -> BTreeMap<&'a str, Partitions> {
+    fn finish(self) -> SortedMap<&'a str, Partitions> {
         let mut assignment = vec![Partitions::new(); self.ids.len()];
         for topic in self.topics {
             for (partition, owner) in (0..).zip(topic.owners) {

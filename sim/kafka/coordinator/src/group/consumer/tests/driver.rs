@@ -1,9 +1,8 @@
 //! Test driver that runs a coordinator with a manual clock and a log that commits immediately.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use trial_node::view::CoordinatorEntry;
 use trial_node::{LeaderEpoch, NodeId, Now, Offset, Rng, Span, Time, TopicPartition};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::messages::consumer_group_heartbeat_request::TopicPartitions;
 use trial_wire::messages::{
     ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, ConsumerGroupHeartbeatRequest,
@@ -26,7 +25,7 @@ pub(in crate::group) fn text(text: &str) -> StrBytes {
 
 /// Topics with their partition counts, and a change counter. Topic ids are derived from names.
 #[derive(Clone, Debug, Default)]
-pub(in crate::group) struct Topics(BTreeMap<TopicName, (Uuid, i32)>, i64);
+pub(in crate::group) struct Topics(SortedMap<TopicName, (Uuid, i32)>, i64);
 
 pub(in crate::group) fn topic_id(name: &str) -> Uuid {
     Uuid::from_u128(name.bytes().fold(1, |id, byte| id << 8 | u128::from(byte)))
@@ -76,8 +75,8 @@ pub(in crate::group) struct Driver {
     pub(in crate::group) refuses_appends: bool,
     /// A topic the caller may not describe.
     pub(in crate::group) hidden: Option<&'static str>,
-    members: BTreeSet<String>,
-    answers: BTreeMap<CoordinatorCallId, ResponseKind>,
+    members: SortedSet<String>,
+    answers: SortedMap<CoordinatorCallId, ResponseKind>,
 }
 
 impl Driver {
@@ -93,8 +92,8 @@ impl Driver {
             log: Vec::new(),
             refuses_appends: false,
             hidden: None,
-            members: BTreeSet::new(),
-            answers: BTreeMap::new(),
+            members: SortedSet::new(),
+            answers: SortedMap::new(),
         };
         for (name, partitions) in topics {
             driver.set_topic(name, Some(*partitions));
@@ -168,7 +167,7 @@ impl Driver {
     }
 
     /// The members according to the log.
-    pub(in crate::group) fn members(&self) -> &BTreeSet<String> {
+    pub(in crate::group) fn members(&self) -> &SortedSet<String> {
         &self.members
     }
 
@@ -243,7 +242,7 @@ impl Driver {
     /// Switches to a coordinator loaded from the log. Also checks loading a compacted log.
     pub(in crate::group) fn fail_over(&mut self) {
         let all = self.log.iter().collect::<Vec<_>>();
-        let last: BTreeMap<_, _> =
+        let last: SortedMap<_, _> =
             all.iter().enumerate().map(|(offset, record)| (&record.key, offset)).collect();
         let compacted = |offset: &usize| last[&all[*offset].key] == *offset;
         let whole = load(&self.config, (0..all.len()).map(|offset| all[offset]));

@@ -2,10 +2,9 @@
 //!
 //! No two unfenced members may own the same partition, and every member must end up with a share.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use proptest::prelude::*;
 use trial_node::{Behavior, KafkaVersion, Span};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::ConsumerGroupHeartbeatResponse;
 use trial_wire::{ErrorCode, StrBytes, TopicName};
 
@@ -21,9 +20,9 @@ struct Client {
     instance_id: Option<StrBytes>,
     epoch: i32,
     /// The partitions being consumed.
-    reads: BTreeSet<i32>,
+    reads: SortedSet<i32>,
     /// The last assignment received.
-    assigned: BTreeSet<i32>,
+    assigned: SortedSet<i32>,
     /// True if the last response was lost, so the next heartbeat must include all fields.
     uncertain: bool,
     revokes_slowly: bool,
@@ -52,7 +51,7 @@ impl Client {
     }
 
     fn forget(&mut self) {
-        (self.epoch, self.reads, self.assigned) = (0, BTreeSet::new(), BTreeSet::new());
+        (self.epoch, self.reads, self.assigned) = (0, SortedSet::new(), SortedSet::new());
     }
 
     fn beat(&mut self, driver: &mut Driver, lost: bool) {
@@ -111,7 +110,7 @@ impl Client {
 /// Asserts that no partition has two owners and that unfenced members read only their own.
 fn assert_exclusive(driver: &Driver, clients: &[Client]) {
     let owners = driver.owners();
-    let known: BTreeMap<i32, &str> =
+    let known: SortedMap<i32, &str> =
         owners.iter().map(|(id, _, partition)| (*partition, id.as_str())).collect();
     assert_eq!(known.len(), owners.len(), "{owners:?}");
     for client in clients.iter().filter(|client| driver.members().contains(&client.id)) {
@@ -194,7 +193,7 @@ proptest! {
             assert_exclusive(&driver, &clients);
         }
         let mut read: Vec<i32> = clients.iter().flat_map(|client| client.reads.iter().copied()).collect();
-        read.sort_unstable();
+        read.stable_sort();
         prop_assert_eq!(read, (0..partitions).collect::<Vec<_>>());
         let loads = || clients.iter().map(|client| client.reads.len());
         prop_assert!(loads().max().unwrap() - loads().min().unwrap() <= 1);

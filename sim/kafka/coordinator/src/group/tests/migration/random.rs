@@ -3,10 +3,9 @@
 //!
 //! No partition may have two readers, and every partition must end up with one.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use proptest::prelude::*;
 use trial_node::{Behavior, KafkaFault, Span};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_wire::messages::JoinGroupResponse;
 use trial_wire::messages::join_group_request::JoinGroupRequestProtocol;
 use trial_wire::messages::join_group_response::JoinGroupResponseMember;
@@ -50,9 +49,9 @@ struct Process {
     /// The generation or member epoch; 0 or -1 outside a group.
     epoch: i32,
     state: State,
-    reads: BTreeSet<i32>,
+    reads: SortedSet<i32>,
     /// The last assignment received as a KIP-848 member.
-    told: BTreeSet<i32>,
+    told: SortedSet<i32>,
 }
 
 impl Process {
@@ -66,8 +65,8 @@ impl Process {
             id: StrBytes::new(),
             epoch: 0,
             state: State::Joins,
-            reads: BTreeSet::new(),
-            told: BTreeSet::new(),
+            reads: SortedSet::new(),
+            told: SortedSet::new(),
         };
         process.restart(protocol);
         process
@@ -186,7 +185,7 @@ impl Process {
                     self.take(error);
                 }
                 Some(Ok(assigned)) => {
-                    let assigned: BTreeSet<i32> = assigned.into_iter().collect();
+                    let assigned: SortedSet<i32> = assigned.into_iter().collect();
                     // A member acknowledges a revocation by rejoining (KIP-429).
                     let gives_up = !self.reads.is_subset(&assigned);
                     self.reads = assigned;
@@ -220,7 +219,7 @@ impl Process {
 
     /// Spreads the partitions over the members, withholding any that another member still owns.
     fn assign(&self, members: &[JoinGroupResponseMember]) -> Vec<SyncGroupRequestAssignment> {
-        let owners: BTreeMap<i32, usize> = members
+        let owners: SortedMap<i32, usize> = members
             .iter()
             .enumerate()
             .flat_map(|(index, member)| {
@@ -249,7 +248,7 @@ impl Process {
 
 /// Asserts that no two members allowed to commit read the same partition.
 fn assert_exclusive(driver: &Driver, processes: &[Process]) {
-    let mut readers = BTreeMap::new();
+    let mut readers = SortedMap::new();
     for process in processes.iter().filter(|process| process.is_known(driver)) {
         for partition in &process.reads {
             let other = readers.insert(*partition, &process.id);
@@ -331,7 +330,7 @@ let config = GroupConfig { behavior, consumer_session_timeout: Span::from_secs(1
             assert_exclusive(&driver, &processes);
         }
         let mut read: Vec<i32> = processes.iter().flat_map(|process| process.reads.iter().copied()).collect();
-        read.sort_unstable();
+        read.stable_sort();
         prop_assert_eq!(read, (0..PARTITIONS).collect::<Vec<_>>(), "{:#?}", processes);
         let any_consumer = processes.iter().any(|process| process.protocol == Protocol::Consumer);
         let is_classic = group(&driver).contains("classic true");
