@@ -23,8 +23,8 @@ pub fn kafka_faults(name: &str) -> Result<Vec<KafkaFault>, UnknownKafkaFault> {
 /// # Errors
 /// A message that lists the choices.
 pub fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
-    let others = CauseKind::OTHERS;
-    if let Some(cause) = others.into_iter().find(|cause| cause.name() == dashed(name)) {
+    let (others, standard) = (CauseKind::OTHERS, dashed(name));
+    if let Some(cause) = others.into_iter().find(|cause| cause.name() == standard) {
         return Ok(vec![cause]);
     }
     let faults = kafka_faults(name).map_err(|error| {
@@ -33,7 +33,7 @@ pub fn causes(name: &str) -> Result<Vec<CauseKind>, String> {
         )
     })?;
     let others = others.into_iter().filter(|cause| {
-        matches!((dashed(name).as_str(), cause), ("all", _) | ("kafka-faults", CauseKind::LateEndTxn))
+        matches!((standard.as_str(), cause), ("all", _) | ("kafka-faults", CauseKind::LateEndTxn))
     });
     Ok(faults.into_iter().map(CauseKind::Kafka).chain(others).collect())
 }

@@ -39,22 +39,7 @@ const SYNONYMS: &[(&str, &str)] = &[
 
 /// Finds the name that `written` stands for: in another case, in the singular or plural, or as a synonym.
 pub(crate) fn spelled(written: &str, known: &[&'static str]) -> Option<&'static str> {
-    let find = |matches: &dyn Fn(&str) -> bool| known.iter().copied().find(|name| matches(name));
-    // Nearly all comparisons fail, and the first letter shows that without an allocation.
-    let initial = |name: &str| name.bytes().find(u8::is_ascii_alphanumeric).map(|it| it.to_ascii_lowercase());
-    let own_initial = initial(written);
-    let begins_alike = |name: &str| initial(name) == own_initial;
-    let is_alike = |name: &str| begins_alike(name) && singular(name) == singular(written);
-    let is_synonym = |name: &str| {
-        let mut words = SYNONYMS.iter().filter(|(of, _)| *of == name).flat_map(|(_, words)| words.split(' '));
-        words.any(|word| begins_alike(word) && folded(word) == folded(written))
-    };
-    find(&|name| name == written).or_else(|| find(&is_synonym)).or_else(|| find(&is_alike))
-}
-
-fn singular(name: &str) -> String {
-    let name = folded(name);
-    name.strip_suffix("ies").map_or_else(|| name.trim_end_matches('s').to_owned(), |stem| format!("{stem}y"))
+    trial_text::spelled(written, known, SYNONYMS)
 }
 
 /// Words the error as serde does, which cannot take a list of fields that is made at run time.

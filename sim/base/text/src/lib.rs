@@ -12,5 +12,5 @@ mod span;
 pub mod yaml;
 
 pub use encoding::decode_text;
-pub use nearest::{dashed, folded, nearest};
+pub use nearest::{dashed, folded, nearest, spelled};
 pub use span::Span;

@@ -1,4 +1,4 @@
-//! Finds "did you mean" suggestions for misspelled names.
+//! Finds the names that people mean by other spellings, and suggestions for misspelled ones.
 
 /// Returns the candidate with the smallest edit distance to `name`, breaking ties alphabetically. An edit
 /// inserts, deletes or replaces a character, or swaps two adjacent ones. Returns `None` if the distance
@@ -18,6 +18,27 @@ pub fn folded(name: &str) -> String {
     let mut folded = name.trim().to_ascii_lowercase();
     folded.retain(|letter| !matches!(letter, '_' | ' ' | '-' | '.'));
     folded
+}
+
+/// Finds the name that `written` stands for: in another case, in the singular or plural, or as a synonym. Each row of
+/// `synonyms` has a name, and other words for it with spaces between them.
+pub fn spelled(written: &str, known: &[&'static str], synonyms: &[(&str, &str)]) -> Option<&'static str> {
+    let find = |matches: &dyn Fn(&str) -> bool| known.iter().copied().find(|name| matches(name));
+    // Nearly all comparisons fail, and the first letter shows that without an allocation.
+    let initial = |name: &str| name.bytes().find(u8::is_ascii_alphanumeric).map(|it| it.to_ascii_lowercase());
+    let own_initial = initial(written);
+    let begins_alike = |name: &str| initial(name) == own_initial;
+    let is_alike = |name: &str| begins_alike(name) && singular(name) == singular(written);
+    let is_synonym = |name: &str| {
+        let mut words = synonyms.iter().filter(|(of, _)| *of == name).flat_map(|(_, words)| words.split(' '));
+        words.any(|word| begins_alike(word) && folded(word) == folded(written))
+    };
+    find(&|name| name == written).or_else(|| find(&is_synonym)).or_else(|| find(&is_alike))
+}
+
+fn singular(name: &str) -> String {
+    let name = folded(name);
+    name.strip_suffix("ies").map_or_else(|| name.trim_end_matches('s').to_owned(), |stem| format!("{stem}y"))
 }
 
 #[cfg(test)]
