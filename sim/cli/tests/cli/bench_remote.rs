@@ -2,13 +2,12 @@
 
 use std::net::TcpListener;
 use std::path::Path;
-use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 use trial_reports::{BenchRecord, RunState};
 use trial_wire::ResponseKind;
 
-use crate::harness::{Cluster, bench, folder, text, trial_in};
+use crate::harness::{Cluster, bench, folder, text, trial_in, wait_until};
 use crate::relay::relay;
 
 /// A load small enough for a debug build to measure in seconds.
@@ -133,7 +132,6 @@ fn a_full_disk_is_named_before_anything_is_written() {
 }
 
 #[test]
-#[allow(clippy::disallowed_methods, reason = "the cluster runs in real time")]
 fn ctrl_c_reports_what_was_measured_and_cleans_up() {
     let folder = folder("bench-interrupted");
     let cluster = Cluster::serve(&folder, &[]);
@@ -154,10 +152,10 @@ fn ctrl_c_reports_what_was_measured_and_cleans_up() {
             .end_offsets(&cluster.topics(""))
             .map_or(0, |ends| ends.values().map(|end| end.0).sum())
     };
-    while written() < 2_500 {
+    wait_until("records", || {
         assert_eq!(process.try_wait().unwrap(), None);
-        thread::sleep(std::time::Duration::from_millis(100));
-    }
+        written() >= 2_500
+    });
     kill_process(Pid::from_child(&process), Signal::INT).unwrap();
     let output = process.wait_with_output().unwrap();
     let record: BenchRecord = serde_json::from_slice(&output.stdout).unwrap();

@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
-use crate::harness::{Cluster, binary, folder, text};
+use crate::harness::{Cluster, binary, folder, text, wait_until};
 
 /// A few seconds of orders flowing through a pipeline.
 const SCENARIO: &str = r#"
@@ -124,15 +124,12 @@ fn an_interrupted_run_is_checked_and_cleaned_up() {
     let folder = folder("broken-off");
     let cluster = Cluster::serve(&folder, &[]);
     let long = SCENARIO.replace("duration = \"7s\"", "duration = \"10m\"");
-    let scenario = format!("{long}{}", COMMAND.replace("for = \"1s\"", "for = \"5m\""));
+    let fault =
+        COMMAND.replace("for = \"1s\"", "for = \"5m\"").replace("echo struck", "touch struck; echo struck");
+    let scenario = format!("{long}{fault}");
     let mut command = command(&folder, &scenario, &["--bootstrap", &cluster.bootstrap, "--json"]);
     let process = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the binary starts");
-    // Wait for the topics, then a little longer for records.
-    while cluster.topics("").is_empty() {
-        std::thread::yield_now();
-    }
-    #[allow(clippy::disallowed_methods, reason = "what it waits for cannot be seen from here")]
-    std::thread::sleep(std::time::Duration::from_secs(6));
+    wait_until("the fault", || folder.join("struck").exists());
     let kill = Command::new("kill").arg("-INT").arg(process.id().to_string()).status();
     assert!(kill.expect("there is such a command").success());
     let output = process.wait_with_output().expect("it ends");

@@ -4,6 +4,7 @@ use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use trial_remote::{ClientProperties, ClusterAdmin, bootstrap};
 
@@ -52,6 +53,20 @@ pub fn text(bytes: &[u8]) -> String {
     String::from_utf8(bytes.to_vec()).unwrap()
 }
 
+/// Waits for something that another process does. The limit only ends a test that hangs: it counts the looks, so a
+/// busy machine gets more time.
+#[track_caller]
+#[allow(clippy::disallowed_methods, reason = "the other process runs in real time")]
+pub fn wait_until(what: &str, mut has_happened: impl FnMut() -> bool) {
+    for _ in 0..6_000 {
+        if has_happened() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(20));
+    }
+    panic!("waited in vain for {what}");
+}
+
 /// A `trial serve` process on free ports, killed on drop.
 pub struct Cluster {
     process: Child,
@@ -62,9 +77,10 @@ pub struct Cluster {
     pub metrics: Option<String>,
     /// The address of the schema registry, likewise.
     pub registry: Option<String>,
-    /// The URLs of the REST proxy and of ksqlDB's API, with `--all`.
+    /// The URLs of the REST proxy and of the APIs of ksqlDB and Connect, with `--all`.
     pub rest: Option<String>,
     pub ksql: Option<String>,
+    pub connect: Option<String>,
 }
 
 impl Cluster {
@@ -81,12 +97,13 @@ impl Cluster {
             third.strip_prefix("metrics.kafka-exporter=http://").map(|it| it.replace("/metrics", ""));
         let registry = third.strip_prefix("schema.registry.url=http://").map(str::to_owned);
         let mut url = |name| lines.next()?.strip_prefix(name).map(str::to_owned);
-        let (rest, ksql) =
-            if arguments.contains(&"--all") { (url("rest.url="), url("ksql.url=")) } else { (None, None) };
+        let [rest, ksql, connect] = ["rest.url=", "ksql.url=", "connect.url="]
+            .map(|name| arguments.contains(&"--all").then(|| url(name))?);
         Cluster {
             process,
             rest,
             ksql,
+            connect,
             control,
             metrics,
             registry,

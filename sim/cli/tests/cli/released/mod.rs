@@ -3,6 +3,7 @@
 //! Each archive in `golden` holds the output of its release. Never change one.
 
 mod outputs;
+mod services;
 mod stored;
 
 use std::fs::read_to_string;
@@ -25,7 +26,9 @@ const V0_1: Release =
     Release { commit: "03d19e2", scenarios: 52, session_hash: "681d50bef35c51dbaf100bdecbc635e5" };
 const V0_2: Release =
     Release { commit: "86d774b", scenarios: 96, session_hash: "8aac2aeb4eb653380bb847dbf26e75d8" };
-const RELEASES: [Release; 2] = [V0_1, V0_2];
+const V0_3: Release =
+    Release { commit: "0cf8a149", scenarios: 126, session_hash: "0ebfd7fcbc70a25b14f979b23bd100d6" };
+const RELEASES: [Release; 3] = [V0_1, V0_2, V0_3];
 
 impl Release {
     /// Unpacks the release's files into a folder for one test.
