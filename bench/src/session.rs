@@ -201,7 +201,7 @@ impl<E: Engine<Member>> BenchSession<E> {
             loads,
             timing,
             meter,
-            excess: Excess::new(E::MODELS_COSTS),
+            excess: Excess::new(E::abilities().models_costs),
             producers: Vec::new(),
             consumers: Vec::new(),
             consuming: None,

@@ -88,7 +88,7 @@ impl Run {
             self.outside.push(host);
         }
 
-        for watch in &mut self.watch.clusters {
+        for watch in self.watch.clusters.iter_mut() {
             let produces = watch.scenario.enabled_workloads().any(|workload| workload.producer().is_some());
             watch.checkers.admit_outside_clients(produces);
         }

@@ -212,7 +212,7 @@ impl Run {
             let what = "request this with an admin client such as `kafka-leader-election.sh`";
             return Err(format!("fault: {fault}: {what}"));
         }
-        if let Some(why) = self.world.refuses(fault) {
+        if let Some(why) = self.world.refuses(&fault.untargeted()) {
             return Err(format!("fault: {fault}: {why}"));
         }
         if entry.when.is_some() {

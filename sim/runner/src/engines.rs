@@ -136,7 +136,10 @@ impl PreparedRun {
     }
 }
 
-fn finish(run: Run<impl Engine<Member>>, progress: &mut dyn FnMut(Time, Time)) -> Result<Finished, RunError> {
+fn finish(
+    run: Run<impl Engine<Member> + 'static>,
+    progress: &mut dyn FnMut(Time, Time),
+) -> Result<Finished, RunError> {
     let planned = run.planned();
     run.run_to_end(&mut |now| progress(now, planned))
 }

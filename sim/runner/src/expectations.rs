@@ -3,11 +3,9 @@
 use trial_reports::{Expectation, LostRecords, Outage, RunRecord, Subject};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
-use trial_world::Engine;
 
 use crate::causes;
-use crate::member::Member;
-use crate::run::Run;
+use crate::run::AnyRun;
 use crate::view::ClusterView;
 
 /// The number of lost ranges listed in an expectation. The run record has them all.
@@ -15,7 +13,7 @@ const LOST_NAMED: usize = 20;
 /// Fewer transactions than this may all be aborted on purpose, or by one fault.
 const TRANSACTIONS_MIN: u64 = 3;
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     /// Judges a `record` that has its violations and counts. The services' expectations keep their place in the list.
     pub(crate) fn expectations(&self, record: &RunRecord, of_services: Vec<Expectation>) -> Vec<Expectation> {
         // A run must do some work to prove anything, unless it has already shown a known cause or a part of its
@@ -115,7 +113,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
 
         // On other engines, latency reflects the tick length or machine load rather than the scenario.
         let p99 = record.latency_ns.produce.p99;
-        let limit = expect.p99_ms_max.filter(|_| E::MODELS_COSTS || record.guest.is_some());
+        let limit = expect.p99_ms_max.filter(|_| self.run.abilities.models_costs || record.guest.is_some());
         let latency = limit.map(|limit| Expectation {
             what: format!("produce p99 is at most {} ms", limit.0 as f64 / 1e6),
             met: p99 <= limit.0,
@@ -126,7 +124,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Judges the things that must happen in the `whole` of a run with several clusters, no matter in which.
     pub(crate) fn expectations_of_any(&self, whole: &RunRecord) -> Vec<Expectation> {
         let expect = &self.scenario.expect;
@@ -139,7 +137,7 @@ impl<E: Engine<Member>> Run<E> {
 
     /// Judges whether the violations, faults and trace events occurred that the scenario is about.
     fn of_events(&self, record: &RunRecord) -> Vec<Expectation> {
-        let Run { scenario, watch, .. } = self;
+        let AnyRun { scenario, watch, .. } = self;
         let mut list = Vec::new();
         for property in scenario.expect.violations.iter().filter(|_| self.demands_violations) {
             let count = watch

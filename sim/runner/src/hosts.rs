@@ -24,7 +24,7 @@ use trial_world::{ClusterId, HostRow, HostSpec, MachineProfile, Role, ServerRole
 use crate::member::MemberConfig;
 
 /// A host that is yet to be put on an engine.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct HostPlan {
     /// The host's name.
     pub name: String,

@@ -42,7 +42,7 @@ pub use live::LIVE_SAMPLING;
 pub use member::{Member, MemberConfig};
 pub use observe::{ClusterWatch, RunObserver};
 pub use record::json_line;
-pub use run::{Beginnings, Finished, Forks, Run, RunError, RunOptions, unfinished_at, with_values};
+pub use run::{AnyRun, Beginnings, Finished, Forks, Run, RunError, RunOptions, unfinished_at, with_values};
 pub use spec::RunSpec;
 pub use trial_explain::Detail;
 pub use trial_world::Wire;

@@ -31,7 +31,7 @@ impl Run {
             ..Live::default()
         };
 
-        for watch in &self.watch.clusters {
+        for watch in self.watch.clusters.iter() {
             self.add_cluster(&mut live, watch);
         }
         live.story.stable_sort_by_key(|line| Reverse(line.at_ns));
@@ -115,7 +115,7 @@ impl Run {
             ..RunRecord::default()
         };
 
-        for watch in &mut self.watch.clusters {
+        for watch in self.watch.clusters.iter_mut() {
             // The current second stays open, so that the final report does not depend on who watched.
             record.series.add(&watch.load.series(Time(now.0 - now.0 % Span::from_secs(1).0)));
             let Timeline { lanes, events, .. } = watch.timeline.clone().finish(now, Vec::new());

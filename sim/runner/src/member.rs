@@ -1,23 +1,23 @@
 //! The node type of a scenario run: a broker, a client or a process of a service.
 
 use trial_broker::{Broker, BrokerConfig};
-use trial_node::{Input, Io, Node, Now, OpenError, Time};
+use trial_node::{Input, Io, Node, Now, Opaque, OpenError, Time};
 use trial_service::{ServiceConfig, ServiceNode};
 use trial_workloads::{ClientConfig, ClientNode};
 
 /// The node on one host.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub enum Member {
     /// A broker, with its controller.
-    Broker(Box<Broker>),
+    Broker(Opaque<Broker>),
     /// A client process.
-    Client(Box<ClientNode>),
+    Client(Opaque<ClientNode>),
     /// A process of any service.
     Service(ServiceNode),
 }
 
 /// The config for opening a [`Member`].
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub enum MemberConfig {
     /// A broker config.
     Broker(BrokerConfig),
@@ -49,8 +49,8 @@ impl Node for Member {
 
     fn open(config: MemberConfig, io: &mut Io<'_>, now: Now) -> Result<Self, OpenError> {
         Ok(match config {
-            MemberConfig::Broker(config) => Member::Broker(Box::new(Broker::open(config, io, now)?)),
-            MemberConfig::Client(config) => Member::Client(Box::new(ClientNode::open(config, io, now)?)),
+            MemberConfig::Broker(config) => Member::Broker(Opaque::new(Broker::open(config, io, now)?)),
+            MemberConfig::Client(config) => Member::Client(Opaque::new(ClientNode::open(config, io, now)?)),
             MemberConfig::Service(config) => Member::Service(ServiceNode::open(config, io, now)?),
         })
     }

@@ -2,12 +2,12 @@
 
 use trial_monitoring::prometheus::{Monitor, Probe, ScrapeTarget, Unanswered, WorkerProbe};
 use trial_node::Time;
-use trial_world::{ClusterId, Engine, HostId, HostState};
+use trial_world::{ClusterId, HostId, HostState};
 
 use crate::member::Member;
-use crate::run::Run;
+use crate::run::{AnyRun, Run};
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Returns the time of the next periodic scrape, or [`Time::MAX`] if nobody watches.
     pub(crate) fn next_scrape(&self) -> Time {
         self.watch.first().monitor.as_deref().map_or(Time::MAX, Monitor::next_scrape)

@@ -4,10 +4,8 @@ use std::collections::VecDeque;
 
 use trial_faults::{Fault, FaultAction, FaultEntry, FaultPlan, Moment, Nemesis, Target, aim_ends};
 use trial_node::{Span, Time};
-use trial_world::Engine;
 
-use crate::member::Member;
-use crate::run::{Run, RunError};
+use crate::run::{AnyRun, RunError};
 
 /// Half of `initial.broker.registration.timeout.ms`, after which a broker that cannot register exits.
 const STARTUP_MAX: Span = Span::from_secs(30);
@@ -31,11 +29,12 @@ impl Drawing {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     pub(crate) fn start_nemesis(&mut self) {
         let Some(mut config) = self.scenario.nemesis_config() else { return };
-        config.attacks.retain(|attack| E::AIMS || !attack.is_aimed());
-        let nemesis = Nemesis::new(config, self.seed, |fault| self.world.refuses(fault).is_none());
+        config.attacks.retain(|attack| self.abilities.aims || !attack.is_aimed());
+        let nemesis =
+            Nemesis::new(config, self.seed, |fault| self.world.refuses(&fault.untargeted()).is_none());
         self.drawing = Some(Box::new(Drawing { nemesis, branches: self.redraws().collect() }));
     }
 
@@ -145,8 +144,11 @@ impl<E: Engine<Member>> Run<E> {
     fn add_attack(&mut self, entries: Vec<FaultEntry>) {
         let resolve = |entry: FaultEntry| {
             let roles = self.cluster_of(&entry);
-            let fault =
-                entry.fault.resolve(&roles).ok().filter(|fault| self.world.refuses(fault).is_none())?;
+            let fault = entry
+                .fault
+                .resolve(&roles)
+                .ok()
+                .filter(|fault| self.world.refuses(&fault.untargeted()).is_none())?;
             Some(FaultEntry { when: entry.when, ..FaultEntry::once(entry.at, fault, entry.lasts) })
         };
         let Some(entries) = entries.into_iter().map(resolve).collect() else { return };

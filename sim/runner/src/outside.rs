@@ -13,9 +13,8 @@ use trial_wire::message::MessageError;
 use trial_world::{ClusterId, Engine};
 
 use crate::OutsideHost;
-use crate::member::Member;
 use crate::observe::ClusterWatch;
-use crate::run::{Run, RunError};
+use crate::run::{AnyRun, Run, RunError};
 
 /// The interface for external clients. Requires [`RunOptions::outside`](crate::RunOptions::outside).
 impl Run {
@@ -207,7 +206,7 @@ impl Run {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Counts what external clients have done so far.
     pub(crate) fn outside_traffic(&self) -> OutsideTraffic {
         let mut traffic = self.traffic.record();

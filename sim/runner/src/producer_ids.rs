@@ -6,10 +6,9 @@ use trial_reports::ProducerIds;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_workloads::Workload;
-use trial_world::{Engine, HostId};
+use trial_world::HostId;
 
-use crate::member::Member;
-use crate::run::Run;
+use crate::run::AnyRun;
 
 const SAMPLE_EVERY: Span = Span::from_secs(1);
 /// A count that gets reported unasked.
@@ -33,7 +32,7 @@ impl ProducerIdSamples {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Counts the producer ids of the running brokers, if a sample is due or this is the `last`.
     pub(crate) fn sample_producer_ids(&mut self, is_last: bool) {
         let now = self.world.now();

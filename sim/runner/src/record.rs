@@ -14,10 +14,10 @@ use trial_world::{ClusterId, Engine};
 
 use crate::member::Member;
 use crate::observe::ClusterWatch;
-use crate::run::{Run, RunError};
+use crate::run::{AnyRun, Run, RunError};
 use crate::{bounds, causes, share_groups};
 
-impl<E: Engine<Member>> Run<E> {
+impl<E: Engine<Member> + 'static> Run<E> {
     /// Judges the run and returns its record.
     ///
     /// # Errors
@@ -27,7 +27,9 @@ impl<E: Engine<Member>> Run<E> {
             self.watch.cluster_ids().map(|cluster| self.record_of(cluster)).collect::<Result<_, _>>()?;
         Ok(self.whole_record(records))
     }
+}
 
+impl AnyRun {
     /// Joins the `records` of the clusters, and judges the expectations that any of them can meet.
     pub(crate) fn whole_record(&self, mut records: Vec<RunRecord>) -> RunRecord {
         if !self.scenario.has_several_clusters() {
@@ -137,7 +139,7 @@ impl<E: Engine<Member>> Run<E> {
             schema: SCHEMA.to_owned(),
             scenario: scenario.name.clone(),
             about: scenario.about.clone(),
-            engine: E::NAME.to_owned(),
+            engine: self.abilities.name.to_owned(),
             profile: scenario.machine.label().to_owned(),
             seed: self.seed,
             variant: scenario.variant().to_string(),

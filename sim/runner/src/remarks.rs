@@ -4,12 +4,10 @@ use trial_node::{Span, Time};
 use trial_reports::ViolationRecord;
 use trial_sorted::SortedSet;
 use trial_text::quantity::format_span;
-use trial_world::Engine;
 
-use crate::member::Member;
 use crate::view::ClusterView;
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     /// Returns the remarks on a finished run, one sentence each.
     pub(crate) fn remarks(&self, violations: &[ViolationRecord], of_services: Vec<String>) -> Vec<String> {
         let mut remarks = self.unfinished_admin_steps();

@@ -4,12 +4,11 @@ use trial_faults::Roles;
 use trial_node::view::BrokerView;
 use trial_node::{NodeId, TopicPartition};
 use trial_sorted::SortedMap;
-use trial_world::{Engine, Role, ServerRole};
+use trial_world::{Role, ServerRole};
 
-use crate::member::Member;
 use crate::view::ClusterView;
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     fn name_of(&self, node: NodeId) -> Option<String> {
         let hosts = &self.run.watch.hosts;
         Some(hosts[hosts.host_of(self.watch.id, node)?].name.clone())
@@ -47,7 +46,7 @@ impl<E: Engine<Member>> ClusterView<'_, E> {
     }
 }
 
-impl<E: Engine<Member>> Roles for ClusterView<'_, E> {
+impl Roles for ClusterView<'_> {
     fn is_host(&self, name: &str) -> bool {
         self.run.world.find(name).is_some()
     }

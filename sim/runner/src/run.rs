@@ -12,6 +12,7 @@ mod setup;
 mod supervisor;
 
 use std::collections::VecDeque;
+use std::ops::{Deref, DerefMut};
 
 use bytes::Bytes;
 use trial_explain::{Detail, Recorder};
@@ -26,7 +27,7 @@ use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_sorted::{Sort, SortedMap, SortedSet};
-use trial_world::{ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
+use trial_world::{Abilities, ClusterId, Engine, HostId, RunEnd, Wire, World, WorldError};
 
 use crate::hosts;
 use crate::member::Member;
@@ -159,15 +160,14 @@ pub enum RunError {
 /// Simulated time between progress updates.
 const PROGRESS_STEP: Span = Span::from_secs(1);
 
-/// A scenario run in progress.
+/// A scenario run in progress. Most of its methods are those of [`AnyRun`], to which it dereferences.
 #[derive(Clone)]
-pub struct Run<E = World<Member>> {
+pub struct Run<E: ?Sized = World<Member>> {
     /// The scenario, which describes the first cluster and the network. The judges have their own copy, so edit
     /// a scenario before a run is made of it.
     pub scenario: Scenario,
     pub(crate) seed: u64,
-    /// The engine.
-    pub world: E,
+    pub(crate) abilities: Abilities,
     /// The observers.
     pub watch: RunObserver,
     /// The faults to inject.
@@ -207,6 +207,28 @@ pub struct Run<E = World<Member>> {
     pub demands_violations: bool,
     /// Set once the run has been cut short.
     pub stopped: Option<OutOfMemory>,
+    /// The engine. It is the last field, so that it can be a trait object.
+    pub world: E,
+}
+
+/// A run on any engine. Its methods are compiled once, and not for each engine in each crate that uses one.
+pub type AnyRun = Run<dyn Engine<Member>>;
+
+// These two instantiate the whole engine. A crate reuses this crate's copy only of functions that are never inlined.
+impl<E: Engine<Member> + 'static> Deref for Run<E> {
+    type Target = AnyRun;
+
+    #[inline(never)]
+    fn deref(&self) -> &AnyRun {
+        self
+    }
+}
+
+impl<E: Engine<Member> + 'static> DerefMut for Run<E> {
+    #[inline(never)]
+    fn deref_mut(&mut self) -> &mut AnyRun {
+        self
+    }
 }
 
 /// A fault that has been injected and not yet healed.
@@ -255,13 +277,7 @@ impl Run {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
-    /// The earliest simulated time at which the run can end.
-    pub fn planned(&self) -> Time {
-        let load_ends = self.watch.clusters.iter().map(|cluster| Time::ZERO + cluster.scenario.duration);
-        load_ends.fold(self.last_heal(), Time::max)
-    }
-
+impl<E: Engine<Member> + 'static> Run<E> {
     /// Runs to completion, periodically calling `progress` with the simulated time. The caller fills in the
     /// record's `wall_ns` and `commit`.
     ///
@@ -280,19 +296,19 @@ impl<E: Engine<Member>> Run<E> {
     ) -> Result<Finished, RunError> {
         self.watch.stops_at_budget = true;
         self.watch.clusters.iter_mut().for_each(|cluster| cluster.outside.end());
-        match self.run_and_check(progress, pause) {
+        match self.pass_faults(progress, pause).and_then(|()| self.drain_and_check(progress)) {
             Ok(monitor) => self.finished(monitor),
             Err(RunError::OutOfMemory(_)) => self.finished(None),
             Err(error) => Err(error),
         }
     }
 
-    /// Runs the load, the drain and the audit, and makes the checks at the end. Returns the metrics, if any.
-    fn run_and_check(
+    /// Runs the load until the last fault has healed.
+    fn pass_faults(
         &mut self,
         progress: &mut dyn FnMut(Time),
         pause: &mut dyn FnMut(&Self),
-    ) -> Result<Option<Box<Monitor>>, RunError> {
+    ) -> Result<(), RunError> {
         self.check_memory()?;
         self.begin();
         while self.draw_next(Time::MAX, progress)? {
@@ -308,7 +324,19 @@ impl<E: Engine<Member>> Run<E> {
             }
             pause(self);
         }
+        Ok(())
+    }
+}
 
+impl AnyRun {
+    /// The earliest simulated time at which the run can end.
+    pub fn planned(&self) -> Time {
+        let load_ends = self.watch.clusters.iter().map(|cluster| Time::ZERO + cluster.scenario.duration);
+        load_ends.fold(self.last_heal(), Time::max)
+    }
+
+    /// Runs the drain and the audit, and makes the checks at the end. Returns the metrics, if any.
+    fn drain_and_check(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Option<Box<Monitor>>, RunError> {
         let pending = self.drain(progress)?;
         // The audit's reads are no part of the incident.
         let monitor = self.last_scrape();
@@ -328,7 +356,7 @@ impl<E: Engine<Member>> Run<E> {
         Ok(monitor)
     }
 
-    fn finished(mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
+    fn finished(&mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
         // The recorder must hear of the last violations before it is taken out.
         self.watch.keep_traces();
         let events = self.world.recorded().iter();

@@ -4,15 +4,15 @@ use trial_node::{Offset, Pending, Time, TopicPartition};
 use trial_service::{CauseScope, LogEnds, RunView, RunningProcess, ServiceNode, ServiceViolation, Watcher};
 use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
-use trial_world::{ClusterId, Engine, Role};
+use trial_world::{ClusterId, Role};
 
 use crate::member::Member;
-use crate::run::Run;
+use crate::run::AnyRun;
 use crate::view::ClusterView;
 
 /// A run as one service sees it.
-pub(crate) struct ServiceView<'a, E> {
-    cluster: ClusterView<'a, E>,
+pub(crate) struct ServiceView<'a> {
+    cluster: ClusterView<'a>,
     /// The service's index in the cluster's scenario, if the cluster has it.
     index: Option<usize>,
     /// The service's table.
@@ -21,17 +21,15 @@ pub(crate) struct ServiceView<'a, E> {
     home: ClusterId,
 }
 
-impl<'a, E: Engine<Member>> ClusterView<'a, E> {
+impl<'a> ClusterView<'a> {
     /// Lists the watcher of each service, with its view.
-    pub(crate) fn services(
-        &self,
-    ) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a, E>)> + use<'a, E> {
+    pub(crate) fn services(&self) -> impl Iterator<Item = (&'a dyn Watcher, ServiceView<'a>)> + use<'a> {
         let ClusterView { run, watch } = *self;
         let watchers = watch.services.iter().enumerate();
         watchers.map(move |(index, watcher)| (&**watcher, ClusterView { run, watch }.of_service(index)))
     }
 
-    fn of_service(self, index: usize) -> ServiceView<'a, E> {
+    fn of_service(self, index: usize) -> ServiceView<'a> {
         let table = self.watch.scenario.services[index].manifest.table;
         ServiceView { index: Some(index), table, home: self.watch.id, cluster: self }
     }
@@ -44,7 +42,7 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Lists the nodes of all services whose processes exist.
     pub fn service_nodes(&self) -> impl Iterator<Item = &ServiceNode> {
         self.watch.hosts.all().filter_map(|(host, _)| self.world.node(host)?.service())
@@ -92,7 +90,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-impl<E: Engine<Member>> RunView for ServiceView<'_, E> {
+impl RunView for ServiceView<'_> {
     fn now(&self) -> Time {
         self.cluster.run.world.now()
     }

@@ -11,10 +11,8 @@ use trial_scenarios::{Expect, Scenario};
 use trial_sorted::SortedSet;
 use trial_text::format::count;
 use trial_workloads::WorkerView;
-use trial_world::Engine;
 
-use crate::member::Member;
-use crate::run::Run;
+use crate::run::AnyRun;
 
 /// Lists what the running `workers` have yet to do. A group without any is not waited for.
 pub(crate) fn pending(now: Time, workers: &[WorkerView], checkers: &Checkers) -> Vec<Pending> {
@@ -124,7 +122,7 @@ pub(crate) fn has_dead_letter_queues(scenario: &Scenario) -> bool {
     scenario.cluster.features.get("share.version").map_or(by_default, |level| *level >= 2)
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Returns the value that a group of the first cluster has for a config, unless it has the default.
     pub fn group_config(&self, group: &str, name: &str) -> Option<String> {
         self.first_cluster().newest()?.group_config(group, name)

@@ -6,31 +6,30 @@ use trial_node::view::{BrokerView, CoordinatorEntry};
 use trial_node::{NodeId, Offset, TopicPartition};
 use trial_service::LogEnds;
 use trial_sorted::SortedMap;
-use trial_world::{ClusterId, Engine, HostId, HostRow, ServerRole};
+use trial_world::{ClusterId, HostId, HostRow, ServerRole};
 
-use crate::member::Member;
 use crate::observe::ClusterWatch;
-use crate::run::Run;
+use crate::run::{AnyRun, Run};
 
 /// One cluster of a run, at the current time.
-pub(crate) struct ClusterView<'a, E> {
-    pub run: &'a Run<E>,
+pub(crate) struct ClusterView<'a> {
+    pub run: &'a AnyRun,
     pub watch: &'a ClusterWatch,
 }
 
-impl<E> Run<E> {
-    pub(crate) fn cluster(&self, id: ClusterId) -> ClusterView<'_, E> {
+impl AnyRun {
+    pub(crate) fn cluster(&self, id: ClusterId) -> ClusterView<'_> {
         ClusterView { run: self, watch: self.watch.of(id) }
     }
 
     /// Finds a cluster by its name in any letter case.
-    pub(crate) fn cluster_called(&self, name: &str) -> Option<ClusterView<'_, E>> {
+    pub(crate) fn cluster_called(&self, name: &str) -> Option<ClusterView<'_>> {
         let watch = self.watch.clusters.iter().find(|watch| watch.scenario.cluster.is_called(name))?;
         Some(ClusterView { run: self, watch })
     }
 
     /// The cluster in which a fault's roles are looked up.
-    pub(crate) fn cluster_of(&self, fault: &FaultEntry) -> ClusterView<'_, E> {
+    pub(crate) fn cluster_of(&self, fault: &FaultEntry) -> ClusterView<'_> {
         fault
             .cluster
             .as_ref()
@@ -39,7 +38,7 @@ impl<E> Run<E> {
     }
 
     /// See [`RunObserver::first`](crate::RunObserver::first).
-    pub(crate) fn first_cluster(&self) -> ClusterView<'_, E> {
+    pub(crate) fn first_cluster(&self) -> ClusterView<'_> {
         self.cluster(ClusterId::FIRST)
     }
 }
@@ -64,9 +63,9 @@ impl Run {
     }
 }
 
-impl<'a, E: Engine<Member>> ClusterView<'a, E> {
+impl<'a> ClusterView<'a> {
     /// Lists its hosts, with those of its clients and services.
-    pub fn hosts(&self) -> impl Iterator<Item = (HostId, &'a HostRow)> + use<'a, E> {
+    pub fn hosts(&self) -> impl Iterator<Item = (HostId, &'a HostRow)> + use<'a> {
         self.run.watch.hosts.of(self.watch.id)
     }
 
@@ -76,12 +75,12 @@ impl<'a, E: Engine<Member>> ClusterView<'a, E> {
     }
 
     /// Lists its brokers and controllers, whether they run or not.
-    pub fn servers(&self) -> impl Iterator<Item = (HostId, ServerRole)> + use<'a, E> {
+    pub fn servers(&self) -> impl Iterator<Item = (HostId, ServerRole)> + use<'a> {
         self.run.watch.hosts.servers(self.watch.id)
     }
 
     /// Lists the brokers and controllers whose processes exist, but not those that are cut off for good.
-    pub fn running(&self) -> impl Iterator<Item = (HostId, &'a Broker)> + use<'a, E> {
+    pub fn running(&self) -> impl Iterator<Item = (HostId, &'a Broker)> + use<'a> {
         let world = &self.run.world;
         let stranded = self.stranded();
         self.servers()

@@ -196,9 +196,25 @@ macro_rules! apis {
 macro_rules! bodies {
     ($kind:ident, $doc:literal, $($api:ident $body:ident $held:ty,)*) => {
         #[doc = $doc]
-        #[derive(Clone, Debug, PartialEq)]
+        #[derive(PartialEq)]
         pub enum $kind {
             $(#[doc = concat!("A [`", stringify!($body), "`](crate::", stringify!($body), ").")] $api($held),)*
+        }
+
+        // Derived methods are `#[inline]`, so each crate that holds a message would compile those of all messages.
+        impl Clone for $kind {
+            #[inline(never)]
+            fn clone(&self) -> $kind {
+                match self { $($kind::$api(body) => $kind::$api(body.clone()),)* }
+            }
+        }
+
+        impl std::fmt::Debug for $kind {
+            #[inline(never)]
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                let (api, body): (&str, &dyn std::fmt::Debug) = match self { $($kind::$api(body) => (stringify!($api), body),)* };
+                f.debug_tuple(api).field(body).finish()
+            }
         }
 
         $(impl From<crate::$body> for $kind {

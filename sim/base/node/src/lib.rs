@@ -23,6 +23,7 @@ pub mod io;
 pub mod kafka_fault;
 mod known_bug;
 pub mod measure;
+mod opaque;
 mod partition_map;
 pub mod partitioning;
 mod pending;
@@ -50,6 +51,7 @@ pub use io::{
 pub use kafka_fault::{KafkaFault, Presence};
 pub use known_bug::{BugError, KnownBug};
 pub use measure::{Intended, Measure};
+pub use opaque::Opaque;
 pub use partition_map::PartitionMap;
 pub use pending::{Pending, Symptom};
 pub use property::{Property, PropertyInfo, ServiceProperty};

@@ -2,6 +2,7 @@
 //!
 //! To add one, add a variant to [`Fault`]. The compiler asks for the rest; see `docs/dev/contributing.md`.
 
+use std::convert::Infallible;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -189,6 +190,12 @@ impl Links<Hosts> {
 }
 
 impl<T> Fault<T> {
+    /// The same fault without its targets.
+    pub fn untargeted(&self) -> Fault<()> {
+        let Ok(fault) = self.map(|_| Ok::<(), Infallible>(()));
+        fault
+    }
+
     /// Replaces every target with the result of `f`, in order.
     ///
     /// # Errors

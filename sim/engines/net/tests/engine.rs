@@ -258,12 +258,12 @@ fn unsupported_faults_are_rejected() {
     let slow: ResolvedFault = Fault::SlowDisk { on: server(), factor: 2 };
     assert!(matches!(engine.apply(&slow, &mut Ignore), Err(FaultError::Refused { .. })));
     let late = |on| Fault::LinkDelay { on, add: Span::from_millis(5), jitter: Span::ZERO };
-    assert!(engine.refuses::<Hosts>(&late(Links::OutOf(server()))).is_some());
-    assert!(engine.refuses::<Hosts>(&late(Links::Around(server()))).is_none());
+    assert!(engine.refuses(&late(Links::OutOf(server())).untargeted()).is_some());
+    assert!(engine.refuses(&late(Links::Around(server())).untargeted()).is_none());
     let config = WorldConfig::new(1);
     let tcp: Driver<Probe, Tcp> = Driver::new(&config, Tcp::new().expect("the system has sockets"));
-    assert!(tcp.refuses::<Hosts>(&Fault::Partition(Links::Around(server()))).is_some());
-    assert!(tcp.refuses::<Hosts>(&Fault::Pause(server())).is_none());
+    assert!(tcp.refuses(&Fault::Partition(Links::Around(server())).untargeted()).is_some());
+    assert!(tcp.refuses(&Fault::Pause(server()).untargeted()).is_none());
 }
 
 /// Runs until the client has logged `what`. Polls, because real timing depends on the machine.

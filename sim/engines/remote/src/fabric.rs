@@ -173,7 +173,7 @@ impl Fabric for Remote {
     const HASHES: bool = false;
     const TIMES_INPUTS: bool = true;
 
-    fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
+    fn refuses(fault: &Fault<()>) -> Option<&'static str> {
         match fault {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("Trial cannot partition or delay the network to a real cluster")

@@ -16,21 +16,32 @@ use crate::observer::Observer;
 use crate::trace::{Checkpoint, EventRecord};
 use crate::world::{Counters, HostId, RunEnd};
 
+/// The differences between engines that a scenario can meet.
+#[derive(Clone, Copy, Debug)]
+pub struct Abilities {
+    /// The engine's name on the command line and in reports.
+    pub name: &'static str,
+    /// True if the engine models bandwidth, disk, CPU and sub-millisecond latency. Otherwise machine profiles
+    /// are ignored and request latencies are not meaningful.
+    pub models_costs: bool,
+    /// True if the engine can aim faults at requests. Otherwise the methods for triggers do nothing.
+    pub aims: bool,
+}
+
 /// Runs nodes, providing their disks, network, time and faults.
 ///
 /// [`World`](crate::World) simulates all of these; other engines run the same nodes over sockets. On every engine, an
 /// observer sees the same kinds of steps and lifecycle events and cannot influence them.
+///
+/// Engines and observers are used as trait objects, so that neither is compiled again for each of the other.
 pub trait Engine<N: Node>: HostControl<N> {
-    /// The engine's name on the command line and in reports.
-    const NAME: &'static str;
-    /// True if the engine models bandwidth, disk, CPU and sub-millisecond latency. Otherwise machine profiles
-    /// are ignored and request latencies are not meaningful.
-    const MODELS_COSTS: bool;
-    /// True if the engine can aim faults at requests. Otherwise the methods for triggers do nothing.
-    const AIMS: bool = false;
+    /// The engine's name, and what it models.
+    fn abilities() -> Abilities
+    where
+        Self: Sized;
 
-    /// Returns the reason if this engine cannot inject the fault, regardless of its targets.
-    fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str>;
+    /// Returns the reason if this engine cannot inject the fault.
+    fn refuses(&self, fault: &Fault<()>) -> Option<&'static str>;
 
     /// Adds a powered-on machine with an empty disk, without starting its node.
     ///
@@ -52,13 +63,13 @@ pub trait Engine<N: Node>: HostControl<N> {
     ///
     /// # Errors
     /// [`WorldError`] if a node has a bug. The run cannot continue.
-    fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError>;
+    fn run_until(&mut self, until: Time, observer: &mut dyn Observer<N>) -> Result<RunEnd, WorldError>;
 
     /// Injects a fault now. Faults may overlap: a host that two faults keep down starts when both have healed.
     ///
     /// # Errors
     /// [`FaultError`]; the fault then has no effect.
-    fn apply(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
+    fn apply(&mut self, fault: &ResolvedFault, observer: &mut dyn Observer<N>) -> Result<(), FaultError> {
         faults::set(self, fault, true, observer)
     }
 
@@ -66,7 +77,7 @@ pub trait Engine<N: Node>: HostControl<N> {
     ///
     /// # Errors
     /// As for [`Engine::apply`].
-    fn heal(&mut self, fault: &ResolvedFault, observer: &mut impl Observer<N>) -> Result<(), FaultError> {
+    fn heal(&mut self, fault: &ResolvedFault, observer: &mut dyn Observer<N>) -> Result<(), FaultError> {
         faults::set(self, fault, false, observer)
     }
 
@@ -96,7 +107,7 @@ pub trait Engine<N: Node>: HostControl<N> {
     }
 
     /// Lets the host of a firing go on with its message, as soon as its process can.
-    fn release(&mut self, _host: HostId, _observer: &mut impl Observer<N>) {}
+    fn release(&mut self, _host: HostId, _observer: &mut dyn Observer<N>) {}
 
     /// A host's monotonic and wall clock readings.
     fn clocks(&self, host: HostId) -> Now;

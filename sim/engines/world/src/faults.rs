@@ -35,11 +35,12 @@ pub enum FaultError {
 const NO_HOST: u32 = u32::MAX;
 
 /// Injects `fault` if `active`, and heals it otherwise.
+#[inline(never)]
 pub(crate) fn set<N: Node>(
-    engine: &mut impl Engine<N>,
+    engine: &mut (impl Engine<N> + ?Sized),
     fault: &ResolvedFault,
     active: bool,
-    observer: &mut impl Observer<N>,
+    observer: &mut dyn Observer<N>,
 ) -> Result<(), FaultError> {
     check(engine, fault)?;
     let now = engine.now();
@@ -153,11 +154,11 @@ pub(crate) fn set<N: Node>(
     Ok(())
 }
 
-fn check<N: Node>(engine: &impl Engine<N>, fault: &ResolvedFault) -> Result<(), FaultError> {
+fn check<N: Node>(engine: &(impl Engine<N> + ?Sized), fault: &ResolvedFault) -> Result<(), FaultError> {
     if let Fault::TransferLeadership(Leadership::Partition(_)) = fault {
         return Err(FaultError::NeedsAdminClient(fault.to_string()));
     }
-    if let Some(why) = engine.refuses(fault) {
+    if let Some(why) = engine.refuses(&fault.untargeted()) {
         return Err(FaultError::Refused { fault: fault.to_string(), why });
     }
     match fault.hosts().names().iter().find(|name| engine.find(name).is_none()) {
@@ -166,28 +167,33 @@ fn check<N: Node>(engine: &impl Engine<N>, fault: &ResolvedFault) -> Result<(), 
     }
 }
 
-fn each<N: Node, E: Engine<N>>(engine: &mut E, hosts: &Hosts, mut act: impl FnMut(&mut E, HostId)) {
+fn each<N: Node, E: Engine<N> + ?Sized>(engine: &mut E, hosts: &Hosts, mut act: impl FnMut(&mut E, HostId)) {
     for name in hosts.names() {
         let host = engine.find(name).expect("`check` found every host");
         act(engine, host);
     }
 }
 
-fn set_links<N: Node>(engine: &mut impl Engine<N>, links: &Links<Hosts>, fault: LinkFault, active: bool) {
+fn set_links<N: Node>(
+    engine: &mut (impl Engine<N> + ?Sized),
+    links: &Links<Hosts>,
+    fault: LinkFault,
+    active: bool,
+) {
     for (from, to) in links.directed(engine.host_count() as u32, |name| Some(engine.find(name)?.0)) {
         engine.set_link_fault(HostId(from), HostId(to), fault, active);
     }
 }
 
 /// Starts the host unless another fault still keeps it down.
-fn revive<N: Node>(engine: &mut impl Engine<N>, host: HostId, observer: &mut impl Observer<N>) {
+fn revive<N: Node>(engine: &mut (impl Engine<N> + ?Sized), host: HostId, observer: &mut dyn Observer<N>) {
     if release(&mut engine.core(host).holds.down) {
         engine.start(host, observer);
     }
 }
 
 /// Keeps a host down until [`revive`], even if an earlier restart is still waiting for it to stop.
-fn hold_down<N: Node>(engine: &mut impl Engine<N>, host: HostId) {
+fn hold_down<N: Node>(engine: &mut (impl Engine<N> + ?Sized), host: HostId) {
     let core = engine.core(host);
     core.holds.down += 1;
     core.restarts = false;

@@ -39,7 +39,7 @@ pub use clock::WallClock;
 pub use config::{
     CpuProfile, DiskProfile, HostSpec, Latency, LinkProfile, MachineProfile, RegionMap, Wire, WorldConfig,
 };
-pub use engine::Engine;
+pub use engine::{Abilities, Engine};
 pub use error::{Unsendable, WorldError};
 pub use faults::FaultError;
 pub use host::HostCore;

@@ -11,7 +11,7 @@ use crate::world::{HostId, HostState};
 pub trait HostControl<N: Node>: Platform<N> {
     /// Powers the host on and opens its node, unless it already runs. If the node fails to open, the host
     /// stays down and the observer is told.
-    fn start(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn start(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         self.power_on(host);
         if self.core(host).has_process() {
             return;
@@ -26,7 +26,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Sends SIGKILL. The page cache survives, and peers see their connections reset.
-    fn kill(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn kill(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.core(host).has_process() {
             end_process(self, host);
             self.disconnect(host, Exit::Killed);
@@ -35,7 +35,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Cuts the power. Unsynced data may be lost, and peers hear nothing.
-    fn power_off(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn power_off(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.core(host).state == HostState::Off {
             return;
         }
@@ -56,7 +56,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Sends SIGSTOP. The node gets no inputs or timeouts, but the kernel still accepts connections and data.
-    fn pause(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn pause(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.core(host).state == HostState::Running {
             self.core(host).state = HostState::Paused;
             report(self, host, &Lifecycle::Paused, observer);
@@ -64,7 +64,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Sends SIGCONT.
-    fn resume(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn resume(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.core(host).state == HostState::Paused {
             self.core(host).state = HostState::Running;
             report(self, host, &Lifecycle::Resumed, observer);
@@ -73,7 +73,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Queues a signal behind the node's pending inputs. Does nothing if the host has no process.
-    fn signal(&mut self, host: HostId, signal: Signal, observer: &mut impl Observer<N>) {
+    fn signal(&mut self, host: HostId, signal: Signal, observer: &mut dyn Observer<N>) {
         if self.core(host).has_process() {
             self.queue_signal(host, signal);
             self.proceed(host, observer);
@@ -81,7 +81,7 @@ pub trait HostControl<N: Node>: Platform<N> {
     }
 
     /// Ends the process of a node that has stopped by itself.
-    fn halted(&mut self, host: HostId, reason: HaltReason, observer: &mut impl Observer<N>) {
+    fn halted(&mut self, host: HostId, reason: HaltReason, observer: &mut dyn Observer<N>) {
         end_process(self, host);
         self.disconnect(host, Exit::Halted);
         report(self, host, &Lifecycle::Halted(reason), observer);
@@ -90,7 +90,7 @@ pub trait HostControl<N: Node>: Platform<N> {
 
 impl<N: Node, P: Platform<N>> HostControl<N> for P {}
 
-fn end_process<N: Node>(platform: &mut impl Platform<N>, host: HostId) {
+fn end_process<N: Node>(platform: &mut (impl Platform<N> + ?Sized), host: HostId) {
     if platform.core(host).has_process() {
         platform.discard_process(host);
         let core = platform.core(host);
@@ -101,10 +101,10 @@ fn end_process<N: Node>(platform: &mut impl Platform<N>, host: HostId) {
 }
 
 fn report<N: Node>(
-    platform: &mut impl Platform<N>,
+    platform: &mut (impl Platform<N> + ?Sized),
     host: HostId,
     event: &Lifecycle,
-    observer: &mut impl Observer<N>,
+    observer: &mut dyn Observer<N>,
 ) {
     let now = platform.now();
     let name = platform.core(host).name.clone();

@@ -48,14 +48,14 @@ impl<N: Node> World<N> {
     }
 
     /// Notes that the process behind an outside host has ended by itself. Its connections close.
-    pub fn outside_exited(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    pub fn outside_exited(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.outside_mut(host).core.has_process() {
             self.halted(host, HaltReason::Shutdown, observer);
         }
     }
 
     /// Starts an outside host again, as a supervisor would, unless a fault keeps it down.
-    pub fn outside_restart(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    pub fn outside_restart(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         if self.outside_mut(host).core.holds.down == 0 {
             self.start(host, observer);
         }

@@ -12,7 +12,7 @@ use crate::trace::{HashedKind, TraceHash};
 use crate::world::{HostId, HostState, World};
 
 /// The engine-specific steps behind [`HostControl`](crate::HostControl) and [`Engine::apply`](crate::Engine::apply).
-pub trait Platform<N: Node>: Sized {
+pub trait Platform<N: Node> {
     /// The current time of the run.
     fn now(&self) -> Time;
 
@@ -29,7 +29,7 @@ pub trait Platform<N: Node>: Sized {
     ///
     /// # Errors
     /// The node's [`OpenError`].
-    fn launch(&mut self, host: HostId, observer: &mut impl Observer<N>) -> Result<(), OpenError>;
+    fn launch(&mut self, host: HostId, observer: &mut dyn Observer<N>) -> Result<(), OpenError>;
 
     /// Drops the node and its pending inputs.
     fn discard_process(&mut self, host: HostId);
@@ -41,7 +41,7 @@ pub trait Platform<N: Node>: Sized {
     fn queue_signal(&mut self, host: HostId, signal: Signal);
 
     /// Lets the node continue if it can. Engines that poll every node need not implement this.
-    fn proceed(&mut self, _host: HostId, _observer: &mut impl Observer<N>) {}
+    fn proceed(&mut self, _host: HostId, _observer: &mut dyn Observer<N>) {}
 
     /// Completes a stalled fsync, on engines that model disk time.
     fn end_stall(&mut self, _host: HostId) {}
@@ -88,7 +88,7 @@ impl<N: Node> Platform<N> for World<N> {
         Some(&mut self.sim.trace)
     }
 
-    fn launch(&mut self, host: HostId, observer: &mut impl Observer<N>) -> Result<(), OpenError> {
+    fn launch(&mut self, host: HostId, observer: &mut dyn Observer<N>) -> Result<(), OpenError> {
         let h = host.0 as usize;
         let core = &mut self.sim.machines[h].core;
         let Some(config) = &self.configs[h] else {
@@ -137,7 +137,7 @@ impl<N: Node> Platform<N> for World<N> {
         self.sim.machines[host.0 as usize].inbox.push_back(Pending::Signal(signal));
     }
 
-    fn proceed(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn proceed(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         let machine = &self.sim.machines[host.0 as usize];
         if machine.core.state == HostState::Running && machine.busy == Busy::Paid {
             self.carry_out_paid(host.0, observer);

@@ -31,7 +31,8 @@ const STEPS_PER_INSTANT_MAX: u64 = 1_000_000;
 
 impl<N: Node> World<N> {
     /// Delivers queued inputs to a node for as long as it is ready.
-    pub(crate) fn wake(&mut self, host: u32, observer: &mut impl Observer<N>) {
+    #[inline(never)]
+    pub(crate) fn wake(&mut self, host: u32, observer: &mut dyn Observer<N>) {
         let h = host as usize;
         while self.sim.machines[h].is_ready() {
             if self.failed.is_some() || self.stopped_at.is_some() {
@@ -126,7 +127,7 @@ impl<N: Node> World<N> {
         summary: StepInput,
         bytes: u32,
         arrived: Time,
-        observer: &mut impl Observer<N>,
+        observer: &mut dyn Observer<N>,
     ) {
         if self.sim.trace.records() {
             let name = &self.sim.machines[host as usize].core.name;
@@ -172,12 +173,13 @@ impl<N: Node> World<N> {
     }
 
     /// Finishes a step: hashes its effects, calls the observer, then applies or defers them.
+    #[inline(never)]
     pub(crate) fn settle(
         &mut self,
         host: u32,
         input: StepInput,
         cpu_in: Span,
-        observer: &mut impl Observer<N>,
+        observer: &mut dyn Observer<N>,
     ) {
         let h = host as usize;
         let now = self.sim.now;
@@ -292,7 +294,7 @@ impl<N: Node> World<N> {
         &mut self,
         host: u32,
         epoch: u32,
-        observer: &mut impl Observer<N>,
+        observer: &mut dyn Observer<N>,
     ) -> Option<u32> {
         let machine = &mut self.sim.machines[host as usize];
         if machine.step_epoch != epoch {
@@ -307,7 +309,7 @@ impl<N: Node> World<N> {
     }
 
     /// Applies the deferred effects of a completed step.
-    pub(crate) fn carry_out_paid(&mut self, host: u32, observer: &mut impl Observer<N>) {
+    pub(crate) fn carry_out_paid(&mut self, host: u32, observer: &mut dyn Observer<N>) {
         let machine = &mut self.sim.machines[host as usize];
         machine.busy = Busy::No;
         std::mem::swap(&mut machine.deferred, &mut self.effects);
@@ -316,7 +318,7 @@ impl<N: Node> World<N> {
     }
 
     /// Applies a step's effects in order.
-    fn carry_out(&mut self, host: u32, observer: &mut impl Observer<N>) {
+    fn carry_out(&mut self, host: u32, observer: &mut dyn Observer<N>) {
         let mut effects = std::mem::take(&mut self.effects);
         let mut halted = None;
         let mut held_from = None;

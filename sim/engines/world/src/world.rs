@@ -7,7 +7,7 @@ use trial_wire::ApiKey;
 
 use crate::aim::{Aim, Firing};
 use crate::config::{HostSpec, LinkProfile, MachineProfile, WorldConfig};
-use crate::engine::Engine;
+use crate::engine::{Abilities, Engine};
 use crate::error::WorldError;
 use crate::lifecycle::HostControl;
 use crate::machine::{Busy, Machine, Pending, Work};
@@ -127,7 +127,7 @@ impl<N: Node> World<N> {
     }
 
     /// Handles an event. Returns the host that may now have an input ready.
-    fn dispatch(&mut self, event: Event, observer: &mut impl Observer<N>) -> Option<u32> {
+    fn dispatch(&mut self, event: Event, observer: &mut dyn Observer<N>) -> Option<u32> {
         let sim = &mut self.sim;
         match event {
             Event::Arrive { pipe, epoch } => sim.on_arrive(pipe, epoch),
@@ -202,11 +202,11 @@ impl<N: Node> World<N> {
 }
 
 impl<N: Node> Engine<N> for World<N> {
-    const NAME: &'static str = "world";
-    const MODELS_COSTS: bool = true;
-    const AIMS: bool = true;
+    fn abilities() -> Abilities {
+        Abilities { name: "world", models_costs: true, aims: true }
+    }
 
-    fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
+    fn refuses(&self, fault: &Fault<()>) -> Option<&'static str> {
         matches!(fault, Fault::Exec(_)).then_some(Commands::REFUSED)
     }
 
@@ -242,7 +242,8 @@ impl<N: Node> Engine<N> for World<N> {
         self.sim.regions.sent_bytes(host.0, region)
     }
 
-    fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
+    #[inline(never)]
+    fn run_until(&mut self, until: Time, observer: &mut dyn Observer<N>) -> Result<RunEnd, WorldError> {
         if let Some(host) = self.stopped_at.take() {
             self.wake(host, observer);
         }
@@ -291,7 +292,7 @@ impl<N: Node> Engine<N> for World<N> {
         Some(firing)
     }
 
-    fn release(&mut self, host: HostId, observer: &mut impl Observer<N>) {
+    fn release(&mut self, host: HostId, observer: &mut dyn Observer<N>) {
         let machine = &mut self.sim.machines[host.0 as usize];
         if machine.busy == Busy::Held {
             machine.busy = Busy::Paid;

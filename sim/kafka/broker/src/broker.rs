@@ -48,7 +48,7 @@ enum Forwarded {
 /// A Kafka server: a broker, a controller, or both in one process.
 ///
 /// Each call to [`Node::handle`] processes one input, then polls the components that it may concern until all are idle.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Broker {
     pub(crate) config: BrokerConfig,
     pub(crate) static_config: Arc<StaticConfig>,

@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 
 use trial_explain::Recorder;
 use trial_net::pushback::Pushback;
-use trial_node::{DiskError, HaltReason, Input, Signal, Time};
+use trial_node::{DiskError, HaltReason, Input, Opaque, Signal, Time};
 use trial_sorted::SortedMap;
 use trial_wire::ApiKey;
 use trial_world::{
@@ -28,7 +28,7 @@ pub struct RunObserver {
     /// All hosts.
     pub hosts: HostTable,
     /// The judges of each cluster, by its id. There is at least one.
-    pub(crate) clusters: Vec<ClusterWatch>,
+    pub(crate) clusters: Opaque<Vec<ClusterWatch>>,
     across: Option<Box<Across>>,
     /// Hosts that halted or failed to start, with the time and reason.
     pub(crate) halted: SortedMap<HostId, (Time, String)>,
@@ -53,7 +53,7 @@ impl RunObserver {
         RunObserver {
             hosts,
             across: Across::new(&clusters),
-            clusters,
+            clusters: Opaque::new(clusters),
             halted: SortedMap::new(),
             untold: None,
             app_orders: Vec::new(),
@@ -101,7 +101,7 @@ impl RunObserver {
 
     /// Saves the recent trace lines for each violation that was found outside a step.
     pub fn keep_traces(&mut self) {
-        for cluster in &mut self.clusters {
+        for cluster in self.clusters.iter_mut() {
             cluster.keep_traces(&self.hosts);
         }
     }
@@ -149,7 +149,7 @@ impl Observer<Member> for RunObserver {
 
     fn lifecycle(&mut self, at: Time, host: HostId, event: &Lifecycle) {
         // Each cluster's report has a lane for every host.
-        for cluster in &mut self.clusters {
+        for cluster in self.clusters.iter_mut() {
             cluster.lifecycle(&self.hosts[host], at, host, event);
         }
 

@@ -5,11 +5,10 @@ use std::convert::Infallible;
 use trial_faults::{Fault, FaultAction, FaultPlan, Hosts, Moment, Trigger};
 use trial_node::{Span, Time};
 use trial_reports::AimedFault;
-use trial_world::{Aim, Engine, Firing, Role};
+use trial_world::{Aim, Firing, Role};
 
 use super::faults::without_effect;
-use super::{Run, RunError};
-use crate::member::Member;
+use super::{AnyRun, RunError};
 
 /// The course of a plan entry that has a trigger.
 #[derive(Clone)]
@@ -28,7 +27,7 @@ pub(crate) struct Aimed {
     injected: Option<usize>,
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Returns the time at which the aimed fault with this id first fired.
     pub fn fired(&self, id: u64) -> Option<Time> {
         self.aimed.get(&usize::try_from(id).ok()?)?.fired

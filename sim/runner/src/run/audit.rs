@@ -6,9 +6,9 @@ use trial_scenarios::plan;
 use trial_sorted::SortedSet;
 use trial_wire::TopicName;
 use trial_workloads::ClientNode;
-use trial_world::{ClusterId, Engine, HostId, MachineProfile};
+use trial_world::{ClusterId, HostId, MachineProfile};
 
-use super::{Run, RunError};
+use super::{AnyRun, RunError};
 use crate::hosts::{self, HostPlan};
 use crate::member::Member;
 use crate::view::ClusterView;
@@ -20,7 +20,7 @@ struct Progress {
     behind: Vec<Pending>,
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Audits a cluster, and has its checkers make their last checks. `pending` is what the drain left.
     pub(super) fn audit_and_finish(
         &mut self,
@@ -101,7 +101,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     /// Returns the topics to audit. These are the scenario's, or those in the newest metadata if external
     /// clients could create and delete topics.
     pub(crate) fn topics_at_the_end(&self) -> Vec<TopicName> {

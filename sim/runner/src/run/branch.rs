@@ -215,7 +215,7 @@ impl Beginning {
         }
 
         run.scenario = fresh.scenario;
-        for (own, fresh) in run.watch.clusters.iter_mut().zip(fresh.watch.clusters) {
+        for (own, fresh) in run.watch.clusters.iter_mut().zip(fresh.watch.clusters.drain(..)) {
             own.scenario = fresh.scenario;
         }
         run

@@ -2,10 +2,9 @@
 
 use trial_faults::{DiskFault, Fault, ResolvedFault, parse_partition};
 use trial_sorted::SortedSet;
-use trial_world::{Engine, HostId};
+use trial_world::HostId;
 
-use super::Run;
-use crate::member::Member;
+use super::AnyRun;
 
 const METADATA_FOLDER: &str = "__cluster_metadata-0";
 
@@ -15,7 +14,7 @@ pub(super) struct FileList {
     paths: Vec<String>,
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Reports the brokers whose data the fault corrupts.
     pub(super) fn report_corrupted(&mut self, fault: &ResolvedFault) {
         use DiskFault::{BitRot, LostFsync, MisdirectedWrite};

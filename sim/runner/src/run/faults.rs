@@ -4,12 +4,11 @@ use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveEr
 use trial_node::{KafkaFault, Span, Time};
 use trial_reports::FaultSpan;
 use trial_sorted::SortedSet;
-use trial_world::{ClusterId, Engine, FaultError, HostId};
+use trial_world::{ClusterId, FaultError, HostId};
 
-use super::{Active, Run, RunError};
-use crate::member::Member;
+use super::{Active, AnyRun, RunError};
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Advances to a scheduled moment, then injects or heals its fault.
     pub(crate) fn pass(&mut self, moment: Moment, progress: &mut dyn FnMut(Time)) -> Result<(), RunError> {
         self.advance(moment.at, progress)?;

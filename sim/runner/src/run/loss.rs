@@ -4,13 +4,12 @@ use trial_faults::{Fault, Links};
 use trial_node::Time;
 use trial_scenarios::plan::ClientNumbers;
 use trial_sorted::SortedSet;
-use trial_world::{ClusterId, Engine, HostId, LinkFault, Role};
+use trial_world::{ClusterId, HostId, LinkFault, Role};
 
-use super::{Active, Run};
-use crate::member::Member;
+use super::{Active, AnyRun};
 use crate::view::ClusterView;
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Lists the faults that never heal. A file without regions has none that count: its only cluster must recover.
     fn lasting_faults(&self) -> impl Iterator<Item = &Active> {
         let has_regions = !self.scenario.cluster.regions.is_empty();
@@ -73,7 +72,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     /// Returns the time from which all of the cluster's servers are down for good, if they are.
     pub(crate) fn lost_at(&self) -> Option<Time> {
         // A real cluster has no servers here.

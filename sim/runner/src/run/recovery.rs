@@ -9,9 +9,9 @@ use trial_service::LogEnds;
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::ApiKey;
 use trial_workloads::{ClientView, ProducerView};
-use trial_world::{Engine, HostId, Role};
+use trial_world::{HostId, Role};
 
-use super::{Run, RunError};
+use super::{AnyRun, RunError};
 use crate::member::Member;
 use crate::view::ClusterView;
 
@@ -35,7 +35,7 @@ impl MetadataSamples {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Runs to the planned end, and on until all clusters have recovered or `settle` is over. Returns what is
     /// still pending in each.
     pub(super) fn drain(&mut self, progress: &mut dyn FnMut(Time)) -> Result<Vec<Vec<Pending>>, RunError> {
@@ -52,7 +52,7 @@ impl<E: Engine<Member>> Run<E> {
         self.watch.cluster_ids().for_each(|cluster| self.excuse_lost_consumers(cluster));
         let last_heal = self.last_heal();
         let mut deadline = end;
-        for cluster in &mut self.watch.clusters {
+        for cluster in self.watch.clusters.iter_mut() {
             cluster.checkers.healed(last_heal);
 
             // Real clients may outlast the plan, and leave transactions and members that have yet to time out.
@@ -99,7 +99,7 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
-impl<E: Engine<Member>> ClusterView<'_, E> {
+impl ClusterView<'_> {
     pub(crate) fn first_sample(&self) -> MetadataSamples {
         MetadataSamples(VecDeque::from([self.metadata_applied()]))
     }

@@ -4,10 +4,9 @@ use trial_node::Span;
 use trial_reports::LinkTraffic;
 use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
-use trial_world::{ClusterId, Engine, HostId, Latency, LinkProfile, RegionMap, Role};
+use trial_world::{ClusterId, HostId, Latency, LinkProfile, RegionMap, Role};
 
-use super::Run;
-use crate::member::Member;
+use super::AnyRun;
 
 /// Describes the scenario's regions to an engine.
 pub(super) fn map(scenario: &Scenario) -> RegionMap {
@@ -27,7 +26,7 @@ pub(super) fn profile(latency: Span, jitter: Span, bandwidth: Option<u64>) -> Li
     LinkProfile { latency, bytes_per_s: bandwidth.unwrap_or(0) }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     /// Places the hosts that the run has so far. Those that the file does not place stand beside the first broker.
     pub(super) fn place_hosts(&mut self) {
         for cluster in self.watch.cluster_ids() {

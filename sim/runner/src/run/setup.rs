@@ -10,7 +10,7 @@ use trial_scenarios::footprint::Footprint;
 use trial_scenarios::{OUTSIDE, Scenario};
 use trial_service::WatchOptions;
 use trial_workloads::{Corpus, ValueSize};
-use trial_world::{ClusterId, Engine, HostTable, MachineProfile, Wire, WorldConfig};
+use trial_world::{Abilities, ClusterId, Engine, HostTable, MachineProfile, Wire, WorldConfig};
 
 use super::{Run, RunError, RunOptions, regions};
 use crate::hosts::{self, HostPlan};
@@ -30,39 +30,15 @@ impl<E: Engine<Member>> Run<E> {
         if scenario.nemesis.is_some() && options.outside.is_some() && scenario.app().is_none() {
             return Err(RunError::ServedNemesis);
         }
-        let scenarios = scenario.varied(options.seed, E::MODELS_COSTS).split();
-        let network = &scenarios[0].network;
-
-        let mut config = WorldConfig::new(options.seed);
-        // Contracts and the probe read fields that the old versions in its requests would not carry as bytes.
-        config.wire = if scenarios.iter().any(Scenario::has_probe) { Wire::Typed } else { options.wire };
-        config.link = regions::profile(network.latency, network.jitter, network.bandwidth);
-        config.regions = regions::map(&scenarios[0]);
-        config.wall_start_ms = options.outside.unwrap_or(config.wall_start_ms);
+        let scenarios = scenario.varied(options.seed, E::abilities().models_costs).split();
+        let config = world_config(&scenarios, &options);
         let wall_start_ms = config.wall_start_ms;
         let mut world = make(config);
-        if let Some((first, last)) = options.events {
-            world.record_events(first, last);
-        }
 
         let plan = scenarios[0].plan();
-        admit(&world, &scenarios[0], &plan, &options)?;
-        let ids = (0..).map(ClusterId);
-        let mut table = HostTable::default();
-        for (cluster, scenario) in ids.clone().zip(&scenarios) {
-            add_hosts(&mut world, &mut table, cluster, scenario, &options)?;
-        }
-
-        let wanted = WatchOptions { all_rows: options.all_rows };
-        let clusters = ids
-            .zip(scenarios)
-            .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
-        let mut clusters = Vec::from_iter(clusters);
-        for watch in &mut clusters {
-            add_optional_judges(watch, &table, &options, wall_start_ms);
-        }
-        let chosen = ClusterId(options.cluster as u32);
-        Ok(Run { chosen, ..Run::of(options.seed, plan, world, RunObserver::new(table, clusters)) })
+        admit((&world, E::abilities()), &scenarios[0], &plan, &options)?;
+        let watch = populate((&mut world, E::abilities()), scenarios, &options, wall_start_ms)?;
+        Ok(Run { chosen: ClusterId(options.cluster as u32), ..Run::of(options.seed, plan, world, watch) })
     }
 
     /// Sets up a run in which only `clients` are Trial's, and the cluster is beyond the engine.
@@ -93,6 +69,7 @@ impl<E: Engine<Member>> Run<E> {
         Run {
             scenario: watch.first().scenario.clone(),
             seed,
+            abilities: E::abilities(),
             world,
             watch,
             moments: plan.schedule().into(),
@@ -118,9 +95,49 @@ impl<E: Engine<Member>> Run<E> {
     }
 }
 
+fn world_config(scenarios: &[Scenario], options: &RunOptions) -> WorldConfig {
+    let network = &scenarios[0].network;
+
+    let mut config = WorldConfig::new(options.seed);
+    // Contracts and the probe read fields that the old versions in its requests would not carry as bytes.
+    config.wire = if scenarios.iter().any(Scenario::has_probe) { Wire::Typed } else { options.wire };
+    config.link = regions::profile(network.latency, network.jitter, network.bandwidth);
+    config.regions = regions::map(&scenarios[0]);
+    config.wall_start_ms = options.outside.unwrap_or(config.wall_start_ms);
+    config
+}
+
+/// Adds the hosts of all clusters to the engine, and returns their judges.
+fn populate(
+    (engine, abilities): (&mut dyn Engine<Member>, Abilities),
+    scenarios: Vec<Scenario>,
+    options: &RunOptions,
+    wall_start_ms: i64,
+) -> Result<RunObserver, RunError> {
+    if let Some((first, last)) = options.events {
+        engine.record_events(first, last);
+    }
+
+    let ids = (0..).map(ClusterId);
+    let mut table = HostTable::default();
+    for (cluster, scenario) in ids.clone().zip(&scenarios) {
+        add_hosts((&mut *engine, abilities), &mut table, cluster, scenario, options)?;
+    }
+
+    let wanted = WatchOptions { all_rows: options.all_rows };
+    let clusters = ids
+        .zip(scenarios)
+        .map(|(id, scenario)| ClusterWatch::new(id, scenario, &table, wall_start_ms, wanted));
+    let mut clusters = Vec::from_iter(clusters);
+    for watch in &mut clusters {
+        add_optional_judges(watch, &table, options, wall_start_ms);
+    }
+    Ok(RunObserver::new(table, clusters))
+}
+
 /// Refuses a scenario that does not fit the memory budget, the engine or the options.
-fn admit<E: Engine<Member>>(
-    engine: &E,
+fn admit(
+    (engine, abilities): (&dyn Engine<Member>, Abilities),
     scenario: &Scenario,
     plan: &FaultPlan,
     options: &RunOptions,
@@ -131,8 +148,8 @@ fn admit<E: Engine<Member>>(
         Some(_) => Footprint::idle(scenario).admit()?,
     }
 
-    if let Some(what) = refusal(engine, scenario, plan) {
-        return Err(RunError::Refused { engine: E::NAME, what });
+    if let Some(what) = refusal((engine, abilities), scenario, plan) {
+        return Err(RunError::Refused { engine: abilities.name, what });
     }
     if options.outside.is_none() && scenario.app().is_some() {
         return Err(RunError::NeedsApp { scenario: scenario.name.clone() });
@@ -143,8 +160,8 @@ fn admit<E: Engine<Member>>(
     Ok(())
 }
 
-fn add_hosts<E: Engine<Member>>(
-    engine: &mut E,
+fn add_hosts(
+    (engine, abilities): (&mut dyn Engine<Member>, Abilities),
     table: &mut HostTable,
     cluster: ClusterId,
     scenario: &Scenario,
@@ -159,7 +176,7 @@ fn add_hosts<E: Engine<Member>>(
                 "two hosts are called {}; give each cluster and service a name of its own",
                 plan.name
             );
-            return Err(RunError::Refused { engine: E::NAME, what });
+            return Err(RunError::Refused { engine: abilities.name, what });
         }
 
         table.add(plan.row(cluster));
@@ -206,25 +223,29 @@ pub fn with_values<T>(
 }
 
 /// Returns the reason the engine cannot run the scenario, if any.
-fn refusal<E: Engine<Member>>(engine: &E, scenario: &Scenario, plan: &FaultPlan) -> Option<String> {
-    if !E::MODELS_COSTS && !scenario.machine.is_free() {
+fn refusal(
+    (engine, abilities): (&dyn Engine<Member>, Abilities),
+    scenario: &Scenario,
+    plan: &FaultPlan,
+) -> Option<String> {
+    if !abilities.models_costs && !scenario.machine.is_free() {
         return Some("machine costs are not supported; remove [machine]".to_owned());
     }
-    if !E::MODELS_COSTS && scenario.network.bandwidth.is_some() {
+    if !abilities.models_costs && scenario.network.bandwidth.is_some() {
         return Some("bandwidth limits are not supported; remove bandwidth from [network]".to_owned());
     }
-    if !E::MODELS_COSTS && !scenario.links.is_empty() {
+    if !abilities.models_costs && !scenario.links.is_empty() {
         return Some(
             "links between regions are not supported; remove [[link]], or use the engine world".to_owned(),
         );
     }
     plan.entries.iter().find_map(|entry| {
-        if entry.when.is_some() && !E::AIMS {
+        if entry.when.is_some() && !abilities.aims {
             return Some(format!(
                 "{entry}: only the engine world can aim at a request; use it, or replace when with at"
             ));
         }
-        let why = engine.refuses(&entry.fault)?;
+        let why = engine.refuses(&entry.fault.untargeted())?;
         Some(format!("fault at {}, {}: {why}", entry.at.in_words(), entry.fault.in_words()))
     })
 }

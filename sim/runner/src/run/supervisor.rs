@@ -5,10 +5,9 @@ use trial_reports::Restarts;
 use trial_scenarios::Supervisor;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
-use trial_world::{ClusterId, Engine, HostId, HostTable, Lifecycle};
+use trial_world::{ClusterId, HostId, HostTable, Lifecycle};
 
-use super::Run;
-use crate::member::Member;
+use super::AnyRun;
 
 /// The number of exits in a row that make a crash loop.
 const LOOP_EXITS: u64 = 3;
@@ -108,7 +107,7 @@ impl Supervision {
     }
 }
 
-impl<E: Engine<Member>> Run<E> {
+impl AnyRun {
     fn supervisions(&self) -> impl Iterator<Item = &Supervision> {
         self.watch.clusters.iter().filter_map(|cluster| cluster.supervision.as_ref())
     }

@@ -146,7 +146,7 @@ impl Plugin for Generator {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct GeneratorTask {
     settings: GeneratorSettings,
     key_shape: Option<Arc<Shape>>,

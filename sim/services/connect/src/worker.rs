@@ -8,7 +8,7 @@ use crate::task::Task;
 use crate::{Herder, WorkerConfig};
 
 /// A worker in distributed mode.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Worker {
     /// Runs its share of the connectors and tasks.
     pub herder: Herder,

@@ -1,7 +1,6 @@
 //! Connectors and tasks as state machines.
 
 use std::any::Any;
-use std::fmt::Debug;
 use std::task::Poll;
 
 use dyn_clone::DynClone;
@@ -17,7 +16,7 @@ pub type MetricSink<'a> = dyn FnMut(&'static str, &[(&'static str, &str)], &'sta
 ///
 /// A step starts with [`Machine::handle`], goes on with the calls of the machine's own trait, and ends with
 /// [`Machine::poll`]. A watcher can downcast it through [`Any`].
-pub trait Machine: Any + Debug + DynClone + Send + Sync {
+pub trait Machine: Any + DynClone + Send + Sync {
     /// Returns true for its own connections.
     fn owns(&self, _conn: ConnId) -> bool {
         false
@@ -54,7 +53,7 @@ pub trait Connector: Machine {
 }
 
 /// A connector whose tasks follow from its config alone.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct FixedTasks(Option<Vec<Properties>>);
 
 impl FixedTasks {

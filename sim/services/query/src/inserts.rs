@@ -58,7 +58,7 @@ impl WorkloadConfig for InsertWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Inserter {
     producer: Producer,
     link: SchemaLink,

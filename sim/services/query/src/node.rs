@@ -32,16 +32,16 @@ pub struct ServerConfig {
 }
 
 /// A server or a client of queries.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct QueryNode(Process);
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 enum Process {
     Server(Server),
     Pull(Box<PullClient>),
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Server {
     instances: Vec<Instance>,
     start_at: Time,

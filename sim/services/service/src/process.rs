@@ -1,14 +1,13 @@
 //! Hides the type of a service's node, so that an engine runs all services as one kind of node.
 
 use std::any::Any;
-use std::fmt::Debug;
 use std::sync::Arc;
 
 use dyn_clone::DynClone;
 use trial_node::{Input, Io, Node, Now, OpenError, Time};
 
 /// The program on one of a service's hosts.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Process {
     /// The host's name.
     pub host: String,
@@ -22,19 +21,19 @@ impl Process {
     /// Runs a node of type `N` on `host`.
     pub fn new<N>(host: String, ports: Vec<u16>, config: N::Config) -> Process
     where
-        N: Node + Debug + Send + 'static,
-        N::Config: Debug + Send + Sync,
+        N: Node + Send + 'static,
+        N::Config: Send + Sync,
     {
         Process { host, ports, config: ServiceConfig(Arc::new(ConfigOf::<N>(config))) }
     }
 }
 
 /// The config of a [`ServiceNode`].
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ServiceConfig(Arc<dyn AnyConfig>);
 
 /// The node of any service.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ServiceNode(Box<dyn AnyNode>);
 
 impl ServiceNode {
@@ -60,17 +59,16 @@ impl Node for ServiceNode {
     }
 }
 
-trait AnyConfig: Debug + Send + Sync {
+trait AnyConfig: Send + Sync {
     fn open(&self, io: &mut Io<'_>, now: Now) -> Result<ServiceNode, OpenError>;
 }
 
-#[derive(Debug)]
 struct ConfigOf<N: Node>(N::Config);
 
 impl<N> AnyConfig for ConfigOf<N>
 where
-    N: Node + Debug + Send + 'static,
-    N::Config: Debug + Send + Sync,
+    N: Node + Send + 'static,
+    N::Config: Send + Sync,
 {
     fn open(&self, io: &mut Io<'_>, now: Now) -> Result<ServiceNode, OpenError> {
         Ok(ServiceNode(Box::new(N::open(self.0.clone(), io, now)?)))
@@ -78,14 +76,14 @@ where
 }
 
 /// The part of [`Node`] that a trait object can have.
-trait AnyNode: Any + Debug + DynClone + Send {
+trait AnyNode: Any + DynClone + Send {
     fn step(&mut self, now: Now, input: Input, io: &mut Io<'_>);
     fn deadline(&self) -> Option<Time>;
 }
 
 dyn_clone::clone_trait_object!(AnyNode);
 
-impl<N: Node + Debug + Send + 'static> AnyNode for N {
+impl<N: Node + Send + 'static> AnyNode for N {
     fn step(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.handle(now, input, io);
     }

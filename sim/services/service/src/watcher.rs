@@ -121,7 +121,7 @@ pub trait RunView {
 }
 
 /// One of a service's processes.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy)]
 pub struct RunningProcess<'a> {
     /// The name of its host.
     pub host: &'a str,

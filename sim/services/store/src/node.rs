@@ -41,7 +41,7 @@ pub(crate) enum Event {
     },
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Store {
     speed: Speed,
     /// The responses that are under way. A broker has one request at a time on each connection.

@@ -7,7 +7,7 @@ use super::schemas::SchemaLog;
 use super::view::ClientView;
 
 /// A running workload client. Its process passes it connection inputs and timeouts.
-pub trait App: DynClone + std::fmt::Debug + Send + Sync {
+pub trait App: DynClone + Send + Sync {
     /// Returns true if `conn` belongs to this client.
     fn owns(&self, conn: ConnId) -> bool;
 

@@ -178,7 +178,7 @@ impl BankWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Bank {
     plan: BankWorkload,
     turns: TransactionSchedule,

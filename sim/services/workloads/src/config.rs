@@ -1,6 +1,5 @@
 //! Configuration of a client process, and settings shared by its workloads.
 
-use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ use trial_wire::StrBytes;
 use super::app::App;
 
 /// A client process's configuration.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ClientConfig {
     /// The Kafka faults that the clients have.
     pub behavior: Behavior,
@@ -33,7 +32,7 @@ pub struct ClientConfig {
 }
 
 /// The configuration of one workload in a client process.
-pub trait WorkloadConfig: fmt::Debug + Send + Sync {
+pub trait WorkloadConfig: Send + Sync {
     /// Validates config keys and values, as [`trial_node::Node::open`] would.
     ///
     /// # Errors

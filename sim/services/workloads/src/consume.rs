@@ -186,7 +186,7 @@ impl ConsumeWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Reader {
     source: Source,
     role: Role,

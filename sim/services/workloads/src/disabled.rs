@@ -9,7 +9,6 @@ use super::config::{ClientConfig, WorkloadConfig};
 use super::view::ClientView;
 
 /// A workload that is validated as usual, but never runs.
-#[derive(Debug)]
 pub(super) struct DisabledWorkload(pub Arc<dyn WorkloadConfig>);
 
 impl WorkloadConfig for DisabledWorkload {
@@ -28,7 +27,7 @@ impl WorkloadConfig for DisabledWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct IdleApp;
 
 impl App for IdleApp {

@@ -73,7 +73,7 @@ impl DrainWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Drain {
     reader: Reader,
     start_at: Time,

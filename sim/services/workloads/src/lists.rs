@@ -173,7 +173,7 @@ impl ListsWorkload {
 /// The most records that a transaction appends.
 const MAX_APPENDS: u64 = 4;
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Lists {
     plan: ListsWorkload,
     turns: TransactionSchedule,

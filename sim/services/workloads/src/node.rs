@@ -13,7 +13,7 @@ use super::view::ClientView;
 const STARTED: &str = "started";
 
 /// A client process. Its clients are independent and have their own connections, as in Kafka.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct ClientNode {
     apps: Vec<Box<dyn App>>,
     /// The app that owns each connection.

@@ -66,7 +66,7 @@ impl OperateWorkload {
 }
 
 /// Connects separately for each call, as the command-line tools do.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Operator {
     config: AdminConfig,
     client_id: StrBytes,

@@ -266,7 +266,7 @@ impl ProduceWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct ProduceApp {
     number: u32,
     plan: ProduceWorkload,

@@ -59,7 +59,7 @@ enum SetupProgress {
     Done,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Setup {
     plan: SetupWorkload,
     admin: Admin,

@@ -236,7 +236,7 @@ impl WorkloadConfig for ShareWorkload {
 }
 
 /// The usual loop: poll, process every record, and poll again.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Worker {
     consumer: ShareConsumer,
     plan: ShareWorkload,

@@ -218,7 +218,7 @@ impl RecordSource for RecordSeries<'_> {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Stream {
     number: u32,
     plan: StreamSchedule,

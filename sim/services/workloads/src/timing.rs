@@ -35,7 +35,6 @@ impl Lifetime {
     }
 }
 
-#[derive(Debug)]
 struct TimedWorkload {
     workload: Arc<dyn WorkloadConfig>,
     lifetime: Lifetime,
@@ -65,7 +64,7 @@ impl WorkloadConfig for TimedWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct TimedApp {
     app: Box<dyn App>,
     state: State,

@@ -512,7 +512,7 @@ fn expect(record: &mut RunRecord, what: &str, met: bool, found: String) {
 
 fn end_clients(
     world: &mut Driver<Member, Remote>,
-    observer: &mut impl Observer<Member>,
+    observer: &mut dyn Observer<Member>,
 ) -> Result<(), GuestError> {
     let hosts = || (0..world.host_count() as u32).map(HostId);
     let running: Vec<String> =

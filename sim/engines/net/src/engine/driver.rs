@@ -6,8 +6,8 @@ use trial_faults::{Commands, Fault};
 use trial_node::{CloseReason, Effect, Node, Now, Span, Time};
 use trial_sorted::SortedMap;
 use trial_world::{
-    Checkpoint, Counters, Engine, EventRecord, HashedKind, HostControl, HostId, HostSpec, Observer, RunEnd,
-    TraceHash, WorldConfig, WorldError,
+    Abilities, Checkpoint, Counters, Engine, EventRecord, HashedKind, HostControl, HostId, HostSpec,
+    Observer, RunEnd, TraceHash, WorldConfig, WorldError,
 };
 
 use super::fabric::{Fabric, ToDriver};
@@ -125,7 +125,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 
     /// Delivers pending inputs to all nodes.
-    fn step_all(&mut self, observer: &mut impl Observer<N>) {
+    fn step_all(&mut self, observer: &mut dyn Observer<N>) {
         for host in 0..self.hosts.len() as u32 {
             let h = &self.hosts[host as usize];
             if h.core.restarts && !h.core.has_process() {
@@ -148,10 +148,11 @@ impl<N: Node, F: Fabric> Driver<N, F> {
 }
 
 impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
-    const NAME: &'static str = F::NAME;
-    const MODELS_COSTS: bool = false;
+    fn abilities() -> Abilities {
+        Abilities { name: F::NAME, models_costs: false, aims: false }
+    }
 
-    fn refuses<T>(&self, fault: &Fault<T>) -> Option<&'static str> {
+    fn refuses(&self, fault: &Fault<()>) -> Option<&'static str> {
         match fault {
             Fault::SlowDisk { .. } | Fault::FsyncStall(_) => Some("it does not model disk latency"),
             Fault::LinkBandwidth { .. } => Some("it does not model bandwidth"),
@@ -179,7 +180,8 @@ impl<N: Node, F: Fabric> Engine<N> for Driver<N, F> {
         HostId(id)
     }
 
-    fn run_until(&mut self, until: Time, observer: &mut impl Observer<N>) -> Result<RunEnd, WorldError> {
+    #[inline(never)]
+    fn run_until(&mut self, until: Time, observer: &mut dyn Observer<N>) -> Result<RunEnd, WorldError> {
         self.stopped = false;
         loop {
             self.steps_now = 0;

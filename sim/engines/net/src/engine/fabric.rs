@@ -18,7 +18,7 @@ pub struct ToDriver {
 
 /// Provides sockets, links and time for a set of hosts, numbered from 0 in the order they were added.
 pub trait Fabric {
-    /// See [`trial_world::Engine::NAME`].
+    /// See [`trial_world::Abilities::name`].
     const NAME: &'static str;
     /// If false, the run keeps no trace hash and records no events.
     const HASHES: bool = true;
@@ -26,7 +26,7 @@ pub trait Fabric {
     const TIMES_INPUTS: bool = false;
 
     /// Returns the reason if this fabric cannot inject a network or power fault.
-    fn refuses<T>(fault: &Fault<T>) -> Option<&'static str>;
+    fn refuses(fault: &Fault<()>) -> Option<&'static str>;
 
     /// Time since the start of the run.
     fn now(&self) -> Time;

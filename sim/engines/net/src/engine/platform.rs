@@ -26,7 +26,7 @@ impl<N: Node, F: Fabric> Platform<N> for Driver<N, F> {
         self.isolate(host, false);
     }
 
-    fn launch(&mut self, host: HostId, observer: &mut impl Observer<N>) -> Result<(), OpenError> {
+    fn launch(&mut self, host: HostId, observer: &mut dyn Observer<N>) -> Result<(), OpenError> {
         self.event(host.0, HashedKind::Open, 0, 0);
         let h = &mut self.hosts[host.0 as usize];
         h.process += 1;

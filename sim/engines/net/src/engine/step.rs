@@ -31,7 +31,7 @@ impl<N: Node> Host<N> {
 
 impl<N: Node, F: Fabric> Driver<N, F> {
     /// Delivers a node's due timeouts and queued inputs.
-    pub(super) fn wake(&mut self, host: u32, observer: &mut impl Observer<N>) {
+    pub(super) fn wake(&mut self, host: u32, observer: &mut dyn Observer<N>) {
         while self.failed.is_none() && !self.stopped && self.hosts[host as usize].is_ready() {
             if F::TIMES_INPUTS {
                 self.now = self.fabric.now();
@@ -108,7 +108,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
         Some((input, summary))
     }
 
-    fn handle(&mut self, host: u32, input: Input, summary: StepInput, observer: &mut impl Observer<N>) {
+    fn handle(&mut self, host: u32, input: Input, summary: StepInput, observer: &mut dyn Observer<N>) {
         let h = &mut self.hosts[host as usize];
         if self.trace.records() {
             self.trace.record(self.now, &h.core.name, format!("{input:?}"));
@@ -135,7 +135,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 
     /// Finishes a step: encodes and hashes its effects, calls the observer, then applies them.
-    pub(super) fn settle(&mut self, host: u32, input: StepInput, observer: &mut impl Observer<N>) {
+    pub(super) fn settle(&mut self, host: u32, input: StepInput, observer: &mut dyn Observer<N>) {
         self.counters.steps += 1;
         self.steps_now += 1;
         if self.steps_now > STEPS_PER_INSTANT_MAX {
@@ -209,7 +209,7 @@ impl<N: Node, F: Fabric> Driver<N, F> {
     }
 
     /// Applies a step's effects in order.
-    fn carry_out(&mut self, host: u32, observer: &mut impl Observer<N>) {
+    fn carry_out(&mut self, host: u32, observer: &mut dyn Observer<N>) {
         let mut effects = std::mem::take(&mut self.effects);
         let mut frames = std::mem::take(&mut self.frames);
         let mut halted = None;

@@ -114,7 +114,7 @@ impl Tcp {
 impl Fabric for Tcp {
     const NAME: &'static str = "tcp";
 
-    fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
+    fn refuses(fault: &Fault<()>) -> Option<&'static str> {
         match fault {
             Fault::Partition(_) | Fault::LinkDelay { .. } => {
                 Some("loopback connections cannot be partitioned or delayed")

@@ -147,7 +147,7 @@ impl Turmoil {
 impl Fabric for Turmoil {
     const NAME: &'static str = "turmoil";
 
-    fn refuses<T>(fault: &Fault<T>) -> Option<&'static str> {
+    fn refuses(fault: &Fault<()>) -> Option<&'static str> {
         match fault {
             Fault::LinkDelay { on: FaultLinks::OutOf(_) | FaultLinks::Into(_), .. } => {
                 Some("turmoil's links have one latency for both directions")

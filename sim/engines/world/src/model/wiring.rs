@@ -29,7 +29,7 @@ impl<N: Node> World<N> {
     }
 
     /// Moves a broker's job on. Returns the host, which may now have an input.
-    pub(crate) fn on_job(&mut self, host: u32, job: u32, observer: &mut impl Observer<N>) -> u32 {
+    pub(crate) fn on_job(&mut self, host: u32, job: u32, observer: &mut dyn Observer<N>) -> u32 {
         match self.sim.with_broker(host, |broker, cx| broker.resume(cx, job)).flatten() {
             Some(Next::Step) => {
                 self.wake(host, observer);

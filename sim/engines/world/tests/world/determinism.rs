@@ -42,7 +42,7 @@ fn busy_world(config: WorldConfig, extra_host: bool) -> World<Probe> {
     world
 }
 
-fn finish(world: &mut World<Probe>, observer: &mut impl Observer<Probe>) -> u128 {
+fn finish(world: &mut World<Probe>, observer: &mut dyn Observer<Probe>) -> u128 {
     world.run_until(at(12_000), observer).unwrap();
     world.power_off(HostId(0), observer);
     world.run_until(at(30_000), observer).unwrap();

@@ -33,7 +33,7 @@ pub struct Probe<'a> {
 impl<'a> Probe<'a> {
     /// Looks at the `host` of `server`. `faults` are all that are active.
     pub fn new<N: Node>(
-        engine: &impl Engine<N>,
+        engine: &dyn Engine<N>,
         (host, server): (HostId, ServerRole),
         node: Option<&'a Broker>,
         state: HostState,

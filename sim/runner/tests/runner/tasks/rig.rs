@@ -75,7 +75,7 @@ pub fn run(worker: &str, file: &str, script: &[(u64, Action)]) -> Rig {
     reports.try_iter().last().unwrap()
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub struct Rig {
     settings: TaskSettings,
     /// The next step is last.

@@ -78,7 +78,7 @@ impl Deployment for RelayDeployment {
 }
 
 /// Hands the server one order at a time. Each task has at most one here.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 struct Relay {
     waiting: VecDeque<(ConnId, Bytes)>,
     server: Option<ConnId>,

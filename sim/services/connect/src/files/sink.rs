@@ -11,7 +11,7 @@ use super::order::FileClient;
 
 const BACKOFF: Span = Span::from_secs(1);
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct FileSink {
     client: FileClient,
     result: Option<PutResult>,

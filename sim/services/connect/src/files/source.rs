@@ -37,7 +37,7 @@ impl SourceSettings {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct FileSource {
     settings: SourceSettings,
     client: FileClient,

@@ -10,7 +10,7 @@ use crate::store::{Job, State, TargetState};
 const TASK_CONFIGS_BYTES_MAX: usize = 16 << 20;
 
 /// An assigned connector.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct ConnectorSlot {
     /// `None` while it is paused, stopped or failed.
     pub instance: Option<Box<dyn Connector>>,

@@ -43,7 +43,7 @@ use crate::task::Task;
 ///
 /// A step calls [`Herder::begin_step`], passes its input to [`Herder::handle`] or makes requests, and then calls
 /// [`Herder::poll`]. Replies and calls to the leader can be taken after that.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Herder {
     config: WorkerConfig,
     stores: Stores,

@@ -11,7 +11,7 @@ use crate::store::{Entry, Job, Log, ReadId, State, TargetState, WriteId};
 use crate::task::{Task, TaskEvent, TaskState};
 
 /// An assigned task, or one that is stopping.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct TaskSlot {
     pub task: Task,
     pub reported: Option<State>,

@@ -81,7 +81,7 @@ pub enum TaskEvent {
 ///
 /// Pass it the inputs of its connections, and [`Input::Timeout`] at [`Task::poll_timeout`]. After each call of
 /// [`Task::handle`], drain [`Task::take_event`] and look at [`Task::state`].
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Task {
     id: TaskId,
     state: TaskState,
@@ -94,7 +94,7 @@ pub struct Task {
     wake_at: Option<Time>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 enum Run {
     Source(Box<SourceRun>),
     Sink(Box<SinkRun>),

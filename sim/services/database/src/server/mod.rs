@@ -32,7 +32,7 @@ pub(crate) struct ServerConfig {
 }
 
 /// It answers only after its log is synced, so no crash takes back what a connector has seen.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Server {
     pub config: ServerConfig,
     pub store: Store,

@@ -81,7 +81,7 @@ impl Steering for Residence {
 }
 
 /// The configuration of a [`Mover`].
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct MoverConfig {
     residence: Residence,
     /// The client of each stay in this cluster, by the stay's index. There is at least one.

@@ -13,7 +13,7 @@ use crate::directory::{Listing, Query};
 use crate::inspector::Access;
 
 /// An application that is deployed when its cluster is in use, and shut down cleanly when it no longer is.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Mover {
     config: MoverConfig,
     process: ClientConfig,
@@ -30,7 +30,7 @@ pub(super) struct Mover {
     is_terminating: bool,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 enum State {
     Idle,
     Positioning { stay: usize, positioner: Box<Positioner> },

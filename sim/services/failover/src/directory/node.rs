@@ -22,7 +22,7 @@ pub(super) struct DirectoryConfig {
 
 /// Carries out the steps one after another, and tells clients where they belong. A step is on disk before any client
 /// hears of it.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct DirectoryNode {
     config: DirectoryConfig,
     done: Vec<Vec<StartOffset>>,

@@ -34,7 +34,7 @@ pub(crate) struct OpenPushQuery {
     pub topics: Vec<String>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Engine {
     pub host: String,
     pub config: ServerConfig,

@@ -53,7 +53,7 @@ impl ServerConfig {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Server {
     pub engine: Engine,
     /// Those with a request or an open stream.

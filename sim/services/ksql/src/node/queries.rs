@@ -14,14 +14,14 @@ use super::{CommandTopic, ServerConfig};
 /// `ksql.query.retry.backoff.initial.ms`: the pause before a failed query starts again.
 const RESTART_PAUSE: Span = Span::from_secs(15);
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Queries {
     running: SortedMap<String, Running>,
     /// The queries whose instance could not be made, with the reason.
     unstartable: SortedMap<String, String>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Running {
     instance: Instance,
     /// The number of the command that started it.

@@ -21,7 +21,7 @@ pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Co
 }
 
 /// Starts the task after the first attempt to create its topic.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct OneTask {
     tasks: Option<Vec<Properties>>,
     has_topic: bool,
@@ -42,7 +42,7 @@ impl Jobs for OneTask {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct HeartbeatTask {
     heartbeat: Heartbeat,
     origin: SourcePartition,

@@ -1,7 +1,5 @@
 //! Runs periodic jobs that consist of admin calls, one job at a time.
 
-use std::fmt::Debug;
-
 use trial_client::admin::{Admin, AdminCall, CallId, NewTopic, RawCall, Recipient};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Connector, Machine, Properties};
@@ -121,7 +119,7 @@ impl Rounds {
 }
 
 /// The work of a connector.
-pub(super) trait Jobs: Clone + Debug + Send + Sync + 'static {
+pub(super) trait Jobs: Clone + Send + Sync + 'static {
     /// Takes the answers to its last calls, and returns the next ones, or `None` while no job is due.
     fn next_calls(&mut self, now: Time, answers: Answers) -> Option<Calls>;
 
@@ -167,7 +165,7 @@ impl OwnTopic {
 }
 
 /// A connector that does its work on a schedule.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Scheduled<J> {
     start: Time,
     rounds: Rounds,

@@ -37,7 +37,7 @@ impl Access {
 }
 
 /// A session's clients. The session changes them between steps, and then sets `has_work`.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Console {
     pub(crate) access: Access,
     pub(crate) admin: Admin,

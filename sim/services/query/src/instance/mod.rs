@@ -37,7 +37,7 @@ const ACCEPTED: &str = "this config was accepted when the instance was made";
 ///
 /// It registers the schemas of its sinks, creates the internal topics, joins the application's group, restores the tasks that it gets, and then
 /// processes and commits. If it is fenced, it drops its active tasks and joins again with new clients.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub struct Instance {
     pub(crate) config: InstanceConfig,
     phase: Phase,

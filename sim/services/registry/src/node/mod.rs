@@ -66,7 +66,7 @@ pub(crate) enum Event {
     BecameLeader,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Instance {
     pub host: String,
     pub store: Store,

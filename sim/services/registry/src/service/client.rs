@@ -17,7 +17,7 @@ pub(super) struct ClientConfig {
 
 /// After a failure it sends the same schema to the next instance, as Java's client does. It sends each new
 /// schema to its own instance, so that the clients stay spread over all of them.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Client {
     config: ClientConfig,
     server: usize,

@@ -81,7 +81,7 @@ pub(crate) struct Served {
     pub positions: SortedMap<TopicPartition, Offset>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct Proxy {
     pub backend: Backend,
     exchanges: SortedMap<ConnId, Exchange>,

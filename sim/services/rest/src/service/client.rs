@@ -30,7 +30,7 @@ pub(super) struct ClientConfig {
 }
 
 /// It never uses the name of an instance twice. A late read of the old one would take records from the new one.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Client {
     pub config: ClientConfig,
     /// The end of the read that ended in the last step, with the name of its instance.

@@ -19,7 +19,7 @@ use super::{MAX_OUTSTANDING, PipelineWorkload, UncommittedOffsets, copy};
 ///
 /// If the producer is fenced or a commit's outcome is unknown, the instance leaves the group, and a new one
 /// resumes from the committed offsets.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct ExactlyOnce {
     plan: PipelineWorkload,
     source: Source,

@@ -15,7 +15,7 @@ use super::super::view::{ClientView, ProducerView};
 use super::super::writer::{OutputRecord, Writer};
 use super::{MAX_OUTSTANDING, PipelineWorkload, Semantics, UncommittedOffsets, copy};
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct Plain {
     at_most_once: bool,
     plan: PipelineWorkload,

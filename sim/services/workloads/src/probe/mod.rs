@@ -100,7 +100,6 @@ impl Kind for ProbeEntry {
     }
 }
 
-#[derive(Debug)]
 struct ProbeWorkload {
     walks: Vec<(TopicName, Box<dyn Walk>)>,
     start_at: Time,
@@ -149,7 +148,7 @@ impl WorkloadConfig for ProbeWorkload {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct Probe {
     walks: Vec<Box<dyn Walk>>,
     lanes: Vec<Running>,

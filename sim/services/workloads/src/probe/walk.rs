@@ -8,7 +8,7 @@ use trial_wire::{RequestKind, ResponseKind, StrBytes};
 /// Chooses the requests for one area of the protocol.
 ///
 /// A walk has lanes, which are like separate clients: each has its own connections and one request at a time.
-pub(super) trait Walk: DynClone + std::fmt::Debug + Send + Sync {
+pub(super) trait Walk: DynClone + Send + Sync {
     fn lanes(&self) -> usize;
 
     /// Chooses the next move of an idle lane.

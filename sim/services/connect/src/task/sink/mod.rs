@@ -30,7 +30,7 @@ use super::topics::TopicAdmin;
 use super::{Failure, Stage};
 
 /// A sink's task with its clients.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct SinkRun {
     task: Box<dyn SinkTask>,
     task_class: &'static str,

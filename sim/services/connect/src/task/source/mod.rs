@@ -31,7 +31,7 @@ use super::{Failure, Stage, TaskEvent};
 const MAX_BATCHES: usize = 16;
 
 /// A source's task with its clients.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(super) struct SourceRun {
     setup: Setup,
     start: Start,

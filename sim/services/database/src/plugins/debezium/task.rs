@@ -14,7 +14,7 @@ use crate::table::Catalog;
 
 const EXCEPTION: &str = "io.debezium.DebeziumException";
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct LogTask {
     settings: LogSettings,
     link: Link,

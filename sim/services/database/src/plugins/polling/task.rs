@@ -11,7 +11,7 @@ use crate::protocol::{Answer, Cursor, Order, Query};
 use crate::row::Row;
 use crate::table::Catalog;
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct PollTask {
     settings: PollSettings,
     link: Link,

@@ -11,7 +11,7 @@ use crate::plugins::link::{Link, LinkError};
 use crate::protocol::{Answer, Batch, Origin, Query, Refusal, Statement};
 use crate::table::Catalog;
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct WriteTask {
     settings: SinkSettings,
     link: Link,

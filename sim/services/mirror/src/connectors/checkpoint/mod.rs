@@ -42,7 +42,7 @@ pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Co
     Ok(Scheduled::boxed(start, rounds, Some(topic), jobs))
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct GroupJobs {
     settings: Arc<FlowSettings>,
     stage: Stage,

@@ -45,7 +45,7 @@ pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Co
     ))
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct TopicJobs {
     settings: Arc<FlowSettings>,
     stage: Stage,

@@ -32,7 +32,7 @@ const LATENCY: [&str; 4] = [
     "replication-latency-ms-avg",
 ];
 
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 pub(crate) struct CopyTask {
     settings: Arc<FlowSettings>,
     consumer: Consumer,

@@ -30,7 +30,7 @@ const STRANGER: i32 = 900;
 /// A request with its version.
 type Versioned = (i16, RequestKind);
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct ControllerWalk {
     /// The voters' controller listeners, once a DescribeQuorum has told them.
     voters: SortedMap<NodeId, Endpoint>,

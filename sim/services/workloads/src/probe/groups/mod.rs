@@ -24,7 +24,7 @@ const OPERATOR_LANE: usize = 0;
 /// Longer than the shortest commit timeouts, so that their errors arrive.
 const PATIENCE: Span = Span::from_millis(2_500);
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct GroupWalk {
     scene: Option<Scene>,
     operator: Operator,

@@ -18,7 +18,7 @@ const STATES: [&str; 7] =
     ["Empty", "stable", " Stable ", "PreparingRebalance", "CompletingRebalance", "Assigning", "Reconciling"];
 const TRANSACTION_TIMEOUT_MS: i32 = 4_000;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Operator {
     producer: Option<(ProducerId, i16)>,
     /// The group that was added to the open transaction.

@@ -15,7 +15,7 @@ const REPLICA_STATE_VERSION: i16 = 15;
 const STRANGER: i32 = 9_999;
 
 /// A lane's fetch session.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct Reader {
     broker: Option<Address>,
     version: i16,

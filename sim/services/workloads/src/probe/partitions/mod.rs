@@ -17,7 +17,7 @@ const MANAGER: usize = 1;
 /// The time to wait for an answer beyond the request's own timeout.
 const PATIENCE_MS: u64 = 400;
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct PartitionWalk {
     known: Knowledge,
     readers: [fetch::Reader; 2],

@@ -34,7 +34,7 @@ struct Producer {
     epoch: i16,
 }
 
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Default)]
 pub(super) struct TransactionWalk {
     transactional: Vec<Transactional>,
     idempotent: Idempotent,
