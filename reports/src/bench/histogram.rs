@@ -27,6 +27,7 @@ impl Default for Histogram {
     }
 }
 
+// The methods that visit every bucket are `#[inline]` too, so that an optimized caller compiles them.
 impl Histogram {
     /// Adds a latency.
     #[inline]
@@ -41,6 +42,7 @@ impl Histogram {
     }
 
     /// Adds all samples of `other`.
+    #[inline]
     pub fn merge(&mut self, other: &Histogram) {
         self.0.add(&other.0).expect("all histograms have the same range");
     }
@@ -52,6 +54,7 @@ impl Histogram {
 
     /// Returns the latency in ns at a quantile given in millionths. Returns `None` if fewer than ten samples
     /// lie above it, because the value would not be repeatable. The median needs only one sample.
+    #[inline]
     pub fn percentile(&self, ppm: u32) -> Option<u64> {
         let above = self.count() * u64::from(1_000_000 - ppm.min(1_000_000)) / 1_000_000;
         let enough = if ppm <= 500_000 { self.count() > 0 } else { above >= SAMPLES_ABOVE };
@@ -59,6 +62,7 @@ impl Histogram {
     }
 
     /// The mean in ns; `None` without samples.
+    #[inline]
     pub fn mean(&self) -> Option<u64> {
         (self.count() > 0).then(|| self.0.mean() as u64)
     }
@@ -74,6 +78,7 @@ impl Histogram {
     }
 
     /// Encodes the histogram for HdrHistogram's tools.
+    #[inline]
     pub fn to_base64(&self) -> String {
         let mut bytes = Vec::new();
         V2DeflateSerializer::new().serialize(&self.0, &mut bytes).expect("writing to a Vec cannot fail");
