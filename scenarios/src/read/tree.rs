@@ -98,7 +98,13 @@ impl Node {
 
     /// Lists the nodes below this one, at every depth.
     pub fn descendants(&self) -> Vec<&Node> {
-        self.children().iter().flat_map(|child| std::iter::once(child).chain(child.descendants())).collect()
+        let mut found = Vec::new();
+        let mut waiting = Vec::from_iter(self.children().iter().rev());
+        while let Some(node) = waiting.pop() {
+            found.push(node);
+            waiting.extend(node.children().iter().rev());
+        }
+        found
     }
 
     /// Returns a scalar as text, without quotes.

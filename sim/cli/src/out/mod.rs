@@ -69,12 +69,21 @@ pub fn try_complaint(text: &str) {
 /// Escapes control characters other than newline and tab, so that users' names cannot steer the terminal. The
 /// notation is JSON's, so printed JSON keeps its meaning.
 fn visible(mut text: String) -> String {
-    // In UTF-8, a control character that is not ASCII begins with 0xc2.
-    if !text.bytes().any(|byte| matches!(byte, ..0x20 | 0x7f | 0xc2)) {
-        return text;
+    // A record's JSON passes through here and this crate is not optimized, so the loop uses no iterator.
+    let mut hidden = SortedSet::new();
+    let mut rest = text.as_bytes();
+    while let [byte, after @ ..] = rest {
+        match (*byte, after) {
+            (b'\n' | b'\t', _) => {}
+            // In UTF-8, a control character that is not ASCII is 0xc2 and its own number.
+            (control @ (..0x20 | 0x7f), _) | (0xc2, &[control @ 0x80..0xa0, ..]) => {
+                hidden.insert(char::from(control));
+            }
+            _ => {}
+        }
+        rest = after;
     }
 
-    let hidden: SortedSet<_> = text.chars().filter(|c| c.is_control() && !matches!(c, '\n' | '\t')).collect();
     for character in hidden {
         text = text.replace(character, &format!("\\u{:04x}", u32::from(character)));
     }
@@ -118,5 +127,6 @@ mod tests {
     #[test]
     fn control_characters_become_visible() {
         assert_eq!(super::visible("é\x1b[2J\r\t\n".to_owned()), "é\\u001b[2J\\u000d\t\n");
+        assert_eq!(super::visible("\u{7f}\u{9b}µ\u{a0}".to_owned()), "\\u007f\\u009bµ\u{a0}");
     }
 }
