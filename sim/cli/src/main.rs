@@ -47,14 +47,8 @@ mod why;
 use std::process::ExitCode;
 
 use clap::error::ErrorKind;
-use mimalloc::MiMalloc;
 use out::complain;
-
-/// A run allocates several times per simulated message and keeps much of that memory until it ends. With
-/// mimalloc, `leader-crash` uses 8% less CPU time than with glibc, mostly because it requests memory from the
-/// OS in larger chunks.
-#[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
+use trial_allocator as _;
 
 /// All invariants and expectations held.
 const HOLDS: u8 = 0;

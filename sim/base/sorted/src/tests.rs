@@ -173,6 +173,20 @@ proptest! {
 }
 
 #[test]
+fn equality_depends_on_every_item_and_not_on_the_chunks() {
+    let rising = SortedSet::from_iter((0..1_000).map(|item| item * 2));
+    let falling = SortedSet::from_iter(rising.iter().rev().copied());
+    assert_eq!(rising, falling);
+
+    for item in [0, 254, 256, 1_998] {
+        let mut other = falling.clone();
+        other.remove(&item);
+        other.insert(item + 1);
+        assert_ne!(rising, other, "{item}");
+    }
+}
+
+#[test]
 fn a_range_that_ends_before_its_start_is_empty() {
     let map = SortedMap::from_iter((0..1_000).map(|key| (key, ())));
     assert_eq!(map.range((Bound::Included(900), Bound::Excluded(5))).count(), 0);
