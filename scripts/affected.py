@@ -9,6 +9,7 @@ Each line of the output is one of:
 """
 
 import json
+import re
 import subprocess
 import sys
 from dataclasses import dataclass
@@ -29,7 +30,11 @@ class Crate:
 
 
 def output(*command: str) -> str:
-    return subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False).stdout
+    done = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
+    # `git grep` ends with 1 if it finds nothing.
+    if done.returncode > 1:
+        sys.exit(f"error: {command[0]} {command[1]} failed")
+    return done.stdout
 
 
 def workspace() -> list[Crate]:
@@ -50,7 +55,7 @@ def owner(file: Path, crates: list[Crate]) -> Crate | None:
 def readers(file: Path) -> list[Path]:
     """Finds the Rust files that may read a file from outside their crate: they name it, or its folder, after a `../`."""
     named = ["/".join(file.parts[-2:]), *([file.parent.name] if file.suffix != ".rs" and file.parent.name else [])]
-    patterns = [word for name in named for word in ("-e", rf"\.\./([^\"]*/)?{name}\b")]
+    patterns = [word for name in named for word in ("-e", rf"\.\./([^\"]*/)?{re.escape(name)}\b")]
     return [Path(line) for line in output("git", "grep", "--untracked", "-lE", *patterns, "--", "*.rs").splitlines()]
 
 

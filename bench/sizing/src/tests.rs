@@ -194,6 +194,7 @@ fn limits_are_named_in_order_and_confirmed() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn the_search_gives_the_same_cluster_on_any_number_of_threads() {
     let mut question = question(1.0);
     question.pins.machines.insert(0, MachineCatalog::built_in().machine("m6i.8xlarge").unwrap().clone());
@@ -240,6 +241,7 @@ fn a_search_that_ends_early_answers_with_a_strong_cluster_that_was_run() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn an_impossible_goal_becomes_the_nearest_one() {
     let mut question = question(0.5);
     question.goal.p99 = Some(Span::from_micros(100));
@@ -374,6 +376,7 @@ fn a_broker_that_returns_to_a_light_load_catches_up_at_the_speed_of_its_hardware
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn rare_stalls_give_about_the_same_p99_with_every_seed() {
     let mut question = question(10.0);
     question.pins.hardware.disk_bytes_per_s = Some(25_000_000);
@@ -398,6 +401,7 @@ fn a_slice_keeps_the_load_of_each_given_producer() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn a_limit_that_must_be_raised_twice_is_named_once() {
     let mut question = question(6.0);
     question.pins.brokers = Some(3);
@@ -484,6 +488,7 @@ fn replicas_that_stay_behind_miss_the_goal_but_those_without_a_backlog_do_not() 
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn an_interruption_keeps_the_nearest_goal_that_was_met() {
     let mut question = question(0.5);
     question.goal.p99 = Some(Span::from_micros(100));
@@ -493,6 +498,7 @@ fn an_interruption_keeps_the_nearest_goal_that_was_met() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn an_interruption_keeps_the_runs_of_a_given_cluster() {
     let mut question = question(0.5);
     question.pins.brokers = Some(3);

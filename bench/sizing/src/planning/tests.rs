@@ -67,6 +67,7 @@ fn too_few_partitions_for_the_consumers_miss_the_goal() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn an_end_to_end_goal_adds_consumers_until_records_wait_less() {
     let mut question = slow_consumers();
     question.goal.p99 = Some(Span::from_secs(12));
@@ -111,6 +112,7 @@ fn a_replay_reads_at_the_speed_that_the_disks_have_left() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn a_replay_beyond_the_local_retention_waits_for_the_object_store() {
     let mut question = question(2.0);
     (question.pins.tiered, question.pins.local_retention) = (Some(true), Some(Span::from_secs(600)));

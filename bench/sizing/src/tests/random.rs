@@ -198,6 +198,7 @@ fn check(number: u64, light: bool) {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn three_light_questions_get_sound_answers() {
     (1..=3).for_each(|number| check(number, true));
 }

@@ -177,6 +177,7 @@ fn fills(question: &SizeQuestion) -> (f64, f64) {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn five_answers_never_fill_their_disks() {
     let hours = |hours: u64| Span::from_secs(hours * 3_600);
     let given = |mut question: SizeQuestion| {
@@ -206,6 +207,7 @@ fn five_answers_never_fill_their_disks() {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn a_tiered_answer_never_fills_its_disks() {
     let mut question = load(20.0, 20_000, DAY.times(90));
     question.pins.tiered = None;

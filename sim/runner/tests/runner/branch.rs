@@ -83,6 +83,7 @@ fn compare_edits(text: &str, seed: u64, detail: Detail, edits: usize) -> usize {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn random_plans_give_the_records_that_they_have_from_the_start() {
     let text = format!("{PIPELINE}\n[nemesis]\n");
     for (seed, detail) in [(1, Detail::Off), (2, Detail::Full), (3, Detail::Samples)] {

@@ -1,6 +1,7 @@
 //! A stand-in for a worker, which starts and stops tasks by a script beside a simulated cluster.
 
 use std::any::Any;
+use std::fmt;
 use std::sync::{Arc, mpsc};
 
 use serde::Deserialize;
@@ -187,10 +188,16 @@ impl Node for Rig {
 }
 
 /// The table, its deployment and its watcher, which hands the node to the test at the end.
-#[derive(Clone, Debug)]
+#[derive(Clone)]
 struct RigService {
     rig: Rig,
     report: mpsc::Sender<Rig>,
+}
+
+impl fmt::Debug for RigService {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("RigService")
+    }
 }
 
 #[derive(Debug, Deserialize)]
