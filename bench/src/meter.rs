@@ -227,7 +227,7 @@ impl Meter {
             }
 
             let at = |histogram: &Histogram, quantile| {
-                (histogram.count() > 0).then(|| histogram.hdr().value_at_quantile(quantile))
+                (histogram.count() > 0).then(|| histogram.at_quantile(quantile))
             };
             BenchInterval {
                 from_ns: from.since(self.stage_start).0,

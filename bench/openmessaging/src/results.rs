@@ -173,7 +173,7 @@ fn latencies(
         Unit::Us => json!(histogram.mean().unwrap_or(0) as f64 / 1e3),
     });
     for (end, quantile) in QUANTILES {
-        add(end, &|histogram| unit.of(histogram.hdr().value_at_quantile(quantile)));
+        add(end, &|histogram| unit.of(histogram.at_quantile(quantile)));
     }
     add("Max", &|histogram| unit.of(histogram.max().unwrap_or(0)));
 

@@ -138,7 +138,7 @@ impl Tally {
     pub fn interval(&mut self, (from, now): (Time, Time), intended: u64) -> BenchInterval {
         let latest = std::mem::take(&mut self.latest);
         let at = |histogram: &Histogram, quantile| {
-            (histogram.count() > 0).then(|| histogram.hdr().value_at_quantile(quantile))
+            (histogram.count() > 0).then(|| histogram.at_quantile(quantile))
         };
         let packed =
             |histogram: &Histogram| (histogram.count() > 0).then(|| PackedHistogram::from(histogram));

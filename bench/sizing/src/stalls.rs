@@ -75,7 +75,7 @@ impl Latencies {
 
     /// The latency that this share of the records stays within, in nanoseconds.
     pub fn quantile(&self, share: f64) -> u64 {
-        let mut low = self.calm.hdr().value_at_quantile(share);
+        let mut low = self.calm.at_quantile(share);
         let mut high = self.stalled.iter().filter_map(|(_, during, _)| during.max()).fold(low, u64::max);
         while high - low > high / 500 {
             let middle = low.midpoint(high);
@@ -112,7 +112,7 @@ impl Latencies {
 
 fn share_above(latencies: &Histogram, ns: u64) -> f64 {
     let max = latencies.max().filter(|max| *max >= ns);
-    max.map_or(0.0, |max| latencies.hdr().count_between(ns, max) as f64 / latencies.count() as f64)
+    max.map_or(0.0, |max| latencies.count_between(ns, max) as f64 / latencies.count() as f64)
 }
 
 /// The latencies from producer to consumer, of all groups together.

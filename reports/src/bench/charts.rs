@@ -114,7 +114,7 @@ pub(crate) fn client(run: &BenchRun) -> Vec<Block> {
 /// Charts a workload's latencies by percentile.
 pub(crate) fn percentiles(load: &LoadResult) -> String {
     let mut groups: Vec<_> = load.groups.iter().filter(|group| group.end_to_end.count() > 0).collect();
-    groups.stable_sort_by_key(|group| group.end_to_end.hdr().value_at_quantile(0.99));
+    groups.stable_sort_by_key(|group| group.end_to_end.at_quantile(0.99));
     let named = |group: &super::GroupResult| match group.name.as_str() {
         "" => "end to end".to_owned(),
         name => format!("end to end, {}", esc(name)),

@@ -117,7 +117,7 @@ fn series(parts: &[(&[BenchInterval], u64)]) -> Vec<BenchInterval> {
         let end_to_end = histogram(|at| at.read_records, |at| at.end_to_end.as_ref());
         // Without histograms, use the worst client's percentile, which is an upper bound on the combined one.
         let percentile = |all: &Option<Histogram>, q, worst: Option<u64>| {
-            all.as_ref().filter(|all| all.count() > 0).map(|all| all.hdr().value_at_quantile(q)).or(worst)
+            all.as_ref().filter(|all| all.count() > 0).map(|all| all.at_quantile(q)).or(worst)
         };
 
         let everyone =

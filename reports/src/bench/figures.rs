@@ -29,7 +29,7 @@ impl LoadResult {
     /// Returns the group with the highest p99 end-to-end latency.
     pub(crate) fn slowest_group(&self) -> Option<&GroupResult> {
         let measured = self.groups.iter().filter(|group| group.end_to_end.count() > 0);
-        measured.max_by_key(|group| group.end_to_end.hdr().value_at_quantile(0.99))
+        measured.max_by_key(|group| group.end_to_end.at_quantile(0.99))
     }
 
     /// Returns the produce latencies.

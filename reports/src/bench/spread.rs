@@ -57,8 +57,7 @@ impl Windows {
     pub fn spread(&self, ppm: u32) -> Option<Spread> {
         let ns = self.all.percentile(ppm)?;
         let margin = STANDARD_ERRORS * self.standard_error(ns);
-        let at =
-            |shift: f64| self.all.hdr().value_at_quantile((f64::from(ppm) / 1e6 + shift).clamp(0.0, 1.0));
+        let at = |shift: f64| self.all.at_quantile((f64::from(ppm) / 1e6 + shift).clamp(0.0, 1.0));
         Some(Spread { low_ns: at(-margin), high_ns: at(margin) })
     }
 
@@ -88,7 +87,7 @@ impl Windows {
         if self.parts.len() < WINDOWS_MIN {
             return 0.0;
         }
-        let counts = |part: &Histogram| (part.hdr().count_between(0, ns) as f64, part.count() as f64);
+        let counts = |part: &Histogram| (part.count_between(0, ns) as f64, part.count() as f64);
         let counts: Vec<(f64, f64)> = self.parts.iter().map(counts).collect();
         let records: f64 = counts.iter().map(|(_, all)| all).sum();
         let share = counts.iter().map(|(fast, _)| fast).sum::<f64>() / records;

@@ -139,7 +139,7 @@ fn run(lab: &Lab<'_>, chosen: &Candidate, plan: &mut ConsumerPlan) -> Result<()>
 
     let processed = &measured.loads[0].groups[0].end_to_end;
     plan.simulated_consumers = slice.load.groups[0].consumers;
-    let at = |quantile| (processed.count() > 0).then(|| processed.hdr().value_at_quantile(quantile));
+    let at = |quantile| (processed.count() > 0).then(|| processed.at_quantile(quantile));
     (plan.processed_p50_ns, plan.processed_p99_ns) = (at(0.5), at(0.99));
     plan.is_cut_short = length_s < BURSTS * burst_s / 4.0;
     let is_late = lab

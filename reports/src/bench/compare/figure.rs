@@ -207,7 +207,7 @@ fn quantile(
     let each: Option<Vec<Histogram>> = window.iter().map(|at| Some(kept(at)?.unpack())).collect();
     if let Some(each) = each {
         let all = merged(each.iter());
-        return (all.count() > 0).then(|| all.hdr().value_at_quantile(f64::from(ppm) / 1e6) as f64);
+        return (all.count() > 0).then(|| all.at_quantile(f64::from(ppm) / 1e6) as f64);
     }
     let ns = match ppm {
         500_000 => p50,

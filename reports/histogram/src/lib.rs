@@ -1,4 +1,6 @@
 //! A mergeable latency histogram. Percentiles are computed from the merged samples, never averaged.
+//!
+//! Most methods visit each of 30,000 buckets, so this crate is optimized, unlike the reports that use it.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -27,22 +29,18 @@ impl Default for Histogram {
     }
 }
 
-// The methods that visit every bucket are `#[inline]` too, so that an optimized caller compiles them.
 impl Histogram {
     /// Adds a latency.
-    #[inline]
     pub fn record(&mut self, ns: u64) {
         self.0.saturating_record(ns);
     }
 
     /// Adds the same latency several times.
-    #[inline]
     pub fn record_n(&mut self, ns: u64, times: u64) {
         self.0.saturating_record_n(ns, times);
     }
 
     /// Adds all samples of `other`.
-    #[inline]
     pub fn merge(&mut self, other: &Histogram) {
         self.0.add(&other.0).expect("all histograms have the same range");
     }
@@ -54,15 +52,23 @@ impl Histogram {
 
     /// Returns the latency in ns at a quantile given in millionths. Returns `None` if fewer than ten samples
     /// lie above it, because the value would not be repeatable. The median needs only one sample.
-    #[inline]
     pub fn percentile(&self, ppm: u32) -> Option<u64> {
         let above = self.count() * u64::from(1_000_000 - ppm.min(1_000_000)) / 1_000_000;
         let enough = if ppm <= 500_000 { self.count() > 0 } else { above >= SAMPLES_ABOVE };
         enough.then(|| self.0.value_at_quantile(f64::from(ppm) / 1e6))
     }
 
+    /// Returns the latency in ns at a quantile from 0 to 1, however few samples lie above it.
+    pub fn at_quantile(&self, quantile: f64) -> u64 {
+        self.0.value_at_quantile(quantile)
+    }
+
+    /// Returns the number of samples from `low_ns` to `high_ns`, both included.
+    pub fn count_between(&self, low_ns: u64, high_ns: u64) -> u64 {
+        self.0.count_between(low_ns, high_ns)
+    }
+
     /// The mean in ns; `None` without samples.
-    #[inline]
     pub fn mean(&self) -> Option<u64> {
         (self.count() > 0).then(|| self.0.mean() as u64)
     }
@@ -78,7 +84,6 @@ impl Histogram {
     }
 
     /// Encodes the histogram for HdrHistogram's tools.
-    #[inline]
     pub fn to_base64(&self) -> String {
         let mut bytes = Vec::new();
         V2DeflateSerializer::new().serialize(&self.0, &mut bytes).expect("writing to a Vec cannot fail");
