@@ -9,7 +9,7 @@ use crate::entry::{Entry, OccupiedEntry, VacantEntry};
 use crate::iter::{Iter, Keys, Range, RangeMut, Values, ValuesMut};
 
 /// A map that is sorted by key. Its methods do what those of `BTreeMap` do, except that a range which ends before its
-/// start is empty and does not panic.
+/// start is empty and does not panic. Of equal keys, `collect` keeps the first, with the last value.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SortedMap<K, V> {
     entries: Chunks<(K, V)>,

@@ -8,7 +8,7 @@ use crate::chunks::{Chunks, Found, Place, gap};
 use crate::iter::{Cursor, Members};
 
 /// A sorted set. Its methods do what those of `BTreeSet` do, except that a range which ends before its start is empty
-/// and does not panic.
+/// and does not panic. Of equal items, `collect` keeps the first.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SortedSet<T> {
     items: Chunks<T>,
