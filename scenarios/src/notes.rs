@@ -3,6 +3,7 @@
 use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
+use trial_service::Reservation;
 
 use crate::Scenario;
 use crate::tables::cluster::number;
@@ -23,6 +24,11 @@ impl Scenario {
             notes.extend(new);
         }
         notes
+    }
+
+    /// Returns the reservations that follow from this cluster's settings alone.
+    pub fn reservations(&self) -> Vec<Reservation> {
+        self.inventories().flat_map(|inventory| &inventory.reservations).cloned().collect()
     }
 
     fn own_notes(&self) -> Vec<String> {

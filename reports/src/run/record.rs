@@ -48,6 +48,9 @@ pub struct RunRecord {
     pub commit: String,
     /// Pass or fail.
     pub verdict: Verdict,
+    /// The parts of the scenario that were not tried or not judged. `--strict` accepts no pass that has any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<crate::Reservation>,
     /// The rolling hash over every input and effect, as 32 hex digits. Not reproducible for real-time runs,
     /// and empty for external clusters.
     pub trace_hash: String,

@@ -138,6 +138,9 @@ impl RunRecord {
         let new = Vec::from_iter(own.checkers.iter().filter(|name| !self.checkers.contains(name)).cloned());
         self.checkers.extend(new);
         let new =
+            Vec::from_iter(own.reservations.iter().filter(|it| !self.reservations.contains(it)).cloned());
+        self.reservations.extend(new);
+        let new =
             Vec::from_iter(own.expected_harms.iter().filter(|it| !self.expected_harms.contains(it)).cloned());
         self.expected_harms.extend(new);
     }

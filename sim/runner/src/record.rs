@@ -81,6 +81,7 @@ impl AnyRun {
             }
             expectations.extend(findings.expectations);
             remarks.extend(findings.remarks);
+            record.reservations.extend(findings.reservations);
             record.mishandled.extend(findings.mishandled);
             record.accounts.extend(findings.accounts);
             record.services.0.extend(findings.record);
@@ -149,6 +150,7 @@ impl AnyRun {
             ),
             commit: "unknown".to_owned(),
             verdict: Verdict::Fail,
+            reservations: scenario.reservations(),
             trace_hash: if self.guest.is_some() {
                 String::new()
             } else {

@@ -10,7 +10,9 @@ use trial_node::{Endpoint, Span};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::{Workload, WorkloadConfig};
 
-use crate::{JmxExporter, Problem, Process, ScenarioView, ServiceSuspect, WatchOptions, Watcher};
+use crate::{
+    JmxExporter, Problem, Process, Reservation, ScenarioView, ServiceSuspect, WatchOptions, Watcher,
+};
 
 /// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
 pub trait Deployment: Any + fmt::Debug + Send + Sync {
@@ -98,6 +100,8 @@ pub struct Inventory {
     pub serves_brokers: bool,
     /// The client properties that were accepted but have no effect.
     pub ignored_configs: SortedSet<String>,
+    /// The reservations that every run has, such as a setting that cannot be obeyed.
+    pub reservations: Vec<Reservation>,
     /// Sentences to show before a run.
     pub notes: Vec<String>,
 }

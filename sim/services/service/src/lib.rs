@@ -23,6 +23,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use toml::Spanned;
 use trial_node::PropertyInfo;
+pub use trial_reports::{Reservation, ReservationKind};
 use trial_reports::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
 

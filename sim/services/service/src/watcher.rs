@@ -3,7 +3,7 @@
 use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
-use trial_reports::{Account, Expectation, Mishandled, ServiceRecord};
+use trial_reports::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
 use trial_workloads::ClientNode;
 
@@ -171,7 +171,9 @@ pub enum CauseScope {
 pub struct Findings {
     /// Its expectations, met or not. One that is not fails the run.
     pub expectations: Vec<Expectation>,
-    /// Sentences about what it skipped or could not check.
+    /// The reasons why a pass would show less than the scenario asks.
+    pub reservations: Vec<Reservation>,
+    /// Sentences that explain its figures. They do not affect the verdict.
     pub remarks: Vec<String>,
     /// The records that it dropped, failed on or made too many of. `trial why` starts from these.
     pub mishandled: Vec<Mishandled>,

@@ -103,9 +103,9 @@ impl Watcher for QueryWatcher {
             expectations: self.expectations(run),
             remarks: self.remarks(run),
             mishandled: self.mishandled(run.now()),
-            accounts: Vec::new(),
             record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
             has_written: true,
+            ..Findings::default()
         }
     }
 }
