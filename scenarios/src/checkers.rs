@@ -49,13 +49,18 @@ impl Scenario {
         })
     }
 
-    /// Lists the properties that `expect.checkers` selects, without those of services that it does not use. A checked scenario names no unknown one.
+    /// Lists the selected properties for a report, without those that none of its services checks.
     pub fn checked_properties(&self) -> Vec<Property> {
+        let manifests = || self.services.iter().map(|service| service.manifest);
+        let own = trial_checkers::PROPERTIES.iter().chain(manifests().flat_map(|it| it.properties));
+        let shared = manifests().flat_map(|it| it.shared_properties).copied();
+        let checked = Vec::from_iter(own.map(|info| info.property).chain(shared));
+        self.selected_properties().into_iter().filter(|property| checked.contains(property)).collect()
+    }
+
+    /// Lists the properties that `expect.checkers` selects. Their violations count, whichever service finds them.
+    pub fn selected_properties(&self) -> Vec<Property> {
         let mut all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
-        let is_absent = |table| self.services.iter().all(|service| service.manifest.table != table);
-        for absent in self.read_with.services.manifests().filter(|service| is_absent(service.table)) {
-            all.retain(|property| absent.properties.iter().all(|info| info.property != *property));
-        }
 
         // The contracts know only today's behavior.
         let has_contracts = self.has_probe() && !self.legacy;

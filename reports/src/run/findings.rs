@@ -52,6 +52,15 @@ pub(crate) fn digest(record: &RunRecord) -> String {
     if blocks.is_empty() { String::new() } else { card(record.verdict == Verdict::Pass, &blocks).to_html() }
 }
 
+/// Renders the reservations as one card, if there are any.
+pub(crate) fn reservations(record: &RunRecord) -> String {
+    if record.reservations.is_empty() {
+        return String::new();
+    }
+    let list = Block::list(record.reservations.iter().map(|it| it.what.as_str()));
+    card(true, &[Block::paragraph(Text::bold("Reservations")), list]).to_html()
+}
+
 /// Renders the known causes.
 pub(crate) fn causes(record: &RunRecord) -> Section {
     let cards = record.causes.iter().map(|cause| {

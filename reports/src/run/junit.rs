@@ -78,7 +78,8 @@ impl JunitCase {
             record.kind_of_time()
         );
         output.extend(record.clusters.iter().map(|it| format!("cluster {}: {}\n", it.name, it.in_words())));
-        output.extend(record.caveat().map(|caveat| format!("pass, {}\n", caveat.in_words())));
+        output.extend(record.qualification().map(|words| format!("pass, {words}\n")));
+        output.extend(record.reservations.iter().map(|it| format!("reservation: {}\n", it.what)));
 
         let result = CaseResult::Ended {
             class: format!("trial.{}", record.scenario),

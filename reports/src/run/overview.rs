@@ -9,6 +9,7 @@ use trial_text::format::{bytes, count, counted, moment, span};
 /// Returns the verdict for the page's title and its badge.
 pub(crate) fn verdict(record: &RunRecord) -> &'static str {
     match (record.verdict, record.caveat()) {
+        (Verdict::Pass, _) if !record.reservations.is_empty() => "pass, with reservations",
         (Verdict::Pass, None) => "pass",
         (Verdict::Pass, Some(caveat)) if caveat.tolerated.is_empty() => "harm, as expected",
         (Verdict::Pass, Some(_)) => "pass, but with harm",
@@ -19,9 +20,9 @@ pub(crate) fn verdict(record: &RunRecord) -> &'static str {
 
 /// Renders what a reader needs first: the verdict, the cause and the cure. The timeline must fit below it.
 pub(crate) fn header(record: &RunRecord) -> String {
-    let (class, badge) = match (record.verdict, record.caveat()) {
+    let (class, badge) = match (record.verdict, record.qualification()) {
         (Verdict::Pass, None) => ("pass", "✓ pass".to_owned()),
-        (Verdict::Pass, Some(caveat)) => ("caveat", format!("⚠ pass, {}", caveat.in_words())),
+        (Verdict::Pass, Some(words)) => ("caveat", format!("⚠ pass, {words}")),
         (Verdict::Fail, _) if record.inconclusive().is_some() => {
             ("fail", "stopped: out of memory".to_owned())
         }
@@ -36,6 +37,7 @@ pub(crate) fn header(record: &RunRecord) -> String {
 
     let lead = why::lead(record);
     out += &if lead.is_empty() { findings::digest(record) + &headline(record) } else { lead };
+    out += &findings::reservations(record);
     out += &record_counts(record);
     if record.has_unproved_causes() {
         out += "<p class=\"note\">One run proves no cause. <code>trial why FOLDER</code> does, by running again; \

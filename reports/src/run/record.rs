@@ -696,6 +696,13 @@ pub struct FaultSpan {
     pub had_no_effect: bool,
 }
 
+impl FaultSpan {
+    /// Returns its description and its start.
+    pub fn with_time(&self) -> String {
+        format!("{} at {}", self.what, trial_text::format::moment(self.from_ns))
+    }
+}
+
 /// A trace event on the timeline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimelineEvent {

@@ -1,6 +1,8 @@
 //! The reasons why a pass shows less than the scenario asked for.
 
 use serde::{Deserialize, Serialize};
+use trial_sorted::SortedSet;
+use trial_text::format::counted;
 
 /// Something that a run was asked to try, but did not try or could not judge.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,5 +33,28 @@ impl ReservationKind {
     /// Creates a reservation of this kind.
     pub fn because(self, what: String) -> Reservation {
         Reservation { kind: self, what }
+    }
+
+    fn counted(self, count: u64) -> String {
+        let (noun, rest) = match self {
+            ReservationKind::FaultSkipped => ("fault", "skipped"),
+            ReservationKind::FaultMissed => ("fault", "never struck"),
+            // One reservation can name several.
+            ReservationKind::SettingIgnored => return "settings not obeyed".to_owned(),
+            ReservationKind::KnownDifference => ("difference", "from the original"),
+            ReservationKind::NotJudged => ("part", "not judged"),
+        };
+        format!("{} {rest}", counted(count, noun))
+    }
+}
+
+impl Reservation {
+    /// Counts reservations by kind, to continue "pass, ". Returns `None` if there are none.
+    pub fn in_words(all: &[Reservation]) -> Option<String> {
+        let kinds = SortedSet::from_iter(all.iter().map(|it| it.kind));
+        let counts = kinds
+            .into_iter()
+            .map(|kind| kind.counted(all.iter().filter(|it| it.kind == kind).count() as u64));
+        (!all.is_empty()).then(|| format!("with reservations: {}", Vec::from_iter(counts).join(", ")))
     }
 }

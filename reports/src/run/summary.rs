@@ -9,8 +9,8 @@ use super::clusters;
 use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
-    Alerts, Distribution, Fencing, GuestRecord, OffsetCommits, OutsideTraffic, OutsideTransactions,
-    RunRecord, Transactions, Verdict,
+    Alerts, Distribution, FaultSpan, Fencing, GuestRecord, OffsetCommits, OutsideTraffic,
+    OutsideTransactions, RunRecord, Transactions, Verdict,
 };
 
 /// The most entries of one kind that the summary lists. The report has more.
@@ -28,13 +28,16 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     let choices =
         [("Kafka ", &record.kafka), ("", &record.variant)].into_iter().filter(|it| !it.1.is_empty());
     let chosen = String::from_iter(choices.map(|(label, choice)| format!(", {label}{choice}")));
-    let caveat = record.caveat().map_or(String::new(), |caveat| format!(", {}", caveat.in_words()));
+    let caveat = record.qualification().map_or(String::new(), |words| format!(", {words}"));
     out.unlabelled(format!(
         "{}: {} (seed {}{chosen}){caveat}",
         record.scenario,
         record.verdict_in_words(),
         record.seed
     ));
+    if record.verdict == Verdict::Pass {
+        reservations(&mut out, record);
+    }
     for (service, _) in record.all_presentations() {
         service.lead(&mut out);
     }
@@ -44,6 +47,9 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
         out.blank();
     }
     failures(&mut out, record);
+    if record.verdict == Verdict::Fail {
+        reservations(&mut out, record);
+    }
 
     if record.clusters.is_empty() {
         figures(&mut out, record, true);
@@ -67,7 +73,7 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     }
 
     if let Some(cluster) = &record.guest {
-        guest(&mut out, cluster);
+        guest(&mut out, record, cluster);
     }
     effort(&mut out, record);
     cures(&mut out, record);
@@ -106,6 +112,15 @@ fn figures(out: &mut Summary, record: &RunRecord, is_whole_run: bool) {
         out.line("compression", format!("{:.2} record bytes per batch byte", record.compression.ratio()));
     }
     outages(out, record);
+}
+
+fn reservations(out: &mut Summary, record: &RunRecord) {
+    out.each("RESERVATION", record.reservations.iter().map(|it| &it.what));
+}
+
+/// Returns true if a line stands among the reservations already.
+fn is_reserved(record: &RunRecord, line: &str) -> bool {
+    record.reservations.iter().any(|it| it.what == line)
 }
 
 fn chains(out: &mut Summary, record: &RunRecord) {
@@ -324,7 +339,7 @@ fn aimed_faults(out: &mut Summary, record: &RunRecord) {
     first_few(
         out,
         "no effect",
-        idle.map(|fault| format!("{} at {}", fault.what, moment(fault.from_ns))).collect(),
+        idle.map(FaultSpan::with_time).filter(|it| !is_reserved(record, it)).collect(),
     );
 }
 
@@ -396,7 +411,7 @@ fn alerts(out: &mut Summary, alerts: &Alerts) {
 }
 
 /// Describes the real cluster, and lists anything skipped or left behind.
-fn guest(out: &mut Summary, guest: &GuestRecord) {
+fn guest(out: &mut Summary, record: &RunRecord, guest: &GuestRecord) {
     out.line("cluster", guest.cluster());
     if !guest.not_judged.is_empty() {
         out.line(
@@ -404,7 +419,7 @@ fn guest(out: &mut Summary, guest: &GuestRecord) {
             format!("{} checkers need broker internals; see the report", guest.not_judged.len()),
         );
     }
-    out.each("skipped", &guest.skipped);
+    out.each("skipped", guest.skipped.iter().filter(|it| !is_reserved(record, it)));
     out.each("LEFT BEHIND", &guest.left_behind);
 }
 

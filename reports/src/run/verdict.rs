@@ -1,8 +1,8 @@
-//! Puts the verdict into words. A run that passes despite harm says so.
+//! Puts the verdict into words. A run that passes despite harm, or with reservations, says so.
 
 use trial_text::format::{counted, listed};
 
-use crate::{ExpectedHarm, RunRecord, Verdict};
+use crate::{ExpectedHarm, Reservation, RunRecord, Verdict};
 
 /// The most harms that a verdict names.
 const HARMS_MAX: usize = 3;
@@ -41,6 +41,16 @@ impl RunRecord {
             Verdict::Fail if self.inconclusive().is_some() => "STOPPED",
             Verdict::Fail => "FAIL",
         }
+    }
+
+    /// Continues "pass, " with the harm and the reservations. Returns `None` for a plain pass, and for a red run.
+    pub fn qualification(&self) -> Option<String> {
+        let reservations =
+            Reservation::in_words(&self.reservations).filter(|_| self.verdict == Verdict::Pass);
+        let harm = self.caveat().map(|caveat| caveat.in_words());
+        harm.into_iter()
+            .chain(reservations)
+            .reduce(|harm, reservations| format!("{harm}, and {reservations}"))
     }
 
     /// Returns the harm despite which the run passed, if it passed and had any.

@@ -151,6 +151,21 @@ impl Explanation {
     }
 }
 
+impl Explanation {
+    /// Returns its text, with the findings of `record` that have no chain, so that it never calls such a run flawless.
+    pub fn beside(&self, record: &RunRecord) -> String {
+        let unmet = record.expectations.iter().filter(|it| !it.met && self.chains.is_empty());
+        let mut lines = Vec::from_iter(unmet.map(|it| format!("Not met: {}; found: {}", it.what, it.found)));
+        lines.extend(record.reservations.iter().map(|it| format!("Reservation: {}", it.what)));
+
+        match lines.join("\n") {
+            findings if findings.is_empty() => self.to_string(),
+            findings if self.chains.is_empty() && self.outside.is_none() => findings,
+            findings => format!("{self}\n\n{findings}"),
+        }
+    }
+}
+
 impl fmt::Display for Explanation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.chains.is_empty() && self.outside.is_none() {

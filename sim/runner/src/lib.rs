@@ -28,6 +28,7 @@ mod profiles;
 pub mod proof;
 mod record;
 mod remarks;
+mod reservations;
 mod roles;
 mod run;
 mod services;

@@ -100,8 +100,8 @@ impl AnyRun {
 
         let view = self.cluster(cluster);
         let watch = view.watch;
-        if let Some(at) = view.lost_at() {
-            end_at_loss(&mut record, at, watch.scenario.has_several_clusters());
+        if view.lost_at().is_some() {
+            end_at_loss(&mut record);
         }
         record.remarks.extend(view.remark_on_commits(&record));
         record.expectations = view.expectations(&record, expectations);
@@ -150,7 +150,7 @@ impl AnyRun {
             ),
             commit: "unknown".to_owned(),
             verdict: Verdict::Fail,
-            reservations: scenario.reservations(),
+            reservations: self.cluster(cluster).reservations(),
             trace_hash: if self.guest.is_some() {
                 String::new()
             } else {
@@ -307,17 +307,12 @@ fn pipelines(watch: &ClusterWatch) -> Vec<PipelineRecord> {
 }
 
 /// Removes what a cluster that was lost for good cannot tell: the outages without an end, and the final counts.
-fn end_at_loss(record: &mut RunRecord, at: Time, is_one_of_several: bool) {
+fn end_at_loss(record: &mut RunRecord) {
     record.outages.retain(|outage| outage.to_ns.is_some());
     record.unavailability.retain(|gap| gap.to_ns.is_some());
     record.leaderless.take_if(|leaderless| leaderless.ongoing);
     record.pipelines.clear();
     record.compression.partial = true;
-    if !is_one_of_several {
-        record
-            .remarks
-            .push(format!("the cluster was lost at {}, and not judged from then on", at.in_words()));
-    }
 }
 
 /// Marks the record of a run that reached the memory budget, and removes what only a whole run can tell.
@@ -333,6 +328,7 @@ fn cut_short(record: &mut RunRecord, reason: OutOfMemory) {
         "Trial stopped this run, which is no fault of the cluster; the checks at the end were not made"
             .to_owned(),
     ];
+    record.reservations.clear();
     record.stopped = Some(reason.to_string());
     record.pipelines.clear();
     record.services.0.clear();

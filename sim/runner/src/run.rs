@@ -1,5 +1,6 @@
 //! Runs a scenario: setup, load, faults, drain, audit and verdict.
 
+mod absent_readers;
 mod aimed;
 mod audit;
 mod branch;
@@ -23,7 +24,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
-use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, RunRecord};
+use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_sorted::{Sort, SortedMap, SortedSet};
@@ -190,6 +191,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub injected: FaultPlan<Hosts>,
     /// The time that each of them lasted.
     pub spans: Vec<FaultSpan>,
+    /// The places in `spans` of each plan entry that has had its turn.
+    pub(crate) spans_of: SortedMap<usize, Vec<usize>>,
     /// The hosts of external clients, if enabled: the shared one, then those of the application.
     pub(crate) outside: Vec<HostId>,
     /// The cluster of each of their open connections, unless it is the first.
@@ -203,6 +206,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub(crate) traffic: Traffic,
     /// Set when running against a real cluster, in which case no host is a broker.
     pub guest: Option<GuestRecord>,
+    /// The parts of the scenario that were left out for a real cluster, as far as they can change the verdict.
+    pub left_out: Vec<Reservation>,
     /// False if `expect.violations` need not occur, because their cause was skipped.
     pub demands_violations: bool,
     /// Set once the run has been cut short.

@@ -34,6 +34,18 @@ impl<'a> ClusterView<'a> {
         ServiceView { index: Some(index), table, home: self.watch.id, cluster: self }
     }
 
+    /// Names each group of a service's hosts that is wholly out of service.
+    pub(crate) fn absent_services(&self) -> Vec<String> {
+        // Beside a real cluster, the registry is real too, and has no host here.
+        let services =
+            self.services().zip(&self.watch.scenario.services).filter(|_| self.run.guest.is_none());
+        let mut absences = Vec::new();
+        for ((_, view), service) in services {
+            absences.extend(service.deployment.peers().iter().filter_map(|hosts| view.absence(hosts)));
+        }
+        absences
+    }
+
     /// Lists what its services are still waiting for.
     pub(crate) fn pending_of_services(&self) -> Vec<Pending> {
         let is_lost = self.lost_at().is_some();
@@ -97,18 +109,20 @@ impl RunView for ServiceView<'_> {
 
     fn processes(&self) -> Vec<RunningProcess<'_>> {
         let run = self.cluster.run;
+        let disabled = self.cluster.disabled();
         let hosts = self.cluster.hosts().filter(|(_, row)| Some(row.role) == self.index.map(Role::Service));
         let processes = hosts.filter_map(|(host, row)| {
             let node = run.world.node(host)?.service()?;
-            Some(RunningProcess { host: &row.name, node, is_struck: run.is_struck(host) })
+            Some(RunningProcess { host: &row.name, node, is_struck: disabled.contains(&host) })
         });
         processes.collect()
     }
 
     fn healthy_clients(&self) -> Vec<(&str, &ClientNode)> {
         let run = self.cluster.run;
+        let disabled = self.cluster.disabled();
         let clients = self.cluster.hosts().filter_map(|(host, row)| match run.world.node(host)? {
-            Member::Client(client) if !run.is_struck(host) => Some((row.name.as_str(), &**client)),
+            Member::Client(client) if !disabled.contains(&host) => Some((row.name.as_str(), &**client)),
             _ => None,
         });
         clients.collect()

@@ -10,7 +10,9 @@ use trial_explain::Recorder;
 use trial_impact::coverage::Coverage;
 use trial_impact::{Impact, LoadFigures, OutsideCoordination, Story, TimelineBuilder};
 use trial_monitoring::prometheus::Monitor;
-use trial_node::{ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Time, TraceEvent};
+use trial_node::{
+    ClientEvent, DiskError, Effect, Input, KafkaFault, Message, NodeId, Pending, Time, TraceEvent,
+};
 use trial_scenarios::Scenario;
 use trial_service::{WatchOptions, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
@@ -46,7 +48,7 @@ pub struct ClusterWatch {
     /// The timeline.
     pub timeline: TimelineBuilder,
     /// One watcher for each of the scenario's services.
-    pub(crate) services: Vec<Box<dyn Watcher>>,
+    pub services: Vec<Box<dyn Watcher>>,
 
     /// Set if anybody wants metrics.
     pub(crate) monitor: Option<Box<Monitor>>,
@@ -59,6 +61,8 @@ pub struct ClusterWatch {
     /// The recorder, unless the run records nothing.
     pub(crate) recorder: Option<Box<Recorder>>,
 
+    /// The first thing that had not recovered when the time for that was over.
+    pub(crate) unrecovered: Option<Pending>,
     /// The trace event kinds seen since the load started.
     pub(crate) reached: SortedSet<&'static str>,
     /// The hosts whose clocks have been set ahead or behind.
@@ -79,7 +83,7 @@ impl ClusterWatch {
         wall_start_ms: i64,
         options: WatchOptions,
     ) -> ClusterWatch {
-        let mut checkers = Checkers::new(&scenario.checked_properties());
+        let mut checkers = Checkers::new(&scenario.selected_properties());
         checkers.describe(DeclaredLoad { wall_start_ms, ..hosts::load(&scenario) });
         if scenario.can_have_share_groups() {
             checkers.follow_share_groups(crate::share_groups::has_dead_letter_queues(&scenario));
@@ -113,6 +117,7 @@ impl ClusterWatch {
             coverage: None,
             history: None,
             recorder: None,
+            unrecovered: None,
             reached: SortedSet::new(),
             wrong_clocks: SortedSet::new(),
             starting: SortedMap::new(),

@@ -78,7 +78,7 @@ impl AnyRun {
 
         if std::mem::take(&mut aimed.is_waiting) && !self.is_drawn(id) {
             let what = format!("{} (never fired: no such request came)", self.plan.entries[id].in_words());
-            self.spans.push(without_effect(self.world.now(), what));
+            self.add_span(id, without_effect(self.world.now(), what));
         }
     }
 
@@ -113,7 +113,7 @@ impl AnyRun {
         let injected = self.injected.entries.len();
         // The plan's names have been checked, and a request that is under way has nobody to report an error to.
         if let Err(error) = self.resolve_and_strike(moment, &fault) {
-            self.spans.push(without_effect(now, format!("{} (no effect: {error})", fault.in_words())));
+            self.add_span(id, without_effect(now, format!("{} (no effect: {error})", fault.in_words())));
         }
         self.spans[span].what.push_str(&format!(", {when}"));
 

@@ -33,12 +33,15 @@ impl AnyRun {
             return Ok(());
         }
 
+        pending.extend(self.cluster(cluster).abandoned_reads());
+
         // Leader balancing may be moving a coordinator when the audit ends.
         let mut committed = self.cluster(cluster).committed_offsets();
         pending.extend(self.audit(cluster, progress)?);
         committed.extend(self.cluster(cluster).committed_offsets());
         self.watch.of_mut(cluster).checkers.committed_offsets(committed);
 
+        self.watch.of_mut(cluster).unrecovered = pending.first().cloned();
         self.open_logs_again(cluster);
         self.watch.of_mut(cluster).checkers.finish(self.world.now(), &pending);
         Ok(())

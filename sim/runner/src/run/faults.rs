@@ -34,7 +34,7 @@ impl AnyRun {
             // No host has this role right now, so just note that in the timeline.
             Err(ResolveError::Vacant { role }) => {
                 let what = format!("{} (no target: there is no {role} at this time)", fault.in_words());
-                self.spans.push(without_effect(moment.at, what));
+                self.add_span(moment.entry, without_effect(moment.at, what));
                 return Ok(());
             }
             Err(error) => return Err(RunError::Fault { at: moment.at, what: error.to_string() }),
@@ -60,7 +60,7 @@ impl AnyRun {
                 Err(FaultError::NothingToStrike(_)) => {
                     let why = "the file does not exist or has no data on the device";
                     let what = format!("{} (no effect: {why})", fault.in_words());
-                    self.spans.push(without_effect(moment.at, what));
+                    self.add_span(moment.entry, without_effect(moment.at, what));
                     return Ok(());
                 }
                 Err(error) => return Err(RunError::Fault { at: moment.at, what: error.to_string() }),
@@ -76,13 +76,16 @@ impl AnyRun {
             None => Time::MAX,
         };
         let span = self.spans.len();
-        self.spans.push(FaultSpan {
-            had_no_effect: false,
-            from_ns: moment.at.0,
-            to_ns: to.0,
-            hosts: fault.hosts().names().to_vec(),
-            what: fault.in_words(),
-        });
+        self.add_span(
+            moment.entry,
+            FaultSpan {
+                had_no_effect: false,
+                from_ns: moment.at.0,
+                to_ns: to.0,
+                hosts: fault.hosts().names().to_vec(),
+                what: fault.in_words(),
+            },
+        );
         let injected = self.injected.entries.len();
         self.injected.entries.push(FaultEntry::once(Span(moment.at.0), fault.clone(), written));
 
@@ -102,6 +105,12 @@ impl AnyRun {
             self.watch.cluster_ids().for_each(|cluster| self.report_slow_clocks(cluster));
         }
         Ok(())
+    }
+
+    /// Puts a turn of a plan entry on the timeline.
+    pub(super) fn add_span(&mut self, entry: usize, span: FaultSpan) {
+        self.spans_of.entry(entry).or_default().push(self.spans.len());
+        self.spans.push(span);
     }
 
     /// Tells a cluster's judges of a fault that changes what they may expect.

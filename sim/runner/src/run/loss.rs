@@ -56,11 +56,17 @@ impl AnyRun {
         &self,
         counts: impl Fn(&Links<trial_faults::Hosts>) -> bool,
     ) -> SortedSet<(HostId, HostId)> {
+        self.cuts(
+            &mut self
+                .lasting_faults()
+                .filter(|it| matches!(&it.fault, Fault::Partition(links) if counts(links))),
+        )
+    }
+
+    fn cuts(&self, faults: &mut dyn Iterator<Item = &Active>) -> SortedSet<(HostId, HostId)> {
         let mut cuts = SortedSet::new();
-        for active in self.lasting_faults() {
-            if let Fault::Partition(links) = &active.fault
-                && counts(links)
-            {
+        for active in faults {
+            if let Fault::Partition(links) = &active.fault {
                 let directed =
                     links.directed(self.world.host_count() as u32, |name| Some(self.world.find(name)?.0));
                 cuts.extend(
@@ -85,6 +91,25 @@ impl ClusterView<'_> {
         let cuts = self.run.lasting_cuts(|_| true);
         let is_cut = |own| other.servers().all(|(theirs, _)| cuts.contains(&(own, theirs)));
         !cuts.is_empty() && self.servers().all(|(own, _)| is_cut(own))
+    }
+
+    /// Lists the hosts whose processes cannot work now, because they are paused or cut off from the cluster. Any
+    /// lesser fault, such as a slow link, is no excuse.
+    pub(crate) fn disabled(&self) -> SortedSet<HostId> {
+        let run = self.run;
+        let mut disabled = SortedSet::from_iter(self.stranded());
+        for active in &run.active {
+            if let Fault::Pause(on) = &active.fault {
+                disabled.extend(on.names().iter().filter_map(|name| run.world.find(name)));
+            }
+        }
+
+        let cuts = run.cuts(&mut run.active.iter());
+        let brokers = || self.servers().filter(|(_, server)| server.is_broker);
+        let is_cut_off =
+            |host: &HostId| !cuts.is_empty() && brokers().all(|(broker, _)| cuts.contains(&(*host, broker)));
+        disabled.extend(self.hosts().map(|(host, _)| host).filter(is_cut_off));
+        disabled
     }
 
     /// Lists the hosts that faults on whole regions have cut off for good from most of the cluster's voters, while

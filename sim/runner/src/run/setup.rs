@@ -81,6 +81,8 @@ impl<E: Engine<Member>> Run<E> {
             chosen: ClusterId::FIRST,
             planned: plan.entries.len(),
             manual: Default::default(),
+            spans_of: Default::default(),
+            left_out: Vec::new(),
             aimed: Default::default(),
             drawing: None,
             plan,

@@ -23,4 +23,5 @@ mod supervisor;
 mod tables;
 mod tasks;
 mod tiered;
+mod verdict;
 mod workers;

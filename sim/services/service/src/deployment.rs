@@ -19,6 +19,12 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Declares the hosts, topics and names that it adds to the scenario.
     fn inventory(&self) -> Inventory;
 
+    /// Groups the hosts that can do each other's work. A run that ends with a whole group out of service is no
+    /// plain pass.
+    fn peers(&self) -> Vec<Vec<String>> {
+        vec![self.inventory().hosts.into_iter().map(|host| host.name).collect()]
+    }
+
     /// Returns all mistakes in the entries and in the expectations about them.
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem>;
 

@@ -22,7 +22,7 @@ mod watcher;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use toml::Spanned;
-use trial_node::PropertyInfo;
+use trial_node::{Property, PropertyInfo};
 pub use trial_reports::{Reservation, ReservationKind};
 use trial_reports::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
@@ -35,6 +35,7 @@ pub use scenario::{Problem, ScenarioView};
 pub use suspect::{Remedy, ServiceSuspect};
 pub use watcher::{
     CauseScope, Findings, LogEnds, RunView, RunningProcess, ServiceViolation, WatchOptions, Watcher,
+    out_of_service,
 };
 
 /// Something that scenarios can run beside their cluster.
@@ -69,6 +70,8 @@ pub struct Manifest {
     pub plural: &'static str,
     /// The properties that its watcher checks.
     pub properties: &'static [PropertyInfo],
+    /// The properties of other services that it checks too.
+    pub shared_properties: &'static [Property],
     /// Set if its entries have a `config` table of Kafka properties, which `--set` then reaches.
     pub configs: Option<ConfigNames>,
     /// Set if a campaign should report the worst case of some of its figures. Reads them from its record.
@@ -95,6 +98,7 @@ impl Manifest {
             table,
             plural,
             properties: &[],
+            shared_properties: &[],
             costs: None,
             configs: None,
             results: None,

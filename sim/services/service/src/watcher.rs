@@ -5,6 +5,7 @@ use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
 use trial_reports::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
+use trial_text::format::listed;
 use trial_workloads::ClientNode;
 
 use crate::ServiceNode;
@@ -62,7 +63,7 @@ pub trait Watcher: Send + DynClone {
     }
 
     /// Lists what has not recovered since the last fault. The run goes on until nothing is left or `settle` is
-    /// over; what remains then violates `liveness`.
+    /// over; what remains then violates `liveness`. Work stays on the list even if no process is left to do it.
     ///
     /// In a cluster that is lost, this and `violations` are called only if the watcher follows all clusters.
     fn pending(&self, _run: &dyn RunView) -> Vec<Pending> {
@@ -93,7 +94,7 @@ pub trait RunView {
     fn now(&self) -> Time;
     /// The service's processes that exist, running or paused, in the order of their hosts.
     fn processes(&self) -> Vec<RunningProcess<'_>>;
-    /// The processes of workloads that exist and that no fault is aimed at, with the names of their hosts.
+    /// The processes of workloads that exist and are neither paused nor cut off, with the names of their hosts.
     fn healthy_clients(&self) -> Vec<(&str, &ClientNode)>;
     /// The ends of every partition that has a running leader.
     fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds>;
@@ -118,6 +119,18 @@ pub trait RunView {
     fn has_faults(&self) -> bool;
     /// Returns true if any property was violated so far.
     fn has_violations(&self) -> bool;
+
+    /// Says that none of the service's `hosts` has a process that can work, if that is so.
+    fn absence(&self, hosts: &[String]) -> Option<String> {
+        let is_own = |process: &RunningProcess<'_>| hosts.iter().any(|host| host == process.host);
+        let is_attended = self.processes().iter().any(|process| is_own(process) && !process.is_struck);
+        (!is_attended && !hosts.is_empty()).then(|| out_of_service(hosts))
+    }
+}
+
+/// Says that hosts are down, paused or cut off at the end of a run.
+pub fn out_of_service(hosts: &[String]) -> String {
+    format!("{} stayed out of service", listed(hosts, 3))
 }
 
 /// One of a service's processes.
@@ -127,7 +140,7 @@ pub struct RunningProcess<'a> {
     pub host: &'a str,
     /// Its node.
     pub node: &'a ServiceNode,
-    /// True while a fault is aimed at its host. A process that a fault never lets go need not recover.
+    /// True while it is paused or cut off from its cluster. It then need not recover, but its work must get done.
     pub is_struck: bool,
 }
 
@@ -140,6 +153,14 @@ pub struct LogEnds {
     pub high_watermark: Offset,
     /// The end of all records.
     pub log_end_offset: Offset,
+}
+
+impl LogEnds {
+    /// Returns true if a group that has committed `offset` has more to read than one entry, which could be the
+    /// marker of a transaction.
+    pub fn has_records_from(&self, offset: Offset) -> bool {
+        offset.0 + 1 < self.last_stable_offset.0
+    }
 }
 
 /// A violation of one of [`Manifest::properties`](crate::Manifest::properties).

@@ -241,8 +241,8 @@ impl Watcher for StoreWatcher {
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
-        let is_healthy = !run.is_lost() && run.processes().iter().any(|process| !process.is_struck);
-        let ledgers = self.judge.ledgers.iter().filter(|_| is_healthy && self.deployment.catch_up.is_some());
+        let ledgers =
+            self.judge.ledgers.iter().filter(|_| !run.is_lost() && self.deployment.catch_up.is_some());
         let none = Copies::new();
         let behind =
             ledgers.filter(|(tp, (_, ledger))| ledger.is_behind(self.judge.copies.get(tp).unwrap_or(&none)));

@@ -282,9 +282,10 @@ fn clients_run(
         brokers: cluster.brokers(),
         prefix: prefix(options.mark),
         not_judged: plan.not_judged.clone(),
-        skipped: plan.skipped.clone(),
+        skipped: plan.skipped.all.clone(),
         left_behind: Vec::new(),
     });
+    run.left_out.clone_from(&plan.skipped.reservations);
     run.demands_violations = plan.demands_harm;
     Ok(run)
 }

@@ -6,6 +6,8 @@ use trial_node::Span;
 use trial_node::config::{Value, properties};
 use trial_registry::{Level, RealRegistry};
 use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
+use trial_reports::ReservationKind::{FaultSkipped, NotJudged, SettingIgnored};
+use trial_reports::{Reservation, ReservationKind};
 use trial_scenarios::{
     CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
 };
@@ -35,11 +37,26 @@ pub(crate) struct GuestPlan {
     /// The level of compatibility for their subjects, if the scenario has a registry.
     pub level: Option<Level>,
     /// Skipped parts of the scenario, with reasons.
-    pub skipped: Vec<String>,
+    pub skipped: Skipped,
     /// Checkers skipped because they need broker internals.
     pub not_judged: Vec<String>,
     /// False if `expect.violations` only tolerates its violations.
     pub demands_harm: bool,
+}
+
+/// The parts of a scenario that a real cluster does not get.
+#[derive(Debug, Default)]
+pub(crate) struct Skipped {
+    pub all: Vec<String>,
+    /// Those without which a pass shows less. The others only describe the simulated cluster.
+    pub reservations: Vec<Reservation>,
+}
+
+impl Skipped {
+    fn add(&mut self, kind: Option<ReservationKind>, what: String) {
+        self.reservations.extend(kind.map(|kind| kind.because(what.clone())));
+        self.all.push(what);
+    }
 }
 
 /// A group and the topic that it reads.
@@ -71,7 +88,10 @@ impl GuestPlan {
             match skip_reason(&entry, &clients) {
                 None => faults.entries.push(entry),
                 Some(why) => {
-                    skipped.push(format!("fault at {}, {}: {why}", format_span(entry.at), entry.in_words()));
+                    skipped.add(
+                        Some(FaultSkipped),
+                        format!("fault at {}, {}: {why}", format_span(entry.at), entry.in_words()),
+                    );
                 }
             }
         }
@@ -94,7 +114,7 @@ impl GuestPlan {
         // Harm that a skipped fault or setting was to cause cannot be demanded of a healthy cluster. Nor can
         // harm that depends on the moment at which a client dies, since real time does not repeat.
         let has_command = faults.entries.iter().any(|entry| matches!(entry.fault, Fault::Exec(_)));
-        let is_as_simulated = skipped.is_empty() && faults.entries.is_empty();
+        let is_as_simulated = skipped.all.is_empty() && faults.entries.is_empty();
         let demands_harm = has_command || is_as_simulated;
         if !demands_harm {
             drop_expected_harm(&mut scenario.expect, &mut skipped);
@@ -133,12 +153,14 @@ impl GuestPlan {
             topic.replication_factor = created.replication_factor.unsigned_abs().into();
             topic.config.retain(|name, _| created.configs.contains_key(name));
         }
-        self.skipped.extend(notes);
+        for note in notes {
+            self.skipped.add(Some(SettingIgnored), note);
+        }
     }
 }
 
 /// Leaves only the judge of the scenario's registry, and returns its level. Any other service is refused.
-fn leave_out_registry(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Option<Level>, String> {
+fn leave_out_registry(scenario: &mut Scenario, skipped: &mut Skipped) -> Result<Option<Level>, String> {
     let mut level = None;
     for service in &mut scenario.services {
         let Some(registry) = RealRegistry::of(&*service.deployment) else {
@@ -147,27 +169,27 @@ fn leave_out_registry(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Res
 
         service.deployment = registry.deployment;
         service.inventory = Default::default();
-        skipped.extend(
-            registry.skipped.iter().map(|key| format!("{key}: only applies to a simulated registry")),
-        );
+        for key in &registry.skipped {
+            skipped.add(Some(SettingIgnored), format!("{key}: only applies to a simulated registry"));
+        }
         level = Some(registry.level);
     }
     Ok(level)
 }
 
 /// A probe poses as a broker and a coordinator, which must never reach someone's cluster.
-fn switch_off_probe(scenario: &mut Scenario, skipped: &mut Vec<String>) {
+fn switch_off_probe(scenario: &mut Scenario, skipped: &mut Skipped) {
     for workload in &mut scenario.workloads {
         if let Workload::Probe(probe) = workload.get_mut()
             && std::mem::take(&mut probe.clients.enabled)
         {
-            skipped.push("the probe: it sends wrong requests on purpose".to_owned());
+            skipped.add(None, "the probe: it sends wrong requests on purpose".to_owned());
         }
     }
 }
 
 /// Stops demanding that something goes wrong. The violations and errors that were expected stay allowed.
-fn drop_expected_harm(expect: &mut Expect, skipped: &mut Vec<String>) {
+fn drop_expected_harm(expect: &mut Expect, skipped: &mut Skipped) {
     let mut dropped = Vec::new();
     dropped.extend(expect.violations.iter().map(|name| format!("violations {name}")));
     dropped.extend(expect.reached.drain(..).map(|name| format!("reached {name}")));
@@ -182,7 +204,9 @@ fn drop_expected_harm(expect: &mut Expect, skipped: &mut Vec<String>) {
     }
 
     let why = "without an exec fault, a healthy cluster need not show this";
-    skipped.extend(dropped.into_iter().map(|what| format!("expect.{what}: {why}")));
+    for what in dropped {
+        skipped.add(Some(NotJudged), format!("expect.{what}: {why}"));
+    }
 }
 
 /// Looks up the scenario topics that must already exist on the cluster.
@@ -235,43 +259,65 @@ pub(crate) fn retention_risk(topic: &str, configs: &SortedMap<String, String>, r
 }
 
 /// Lists the scenario settings that only apply to a simulated cluster.
-fn skipped_settings(scenario: &Scenario) -> Vec<String> {
-    let mut skipped = Vec::new();
+fn skipped_settings(scenario: &Scenario) -> Skipped {
+    let mut skipped = Skipped::default();
     let is_of_topics =
         |name: &str| TOPIC_CONFIGS.iter().any(|def| matches!(def.link, ConfigLink::Broker(of) if of == name));
     let config = scenario.cluster.config.keys().filter(|name| !is_of_topics(name));
     let config: Vec<&str> = config.map(String::as_str).collect();
     if !config.is_empty() {
-        skipped.push(format!("cluster.config {}: the real brokers' settings apply", config.join(", ")));
+        skipped.add(
+            Some(SettingIgnored),
+            format!("cluster.config {}: the real brokers' settings apply", config.join(", ")),
+        );
     }
 
     let Network { latency, jitter, bandwidth } = Network::default();
     let network = &scenario.network;
-    for (is_there, what) in [
-        (!scenario.cluster.users.is_empty(), "cluster.users: credentials come from --command-config"),
-        (!scenario.cluster.racks.is_empty(), "cluster.racks: the real brokers' settings apply"),
-        (!scenario.cluster.features.is_empty(), "cluster.features: the real cluster's feature levels apply"),
-        (!scenario.cluster.mend.is_empty(), "cluster.mend: only applies to a simulated cluster"),
+    for (is_there, kind, what) in [
+        (!scenario.cluster.users.is_empty(), None, "cluster.users: credentials come from --command-config"),
+        (!scenario.cluster.racks.is_empty(), None, "cluster.racks: the real brokers' settings apply"),
+        (
+            !scenario.cluster.features.is_empty(),
+            Some(SettingIgnored),
+            "cluster.features: the real cluster's feature levels apply",
+        ),
+        (!scenario.cluster.mend.is_empty(), None, "cluster.mend: only applies to a simulated cluster"),
         (
             scenario.expect.leaderless_max.is_some(),
+            Some(NotJudged),
             "expect.leaderless_max: only applies to a simulated cluster",
         ),
-        (!scenario.expect.shows.is_empty(), "expect.shows: only applies to a simulated cluster"),
-        (scenario.nemesis.is_some(), "nemesis: only applies to a simulated cluster"),
+        (
+            !scenario.expect.shows.is_empty(),
+            Some(NotJudged),
+            "expect.shows: only applies to a simulated cluster",
+        ),
+        (scenario.nemesis.is_some(), Some(FaultSkipped), "nemesis: only applies to a simulated cluster"),
         (
             !scenario.share_group_configs().is_empty(),
+            Some(NotJudged),
             "share groups: their checkers need the brokers' side; use `trial bench --queue` to measure one",
         ),
-        (!scenario.acls.is_empty(), "acl: a run only modifies its own topics and groups"),
-        (!scenario.admin.is_empty(), "admin: a run only modifies its own topics and groups"),
-        (!scenario.machine.is_free(), "machine: only applies to a simulated cluster"),
+        (
+            !scenario.acls.is_empty(),
+            Some(SettingIgnored),
+            "acl: a run only modifies its own topics and groups",
+        ),
+        (
+            !scenario.admin.is_empty(),
+            Some(FaultSkipped),
+            "admin: a run only modifies its own topics and groups",
+        ),
+        (!scenario.machine.is_free(), None, "machine: only applies to a simulated cluster"),
         (
             (network.latency, network.jitter, network.bandwidth) != (latency, jitter, bandwidth),
+            None,
             "network: only applies to a simulated cluster",
         ),
     ] {
         if is_there {
-            skipped.push(what.to_owned());
+            skipped.add(kind, what.to_owned());
         }
     }
     skipped
@@ -304,7 +350,7 @@ fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
 }
 
 /// Drops checkers and expectations that need broker internals. Returns the dropped checkers.
-fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Result<Vec<String>, String> {
+fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Skipped) -> Result<Vec<String>, String> {
     let wanted = match &scenario.expect.checkers {
         CheckerSelection::All => all_properties().map(|property| property.name().to_owned()).collect(),
         CheckerSelection::Named(names) => names.clone(),
@@ -323,6 +369,11 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
             not_judged.join(", ")
         ));
     }
+    if matches!(scenario.expect.checkers, CheckerSelection::Named(_)) && !not_judged.is_empty() {
+        let what = format!("expect.checkers {}: requires a simulated cluster", not_judged.join(", "));
+        skipped.reservations.push(NotJudged.because(what));
+    }
+
     scenario.expect.checkers = CheckerSelection::Named(judged);
     let expect = &mut scenario.expect;
     for (about, names, is_known) in [
@@ -331,7 +382,10 @@ fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Vec<String>) -> Resul
     ] {
         let gone: Vec<String> = names.extract_if(.., |name| !is_known(name)).collect();
         if !gone.is_empty() {
-            skipped.push(format!("expect.{about} {}: requires a simulated cluster", gone.join(", ")));
+            skipped.add(
+                Some(NotJudged),
+                format!("expect.{about} {}: requires a simulated cluster", gone.join(", ")),
+            );
         }
     }
     Ok(not_judged)
@@ -351,7 +405,7 @@ fn new_topic(
     namespace: &Namespace,
     defaults: &SortedMap<String, Value>,
     cluster: &ClusterInfo,
-    skipped: &mut Vec<String>,
+    skipped: &mut Skipped,
 ) -> Result<TopicSpec, String> {
     let name = namespace.topic(&topic.name);
     let brokers = cluster.brokers.len();
@@ -371,7 +425,7 @@ fn new_topic(
     }
 
     if !topic.assignments.is_empty() {
-        skipped.push(format!("topic {}: assignments: the cluster places the replicas", topic.name));
+        skipped.add(None, format!("topic {}: assignments: the cluster places the replicas", topic.name));
     }
 
     let mut config = defaults.clone();
@@ -380,7 +434,7 @@ fn new_topic(
         let told = config.insert(key.to_owned(), Value::Text(value.to_owned()));
         if told.is_some_and(|told| told.text() != value) {
             let why = "records must be retained for the final audit";
-            skipped.push(format!("topic {}: {key}: {why}", topic.name));
+            skipped.add(Some(SettingIgnored), format!("topic {}: {key}: {why}", topic.name));
         }
     }
 
@@ -433,7 +487,7 @@ mod tests {
     fn a_probe_never_reaches_a_real_cluster() {
         let plan = plan("random-faults", &cluster(3, "4.1")).expect("it fits");
         assert!(!plan.scenario.has_probe());
-        assert!(plan.skipped.iter().any(|part| part.starts_with("the probe")), "{:?}", plan.skipped);
+        assert!(plan.skipped.all.iter().any(|part| part.starts_with("the probe")), "{:?}", plan.skipped);
     }
 
     #[test]
@@ -443,7 +497,7 @@ mod tests {
             "fault at 20s, cut the power of the leader of orders-0: requires a simulated cluster; use an exec fault instead",
             "expect.reached controller-fenced-broker, leader-elected, isr-expanded: requires a simulated cluster",
         ];
-        assert_eq!((&plan.skipped[..], plan.faults.entries.len()), (&expected.map(str::to_owned)[..], 0));
+        assert_eq!((&plan.skipped.all[..], plan.faults.entries.len()), (&expected.map(str::to_owned)[..], 0));
         let configs = [
             ("cleanup.policy", "delete"),
             ("min.insync.replicas", "2"),
@@ -480,7 +534,10 @@ mod tests {
     fn records_are_retained_until_the_audit() {
         let plan = plan("retention-under-load", &cluster(3, "4.1")).expect("it fits");
         assert!(
-            plan.skipped.iter().any(|what| what.ends_with("records must be retained for the final audit"))
+            plan.skipped
+                .all
+                .iter()
+                .any(|what| what.ends_with("records must be retained for the final audit"))
         );
         assert!(plan.topics.iter().all(|topic| topic.configs["retention.ms"] == "-1"));
         let configs = |name: &str, value: &str| [(name.to_owned(), value.to_owned())].into();
@@ -519,7 +576,9 @@ mod tests {
         assert!(
             !unclean.demands_harm && unclean.scenario.expect.violations.contains(&"lost-write".to_owned())
         );
-        assert!(unclean.skipped.iter().any(|what| what.starts_with("expect.violations lost-write: without")));
+        assert!(
+            unclean.skipped.all.iter().any(|what| what.starts_with("expect.violations lost-write: without"))
+        );
 
         let kills = plan("semantics-table", &cluster(3, "4.1")).expect("it fits");
         let pipelines = &kills.scenario.expect.pipelines;

@@ -3,7 +3,10 @@
 use std::sync::Arc;
 
 use trial_node::{Pending, Span, Time, TopicPartition};
-use trial_reports::{Expectation, Mishandled, Mishandling, ServiceRecord, Subject, SuspectSetting};
+use trial_reports::{
+    Expectation, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord, Subject,
+    SuspectSetting,
+};
 use trial_service::{Findings, RunView, Service, ServiceNode, ServiceSuspect, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
@@ -18,6 +21,7 @@ pub(super) struct ConnectWatcher {
     deployment: Arc<ConnectDeployment>,
     workers: WorkersWatch,
     failures: Vec<LastingFailure>,
+    reservations: Vec<Reservation>,
 }
 
 impl ConnectWatcher {
@@ -26,6 +30,7 @@ impl ConnectWatcher {
             workers: WorkersWatch::new(deployment.hosts.clone()),
             deployment,
             failures: Vec::new(),
+            reservations: Vec::new(),
         }
     }
 
@@ -74,9 +79,11 @@ impl Watcher for ConnectWatcher {
 
     fn violations(&mut self, run: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
         for mut failure in self.workers.failures(run) {
-            // A connector that a real client has made is that client's to look after.
+            // A connector that a real client has made may have failed on purpose.
             let mut declared = self.deployment.connectors.declared().iter();
             let Some(connector) = declared.find(|declared| declared.name == failure.job.connector()) else {
+                self.reservations
+                    .push(ReservationKind::NotJudged.because(failure.violation.evidence.join("; ")));
                 continue;
             };
 
@@ -97,6 +104,7 @@ impl Watcher for ConnectWatcher {
         let mut findings = Findings {
             mishandled: skipping.collect(),
             accounts: self.failures.iter().map(|failure| failure.account.clone()).collect(),
+            reservations: self.reservations.clone(),
             has_written: true,
             ..Findings::default()
         };

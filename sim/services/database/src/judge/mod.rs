@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
-use trial_reports::{Account, ServiceRecord};
+use trial_reports::{Account, ReservationKind, ServiceRecord};
 use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 
 pub use self::expect::ExpectedRows;
@@ -134,8 +134,7 @@ impl Watcher for TableWatcher {
         }
 
         let can_finish = |connector: &str, database: usize| {
-            let is_up = servers.iter().any(|(_, server)| server.config.database == database);
-            is_up && !self.databases[database].is_damaged && self.logs.connect.halted(connector).is_none()
+            !self.databases[database].is_damaged && self.logs.connect.halted(connector).is_none()
         };
         let mut behind = Vec::new();
         for route in &pipeline.routes {
@@ -177,6 +176,11 @@ impl Watcher for TableWatcher {
                 .flat_map(|expected| expected.judge(&record, &verdict.uncounted))
                 .collect(),
             remarks: verdict.remarks,
+            reservations: verdict
+                .unjudged
+                .into_iter()
+                .map(|what| ReservationKind::NotJudged.because(what))
+                .collect(),
             accounts: self.accounts.clone(),
             has_written: !self.deployment.pipeline.routes.is_empty(),
             record: Some(ServiceRecord::new(Tables::MANIFEST.plural, record)),

@@ -20,6 +20,8 @@ pub(super) struct Verdict {
     pub figures: Vec<Figures>,
     pub harms: Vec<Harm>,
     pub remarks: Vec<String>,
+    /// The checks that could not be made.
+    pub unjudged: Vec<String>,
     pub uncounted: Uncounted,
     /// The reason why nothing counts as a violation in this run.
     excuse: Option<&'static str>,
@@ -74,7 +76,7 @@ impl TableWatcher {
             let (host, store) = (&database.host, &seen.store);
             if seen.is_damaged {
                 verdict
-                    .remarks
+                    .unjudged
                     .push(format!("the connectors of {host} were not judged, because its disk lost commits"));
                 continue;
             }
@@ -108,7 +110,7 @@ impl TableWatcher {
         let topic = match &route.topic {
             Ok(topic) => topic,
             Err(why) => {
-                verdict.remarks.push(format!(
+                verdict.unjudged.push(format!(
                     "the rows of {table} were not followed through {connector}, because {why}"
                 ));
                 return None;
@@ -189,7 +191,7 @@ impl TableWatcher {
             if narrator.source.is_finished() && destination.unfinished().is_none() {
                 verdict.harms.extend(narrator.wrong_copy(sink, &wrong));
             } else if verdict.excuse.is_none() {
-                verdict.remarks.push(format!(
+                verdict.unjudged.push(format!(
                     "{connector}'s copy of {table} was not judged, because it is not finished"
                 ));
             }

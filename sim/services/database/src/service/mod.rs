@@ -75,6 +75,10 @@ pub(crate) fn catalog_of(scenario: &dyn ScenarioView) -> Arc<Catalog> {
 }
 
 impl Deployment for TableDeployment {
+    fn peers(&self) -> Vec<Vec<String>> {
+        self.catalog.databases.iter().map(|database| vec![database.host.clone()]).collect()
+    }
+
     fn inventory(&self) -> Inventory {
         let hosts =
             self.catalog.databases.iter().map(|it| ServiceHost { name: it.host.clone(), has_disk: true });

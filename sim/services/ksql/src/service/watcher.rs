@@ -5,7 +5,7 @@ use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time
 use trial_prompt::{COMMAND_TOPIC, Command};
 use trial_query::InstanceState;
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Presentation, RunRecord, ServiceRecord, draw::TimeAxis};
+use trial_reports::{Presentation, ReservationKind, RunRecord, ServiceRecord, draw::TimeAxis};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
@@ -109,8 +109,10 @@ impl Watcher for KsqlWatcher {
     }
 
     fn findings(&mut self, run: &dyn RunView) -> Findings {
+        // Only real clients define queries here, and they may break one on purpose.
+        let failed = healthy_server(run).into_iter().flat_map(failures);
         Findings {
-            remarks: healthy_server(run).map(failures).unwrap_or_default(),
+            reservations: failed.map(|what| ReservationKind::NotJudged.because(what)).collect(),
             record: Some(ServiceRecord::new(Ksql::MANIFEST.plural, self.record.clone())),
             has_written: true,
             ..Findings::default()

@@ -222,6 +222,18 @@ impl Flow {
             .map(|(key, what)| Problem::new(self.position, key, format!("{self}: {what}")))
             .collect()
     }
+
+    /// Lists the defaults that work here, but can keep the real MirrorMaker from copying.
+    pub(crate) fn kinder_defaults(&self) -> Vec<String> {
+        let replicas = [
+            ("replication.factor", self.settings.replication_factor < 2),
+            ("offset-syncs.topic.replication.factor", self.settings.offset_syncs_replicas < 3),
+            ("checkpoints.topic.replication.factor", self.settings.checkpoints_replicas < 3),
+        ];
+        let all = replicas.into_iter().chain([(INTERNAL_REST, self.hosts.len() > 1)]);
+        let kinder = all.filter(|(name, matters)| *matters && !self.config.contains_key(*name));
+        kinder.map(|(name, _)| name.to_owned()).collect()
+    }
 }
 
 /// Prints `the mirror from A to B`.

@@ -36,6 +36,7 @@ impl Service for Mirrors {
 
     const MANIFEST: Manifest = Manifest {
         properties: properties::ALL,
+        shared_properties: &[trial_connect::FAILED_TASK],
         configs: Some(ConfigNames { is_own, standard: |written| written.trim().to_owned() }),
         in_every_cluster: true,
         ..Manifest::new("mirror", "mirrors")
@@ -156,6 +157,10 @@ impl MirrorDeployment {
 }
 
 impl Deployment for MirrorDeployment {
+    fn peers(&self) -> Vec<Vec<String>> {
+        self.flows.iter().map(|flow| flow.hosts.clone()).collect()
+    }
+
     fn inventory(&self) -> Inventory {
         self.inventory.clone()
     }

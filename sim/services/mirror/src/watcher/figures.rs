@@ -100,10 +100,7 @@ impl FlowWatch {
         let remarks = lists.map(|(names, what, why)| {
             format!("{flow} {what} {}: {why}", listed(&Vec::from_iter(names), NAMES_MAX))
         });
-        let unjudged = flow
-            .changes_records
-            .then(|| format!("{flow} was not judged: its transforms or converters change records"));
-        remarks.chain(unjudged).collect()
+        remarks.collect()
     }
 
     fn groups_without_checkpoints(&self, source: &dyn RunView) -> SortedSet<String> {

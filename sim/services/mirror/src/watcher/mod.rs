@@ -15,13 +15,15 @@ use std::sync::Arc;
 use trial_connect::{Worker, WorkersWatch};
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
-use trial_reports::{Account, ServiceRecord};
+use trial_reports::ReservationKind::{KnownDifference, NotJudged};
+use trial_reports::{Account, Reservation, ServiceRecord};
 use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
 use self::flow::FlowWatch;
 use crate::connectors::CopyTask;
+use crate::service::ExpectedMirror;
 use crate::{Flow, MirrorDeployment, MirrorRecords, Mirrors, Side};
 
 #[derive(Clone)]
@@ -43,6 +45,57 @@ impl MirrorWatcher {
             accounts: Vec::new(),
         }
     }
+
+    fn expected_of(&self, flow: &Flow) -> impl Iterator<Item = &ExpectedMirror> {
+        self.deployment.expected.iter().filter(|it| it.fits(&flow.from, &flow.to))
+    }
+
+    /// Returns true if a bound says how many records the flow may leave behind.
+    fn may_lag(&self, flow: &Flow) -> bool {
+        self.expected_of(flow).any(|it| it.lag_records_max.is_some())
+    }
+
+    /// Reports the records that wait for workers which are all out of service, although both clusters live.
+    fn abandoned(&self, watch: &FlowWatch, run: &dyn RunView) -> Option<Pending> {
+        let flow = &watch.flow;
+        let ends = reachable_source(flow, run)?.log_ends();
+        run.absence(&flow.hosts).filter(|_| !self.may_lag(flow))?;
+
+        let existing = watch.pairs.iter().filter(|pair| ends.contains_key(&pair.source));
+        let waiting = existing.map(|pair| pair.ledger.waiting().count() as u64).sum();
+        let summary = format!("{flow} has not copied {}", counted(waiting, "record"));
+        (waiting > 0).then(|| Pending::new(Symptom::ServiceBehind, summary))
+    }
+
+    fn reservations(&self, flow: &Flow, waiting: u64, run: &dyn RunView) -> Vec<Reservation> {
+        let mut list = Vec::new();
+        if flow.changes_records {
+            list.push(
+                NotJudged
+                    .because(format!("{flow} was not judged: its transforms or converters change records")),
+            );
+        }
+
+        // The verdict itself names a cluster that has stopped.
+        let is_cut_off =
+            run.cluster(&flow.from).is_some_and(|source| source.is_lost() && !source.is_stopped());
+        if is_cut_off && waiting > 0 && !self.may_lag(flow) {
+            let records = counted(waiting, "record");
+            list.push(
+                NotJudged.because(format!(
+                    "{flow} stayed cut off from {records}; bound them with lag_records_max"
+                )),
+            );
+        }
+
+        let defaults = flow.kinder_defaults().join(", ");
+        if !defaults.is_empty() && self.expected_of(flow).next().is_some() {
+            list.push(KnownDifference.because(format!(
+                "{flow} relies on defaults that are kinder than MirrorMaker's; set them: {defaults}"
+            )));
+        }
+        list
+    }
 }
 
 /// The unfinished work of a flow.
@@ -53,10 +106,14 @@ struct WorkLeft {
     is_held_back: bool,
 }
 
+fn reachable_source<'a>(flow: &Flow, run: &'a dyn RunView) -> Option<Box<dyn RunView + 'a>> {
+    run.cluster(&flow.from).filter(|source| !source.is_lost() && !run.is_lost())
+}
+
 /// Finds what a flow still has to do. Returns `None` if it cannot go on, since a cluster or all workers are gone for good.
 fn work_left((watch, workers): &(FlowWatch, WorkersWatch), run: &dyn RunView) -> Option<WorkLeft> {
     let flow = &watch.flow;
-    let source = run.cluster(&flow.from).filter(|source| !source.is_lost() && !run.is_lost())?;
+    let source = reachable_source(flow, run)?;
     let is_healthy = |process: &RunningProcess<'_>| {
         !process.is_struck && flow.hosts.iter().any(|host| host == process.host)
     };
@@ -157,7 +214,9 @@ impl Watcher for MirrorWatcher {
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
-        self.flows.iter().filter_map(|flow| work_left(flow, run)).flat_map(|left| left.pending).collect()
+        let under_way =
+            self.flows.iter().filter_map(|flow| work_left(flow, run)).flat_map(|left| left.pending);
+        under_way.chain(self.flows.iter().filter_map(|(watch, _)| self.abandoned(watch, run))).collect()
     }
 
     fn violations(&mut self, run: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
@@ -184,11 +243,12 @@ impl Watcher for MirrorWatcher {
         let mut records = Vec::new();
         for flow @ (watch, _) in &self.flows {
             let record = watch.record(is_done(flow, run));
-            let expected = self.deployment.expected.iter().filter(|it| it.fits(&record.from, &record.to));
+            let expected = self.expected_of(&watch.flow);
             let changes_records = watch.flow.changes_records;
             findings.expectations.extend(expected.flat_map(|it| it.judge(&record, changes_records)));
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
             findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
+            findings.reservations.extend(self.reservations(&watch.flow, record.total.waiting, run));
             records.push(record);
         }
 

@@ -44,6 +44,7 @@ impl Service for Queries {
         table: "query",
         plural: "queries",
         properties: crate::properties::ALL,
+        shared_properties: &[],
         configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
         results: Some(results),
         costs: None,
@@ -135,6 +136,10 @@ impl QueryDeployment {
 }
 
 impl Deployment for QueryDeployment {
+    fn peers(&self) -> Vec<Vec<String>> {
+        self.entries().map(|query| query.servers().collect()).collect()
+    }
+
     fn inventory(&self) -> Inventory {
         let hosts = self.entries().flat_map(|query| {
             let servers = query.servers().map(|name| ServiceHost { name, has_disk: true });

@@ -1,5 +1,6 @@
 //! Follows the queries of a run: waits for them to catch up, audits them, and reports.
 
+mod differences;
 mod expected_rows;
 mod figures;
 mod mishandled;
@@ -70,7 +71,11 @@ impl Watcher for QueryWatcher {
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
         let ends = run.log_ends();
         let instances = healthy_instances(run);
-        self.queries.applications().filter_map(|it| pending::of_application(it, &instances, &ends)).collect()
+        let under_way =
+            self.queries.applications().filter_map(|it| pending::of_application(it, &instances, &ends));
+        under_way
+            .chain(self.queries.entries().filter_map(|query| pending::abandoned(query, run, &ends)))
+            .collect()
     }
 
     /// Compares the results with their input. Most of that needs a run that has drained.
@@ -102,6 +107,7 @@ impl Watcher for QueryWatcher {
         Findings {
             expectations: self.expectations(run),
             remarks: self.remarks(run),
+            reservations: self.reservations(),
             mishandled: self.mishandled(run.now()),
             record: (!records.0.is_empty()).then(|| ServiceRecord::new(Queries::MANIFEST.plural, records)),
             has_written: true,

@@ -1,11 +1,11 @@
 //! Finds what a persistent query still has to do.
 
-use trial_node::{Pending, Symptom, TopicPartition};
-use trial_service::LogEnds;
+use trial_node::{Offset, Pending, Symptom, TopicPartition};
+use trial_service::{LogEnds, RunView};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::AssignedPartition;
 
-use crate::service::Application;
+use crate::service::{Application, QueryEntry};
 use crate::{Instance, InstanceState, InstanceView, TaskRole};
 
 type Ends = SortedMap<TopicPartition, LogEnds>;
@@ -25,6 +25,22 @@ pub(super) fn of_application(
     let busy = failure.into_iter().chain(&views).find_map(|view| of_instance(view, ends));
     let pending = busy.or_else(|| unread_partition(application, &views, ends))?;
     Some(Pending { summary: format!("query {id} {}", pending.summary), ..pending })
+}
+
+/// Names an input that waits for a query whose instances are all out of service.
+pub(super) fn abandoned(query: &QueryEntry, run: &dyn RunView, ends: &Ends) -> Option<Pending> {
+    run.absence(&Vec::from_iter(query.servers())).filter(|_| query.stop.is_none())?;
+
+    let committed = run.committed_offsets();
+    query.program.applications.iter().find_map(|application| {
+        let id = application.plan.application_id();
+        let sources = sources(application);
+        let (unread, _) = ends.iter().find(|(tp, end)| {
+            let offset = committed.get(&(id.to_owned(), (*tp).clone())).copied().unwrap_or(Offset::ZERO);
+            sources.contains(tp.topic.as_str()) && end.has_records_from(offset)
+        })?;
+        Some(Pending::new(Symptom::ServiceUnassigned, format!("query {id} has no active task for {unread}")))
+    })
 }
 
 fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
@@ -56,17 +72,17 @@ fn of_instance(view: &InstanceView, ends: &Ends) -> Option<Pending> {
     })
 }
 
-fn unread_partition(
-    Application { plan, .. }: &Application,
-    views: &[InstanceView],
-    ends: &Ends,
-) -> Option<Pending> {
+fn unread_partition(application: &Application, views: &[InstanceView], ends: &Ends) -> Option<Pending> {
     let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
     let read = SortedSet::from_iter(active.flat_map(|task| &task.inputs).map(|input| &input.tp));
-    let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
-    let sources = SortedSet::from_iter(sources.map(|topic| plan.topic(*topic).name.as_str()));
+    let sources = sources(application);
 
     let unread = ends.keys().find(|tp| sources.contains(tp.topic.as_str()) && !read.contains(tp))?;
     (!views.is_empty())
         .then(|| Pending::new(Symptom::ServiceUnassigned, format!("has no active task for {unread}")))
+}
+
+fn sources(Application { plan, .. }: &Application) -> SortedSet<&str> {
+    let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
+    sources.map(|topic| plan.topic(*topic).name.as_str()).collect()
 }

@@ -2,9 +2,10 @@
 
 use trial_client::consumer::ResetPolicy;
 use trial_reports::Mishandling::{Dropped, Failed, Late, Surplus};
-use trial_reports::{Expectation, Subject};
+use trial_reports::ReservationKind::{KnownDifference, NotJudged};
+use trial_reports::{Expectation, Reservation, Subject};
 use trial_service::RunView;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_sql::PullQuery;
 use trial_streams::Context;
 use trial_text::format::counted;
@@ -13,7 +14,7 @@ use trial_text::quantity::format_span;
 use super::mishandled::subject;
 use super::rows::Content;
 use super::suspects::{Miss, Suspects, weak_settings};
-use super::{QueryWatcher, pull_stats};
+use super::{QueryWatcher, differences, pull_stats};
 use crate::audit::{Differences, Outcome};
 use crate::service::{ExpectedQuery, QueryEntry};
 use crate::{PullStats, Settings};
@@ -39,6 +40,27 @@ impl QueryWatcher {
             }
         }
         remarks
+    }
+
+    pub(super) fn reservations(&self) -> Vec<Reservation> {
+        let mut list = Vec::new();
+        for query in self.queries.entries() {
+            for (outcome, application) in self.outcomes(query).zip(&query.program.applications) {
+                let id = &outcome.application;
+                list.extend(
+                    outcome
+                        .unchecked
+                        .map(|why| NotJudged.because(format!("query {id} was not checked, because {why}"))),
+                );
+
+                let expected = self.queries.expected.iter().filter(|expected| expected.name == query.name);
+                let found = SortedSet::from_iter(
+                    expected.flat_map(|it| differences::affecting(it, &application.sql, outcome)),
+                );
+                list.extend(found.iter().map(|what| KnownDifference.because(format!("query {id}: {what}"))));
+            }
+        }
+        list
     }
 
     pub(super) fn expectations(&self, run: &dyn RunView) -> Vec<Expectation> {
@@ -189,7 +211,6 @@ fn outcome_remarks(outcome: &Outcome, settings: &Settings) -> impl Iterator<Item
         outcome.first_failure.as_ref().map(|failure| {
             format!("could not compute {}, such as {failure}", counted(outcome.counts.failed, "result"))
         }),
-        outcome.unchecked.map(|why| format!("was not checked, because {why}")),
         weak_settings(outcome, settings).map(|weak| format!("{} ({weak})", differences_in_words(outcome))),
         (outcome.reopened_windows > 0).then(|| {
             format!(

@@ -65,6 +65,10 @@ struct RestDeployment {
 }
 
 impl Deployment for RestDeployment {
+    fn peers(&self) -> Vec<Vec<String>> {
+        vec![self.table.proxy_hosts().collect(), self.table.client_hosts().collect()]
+    }
+
     fn inventory(&self) -> Inventory {
         let table = &self.table;
         let hosts = table.proxy_hosts().chain(table.client_hosts());

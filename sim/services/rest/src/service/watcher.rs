@@ -157,12 +157,7 @@ impl Watcher for RestWatcher {
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
-        // The instance of a client that stays down keeps its partitions for minutes.
-        let table = &self.deployment.table;
-        let healthy = run.processes().iter().filter(|process| !process.is_struck).count();
-        let ledger = self.ledger.as_ref().filter(|_| healthy == (table.instances + table.clients) as usize);
-
-        let unfinished = ledger.into_iter().flat_map(|ledger| ledger.unfinished(run));
+        let unfinished = self.ledger.iter().flat_map(|ledger| ledger.unfinished(run));
         let behind = |tp| format!("the clients of the REST proxy have not read {tp} to its end");
         unfinished.map(|tp| Pending::new(Symptom::ServiceBehind, behind(tp))).collect()
     }

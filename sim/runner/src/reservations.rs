@@ -1,0 +1,76 @@
+//! Finds the parts of a scenario that a run did not try or could not judge.
+
+use trial_node::Property;
+use trial_reports::Reservation;
+use trial_reports::ReservationKind::{FaultMissed, NotJudged};
+
+use crate::run::AnyRun;
+use crate::view::ClusterView;
+
+impl AnyRun {
+    /// Lists the faults that somebody asked for and that never struck. A nemesis may miss, and so may some
+    /// repetitions of a fault.
+    fn missed_faults(&self) -> impl Iterator<Item = Reservation> {
+        let written = self.spans_of.iter().filter(|(entry, _)| !self.is_drawn(**entry));
+        let missed = written.filter(|(_, spans)| spans.iter().all(|span| self.spans[*span].had_no_effect));
+        missed.map(|(_, spans)| FaultMissed.because(self.spans[spans[0]].with_time()))
+    }
+}
+
+impl ClusterView<'_> {
+    /// Lists the reservations of a finished run, apart from those that watchers report.
+    pub(crate) fn reservations(&self) -> Vec<Reservation> {
+        let mut reservations = self.run.left_out.clone();
+        reservations.extend(self.run.missed_faults());
+        reservations.extend(self.watch.scenario.reservations());
+
+        let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
+        reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
+        reservations
+    }
+
+    /// Returns `None` unless the cluster is lost. To lose one of several is the point of a failover, so then only
+    /// the services that go down with it count.
+    fn unjudged_for_loss(&self) -> Option<Vec<String>> {
+        let at = self.lost_at()?.in_words();
+        let scenario = &self.watch.scenario;
+        if !scenario.has_several_clusters() {
+            return Some(vec![format!("the cluster was lost at {at}, and not judged from then on")]);
+        }
+
+        let services = scenario.services.iter().zip(&self.watch.services);
+        let unjudged = services.filter(|(service, watcher)| {
+            let has_checks = !service.manifest.properties.is_empty() && !service.inventory.hosts.is_empty();
+            has_checks && !watcher.follows_all_clusters()
+        });
+        let tables = unjudged.map(|(service, _)| service.manifest.table);
+        Some(
+            tables
+                .map(|table| format!("[{table}] was not judged, because its cluster was lost at {at}"))
+                .collect(),
+        )
+    }
+
+    fn unjudged(&self) -> Vec<String> {
+        let scenario = &self.watch.scenario;
+        let mut unjudged = Vec::from_iter(self.absent_readers().into_iter().map(|readers| readers.absence));
+        unjudged.extend(self.absent_services());
+        unjudged
+            .iter_mut()
+            .for_each(|absence| absence.push_str(", so the run shows nothing about a recovery"));
+
+        // Most checks at the end need a run that has recovered.
+        if let Some(pending) = &self.watch.unrecovered
+            && !scenario.checked_properties().contains(&Property::Liveness)
+        {
+            unjudged.push(format!("the checks at the end are incomplete, because {pending}"));
+        }
+        if scenario.expect.p99_ms_max.is_some()
+            && !self.run.abilities.models_costs
+            && self.run.guest.is_none()
+        {
+            unjudged.push("p99_ms_max was not checked, because this engine has no costs".to_owned());
+        }
+        unjudged
+    }
+}
