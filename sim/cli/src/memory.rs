@@ -5,9 +5,8 @@ use std::process::Command;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use trial_memory::OutOfMemory;
-use trial_reports::{RunRecord, Verdict};
 use trial_runner::{Finished, RunError};
 
 use crate::out::try_complaint;
@@ -38,15 +37,6 @@ pub fn watch(max_bytes: Option<u64>, is_worker: bool) -> Result<()> {
         })?;
     }
     Ok(trial_memory::watch(max_bytes, if is_worker { give_up_job } else { give_up })?)
-}
-
-/// Returns true if the run passed. One that the budget cut short before it found anything is an error, because it
-/// says nothing about the cluster.
-pub fn passed(record: &RunRecord) -> Result<bool> {
-    match record.inconclusive() {
-        Some(why) => bail!("no verdict: {why}"),
-        None => Ok(record.verdict == Verdict::Pass),
-    }
 }
 
 /// Fails if the budget has cut the run short, for callers that have no use for part of one.

@@ -12,11 +12,11 @@ use trial_scenarios::footprint::Footprint;
 use trial_server::ServedRun;
 use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 
-use crate::flags::{ChangeArgs, ProofArgs};
+use crate::flags::{ChangeArgs, ProofArgs, StrictArgs};
 use crate::out::report::{self, HistoryFile};
 use crate::out::{complain, say, stale};
 use crate::version::BUILD;
-use crate::{input, memory, rerun};
+use crate::{input, rerun};
 
 /// `trial replay`.
 #[derive(Debug, Args)]
@@ -41,6 +41,8 @@ pub struct ReplayArgs {
     /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
+    #[command(flatten)]
+    pub strict: StrictArgs,
     /// Also write the history of the scenario's clients, as JSON lines (.ndjson) or in the format of Jepsen's
     /// Kafka workload (.edn).
     #[arg(long, value_name = "FILE", conflicts_with_all = ["set", "without_fault"])]
@@ -73,7 +75,7 @@ pub fn replay(args: &ReplayArgs) -> Result<bool> {
 
     // A changed run has nothing to match.
     if !args.changes.is_empty() {
-        return Ok(results.publish(rerun::run(&spec, Detail::Samples)?)?.verdict == Verdict::Pass);
+        return args.strict.passed(&results.publish(rerun::run(&spec, Detail::Samples)?)?);
     }
     replay_as_recorded(session, prepared, &results)
 }
@@ -96,7 +98,7 @@ fn replay_as_recorded(
             return Ok(false);
         }
         Err(ReplayError::Cluster(RunError::OutOfMemory(_))) => {
-            return memory::passed(&results.publish(served.run.finish(&mut |_| ())?)?);
+            return results.args.strict.passed(&results.publish(served.run.finish(&mut |_| ())?)?);
         }
         Err(error) => return Err(error.into()),
     };
@@ -110,14 +112,14 @@ fn replay_as_recorded(
     let difference = match &replayed.ending {
         // The memory budget stopped the session here.
         SessionEnding::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
-        _ if record.stopped.is_some() => return memory::passed(&record),
+        _ if record.stopped.is_some() => return results.args.strict.passed(&record),
         _ => replayed.difference(&record),
     };
     let Some(difference) = difference else {
         if !results.args.json {
             say!("  replayed      {}", agreement(&replayed));
         }
-        return memory::passed(&record);
+        return results.args.strict.passed(&record);
     };
 
     let tell = |label: &str, text: String| {
@@ -127,7 +129,7 @@ fn replay_as_recorded(
     if recorded_by != *BUILD {
         tell("today", verdict_of_today(&replayed, &record));
     }
-    memory::passed(&record).map(|_| false)
+    StrictArgs::default().passed(&record).map(|_| false)
 }
 
 /// The places where a replay's results go.

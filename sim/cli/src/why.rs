@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use clap::Args;
 use trial_explain::{Roster, WhyQuestion};
 use trial_node::Time;
-use trial_reports::{Explanation, Mishandling};
+use trial_reports::{Explanation, Mishandling, RunRecord};
 
 use crate::flags::{PastRunArgs, ProofArgs};
 use crate::input::past_run::PastRun;
@@ -115,7 +115,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     if args.json {
         say!("{}", serde_json::to_string(&why)?);
     } else {
-        print(&why);
+        print(&why, &record);
     }
 
     if let Some(folder) = folder {
@@ -152,8 +152,8 @@ fn question(args: &WhyArgs, roster: &Roster) -> Result<Option<WhyQuestion>> {
     Ok(questions.into_iter().flatten().next())
 }
 
-fn print(why: &Explanation) {
-    say!("{why}");
+fn print(why: &Explanation, record: &RunRecord) {
+    say!("{}", why.beside(record));
     if why.faults.iter().any(|fault| fault.without.is_some()) {
         say!(
             "\nWhich faults mattered for the first harm:\n{}",

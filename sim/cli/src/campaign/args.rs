@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use trial_campaign::campaign::Shard;
 
-use crate::flags::{self, EffortArgs, Range, SearchArgs};
+use crate::flags::{self, EffortArgs, Range, SearchArgs, StrictArgs};
 use crate::test::{self, Caller, TestArgs};
 
 const DEFAULT_SEEDS: u64 = 100;
@@ -88,6 +88,8 @@ pub struct ResultArgs {
     /// Also write the folder's junit.xml to this file.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
+    #[command(flatten)]
+    pub strict: StrictArgs,
     /// Print one JSON object (schema trial.campaign/1) instead of the summary.
     #[arg(long)]
     pub json: bool,

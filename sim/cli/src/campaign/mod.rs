@@ -68,7 +68,8 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
         summary::print(&campaign, is_stopped);
     }
     ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
-    Ok(campaign.summary().passed())
+    let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
+    results.strict.judge(campaign.summary().passed(), reservations)
 }
 
 fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {

@@ -20,7 +20,19 @@ pub fn print(campaign: &Campaign, is_stopped: bool) {
         "FAIL"
     };
 
-    say!("{}: {verdict} ({}, {} failed)", summary.scenario, counted(summary.runs, "run"), summary.failed);
+    let reserved = match summary.passed_with_reservations {
+        0 => String::new(),
+        runs => format!(", with reservations in {}", counted(runs, "run")),
+    };
+    say!(
+        "{}: {verdict} ({}, {} failed){reserved}",
+        summary.scenario,
+        counted(summary.runs, "run"),
+        summary.failed
+    );
+    for reservation in &summary.reservations {
+        say!("  RESERVATION   {}", reservation.what);
+    }
     print_worst_cases(&summary.worst_cases);
     print_totals(summary);
     say!("  results       {}", campaign.folder().display());

@@ -6,6 +6,7 @@ mod monitoring;
 mod past_run;
 mod proof;
 mod search;
+mod strict;
 mod values;
 mod variant;
 
@@ -15,5 +16,6 @@ pub use monitoring::{AlertArgs, LabelArgs};
 pub use past_run::PastRunArgs;
 pub use proof::ProofArgs;
 pub use search::{EffortArgs, SearchArgs};
+pub use strict::StrictArgs;
 pub use values::{Choice, Range, jobs, one_of, range, real_time, seed};
 pub use variant::{VariantArgs, group_protocol};

@@ -8,7 +8,7 @@ use clap::builder::TypedValueParser;
 use trial_runner::spec::{Changes, EngineKind, RealCluster};
 use trial_runner::{RunSpec, Wire};
 
-use crate::flags::{self, AlertArgs, CauseArgs, ChangeArgs, Choice, Range, VariantArgs};
+use crate::flags::{self, AlertArgs, CauseArgs, ChangeArgs, Choice, Range, StrictArgs, VariantArgs};
 use crate::test::{self, Caller, TestArgs};
 use crate::{input, rerun};
 
@@ -19,7 +19,7 @@ Examples:
   trial run leader-crash                         seed 1, report in trial-report/leader-crash-1
   trial run leader-crash --seed 7 --json         one JSON object on standard output (schema trial.run/1)
   trial run leader-crash --seeds 1-50            run fifty seeds; stop at the first failure
-  trial run leader-crash --seeds 1-50 --junit out.xml   the same, for a CI server
+  trial run leader-crash --seeds 1-50 --strict --junit out.xml   the same, for a CI server
   trial run mine.toml --link                     also print a link; run it with: trial run 'LINK'
   trial list leader-crash > mine.toml            copy a scenario to edit, then: trial run mine.toml
   trial run mine.toml --bootstrap broker:9092    run its clients against a real cluster
@@ -70,6 +70,8 @@ pub struct RunArgs {
     /// Also write the results as JUnit XML, with one suite per scenario variant and one test case per seed.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
+    #[command(flatten)]
+    pub strict: StrictArgs,
     /// Also write the client history, as JSON lines (.ndjson) or in the format of Jepsen's Kafka workload
     /// (.edn).
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]

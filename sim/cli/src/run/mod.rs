@@ -8,7 +8,6 @@ mod one;
 mod seeds;
 
 use anyhow::{Result, ensure};
-use trial_runner::spec::EngineKind;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::footprint::Footprint;
 
@@ -79,10 +78,6 @@ fn prepare(args: &RunArgs, spec: &RunSpec) -> Result<PreparedRun> {
     };
     let prepared = PreparedRun::new(spec, files, capture)?;
 
-    let lacks_costs = matches!(spec.engine, EngineKind::Turmoil | EngineKind::Tcp);
-    if lacks_costs && prepared.scenario.expect.p99_ms_max.is_some() {
-        complain!("note: {}: p99_ms_max is not checked, because this engine has no costs", args.scenario);
-    }
     ensure!(
         prepared.options.monitoring.is_none() || !spec.engine.is_real(),
         "--metrics and --alerts need a simulated cluster; remove them or --bootstrap"

@@ -65,8 +65,8 @@ pub fn run(
     let Finished { record, recorded: events, .. } = finished;
     let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
 
-    // A run that stopped at the memory budget is an error in the JUnit file, not a failed check.
-    let passed = crate::memory::passed(&record);
+    // A run that stopped at the memory budget, or that --strict refuses, is an error in the JUnit file, not a failed check.
+    let passed = args.strict.passed(&record);
     if passed.is_ok() {
         suites.end(&record)?;
         suites.finish()?;

@@ -7,7 +7,7 @@ use anyhow::Result;
 use tempfile::NamedTempFile;
 use trial_campaign::command::absolute;
 use trial_campaign::{Breakdown, Completed, Job, Pool};
-use trial_reports::{CauseRecord, Verdict};
+use trial_reports::{CauseRecord, Reservation, Verdict};
 use trial_runner::spec::{Changes, EngineKind, ScenarioSource};
 use trial_runner::{PreparedRun, RunSpec};
 use trial_text::format::{count, counted};
@@ -40,6 +40,7 @@ pub fn run(
     let runs = variants.iter().flat_map(|variant| (seeds.first..=seeds.last).map(|seed| (*variant, seed)));
     let mut upcoming = runs.clone();
     let mut all_passed = true;
+    let mut refused = None;
 
     for (variant, seed) in runs {
         while pool.has_room()
@@ -61,7 +62,13 @@ pub fn run(
                         Proving { stored: &stored, named: &spec, folder: args.report.as_deref(), limit };
                     proving.explain_if_red(&mut completed.record);
                 }
-                suites.end(&completed.record)?;
+                match args.strict.passed(&completed.record) {
+                    Ok(_) => suites.end(&completed.record)?,
+                    Err(error) => {
+                        suites.abort(&error.to_string())?;
+                        refused.get_or_insert(error.context(format!("seed {seed}")));
+                    }
+                }
                 print(&completed, &repeat, args.json);
                 all_passed &= completed.record.verdict == Verdict::Pass;
             }
@@ -80,7 +87,10 @@ pub fn run(
             break;
         }
     }
-    Ok(all_passed)
+
+    // A red seed says more than a reservation, so the search goes on after one.
+    suites.finish()?;
+    refused.filter(|_| all_passed).map_or(Ok(all_passed), Err)
 }
 
 /// Describes what all runs have in common. The corpus may have come from a pipe, so the workers read a copy.
@@ -111,9 +121,10 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
     let counts = record.record_counts().into_iter().filter(|figure| figure.is_harm && figure.count > 0);
     let harm: String = counts.map(|figure| format!(", {} {}", count(figure.count), figure.title())).collect();
     let is_expected = record.caveat().is_some_and(|caveat| caveat.tolerated.is_empty());
+    let reserved = Reservation::in_words(&record.reservations).map_or(String::new(), |it| format!(", {it}"));
 
     say!(
-        "{:<20} seed {:<6} {} {} {} acknowledged, {}{}{}{causes}{harm}{}",
+        "{:<20} seed {:<6} {} {} {} acknowledged, {}{}{}{causes}{harm}{}{reserved}",
         record.scenario,
         record.seed,
         record.verdict_in_words(),

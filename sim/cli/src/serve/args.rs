@@ -8,7 +8,7 @@ use clap::Args;
 use trial_scenarios::HttpService;
 use trial_server::{AdvertisedAddress, TimeScale};
 
-use crate::flags::{self, LabelArgs, VariantArgs};
+use crate::flags::{self, LabelArgs, StrictArgs, VariantArgs};
 
 /// `trial serve`.
 #[derive(Debug, Args)]
@@ -109,6 +109,8 @@ pub struct ServeArgs {
     /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
+    #[command(flatten)]
+    pub strict: StrictArgs,
 }
 
 impl ServeArgs {

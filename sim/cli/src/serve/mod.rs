@@ -89,7 +89,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     recorded?;
 
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
-    crate::memory::passed(&record)
+    args.strict.passed(&record)
 }
 
 /// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.

@@ -31,6 +31,7 @@ mod real_registry;
 mod registry;
 mod relay;
 mod released;
+mod reservations;
 mod secrets;
 mod seen;
 mod serve;

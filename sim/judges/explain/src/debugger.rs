@@ -90,7 +90,7 @@ impl<'a> Debugger<'a> {
             ("show" | "p" | "inspect", []) => self.show(&Selection::brief(roster)),
             ("show" | "p" | "inspect", ["all"]) => self.show(&Selection::all(roster)),
             ("show" | "p" | "inspect", [name]) => self.show(&Selection::of(roster, name)?),
-            ("why", []) => crate::explain(self.recording, self.record).to_string(),
+            ("why", []) => crate::explain(self.recording, self.record).beside(self.record),
             ("why", [name]) => {
                 let question =
                     WhyQuestion::Outage { partition: Some((*name).to_owned()), at: Some(self.now) };

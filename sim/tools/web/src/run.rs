@@ -78,8 +78,9 @@ impl PageRun {
         });
         notes.extend(link.as_ref().err().map(|error| format!("this run has no link: {error}")));
 
-        let has_harm =
-            record.verdict != Verdict::Pass || record.caveat().is_some() || record.has_unproved_causes();
+        let has_harm = record.verdict != Verdict::Pass
+            || record.qualification().is_some()
+            || record.has_unproved_causes();
         let outcome = json!({
             "name": record.scenario,
             "report": trial_reports::to_html(&record),
@@ -142,8 +143,8 @@ fn run(spec: &RunSpec, detail: Detail) -> Result<RunRecord, Refusal> {
 fn figures(record: &RunRecord) -> Vec<Value> {
     let figure =
         |name: &str, value: &str, is_harm| json!({ "name": name, "value": value, "is_harm": is_harm });
-    let verdict = match record.caveat() {
-        Some(caveat) => figure("Verdict", &format!("pass, {}", caveat.in_words()), true),
+    let verdict = match record.qualification() {
+        Some(words) => figure("Verdict", &format!("pass, {words}"), true),
         None => figure("Verdict", record.verdict_in_words(), record.verdict != Verdict::Pass),
     };
 

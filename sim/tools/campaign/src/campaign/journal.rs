@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use trial_impact::coverage::Reached;
-use trial_reports::JunitCase;
+use trial_reports::{JunitCase, Reservation};
 use trial_runner::spec::Build;
 use trial_service::Cost;
 use trial_sorted::SortedSet;
@@ -45,6 +45,8 @@ pub(super) struct Facts {
     pub(super) lost_records: u64,
     /// The first thing that clients missed or saw twice because a setting allows it.
     pub(super) allowed: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(super) reservations: Vec<Reservation>,
     /// The known causes that struck without failing the run.
     pub(super) tolerated: Vec<String>,
     pub(super) reached: Reached,
@@ -88,6 +90,7 @@ impl Facts {
             faults: record.timeline.faults.iter().filter(|fault| fault.from_ns <= failed_at).count(),
             lost_records: record.lost_records,
             allowed: record.notes.into_iter().next().map(|note| note.what),
+            reservations: record.reservations,
             tolerated: tolerated.map(|cause| cause.name).collect(),
             reached: output.reached,
             alerts: record.alerts.as_ref().map(RunAlerts::new),

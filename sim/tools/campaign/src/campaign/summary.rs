@@ -2,6 +2,7 @@
 
 use serde::Serialize;
 use trial_impact::coverage;
+use trial_reports::Reservation;
 use trial_runner::spec::Build;
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -39,6 +40,11 @@ pub struct CampaignSummary {
     pub passed_with_loss: u64,
     /// The runs that passed with harm that a setting allows, such as records that expired unread.
     pub allowed: Option<AllowedHarm>,
+    /// The number of runs that passed with reservations.
+    pub passed_with_reservations: u64,
+    /// The reservations of the first such run, and of each later one that has another kind.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub reservations: Vec<Reservation>,
     /// The number of runs in which each known cause struck without failing the run.
     pub tolerated: SortedMap<String, u64>,
     /// The worst case of each figure of a failover.
@@ -166,6 +172,11 @@ impl CampaignSummary {
 
         let Some((failure, evidence)) = &entry.failure else {
             self.passed_with_loss += u64::from(entry.facts.lost_records > 0);
+            self.passed_with_reservations += u64::from(!entry.facts.reservations.is_empty());
+            let is_new = |it: &&Reservation| self.reservations.iter().all(|known| known.kind != it.kind);
+            let new = Vec::from_iter(entry.facts.reservations.iter().filter(is_new).cloned());
+            self.reservations.extend(new);
+
             if let Some(example) = &entry.facts.allowed {
                 let first = || AllowedHarm { runs: 0, example: example.clone(), repeat: repeat.to_owned() };
                 self.allowed.get_or_insert_with(first).runs += 1;

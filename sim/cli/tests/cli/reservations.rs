@@ -1,0 +1,123 @@
+//! A pass says what it has not shown, and `--strict` refuses it.
+
+use std::fs;
+
+use trial_reports::{RunRecord, Verdict};
+use trial_scenarios::{Scenario, catalog, plan};
+use trial_sorted::{SortedMap, SortedSet};
+
+use crate::harness::{Cluster, folder, text, trial_in};
+
+const PLAIN: &str = r#"
+warmup = "3s"
+duration = "4s"
+cluster = { nodes = 1 }
+topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
+workload = [{ kind = "produce", topic = "orders", rate = "20/s" }]
+"#;
+
+#[test]
+fn a_fault_that_never_struck_is_in_every_output() {
+    let folder = folder("reservations-missed");
+    let fault = "fault = [{ when = { before = 'EndTxn' }, kill = 'broker-1', for = '1s' }]";
+    fs::write(folder.join("plain.toml"), PLAIN).unwrap();
+    fs::write(folder.join("s.toml"), format!("{PLAIN}{fault}")).unwrap();
+    let read = |file: &str| fs::read_to_string(folder.join(file)).unwrap();
+    let trial = |line: &str, code| {
+        let output = trial_in(&folder).args(line.split(' ')).output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{line}: {}", text(&output.stderr));
+        text(&output.stdout)
+    };
+
+    let summary = trial("run s.toml --junit j.xml --report r", 0);
+    assert!(summary.starts_with("s: pass (seed 1), with reservations: 1 fault never struck\n"), "{summary}");
+    assert!(read("j.xml").contains("reservation: ") && !read("j.xml").contains("<error"));
+    assert!(read("r/record.json").contains("fault-missed") && read("r/report.html").contains("Reservations"));
+    assert!(trial("why s.toml", 0).starts_with("Reservation: "));
+
+    trial("run s.toml --strict --junit j.xml", 2);
+    assert_eq!(read("j.xml").matches("<error").count(), 1);
+    assert_eq!(
+        trial("run s.toml --strict --junit j.xml --seeds 1-2", 2).matches("with reservations").count(),
+        2
+    );
+    assert_eq!(read("j.xml").matches("<error").count(), 2);
+
+    trial("run plain.toml --strict", 0);
+    trial("run s.toml --strict --no-reruns --set expect.acked_min=1000", 1);
+}
+
+#[test]
+fn a_real_cluster_that_skips_a_fault_gives_no_plain_pass() {
+    let folder = folder("reservations-skipped");
+    let cluster = Cluster::serve(&folder, &[]);
+    let fault = "fault = [{ at = '3500ms', power_off = 'broker-1', for = '100ms' }]";
+    fs::write(folder.join("s.toml"), format!("{PLAIN}{fault}")).unwrap();
+
+    let output = trial_in(&folder)
+        .args(["run", "s.toml", "--strict", "--bootstrap", &cluster.bootstrap])
+        .output()
+        .unwrap();
+    let summary = text(&output.stdout);
+    assert!(summary.starts_with("s: pass (seed 1), with reservations: 1 fault skipped\n"), "{summary}");
+    assert_eq!(output.status.code(), Some(2));
+}
+
+/// Groups the hosts that do work by their service, or as consumers.
+fn working_hosts(scenario: &Scenario) -> SortedMap<&'static str, Vec<String>> {
+    let mut kinds = SortedMap::<_, Vec<_>>::new();
+    for cluster in scenario.each_cluster() {
+        for service in &cluster.services {
+            let hosts = service.inventory.hosts.iter().filter(|host| !host.name.contains("client"));
+            kinds.entry(service.manifest.table).or_default().extend(hosts.map(|host| host.name.clone()));
+        }
+
+        let mut hosts = plan::workload_host_names(cluster).into_iter();
+        for workload in cluster.workloads.iter().map(|it| it.get_ref()) {
+            let own = Vec::from_iter(hosts.by_ref().take(workload.clients() as usize));
+            if workload.is_enabled() && (workload.consumer().is_some() || workload.worker().is_some()) {
+                kinds.entry("consumer").or_default().extend(own);
+            }
+        }
+    }
+    kinds.retain(|_, hosts| !hosts.is_empty());
+    kinds
+}
+
+#[test]
+fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
+    let folder = folder("reservations-catalog");
+    let mut tried = SortedSet::new();
+    let mut plain = Vec::new();
+
+    for (name, file) in catalog::FILES {
+        let scenario = catalog::load(name).unwrap().unwrap();
+        for (kind, hosts) in working_hosts(&scenario) {
+            // Without the scenario's own faults and expectations, only this fault can spoil the pass.
+            let mut table: toml::Table = file.parse().unwrap();
+            table.retain(|key, _| !["expect", "nemesis"].contains(&key));
+            let at = (scenario.warmup.as_millis() + scenario.duration.as_millis()) / 2;
+            let changes = format!("settle = '5s'\nfault = [{{ at = '{at}ms', power_off = {hosts:?} }}]");
+            table.extend(changes.parse::<toml::Table>().unwrap());
+            fs::write(folder.join("s.toml"), table.to_string()).unwrap();
+
+            let output = trial_in(&folder).args(["run", "s.toml", "--json", "--no-reruns"]).output().unwrap();
+            let record: RunRecord = serde_json::from_slice(&output.stdout)
+                .unwrap_or_else(|_| panic!("{name} without {kind}: {}", text(&output.stderr)));
+
+            // The short `settle` alone could make a run red, so the verdict has to name a host.
+            let is_named =
+                record.reservations.iter().any(|it| hosts.iter().any(|host| it.what.contains(host)));
+            let must_fail = ["query", "rest", "connect"].contains(&kind) && !name.starts_with("kafka-");
+            if !is_named || (must_fail && record.verdict == Verdict::Pass) {
+                plain.push(format!("{name} without {kind}: {:?}", record.verdict));
+            }
+            tried.insert(kind);
+        }
+    }
+
+    assert_eq!(plain, [""; 0]);
+    for kind in ["connect", "mirror", "registry", "rest", "query", "consumer", "object_store", "table"] {
+        assert!(tried.contains(kind), "the catalog has no {kind}");
+    }
+}
