@@ -26,7 +26,6 @@ use trial_reports::live;
 use crate::command::{ControlCommand, FaultId};
 use crate::http::{self, Answer, READ_TIMEOUT, respond};
 use crate::listener::{PortProgress, Progress};
-use crate::origin;
 use crate::socket::Event;
 
 /// Maximum body size. A typical fault is a few hundred bytes.
@@ -157,10 +156,6 @@ impl BadRequest {
 
 /// Validates and routes an HTTP request.
 async fn parse(request: Request<Incoming>) -> Result<ControlRequest, BadRequest> {
-    if let Some(why) = origin::refusal(request.headers()) {
-        return Err(BadRequest::new(StatusCode::FORBIDDEN, why));
-    }
-
     let file = |content_type, text| Ok(ControlRequest::GetFile { content_type, text });
     let path = request.uri().path().to_owned();
     match (request.method(), path.as_str()) {

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::{Either, ok};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::header::{
@@ -13,8 +14,10 @@ use hyper::header::{
 use hyper::service::service_fn;
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use serde_json::json;
 use tokio::net::TcpListener;
 
+use crate::origin;
 use crate::server::ACCEPT_BACKOFF;
 
 /// Timeout for reading a request's headers, and again for its body.
@@ -26,7 +29,7 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; connect-src 'self';
 pub(crate) type Answer = Response<Full<Bytes>>;
 
 /// Answers requests until the task is aborted. `answer` also gets the address that the client connected to. If it
-/// fails, the connection closes without a response.
+/// fails, the connection closes without a response. It never sees a request from another web page.
 pub(crate) async fn serve<F>(
     listener: TcpListener,
     answer: impl Fn(Request<Incoming>, SocketAddr) -> F + Clone + Send + 'static,
@@ -41,7 +44,13 @@ pub(crate) async fn serve<F>(
         };
         let answer = answer.clone();
         tokio::spawn(async move {
-            let service = service_fn(move |request| answer(request, local));
+            let service = service_fn(move |request: Request<Incoming>| {
+                let Some(why) = origin::refusal(request.uri(), request.headers()) else {
+                    return Either::Left(answer(request, local));
+                };
+                let error = format!("{}\n", json!({ "error": why }));
+                Either::Right(ok(respond(StatusCode::FORBIDDEN, "application/json", error)))
+            });
             let mut http = hyper::server::conn::http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(READ_TIMEOUT);
             // A client that disconnects early is not an error.

@@ -1,32 +1,35 @@
-//! Keeps other web sites away from the control API and the ports of services.
+//! Keeps other web sites away from all HTTP ports.
 
 use std::net::IpAddr;
 
-use hyper::HeaderMap;
 use hyper::header::{HOST, ORIGIN, USER_AGENT};
 use hyper::http::uri::Authority;
+use hyper::{HeaderMap, Uri};
 
 /// Returns the reason to refuse a request, if there is one.
 ///
 /// Browsers send `Origin` with every order. A site can also point its own name at 127.0.0.1 to become the same
-/// origin, which `Host` gives away. Scripts may use any name.
-pub(crate) fn refusal(headers: &HeaderMap) -> Option<&'static str> {
+/// origin, which `Host` gives away. Scripts and Prometheus may use any name.
+pub(crate) fn refusal(uri: &Uri, headers: &HeaderMap) -> Option<&'static str> {
     let text = |name| headers.get(name).map(|value| value.to_str().unwrap_or_default());
     let host = text(HOST).unwrap_or_default();
     let origin = text(ORIGIN);
     if origin.is_some_and(|origin| origin.strip_prefix("http://") != Some(host)) {
         return Some("requests from other web pages are not allowed; remove the Origin header");
     }
+
+    // An image or a link has no `Origin`. A link may lead to a port's front page, which changes nothing.
+    let is_foreign =
+        headers.get("sec-fetch-site").is_some_and(|site| site != "none" && site != "same-origin");
+    let opens_front_page =
+        uri.path() == "/" && headers.get("sec-fetch-dest").is_some_and(|it| it == "document");
+    if is_foreign && !opens_front_page {
+        return Some("requests from other web pages are not allowed; type the address yourself");
+    }
+
     let is_browser = origin.is_some() || text(USER_AGENT).is_some_and(|agent| agent.starts_with("Mozilla/"));
     (is_browser && !is_loopback(host))
         .then_some("a browser must use a local name; open the page as 127.0.0.1 or localhost")
-}
-
-/// Returns the reason to refuse a request that another page made without `Origin`, as it does for an image.
-pub(crate) fn embedding(headers: &HeaderMap) -> Option<&'static str> {
-    let is_foreign =
-        headers.get("sec-fetch-site").is_some_and(|site| site != "none" && site != "same-origin");
-    is_foreign.then_some("requests from other web pages are not allowed; type the address yourself")
 }
 
 fn is_loopback(host: &str) -> bool {
@@ -53,7 +56,11 @@ mod tests {
         ] {
             let given = [(HOST, Some(host)), (ORIGIN, origin), (USER_AGENT, Some(agent))];
             let headers = given.into_iter().filter_map(|(name, value)| Some((name, value?.parse().unwrap())));
-            assert_eq!(refusal(&headers.collect()).is_none(), is_allowed, "{host} {origin:?} {agent}");
+            assert_eq!(
+                refusal(&Uri::default(), &headers.collect()).is_none(),
+                is_allowed,
+                "{host} {origin:?} {agent}"
+            );
         }
     }
 }

@@ -71,7 +71,7 @@ fn admit(mut head: Parts) -> Result<HttpRequest, Refusal> {
     if let Some(host) = head.uri.authority().and_then(|host| host.as_str().rsplit('@').next()?.parse().ok()) {
         head.headers.insert(HOST, host);
     }
-    if let Some(why) = origin::refusal(&head.headers).or_else(|| origin::embedding(&head.headers)) {
+    if let Some(why) = origin::refusal(&head.uri, &head.headers) {
         return Err(Refusal::Foreign(why));
     }
 
