@@ -2,7 +2,7 @@
 
 use trial_reports::{BenchSetting, SHARE};
 use trial_scenarios::Machine;
-use trial_scenarios::secret::{HIDDEN, Mask, is_secret};
+use trial_scenarios::secret::{AllowList, HIDDEN, Mask, Reader, is_secret};
 use trial_sorted::{Sort, SortedMap};
 
 use crate::load::{Load, Properties};
@@ -47,7 +47,8 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
     let named =
         |what: &str, load: &Load| if many { format!("{what} of {}", load.name) } else { what.to_owned() };
 
-    add(&mut settings, "broker", broker, &[]);
+    let allowed = AllowList::default();
+    add(&mut settings, "broker", &allowed.table(Reader::Server, broker), &[]);
     for load in loads {
         if let Some(topic) = load.topics.first() {
             let whose = named("topic", load);
@@ -60,13 +61,23 @@ pub fn of(loads: &[Load], broker: &Properties, share: Option<(u32, u32)>) -> Vec
             add(&mut settings, &whose, &about, &[]);
         }
 
-        add(&mut settings, &named("producer", load), &load.producer, &PRODUCER);
+        add(
+            &mut settings,
+            &named("producer", load),
+            &allowed.table(Reader::Client, &load.producer),
+            &PRODUCER,
+        );
         for group in &load.groups {
             let whose = match &group.id {
                 Some(id) => format!("consumer in {id}"),
                 None => "consumer".to_owned(),
             };
-            add(&mut settings, &named(&whose, load), &group.config, &CONSUMER);
+            add(
+                &mut settings,
+                &named(&whose, load),
+                &allowed.table(Reader::Client, &group.config),
+                &CONSUMER,
+            );
         }
 
         let topics = load.topics.len() as u32;

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_node::OpenError;
+use trial_scenarios::secret::{AllowList, Reader};
 use trial_text::properties;
 
 use super::OpenmessagingError;
@@ -207,7 +208,7 @@ impl Driver {
             is_used = true;
         }
         if !is_used {
-            let value = trial_scenarios::secret::Mask::default().config(name, value);
+            let value = AllowList::default().value(Reader::Client, name, value);
             self.ignored.push(format!("{name}={value}: not supported by Trial's clients"));
         }
         Ok(())

@@ -33,8 +33,8 @@ const KEY_BYTES_MAX: usize = 500;
 /// A key with its new value. The key is the name of a Kafka config, or a path in the scenario file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setting {
-    pub(super) key: String,
-    pub(super) text: String,
+    pub(crate) key: String,
+    pub(crate) text: String,
 }
 
 impl FromStr for Setting {
@@ -56,22 +56,28 @@ impl fmt::Display for Setting {
 }
 
 impl Setting {
-    /// Returns the setting as a command may show it.
+    /// Hides the evident secrets in a setting that comes from [`Scenario::needed_of`].
     #[must_use]
     pub fn masked(&self, mask: &Mask) -> Setting {
         let field = self.key.rsplit('.').next().unwrap_or_default();
-        let holds_configs =
-            PROPERTY_TABLES.contains(&field) || ["properties", "broker_config"].contains(&field);
-        let holds_lines = holds_configs && self.text.parse::<Value>().is_err();
+        let holds_lines = self.holds_configs() && self.text.parse::<Value>().is_err();
         let text = match self.key.as_str() {
             key if key.starts_with("cluster.") && key.split('.').take(3).any(|it| it == "users") => {
                 self.text.clone()
             }
-            _ if field == "sql" => mask.sql(&self.text),
-            _ if holds_lines && !is_secret(&self.key) => mask.properties(&self.text),
+            // A script may compare a column called `token`.
+            _ if field == "sql" => self.text.clone(),
+            _ if holds_lines => mask.properties(&self.text),
             key => mask.config(key, &self.text),
         };
         Setting { key: self.key.clone(), text }
+    }
+
+    /// Returns true if it sets a whole table of configs.
+    pub(crate) fn holds_configs(&self) -> bool {
+        let field = self.key.rsplit('.').next().unwrap_or_default();
+        (PROPERTY_TABLES.contains(&field) || ["properties", "broker_config"].contains(&field))
+            && !is_secret(&self.key)
     }
 
     /// Returns a note if this sets a default of the brokers that a topic overrides.

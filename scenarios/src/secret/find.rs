@@ -45,14 +45,6 @@ static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
-/// A `SET` statement of SQL.
-pub(super) static SET: LazyLock<Regex> = LazyLock::new(|| {
-    compiled(r"(?<lead>[Ss][Ee][Tt][ \t\n]*'(?<name>[^']*)'[ \t\n]*=[ \t\n]*')(?<value>(?:[^']|'')*)'")
-});
-
-pub(super) static LITERAL_OR_COMMENT: LazyLock<Regex> =
-    LazyLock::new(|| compiled(r"'[^']*'|--.*|/\*(?s:.*?)\*/"));
-
 const QUOTES: &[&str] = &["\"", "'"];
 
 /// A regular expression that is compiled only once a text could match it. Every run looks for secrets, and compiling
@@ -78,7 +70,7 @@ impl Pattern {
     }
 }
 
-fn compiled(pattern: &str) -> Regex {
+pub(super) fn compiled(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is valid")
 }
 

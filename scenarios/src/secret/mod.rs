@@ -1,11 +1,18 @@
-//! Defines what a secret is, and keeps secrets out of the files and messages that people pass on.
+//! Keeps secrets out of the files and messages that people pass on.
 //!
-//! A secret is the value of a config or option whose name says so ([`is_secret`]), a password in a URL or a
-//! command line, a PEM block or a JSON web token. The passwords of a scenario's own users are part of the
-//! scenario; a [`Mask`] knows them.
+//! Any setting may be a secret, so an [`AllowList`] keeps only the values that Trial acts on.
+//!
+//! Messages and commands have no such structure. There, and in the values that stay, a [`Mask`] hides the value of an
+//! option whose name says so ([`is_secret`]), a password in a URL or a command line, a PEM block and a JSON web
+//! token. It knows the passwords of a scenario's own users, which are part of the scenario.
 
+mod allow;
 mod find;
+mod parts;
+mod readers;
 mod scenario;
+mod settings;
+mod sql;
 #[cfg(test)]
 mod tests;
 
@@ -15,6 +22,7 @@ use std::ops::Range;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::{folded, properties};
 
+pub use allow::{AllowList, Reader};
 pub(crate) use find::pem_blocks;
 
 /// The text that takes the place of a secret.
@@ -143,18 +151,6 @@ impl Mask {
             format!("{}={}\n", entry.key, self.config(&entry.key, &entry.value).replace('\\', "\\\\"))
         };
         entries.iter().map(line).collect()
-    }
-
-    /// Masks the `SET` statements and comments of a script. The rest may compare a column called `token`.
-    pub fn sql(&self, script: &str) -> String {
-        let script = find::SET.replace_all(script, |set: &regex::Captures<'_>| {
-            format!("{}{}'", &set["lead"], self.config(&set["name"], &set["value"]))
-        });
-        let comment = |part: &regex::Captures<'_>| match &part[0] {
-            literal if literal.starts_with('\'') => literal.to_owned(),
-            comment => self.text(comment),
-        };
-        find::LITERAL_OR_COMMENT.replace_all(&script, comment).into_owned()
     }
 
     /// Returns the text to write for a secret, or `None` if it stays as it is.

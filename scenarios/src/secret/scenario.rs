@@ -2,13 +2,14 @@
 
 use toml::{Table, Value};
 
-use super::Mask;
+use super::{AllowList, Mask, Reader};
 use crate::Scenario;
 use crate::change::ChangeError;
+use crate::write::tables_mut;
 
 impl Scenario {
-    /// Returns the scenario as a simulated run uses and saves it. No secret but the password of one of its users
-    /// can matter there, so the others are hidden.
+    /// Returns the scenario as a simulated run uses and saves it. It has only the values that Trial acts on, and no
+    /// secret but the passwords of its users.
     ///
     /// # Errors
     /// [`ChangeError::Invalid`] if the scenario is invalid without them.
@@ -22,50 +23,100 @@ impl Scenario {
         Mask::keeping(self.each_cluster().flat_map(|it| it.cluster.users.values()))
     }
 
-    /// Returns the scenario as a file without comments, and with `mask` applied to its secrets.
+    /// Returns the scenario as a file with only the values that Trial acts on, and with `mask` applied to those.
     pub fn masked_text(&self, mask: &Mask) -> String {
         self.masked_file(mask).to_string()
     }
 
     /// Like [`Scenario::masked_text`], as a table.
     pub fn masked_file(&self, mask: &Mask) -> Table {
+        let allowed = AllowList::of(self, mask.clone());
         let mut file = self.file();
-        if let Some(about) = file.get_mut("about") {
-            rewrite(about, |text| mask.text(text));
+        mask_entries(self, &mut file, mask);
+
+        let scripts = Vec::from_iter(scripts_mut(&mut file).map(|script| text_of(script)));
+        for (index, script) in scripts_mut(&mut file).enumerate() {
+            rewrite(script, |text| allowed.sql(text, &scripts[index + 1..].concat()));
         }
 
-        let can_hold_secrets =
-            |name: &str| matches!(name, "cluster" | "app") || self.lists().any(|list| list == name);
-        for (_, part) in file.iter_mut().filter(|(name, _)| can_hold_secrets(name)) {
-            let entries = match part {
-                Value::Array(entries) => entries.as_mut_slice(),
-                one => std::slice::from_mut(one),
-            };
-            for entry in entries.iter_mut().filter_map(Value::as_table_mut) {
-                mask_entry(entry, mask);
+        for (reader, config) in settings_mut(&mut file) {
+            let given = config.iter().map(|(name, value)| (name.clone(), text_of(value))).collect();
+            for (name, kept) in allowed.table(reader, &given) {
+                rewrite(&mut config[&name], |_| kept.clone());
             }
         }
         file
+    }
+
+    /// Returns the text of a scenario that was saved before. An earlier release kept more values, and their bytes
+    /// are part of its run, so only the evident secrets go.
+    pub fn text_as_saved(&self) -> String {
+        let mask = self.mask();
+        let mut file = self.file();
+        mask_entries(self, &mut file, &mask);
+        for (name, value) in settings_mut(&mut file).into_iter().flat_map(|(_, config)| config) {
+            rewrite(value, |text| mask.config(name, text));
+        }
+        for script in scripts_mut(&mut file) {
+            rewrite(script, |text| AllowList::of(self, mask.clone()).sql(text, &self.source));
+        }
+        file.to_string()
+    }
+}
+
+/// Lists all tables of settings. Those of a service that has no reader here keep only the values of clients.
+fn settings_mut(file: &mut Table) -> Vec<(Reader, &mut Table)> {
+    let mut tables = Vec::new();
+    for (list, part) in file.iter_mut() {
+        let entries = match part {
+            Value::Array(entries) => entries.as_mut_slice(),
+            one => std::slice::from_mut(one),
+        };
+        for (key, value) in entries.iter_mut().flat_map(children) {
+            let reader = match (list.as_str(), key.as_str()) {
+                (_, "topic_config") => {
+                    tables.extend(
+                        children(value).filter_map(|(_, it)| Some((Reader::Server, it.as_table_mut()?))),
+                    );
+                    continue;
+                }
+                ("cluster" | "topic" | "share_group", "config") | (_, "broker_config") => Reader::Server,
+                ("query" | "ksql", "config") => Reader::Query,
+                ("connect", "config") => Reader::Worker,
+                ("connector", "config") => Reader::Connector,
+                ("mirror", "config") => Reader::Mirror,
+                (_, "config" | "producer" | "consumer") => Reader::Client,
+                _ => continue,
+            };
+            tables.extend(value.as_table_mut().map(|table| (reader, table)));
+        }
+    }
+    tables
+}
+
+fn scripts_mut(file: &mut Table) -> impl Iterator<Item = &mut Value> {
+    let scripts = tables_mut(file, "query").filter_map(|entry| entry.get_mut("sql"));
+    scripts.map(|sql| if sql.get("text").is_some() { &mut sql["text"] } else { sql })
+}
+
+/// Masks all but the settings and the SQL.
+fn mask_entries(scenario: &Scenario, file: &mut Table, mask: &Mask) {
+    if let Some(about) = file.get_mut("about") {
+        rewrite(about, |text| mask.text(text));
+    }
+    for list in scenario.lists().chain(["cluster", "app"]) {
+        tables_mut(file, list).for_each(|entry| mask_entry(entry, mask));
     }
 }
 
 fn mask_entry(entry: &mut Table, mask: &Mask) {
     for (key, value) in entry {
         match key.as_str() {
-            "config" | "producer" | "consumer" | "broker_config" | "env" => mask_configs(value, mask),
-            "topic_config" => {
-                for (_, configs) in children(value) {
-                    mask_configs(configs, mask);
-                }
-            }
+            "env" => mask_configs(value, mask),
             "users" => {
                 for (_, password) in children(value) {
                     rewrite(password, |text| mask.config("password", text));
                 }
-            }
-            "sql" => {
-                let script = if value.get("text").is_some() { &mut value["text"] } else { value };
-                rewrite(script, |script| mask.sql(script));
             }
             "exec" | "heal" | "command" | "result" | "reset" => mask_command(value, mask),
             _ => {}
@@ -82,7 +133,7 @@ fn mask_command(command: &mut Value, mask: &Mask) {
     }
 }
 
-fn text_of(value: &Value) -> String {
+pub(super) fn text_of(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 

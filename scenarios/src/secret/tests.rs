@@ -138,3 +138,28 @@ fn a_setting_is_shown_without_its_secret() {
         assert_eq!(shown(needed), needed);
     }
 }
+
+#[test]
+fn an_address_keeps_only_its_place() {
+    let kept = |url: &str| parts::address(url, &|word| word == "billing");
+    for (url, expected) in [
+        ("jdbc:postgresql://db:5432,db2/shop", "jdbc:postgresql://db:5432,db2/shop"),
+        ("SSL://a:9092,SSL://[::1]:9092/", "SSL://a:9092,SSL://[::1]:9092/"),
+        ("https://key@registry/key", "https://§@registry/§"),
+        ("jdbc:mysql://db/shop?a=key@key", "jdbc:mysql://§"),
+        ("jdbc:oracle:thin:me/key@//db:1521/shop", "jdbc:oracle:thin:§@//db:1521/shop"),
+        ("jdbc:sqlserver://db;databaseName=billing;a=key", "jdbc:sqlserver://db;§+billing"),
+    ] {
+        let expected = expected.replace('§', HIDDEN);
+        assert_eq!([kept(url), kept(&expected)], [expected.as_str(); 2]);
+    }
+}
+
+#[test]
+fn the_catalog_loses_no_value() {
+    for (name, text) in crate::catalog::FILES {
+        let scenario = Scenario::from_toml(name, text).unwrap();
+        let masked = scenario.masked_text(&scenario.mask());
+        assert_eq!(masked, scenario.text_as_saved(), "{name}");
+    }
+}

@@ -203,10 +203,15 @@ impl RunSpec {
         let scenario = self.edit(self.unedited_scenario()?)?;
 
         // Only a real cluster has a use for the secrets.
-        if self.engine.is_real() || self.source.is_stored() {
+        if self.engine.is_real() || self.is_as_saved() {
             return Ok(scenario);
         }
         scenario.without_secrets().map_err(SpecError::Secrets)
+    }
+
+    /// Returns true if all its values come from a recipe or a recording.
+    fn is_as_saved(&self) -> bool {
+        self.source.is_stored() && self.changes.set.is_empty()
     }
 
     /// Returns the same run with `scenario` in place of the source and the changes, as a report keeps it. `path`
@@ -215,7 +220,11 @@ impl RunSpec {
     pub fn stored(&self, path: &str, scenario: &Scenario) -> RunSpec {
         let source = ScenarioSource::Stored {
             path: path.to_owned(),
-            text: scenario.masked_text(&scenario.mask()),
+            text: if self.is_as_saved() {
+                scenario.text_as_saved()
+            } else {
+                scenario.masked_text(&scenario.mask())
+            },
             removed_faults: scenario.removed_faults.clone(),
         };
         RunSpec {

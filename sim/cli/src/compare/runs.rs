@@ -6,7 +6,6 @@ use anyhow::{Result, bail, ensure};
 use trial_campaign::command::shell_words;
 use trial_explain::Parting;
 use trial_reports::Side;
-use trial_runner::spec::Changes;
 use trial_scenarios::secret::Mask;
 
 use super::CompareArgs;
@@ -43,18 +42,19 @@ pub fn runs(args: &CompareArgs) -> Result<(Vec<Side>, Parting)> {
 
     let load = |path: &Path, seed: Option<&u64>, changes: &ChangeArgs| {
         let run = path.display().to_string();
-        let name = format!(
-            "{run}{}{}",
-            seed.map(|it| format!(" --seed {it}")).unwrap_or_default(),
-            shell_words(&changes.added_to(Changes::default()).edit_arguments(&Mask::default()))
-        );
         let source = PastRunArgs {
-            run: Some(run),
+            run: Some(run.clone()),
             seed: seed.copied(),
             changes: changes.clone(),
             ..PastRunArgs::default()
         };
-        PastRun::find(&source)?.load().map(|(recording, record)| (name, recording, record))
+        let found = PastRun::find(&source)?;
+        let name = format!(
+            "{run}{}{}",
+            seed.map(|it| format!(" --seed {it}")).unwrap_or_default(),
+            shell_words(&found.named.edit_arguments(&Mask::default()))
+        );
+        found.load().map(|(recording, record)| (name, recording, record))
     };
     let changed = load(second, seed.last(), changes)?;
     let runs = [load(first, seed.first(), &ChangeArgs::default())?, changed];

@@ -9,7 +9,7 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, bail};
 use trial_explain::{Archive, Recording};
 use trial_reports::RunRecord;
-use trial_runner::spec::Changes;
+use trial_runner::spec::{Changes, ScenarioSource};
 use trial_runner::{Detail, RunSpec};
 use trial_scenarios::{Scenario, Variant};
 use trial_server::session::SessionFile;
@@ -52,7 +52,16 @@ impl PastRun {
                 let mut spec = RunSpec::new(input::source(&named, args.variant.kafka)?, 1);
                 spec.changes.kafka = args.variant.kafka;
                 source = Some(spec.source.clone());
-                recipe::stored(&spec, &spec.unedited_scenario()?)
+
+                let scenario = spec.unedited_scenario()?;
+                let mut stored = recipe::stored(&spec, &scenario);
+                // `--set` can give another setting an effect, so values are hidden only after it.
+                if let ScenarioSource::Stored { text, .. } = &mut stored.source
+                    && !args.changes.set.is_empty()
+                {
+                    *text = scenario.current_text();
+                }
+                stored
             }
         };
 

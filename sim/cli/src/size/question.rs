@@ -5,7 +5,7 @@ use trial_bench::load::mean_bytes;
 use trial_node::Span;
 use trial_scenarios::corpus::{self, Contents, RECORD_BYTES_MAX};
 use trial_scenarios::machines::{MachineCatalog, MachineType, VolumeType};
-use trial_scenarios::secret::Mask;
+use trial_scenarios::secret::{AllowList, Reader};
 use trial_size_report::ClusterHealth;
 use trial_sizing::{
     ConfigsByOwner, Demand, Existing, Goal, HEADROOM, HardwareChanges, Pins, Planning, PriceList,
@@ -92,17 +92,21 @@ pub fn pins(
         tiered: settings.tiered,
         local_retention: settings.local_retention,
         configs: ConfigsByOwner {
-            broker: masked(&settings.broker_config).collect(),
-            topic: masked(&settings.topic_config).collect(),
-            producer: producer_properties(acks, codec, &Vec::from_iter(masked(&settings.producer_config)))?,
-            consumer: masked(&settings.consumer_config).collect(),
+            broker: masked(Reader::Server, &settings.broker_config).collect(),
+            topic: masked(Reader::Server, &settings.topic_config).collect(),
+            producer: producer_properties(
+                acks,
+                codec,
+                &Vec::from_iter(masked(Reader::Client, &settings.producer_config)),
+            )?,
+            consumer: masked(Reader::Client, &settings.consumer_config).collect(),
         },
     })
 }
 
-/// Hides the secrets among configs: the answer lists them, and a simulation has no use for them.
-fn masked(configs: &[(String, String)]) -> impl Iterator<Item = (String, String)> {
-    configs.iter().map(|(name, value)| (name.clone(), Mask::default().config(name, value)))
+/// Hides the values that a simulation has no use for, because the answer lists them.
+fn masked(reader: Reader, configs: &[(String, String)]) -> impl Iterator<Item = (String, String)> {
+    configs.iter().map(move |(name, value)| (name.clone(), AllowList::default().value(reader, name, value)))
 }
 
 /// The volume type of each managed service.

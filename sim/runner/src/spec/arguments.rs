@@ -3,12 +3,13 @@
 use std::ffi::OsString;
 use std::path::Path;
 
+use trial_scenarios::Setting;
 use trial_scenarios::secret::Mask;
 use trial_text::dashed;
 use trial_text::quantity::format_span;
 use trial_world::Wire;
 
-use super::{AlertSpec, Changes, EngineKind, Locate, RealCluster, RunSpec, ScenarioSource};
+use super::{AlertSpec, EngineKind, Locate, RealCluster, RunSpec, ScenarioSource};
 
 impl RunSpec {
     /// Returns the arguments with which `trial` repeats the run. They are not quoted for a shell. `mask` hides
@@ -18,7 +19,7 @@ impl RunSpec {
         if let Some(session) = &self.session {
             // The file has the scenario, the seed and the variant.
             words.pair("replay", locate(session));
-            words.edits(&self.changes, mask);
+            words.edits(self, mask);
             return words.0;
         }
 
@@ -41,7 +42,7 @@ impl RunSpec {
         words.each("--bug", self.changes.bug.map(|bug| bug.name()));
         words.switch("--nemesis", self.changes.nemesis);
         words.switch("--legacy", self.legacy);
-        words.edits(&self.changes, mask);
+        words.edits(self, mask);
 
         words.0.extend(self.alerts.located(locate).arguments());
         if let EngineKind::Real(RealCluster { bootstrap, command_config, registry, existing_topics }) =
@@ -56,9 +57,18 @@ impl RunSpec {
         words.each("--corpus", self.corpus.as_deref().map(locate));
         words.0
     }
-}
 
-impl Changes {
+    /// Returns its `--set` with only the values that the run needs.
+    pub fn shown_settings(&self, mask: &Mask) -> Vec<Setting> {
+        let mut settings = self.changes.set.clone();
+        if !settings.iter().all(Setting::is_trivial)
+            && let Ok(scenario) = self.unedited_scenario()
+        {
+            settings = scenario.needed_of(&settings);
+        }
+        settings.iter().map(|setting| setting.masked(mask)).collect()
+    }
+
     /// Returns the `--set` and `--without-fault` flags with their values.
     pub fn edit_arguments(&self, mask: &Mask) -> Vec<OsString> {
         let mut words = Words::default();
@@ -101,8 +111,8 @@ impl Words {
         }
     }
 
-    fn edits(&mut self, changes: &Changes, mask: &Mask) {
-        self.each("--set", changes.set.iter().map(|setting| setting.masked(mask).to_string()));
-        self.each("--without-fault", changes.without_faults.iter().map(usize::to_string));
+    fn edits(&mut self, spec: &RunSpec, mask: &Mask) {
+        self.each("--set", spec.shown_settings(mask).iter().map(ToString::to_string));
+        self.each("--without-fault", spec.changes.without_faults.iter().map(usize::to_string));
     }
 }

@@ -27,7 +27,7 @@ mod script;
 mod statement;
 mod syntax;
 
-pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn, Outline};
+pub use catalog::{Assertion, Catalog, ExpectedRow, HeaderColumn, Outline, is_with_property};
 pub use error::SqlError;
 pub use planner::{FinalResults, PullQuery, Ranking};
 pub use record_text::{key_text, text_framing, value_text};

@@ -56,13 +56,12 @@ fn refuse_unportable(spec: &RunSpec, scenario: &Scenario) -> Result<(), LinkErro
 fn by_name(spec: &RunSpec) -> Option<Link> {
     let ScenarioSource::Catalog(name) = &spec.source else { return None };
     // A mask leaves the passwords of users alone.
-    let is_public = |setting: &Setting| {
-        !setting.to_string().to_lowercase().contains("user") && setting.masked(&Mask::default()) == *setting
-    };
+    let names_user = |setting: &Setting| setting.to_string().to_lowercase().contains("user");
+    let set = &spec.changes.set;
+    let is_public = !set.iter().any(names_user) && spec.shown_settings(&Mask::default()) == *set;
 
     let link = Link::new(name.clone(), spec.seed, Choices::of(spec));
-    (spec.changes.drawn.is_none() && spec.changes.set.iter().all(is_public) && link.spec().is_ok())
-        .then_some(link)
+    (spec.changes.drawn.is_none() && is_public && link.spec().is_ok()).then_some(link)
 }
 
 fn written_out(spec: &RunSpec, scenario: &Scenario) -> Link {

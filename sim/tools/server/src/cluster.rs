@@ -4,6 +4,7 @@ use bytes::Bytes;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
 use trial_runner::OutsideHost;
+use trial_scenarios::Scenario;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
 
@@ -16,6 +17,11 @@ use crate::session::RecordedCheckpoint;
 pub trait ServedCluster {
     /// A fatal simulation error.
     type Error;
+
+    /// The scenario, if the cluster was made from one. A recording needs it to know the services.
+    fn scenario(&self) -> Option<&Scenario> {
+        None
+    }
 
     /// The current virtual time.
     fn now(&self) -> Time;

@@ -5,6 +5,7 @@ use trial_monitoring::prometheus::Unanswered;
 use trial_node::{ConnId, Endpoint, Input, Request, Time};
 use trial_reports::live::Live;
 use trial_runner::{OutsideHost, PreparedRun, Run, RunError};
+use trial_scenarios::Scenario;
 use trial_wire::http::{HttpError, HttpRequest};
 use trial_wire::message::MessageError;
 
@@ -72,6 +73,10 @@ impl BrokerListeners {
 
 impl ServedCluster for ServedRun {
     type Error = RunError;
+
+    fn scenario(&self) -> Option<&Scenario> {
+        Some(&self.run.scenario)
+    }
 
     fn now(&self) -> Time {
         self.run.now()

@@ -29,7 +29,7 @@ pub use assertion::{Assertion, ExpectedRow};
 pub use formats::internal_key_codec;
 pub use headers::HeaderColumn;
 pub use outline::Outline;
-pub use properties::TimestampColumn;
+pub use properties::{TimestampColumn, is_with_property};
 
 /// Compiles statements and remembers what they define.
 #[derive(Clone, Debug, Default)]

@@ -34,6 +34,16 @@ pub const COMMON: &[&str] = &[
     "VALUE_PROTOBUF_NULLABLE_REPRESENTATION",
 ];
 
+/// The further properties of a source over an existing topic.
+pub const OF_WINDOWS: &[&str] = &["WINDOW_TYPE", "WINDOW_SIZE"];
+/// The properties of `INSERT INTO`.
+pub const OF_INSERTS: &[&str] = &["QUERY_ID"];
+
+/// Returns true if any statement reads a property of this name after `WITH`.
+pub fn is_with_property(name: &str) -> bool {
+    [COMMON, OF_WINDOWS, OF_INSERTS].concat().iter().any(|known| known.eq_ignore_ascii_case(name))
+}
+
 pub struct With<'a> {
     entries: &'a [WithProperty],
     /// The source of the settings that are defaults, and of the registry's answers.

@@ -3,7 +3,7 @@
 use trial_streams::{Codec, RowColumn, Type};
 
 use super::Catalog;
-use super::properties::{COMMON, With};
+use super::properties::{COMMON, OF_INSERTS, With};
 use super::schemas::Part;
 use super::sources::{check_writable, is_legal_name};
 use crate::bind::coerce::{common_type, convert};
@@ -164,7 +164,7 @@ impl Catalog {
     }
 
     fn insert_id(&self, properties: &[WithProperty], at: usize) -> Result<String> {
-        let Some(id) = With::new(properties, &["QUERY_ID"], self, at)?.get("QUERY_ID") else {
+        let Some(id) = With::new(properties, OF_INSERTS, self, at)?.get("QUERY_ID") else {
             return Ok(self.next_id("INSERTQUERY"));
         };
         ensure!(

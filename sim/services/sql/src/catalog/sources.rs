@@ -3,7 +3,7 @@
 use trial_streams::{Codec, Format, Schema};
 
 use super::Catalog;
-use super::properties::{COMMON, With};
+use super::properties::{COMMON, OF_WINDOWS, With};
 use super::schemas::{Part, record_name};
 use crate::bind::system_slot;
 use crate::error::{Mistake, Result, bail, ensure};
@@ -21,8 +21,7 @@ impl Catalog {
         sql: &str,
     ) -> Result<Statement> {
         let at = create.name.at;
-        let with =
-            With::new(&create.properties, &[COMMON, &["WINDOW_TYPE", "WINDOW_SIZE"]].concat(), self, at)?;
+        let with = With::new(&create.properties, &[COMMON, OF_WINDOWS].concat(), self, at)?;
         let Some(topic) = with.get("KAFKA_TOPIC") else {
             bail!(at, "the topic is missing; add WITH (KAFKA_TOPIC='...', VALUE_FORMAT='JSON')")
         };

@@ -21,7 +21,10 @@ const UNSUPPORTED: &[(&[&str], &str)] = &[
     (&["CROSS JOIN", "USING"], "write JOIN ... ON a.x = b.y"),
     (&["UPDATE", "DELETE FROM"], "replace a table's row with INSERT INTO ... VALUES"),
     (&["HEADER", "HEADERS"], "queries do not see record headers; put the data into the key or value"),
-    (&["CONNECTOR", "CONNECTORS", "SINK CONNECTOR"], "Trial has no Kafka Connect"),
+    (
+        &["CONNECTOR", "CONNECTORS", "SINK CONNECTOR"],
+        "use Connect's REST API (--connect), or [[connector]] in a scenario",
+    ),
     (&["PAUSE", "RESUME"], "use TERMINATE"),
     (&["ASSERT"], "put it in a test for `trial sql --test`, or use SHOW or SELECT"),
 ];

@@ -121,7 +121,8 @@ impl CampaignSetup {
     /// Names a difference that keeps two campaigns from being merged.
     pub(super) fn unlike(&self, other: &CampaignSetup) -> Option<&'static str> {
         // Another build may lay out the same scenario in another way, and digest the lack of rules differently.
-        let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok();
+        let has_same_scenario = self.scenario.parse::<Table>().ok() == other.scenario.parse::<Table>().ok()
+            || self.masked().is_some_and(|own| Some(own) == other.masked());
         let has_rules = !self.alerts.rules.is_empty() || !other.alerts.rules.is_empty();
 
         let differences = [
@@ -130,6 +131,12 @@ impl CampaignSetup {
             (self.guided != other.guided, "another choice of --unguided"),
         ];
         differences.into_iter().find_map(|(differs, what)| differs.then_some(what))
+    }
+
+    /// Returns the scenario without the values that an earlier release kept though they have no effect.
+    fn masked(&self) -> Option<Table> {
+        let scenario = Scenario::from_toml("scenario", &self.scenario).ok()?;
+        Some(scenario.masked_file(&scenario.mask()))
     }
 
     /// Names a difference that keeps one campaign from continuing the other.

@@ -61,14 +61,8 @@ impl<C: ServedCluster> Recorded<C> {
         brokers: Vec<Endpoint>,
         users: SortedMap<String, Password>,
     ) -> Recorded<C> {
-        Recorded {
-            cluster,
-            journal,
-            brokers,
-            entries: Vec::new(),
-            checkpoints: 0,
-            masker: Masker::new(users),
-        }
+        let masker = Masker::new(users, cluster.scenario());
+        Recorded { cluster, journal, brokers, entries: Vec::new(), checkpoints: 0, masker }
     }
 
     /// The cluster.
@@ -123,6 +117,7 @@ impl<C: ServedCluster> ServedCluster for Recorded<C> {
 
     fn connect(&mut self, from: OutsideHost, to: &Endpoint) -> Option<ConnId> {
         let conn = self.cluster.connect(from, to)?;
+        self.masker.connect(conn, to);
         let broker = self.brokers.iter().position(|broker| broker.host == to.host);
         let broker = broker.and_then(|index| u32::try_from(index).ok());
         let broker = broker.expect("outside clients connect to brokers and open ports");
@@ -144,7 +139,7 @@ impl<C: ServedCluster> ServedCluster for Recorded<C> {
     }
 
     fn http_request(&mut self, conn: ConnId, mut request: HttpRequest) -> Result<(), HttpError> {
-        self.masker.http_request(&mut request);
+        self.masker.http_request(conn, &mut request);
         let mut frame = BytesMut::new();
         request.encode(&mut frame)?;
 

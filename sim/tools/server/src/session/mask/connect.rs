@@ -1,92 +1,50 @@
-//! Hides the secrets in the connectors' configs that clients send to Connect's REST API.
+//! Masks the connectors' configs that clients send to Connect's REST API.
 
 use serde_json::Value;
-use trial_scenarios::secret::{HIDDEN, Mask};
-use trial_service::http::{Target, without_byte_order_mark};
-use trial_wire::http::HttpRequest;
+use trial_connect::Connectors;
+use trial_scenarios::Scenario;
+use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
+use trial_sorted::SortedMap;
 
-/// Masks a request, also one that a worker will refuse. A body without a secret keeps its bytes.
-pub(super) fn mask_connectors(request: &mut HttpRequest, mask: &Mask) {
-    let target = Target::new(&request.target);
-    let body = without_byte_order_mark(&request.body);
-    let is_for_connect =
-        target.segments.first().is_some_and(|it| it == "connectors" || it == "connector-plugins");
-    // A source's offset may be called `token`.
-    if !is_for_connect || target.fits("connectors/{name}/offsets") || body.trim_ascii().is_empty() {
-        return;
+use super::json::{hide, rewrite, text_of};
+
+/// The configs to remember of one connector.
+const CONFIGS_MAX: usize = 16;
+
+type Config = SortedMap<String, String>;
+
+/// The latest configs of each connector, newest first. They give a patch its meaning. The workers may have refused
+/// any, so a value stays if it has an effect in one of them.
+#[derive(Debug, Default)]
+pub(super) struct SentConfigs(SortedMap<String, Vec<Config>>);
+
+impl SentConfigs {
+    pub fn of(scenario: &Scenario) -> SentConfigs {
+        let declared = scenario.each_cluster().flat_map(|it| Connectors::of(it).declared().to_vec());
+        SentConfigs(declared.map(|it| (it.name, vec![it.config])).collect())
     }
 
-    let Ok(sent) = serde_json::from_slice::<Value>(body) else {
-        // Nothing in it can be told from a secret, and the stand-in is no JSON either.
-        request.body = HIDDEN.into();
-        return;
-    };
-    let mut masked = sent.clone();
-    mask_value("", &mut masked, mask);
-    if masked != sent {
-        request.body = masked.to_string().into();
-    }
-}
+    /// Masks a whole config or a patch, also one that a worker will refuse.
+    pub fn mask(&mut self, connector: &str, sent: &mut Value, is_patch: bool, allowed: &AllowList) {
+        let Value::Object(members) = sent else { return hide(sent) };
+        let known = self.0.entry(connector.trim().to_owned()).or_default();
 
-fn mask_value(name: &str, value: &mut Value, mask: &Mask) {
-    match value {
-        Value::Object(members) => members.iter_mut().for_each(|(name, value)| mask_value(name, value, mask)),
-        Value::Array(items) => items.iter_mut().for_each(|item| mask_value(name, item, mask)),
-        Value::String(text) => *text = mask.config(name, text),
-        Value::Number(number) => {
-            let text = number.to_string();
-            let masked = mask.config(name, &text);
-            if masked != text {
-                *value = masked.into();
-            }
+        let mut configs = if is_patch && !known.is_empty() { known.clone() } else { vec![Config::new()] };
+        for config in &mut configs {
+            config.retain(|name, _| !members.contains_key(name));
+            config.extend(members.iter().filter_map(|(name, value)| Some((name.clone(), text_of(value)?))));
         }
-        Value::Bool(_) | Value::Null => {}
-    }
-}
 
-#[cfg(test)]
-mod tests {
-
-    use trial_sorted::SortedMap;
-    use trial_wire::http::Method;
-
-    use super::*;
-
-    fn masked(target: &str, body: &'static str) -> String {
-        let mask = Mask::standing_in(&SortedMap::from([("alice".to_owned(), "wonder".to_owned())]));
-        let mut request = HttpRequest::new(Method::PUT, target, body);
-        mask_connectors(&mut request, &mask);
-        String::from_utf8(request.body.into()).unwrap()
-    }
-
-    #[test]
-    fn no_form_of_a_request_keeps_a_password() {
-        for (target, body) in [
-            ("/connectors", r#"{"name": "a", "config": {"connection.password": "4711"}}"#),
-            ("/connectors/", "\u{feff}{\"config\": {\"database.password\": 4711}}"),
-            (
-                "/connectors/a/config",
-                r#"{"connection.url": "jdbc:postgresql://db/shop?user=a&password=4711"}"#,
-            ),
-            ("/connectors/a/config", r#"{"connection.url": "jdbc:oracle:thin:scott/4711@//db:1521/shop"}"#),
-            ("/%63onnectors/a", r#"{"connection.uri": "mongodb://a:4711@db"}"#),
-            ("/connectors/a/tasks", r#"[{"value.converter.basic.auth.user.info": "a:4711"}]"#),
-            ("/connector-plugins/Jdbc/config/validate", r#"{"aws.secret.access.key": "4711"}"#),
-            ("/connectors", r#"{"config": {"connection.password": "4711",}}"#),
-        ] {
-            let masked = masked(target, body);
-            assert!(!masked.contains("4711") && masked.contains(HIDDEN), "{masked}");
+        let masked = Vec::from_iter(configs.iter().map(|config| allowed.table(Reader::Connector, config)));
+        for (name, value) in members {
+            let kept = masked.iter().filter_map(|config| config.get(name)).find(|kept| *kept != HIDDEN);
+            rewrite(value, &|_| kept.map_or(HIDDEN, String::as_str).to_owned());
         }
-    }
 
-    #[test]
-    fn other_bodies_keep_their_bytes_and_users_their_login() {
-        let offsets = r#"{"offsets": [{"partition": {}, "offset": {"token": "7"}}]}"#;
-        assert_eq!(masked("/connectors/a/offsets", offsets), offsets);
-        assert_eq!(masked("/connectors/a/config", r#"{"tasks.max": 2}"#), r#"{"tasks.max": 2}"#);
-
-        let login =
-            r#"{"producer.override.sasl.jaas.config": "PlainLoginModule required password='wonder';"}"#;
-        assert!(masked("/connectors/a/config", login).contains("password='stand-in-1'"));
+        for config in configs.into_iter().rev() {
+            known.retain(|other| *other != config);
+            known.insert(0, config);
+        }
+        known.truncate(CONFIGS_MAX);
     }
 }

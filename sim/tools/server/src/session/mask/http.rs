@@ -1,86 +1,209 @@
-//! Hides the secret configs in requests to the REST proxy and to ksqlDB's API.
+//! Keeps only the values that a service reads in the requests to it. The edge has dropped the unread headers.
 
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
-use trial_scenarios::secret::Mask;
-use trial_service::http::without_byte_order_mark;
-use trial_wire::http::HttpRequest;
+use trial_node::{ConnId, Endpoint};
+use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
+use trial_scenarios::{HttpService, Scenario};
+use trial_service::http::{Target, without_byte_order_mark};
+use trial_service::stream::{comes_in_pieces, goes_on};
+use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::http::{HttpRequest, Method};
 
-/// Masks a request. A body without a secret keeps its bytes, and so do all records.
-pub(super) fn mask_http(request: &mut HttpRequest) {
-    let path = request.target.split('?').next().unwrap_or_default();
-    let segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()));
-    let masked = match segments[..] {
-        ["inserts-stream"] => inserts(&request.body),
-        ["ksql" | "query" | "query-stream"] => changed(&request.body, statements),
-        ["v3", .., "configs" | "broker-configs", name] => {
-            changed(&request.body, |body| config(name, body.get_mut("value")))
+use super::connect::SentConfigs;
+use super::json::{hide, members, rewrite};
+
+/// Lists the parameters of a query that a service reads.
+fn parameters(service: HttpService) -> &'static str {
+    match service {
+        HttpService::Registry => {
+            "defaultToGlobal deleted deletedOnly fetchMaxId force format key latestOnly limit normalize offset \
+             permanent subject subjectPrefix value verbose"
         }
-        ["v3", .., "configs:alter" | "broker-configs:alter"] => {
-            changed(&request.body, |body| configs(body.get_mut("data")))
+        HttpService::Rest => {
+            "host max_bytes operation pattern_type permission principal resource_name resource_type timeout"
         }
-        ["v3", "clusters", _, "topics"] => changed(&request.body, |body| configs(body.get_mut("configs"))),
-        _ => None,
-    };
-    if let Some(masked) = masked {
-        request.body = masked.into();
+        HttpService::Ksql => "",
+        HttpService::Connect => "connectorsOnly expand forward includeTasks onlyFailed",
     }
 }
 
-/// Returns a JSON body after `mask`, unless that leaves it as it is.
-fn changed(body: &[u8], mask: impl FnOnce(&mut Value)) -> Option<Vec<u8>> {
-    let sent: Value = serde_json::from_slice(without_byte_order_mark(body)).ok()?;
-    let mut masked = sent.clone();
-    mask(&mut masked);
-    (masked != sent).then(|| masked.to_string().into_bytes())
-}
-
-/// Masks the object that comes before the rows.
-fn inserts(body: &[u8]) -> Option<Vec<u8>> {
-    let body = without_byte_order_mark(body);
-    let mut values = Deserializer::from_slice(body).into_iter::<IgnoredAny>();
-    values.next()?.ok()?;
-    let (first, rows) = body.split_at(values.byte_offset());
-
-    let mut masked = changed(first, |first| {
-        // A later piece of the body starts with a row.
-        if first.get("target").is_some() {
-            settings(first);
+/// Lists the fields of a body that a service reads, besides those that hold settings or SQL.
+fn fields(service: HttpService) -> &'static str {
+    match service {
+        HttpService::Registry => {
+            "alias compatibility id metadata mode normalize references ruleSet schema schemaType version"
         }
-    })?;
-    masked.extend_from_slice(rows);
-    Some(masked)
+        HttpService::Rest => {
+            "auto.commit.enable auto.offset.reset consumer.request.timeout.ms entries fetch.min.bytes format host id \
+             key_schema key_schema_id name offsets operation partitions partitions_count pattern_type permission \
+             principal records replicas_assignments replication_factor requestWaitMs resource_name resource_type \
+             responseMinBytes timestamps topic_name topic_pattern topics validate_only value_schema value_schema_id"
+        }
+        HttpService::Ksql => "commandSequenceNumber queryId target",
+        HttpService::Connect => "initial_state name offsets",
+    }
 }
 
-fn statements(body: &mut Value) {
-    for field in ["ksql", "sql"] {
-        if let Some(Value::String(script)) = body.get_mut(field) {
-            *script = Mask::default().sql(script);
+/// Masks the requests on all connections to services.
+#[derive(Debug, Default)]
+pub(super) struct HttpMasker {
+    ports: Vec<(Endpoint, HttpService)>,
+    connections: SortedMap<ConnId, HttpService>,
+    /// The connections whose next request has more rows for `/inserts-stream`.
+    inserting: SortedSet<ConnId>,
+    connectors: SentConfigs,
+}
+
+impl HttpMasker {
+    pub fn of(scenario: &Scenario) -> HttpMasker {
+        let mut ports = Vec::new();
+        for cluster in scenario.each_cluster() {
+            for service in HttpService::ALL {
+                ports.extend(cluster.ports_of(service).into_iter().map(|port| (port, service)));
+            }
+        }
+        HttpMasker { ports, connectors: SentConfigs::of(scenario), ..HttpMasker::default() }
+    }
+
+    pub fn connect(&mut self, conn: ConnId, to: &Endpoint) {
+        self.connections.extend(self.ports.iter().find(|(port, _)| port == to).map(|(_, it)| (conn, *it)));
+    }
+
+    /// Notes that a request has failed, so that no more pieces of its body follow.
+    pub fn fail(&mut self, conn: ConnId) {
+        self.inserting.remove(&conn);
+    }
+
+    pub fn close(&mut self, conn: ConnId) {
+        self.fail(conn);
+        self.connections.remove(&conn);
+    }
+
+    /// Masks a request. A body with nothing to hide keeps its bytes, and so do streamed records.
+    pub fn request(&mut self, conn: ConnId, request: &mut HttpRequest, allowed: &AllowList) {
+        // The relay of the file connectors gets only records.
+        let Some(&service) = self.connections.get(&conn) else { return };
+        request.target = masked_target(&request.target, service);
+
+        let body = without_byte_order_mark(&request.body);
+        let is_streamed =
+            comes_in_pieces(&request.method, request.target.split('?').next().unwrap_or_default());
+        let length = match service {
+            HttpService::Rest if is_streamed => 0,
+            HttpService::Ksql if is_streamed => self.bytes_before_rows(conn, body, goes_on(request)),
+            _ => body.len(),
+        };
+        let (arguments, records) = body.split_at(length);
+        if arguments.trim_ascii().is_empty() {
+            return;
+        }
+
+        let Ok(sent) = serde_json::from_slice::<Value>(arguments) else {
+            // Nothing in it can be told from a secret, and the stand-in is no JSON either.
+            request.body = HIDDEN.into();
+            return;
+        };
+        let mut masked = sent.clone();
+        let path = Target::new(&request.target).segments;
+        match service {
+            HttpService::Registry => members(&mut masked).for_each(|(name, it)| field(service, name, it)),
+            HttpService::Rest => rest(&mut masked, path.last().map_or("", String::as_str), allowed),
+            HttpService::Ksql => ksql(&mut masked, allowed),
+            HttpService::Connect => {
+                self.connector(&mut masked, &path, request.method == Method::PATCH, allowed)
+            }
+        }
+        if masked != sent {
+            request.body = [masked.to_string().as_bytes(), records].concat().into();
         }
     }
-    settings(body);
-}
 
-fn settings(body: &mut Value) {
-    for field in ["streamsProperties", "properties", "sessionVariables"] {
-        if let Some(Value::Object(properties)) = body.get_mut(field) {
-            for (name, value) in properties {
-                config(name, Some(value));
+    fn bytes_before_rows(&mut self, conn: ConnId, piece: &[u8], goes_on: bool) -> usize {
+        let has_begun = self.inserting.remove(&conn);
+        if goes_on && (has_begun || !piece.trim_ascii().is_empty()) {
+            self.inserting.insert(conn);
+        }
+        if has_begun {
+            return 0;
+        }
+
+        let mut values = Deserializer::from_slice(piece).into_iter::<IgnoredAny>();
+        if matches!(values.next(), Some(Ok(_))) { values.byte_offset() } else { piece.len() }
+    }
+
+    fn connector(&mut self, body: &mut Value, path: &[String], is_patch: bool, allowed: &AllowList) {
+        if let [_, name, last, ..] = path
+            && last == "config"
+        {
+            return self.connectors.mask(name, body, is_patch, allowed);
+        }
+
+        let connector = body["name"].as_str().unwrap_or_default().to_owned();
+        for (name, value) in members(body) {
+            match name.as_str() {
+                "config" => self.connectors.mask(&connector, value, false, allowed),
+                _ => field(HttpService::Connect, name, value),
             }
         }
     }
 }
 
-/// Masks a list of objects that have a `name` and a `value`.
-fn configs(list: Option<&mut Value>) {
-    for entry in list.and_then(Value::as_array_mut).into_iter().flatten() {
-        let name = entry["name"].as_str().unwrap_or_default().to_owned();
-        config(&name, entry.get_mut("value"));
+fn masked_target(target: &str, service: HttpService) -> String {
+    let Some((path, query)) = target.split_once('?') else { return target.to_owned() };
+    let pairs = query.split('&').map(|pair| match pair.split_once('=') {
+        Some((name, _)) if !lists(parameters(service), name) => format!("{name}={HIDDEN}"),
+        None if !pair.is_empty() => HIDDEN.to_owned(),
+        _ => pair.to_owned(),
+    });
+    format!("{path}?{}", Vec::from_iter(pairs).join("&"))
+}
+
+fn field(service: HttpService, name: &str, value: &mut Value) {
+    if !lists(fields(service), name) {
+        hide(value);
     }
 }
 
-fn config(name: &str, value: Option<&mut Value>) {
-    if let Some(Value::String(text)) = value {
-        *text = Mask::default().config(name, text);
+fn lists(list: &str, name: &str) -> bool {
+    list.split_whitespace().any(|known| known == name)
+}
+
+/// Masks an object for the REST proxy. Its `value` is that of `config`.
+fn rest(object: &mut Value, config: &str, allowed: &AllowList) {
+    for (name, value) in members(object) {
+        match (name.as_str(), value) {
+            ("value", value) => rewrite(value, &|text| allowed.value(Reader::Server, config, text)),
+            ("configs" | "data", Value::Array(items)) => {
+                for item in items {
+                    let config = item["name"].as_str().unwrap_or_default().to_owned();
+                    rest(item, &config, allowed);
+                }
+            }
+            (name, value) => field(HttpService::Rest, name, value),
+        }
+    }
+}
+
+fn ksql(body: &mut Value, allowed: &AllowList) {
+    let mut script = String::new();
+    for (name, value) in members(body) {
+        match name.as_str() {
+            "ksql" | "sql" => {
+                rewrite(value, &|text| allowed.sql(text, ""));
+                script += &value.as_str().unwrap_or_default().to_uppercase();
+            }
+            "streamsProperties" | "properties" => {
+                for (name, value) in members(value) {
+                    rewrite(value, &|text| allowed.value(Reader::Query, name, text));
+                }
+            }
+            "sessionVariables" => {}
+            _ => field(HttpService::Ksql, name, value),
+        }
+    }
+
+    for (name, value) in body.get_mut("sessionVariables").into_iter().flat_map(members) {
+        rewrite(value, &|text| allowed.variable(name, text, &script));
     }
 }

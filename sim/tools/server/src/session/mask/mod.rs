@@ -6,19 +6,21 @@
 
 mod connect;
 mod http;
+mod json;
 mod scram;
 #[cfg(test)]
 mod tests;
 
 use bytes::Bytes;
-use trial_node::{ConnId, Input};
-use trial_scenarios::secret::{HIDDEN, Mask};
+use trial_node::{ConnId, Endpoint, Input};
+use trial_scenarios::Scenario;
+use trial_scenarios::secret::{AllowList, HIDDEN, Mask, Reader};
 use trial_security::SaslMechanism;
 use trial_sorted::SortedMap;
 use trial_wire::http::HttpRequest;
 use trial_wire::{RequestKind, ResponseKind, StrBytes};
 
-use self::http::mask_http;
+use self::http::HttpMasker;
 use scram::{Exchange, Keys};
 
 /// A user's password, and the one that the cluster has for that user.
@@ -49,6 +51,8 @@ pub(super) struct Masker {
     users: SortedMap<String, Password>,
     keys: Keys,
     logins: SortedMap<ConnId, Login>,
+    allowed: AllowList,
+    http: HttpMasker,
 }
 
 /// The login that a connection's last handshake asked for.
@@ -62,8 +66,15 @@ enum Login {
 }
 
 impl Masker {
-    pub fn new(users: SortedMap<String, Password>) -> Masker {
-        Masker { users, ..Masker::default() }
+    pub fn new(users: SortedMap<String, Password>, scenario: Option<&Scenario>) -> Masker {
+        let real = users.iter().map(|(user, password)| (user.clone(), password.real.clone()));
+        let mask = Mask::standing_in(&real.collect());
+        let allowed = scenario.map(|scenario| AllowList::of(scenario, mask)).unwrap_or_default();
+        Masker { users, allowed, http: scenario.map(HttpMasker::of).unwrap_or_default(), ..Masker::default() }
+    }
+
+    pub fn connect(&mut self, conn: ConnId, to: &Endpoint) {
+        self.http.connect(conn, to);
     }
 
     /// Masks a request. Returns false if its frame is still valid.
@@ -100,10 +111,8 @@ impl Masker {
     }
 
     /// Masks a request to a service.
-    pub fn http_request(&self, request: &mut HttpRequest) {
-        let users = self.users.iter().map(|(user, password)| (user.clone(), password.real.clone()));
-        connect::mask_connectors(request, &Mask::standing_in(&users.collect()));
-        mask_http(request);
+    pub fn http_request(&mut self, conn: ConnId, request: &mut HttpRequest) {
+        self.http.request(conn, request, &self.allowed);
     }
 
     /// Rewrites what the cluster sends, so that it fits the real password.
@@ -117,6 +126,7 @@ impl Masker {
                     exchange.challenge(&mut step.auth_bytes);
                 }
             }
+            Input::HttpResponse { conn, response } if !response.status.is_success() => self.http.fail(*conn),
             Input::Closed { conn, .. } => self.close(*conn),
             _ => {}
         }
@@ -124,6 +134,7 @@ impl Masker {
 
     pub fn close(&mut self, conn: ConnId) {
         self.logins.remove(&conn);
+        self.http.close(conn);
     }
 
     /// Returns the token to send in place of a client's, or `None` for any that fails.
@@ -169,12 +180,12 @@ fn plain(token: &[u8], users: &SortedMap<String, Password>) -> Bytes {
     Bytes::from(masked.join("\0"))
 }
 
-/// Returns true if any of the configs held a secret.
+/// Returns true if any of the configs has lost its value.
 fn mask_configs<'a>(configs: impl Iterator<Item = (&'a StrBytes, &'a mut Option<StrBytes>)>) -> bool {
     let mut is_changed = false;
     for (name, value) in configs {
         let Some(value) = value else { continue };
-        let masked = Mask::default().config(name, value);
+        let masked = AllowList::default().value(Reader::Server, name, value);
         is_changed |= masked != value.as_str();
         *value = masked.into();
     }

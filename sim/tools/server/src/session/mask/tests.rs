@@ -2,7 +2,6 @@ use trial_node::Response;
 use trial_security::{
     Credentials, SaslClient, SaslError, SaslServer, SaslServerStep, ScramCredential, ScramMechanism,
 };
-use trial_wire::http::{HttpRequest, Method};
 use trial_wire::messages::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 use trial_wire::messages::{
@@ -31,7 +30,7 @@ impl Credentials for Alice {
 
 fn masker() -> Masker {
     let password = Password { real: "right".to_owned(), stand_in: "stand-in".to_owned() };
-    Masker::new(SortedMap::from([("alice".to_owned(), password)]))
+    Masker::new(SortedMap::from([("alice".to_owned(), password)]), None)
 }
 
 fn shake_hands(masker: &mut Masker, mechanism: &'static str) {
@@ -129,46 +128,16 @@ fn scram_succeeds_with_the_real_password_only() {
 }
 
 #[test]
-fn only_secret_configs_are_hidden() {
+fn only_configs_without_effect_are_hidden() {
     let request = |password: &'static str| {
         let config = |(name, value): (&'static str, &'static str)| {
             AlterableConfig::default().with_name(name.into()).with_value(Some(value.into()))
         };
-        let configs = [("listener.name.a.ssl.key.password", password), ("log.retention.ms", "5")];
+        let configs = [("rsm.config.storage.azure.sas", password), ("log.retention.ms", "5")];
         let resource = AlterConfigsResource::default().with_configs(configs.map(config).into());
         RequestKind::from(IncrementalAlterConfigsRequest::default().with_resources(vec![resource]))
     };
     let mut sent = request("right");
     assert!(masker().request(CONN, &mut sent));
     assert_eq!(sent, request(HIDDEN));
-}
-
-#[test]
-fn secret_configs_are_hidden_in_http_requests() {
-    let masked = |target: &str, body: &'static str| {
-        let mut request = HttpRequest::new(Method::POST, target, body);
-        mask_http(&mut request);
-        String::from_utf8(request.body.to_vec()).unwrap()
-    };
-    let secrets = [
-        ("/ksql", r#"{"ksql": "SET 'ssl.key.password' = 'right';"}"#),
-        ("/ksql", r#"{"sessionVariables": {"password": "right"}}"#),
-        ("/query-stream", r#"{"properties": {"ssl.key.password": "right"}}"#),
-        ("/v3/clusters/c/brokers/1/configs/ssl.key.password", r#"{"value": "right"}"#),
-        (
-            "/v3/clusters/c/broker-configs:alter",
-            r#"{"data": [{"name": "ssl.key.password", "value": "right"}]}"#,
-        ),
-    ];
-    for (target, body) in secrets {
-        assert!(masked(target, body).contains(HIDDEN), "{target}");
-    }
-
-    let record = r#"{"value": "right", "properties": {"password": "right"}}"#;
-    assert_eq!(masked("/v3/clusters/c/topics/configs/records", record), record);
-
-    let inserts = r#"{"target": "s", "properties": {"ssl.key.password": "right"}} {"b": 1, "a": 2}"#;
-    let inserts = masked("/inserts-stream", inserts);
-    assert!(!inserts.contains("right") && inserts.ends_with(r#"} {"b": 1, "a": 2}"#), "{inserts}");
-    assert_eq!(masked("/inserts-stream", record), record);
 }
