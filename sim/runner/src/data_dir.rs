@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 use trial_disk::FileDisk;
 use trial_disk::SimDisk;
 use trial_memory::TooLarge;
-use trial_node::{Disk, DiskError, Span};
+use trial_node::{Disk, DiskError, Rng, Span};
 use trial_scenarios::{Scenario, plan};
 use trial_sorted::{Sort, SortedMap};
 use trial_storage::log_dir::META_PROPERTIES;
-use trial_world::Engine;
+use trial_world::{Engine, Platform};
 
 use crate::run::{Run, RunError};
 use replicas::Replicas;
@@ -38,6 +38,8 @@ const STEP: Span = Span::from_millis(100);
 #[derive(Debug)]
 pub struct DataDir {
     root: PathBuf,
+    /// True if no session has used it before.
+    is_new: bool,
     _lock: File,
 }
 
@@ -188,7 +190,7 @@ impl DataDir {
             }
         }
 
-        Ok(DataDir { root: root.to_owned(), _lock: lock })
+        Ok(DataDir { root: root.to_owned(), is_new, _lock: lock })
     }
 }
 
@@ -278,7 +280,19 @@ impl Run {
             self.world.set_disk(host, disk?);
         }
         self.watch.first_mut().checkers.begins_with_data();
+        if !data.is_new {
+            self.renew_random_streams();
+        }
         Ok(())
+    }
+
+    /// Mixes the session's start time into every node's random stream. The seed alone would repeat the ids of
+    /// segments, topics, directories and members that earlier sessions have stored.
+    fn renew_random_streams(&mut self) {
+        for (host, row) in self.watch.hosts.all() {
+            let stream = format!("host/{}/node/{}", row.name, self.world.clocks(host).wall_ms);
+            self.world.core(host).node_rng = Rng::named(self.seed, &stream);
+        }
     }
 
     /// Runs a restored cluster until it recovers. As after a full crash, the controller readmits a broker

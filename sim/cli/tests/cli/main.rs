@@ -7,6 +7,7 @@ mod bench_remote;
 mod campaign;
 mod commands;
 mod compare;
+mod data_dir;
 mod earlier_versions;
 mod explain;
 mod figures;

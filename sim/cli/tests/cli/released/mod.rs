@@ -14,6 +14,7 @@ use serde_json::Value;
 use trial_scenarios::{Scenario, catalog};
 use trial_sorted::{SortedMap, SortedSet};
 
+use crate::data_dir::records;
 use crate::harness::{Cluster, folder, text, trial_in};
 
 struct Release {
@@ -161,17 +162,14 @@ fn data_directories_open_with_all_records_and_offsets() {
         let committed = admin.committed_offsets("readers").unwrap();
         assert_eq!(committed.values().map(|offset| offset.0).collect::<Vec<_>>(), [120]);
 
-        let values = |topic: &str| -> Vec<Value> {
-            let statement = format!("PRINT '{topic}' FROM BEGINNING;");
-            let rows =
-                printed(&folder, &["sql", "--json", "--bootstrap", &cluster.bootstrap, "-e", &statement]);
-            rows.lines().map(|row| serde_json::from_str::<Value>(row).unwrap()["VALUE"].take()).collect()
+        let values = |topic: &str, count| {
+            Vec::from_iter(records(&cluster, topic, count).into_iter().map(|mut row| row["VALUE"].take()))
         };
-        assert_eq!(values("keyed"), ["1", "2", "3"]);
-        assert_eq!(values("txn"), ["one", "two"]);
+        assert_eq!(values("keyed", 3), ["1", "2", "3"]);
+        assert_eq!(values("txn", 2), ["one", "two"]);
         for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
             let written: Vec<_> = (1..=300).map(|number| format!("{codec} {number}")).collect();
-            assert_eq!(values(&format!("t-{codec}")), written);
+            assert_eq!(values(&format!("t-{codec}"), 300), written);
         }
     }
 }

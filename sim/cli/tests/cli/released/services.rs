@@ -2,11 +2,9 @@
 
 use std::fs::read_to_string;
 
-use serde_json::Value;
-
 use super::{V0_3, answer};
-use crate::harness::{Cluster, wait_until};
-use crate::registry::exchange;
+use crate::data_dir::{ask, numbers_in, records, stop};
+use crate::harness::Cluster;
 
 #[test]
 fn a_link_gives_the_run_that_its_author_saw() {
@@ -19,17 +17,7 @@ fn a_link_gives_the_run_that_its_author_saw() {
 #[test]
 fn a_data_directory_keeps_schemas_streams_connectors_and_tiered_topics() {
     let folder = V0_3.unpack("services").join("services");
-    let cluster = Cluster::serve(&folder, &["served.toml", "--all", "--data-dir", "data"]);
-    let ask = |url: &Option<String>, line: &str, body: &str| -> Value {
-        let address = url.as_ref().map(|url| url.trim_start_matches("http://").to_owned());
-        let mut reply = (0, String::new());
-        // A service refuses requests until it has read its topics.
-        wait_until(line, || {
-            reply = exchange(&address, line, "Content-Type: application/json\r\n", body);
-            reply.0 == 200
-        });
-        serde_json::from_str(&reply.1).unwrap()
-    };
+    let mut cluster = Cluster::serve(&folder, &["served.toml", "--all", "--data-dir", "data"]);
 
     assert_eq!(ask(&cluster.registry, "GET /subjects/notes-value/versions", "").to_string(), "[1,2]");
     assert_eq!(ask(&cluster.connect, "GET /connectors", "").to_string(), r#"["ticks"]"#);
@@ -40,4 +28,11 @@ fn a_data_directory_keeps_schemas_streams_connectors_and_tiered_topics() {
 
     let ends = cluster.admin("").end_offsets(&["cold".to_owned()]).unwrap();
     assert_eq!(ends.values().map(|end| end.0).collect::<Vec<_>>(), [500; 3]);
+
+    // Its sessions gave the same ids to segments of different partitions.
+    let rows = records(&cluster, "cold", 1500);
+    for partition in 0..3 {
+        assert_eq!(numbers_in(&rows, partition), Vec::from_iter(1..=500));
+    }
+    stop(&mut cluster);
 }

@@ -62,21 +62,24 @@ pub(super) struct Reads {
     last_id: u64,
 }
 
+/// A segment's id with its partition, as in Kafka. Data folders of 0.3.0 have the same UUID in several partitions.
+type RemoteSegmentId = (TopicIdPartition, Uuid);
+
 /// The indexes that were fetched last (`RemoteIndexCache` in Kafka).
 #[derive(Clone, Debug, Default)]
 pub(super) struct IndexCache {
-    by_id: SortedMap<Uuid, Arc<RemoteIndexes>>,
+    by_id: SortedMap<RemoteSegmentId, Arc<RemoteIndexes>>,
     /// The ids with the sizes of their objects, oldest first.
-    order: VecDeque<(Uuid, usize)>,
+    order: VecDeque<(RemoteSegmentId, usize)>,
     bytes: usize,
 }
 
 impl IndexCache {
-    pub fn get(&self, id: Uuid) -> Option<&Arc<RemoteIndexes>> {
+    pub fn get(&self, id: RemoteSegmentId) -> Option<&Arc<RemoteIndexes>> {
         self.by_id.get(&id)
     }
 
-    pub fn remove(&mut self, id: Uuid) {
+    pub fn remove(&mut self, id: RemoteSegmentId) {
         if self.by_id.remove(&id).is_some()
             && let Some(place) = self.order.iter().position(|(other, _)| *other == id)
         {
@@ -84,7 +87,7 @@ impl IndexCache {
         }
     }
 
-    fn insert(&mut self, id: Uuid, indexes: Arc<RemoteIndexes>, size: usize, bytes_max: usize) {
+    fn insert(&mut self, id: RemoteSegmentId, indexes: Arc<RemoteIndexes>, size: usize, bytes_max: usize) {
         if self.by_id.insert(id, indexes).is_none() {
             self.order.push_back((id, size));
             self.bytes += size;
@@ -172,7 +175,7 @@ impl ReplicaManager {
                     return self.end_read(ctx, id, &read, Err(ErrorCode::UnknownServerError));
                 };
                 self.tier.indexes.insert(
-                    segment.id,
+                    (segment.tp, segment.id),
                     indexes.clone(),
                     size,
                     self.config.remote_index_cache_bytes,

@@ -111,7 +111,12 @@ impl<'a> Search<'a> {
     }
 
     pub fn indexes(&mut self, segment: &RemoteSegment) -> Result<Arc<RemoteIndexes>, Stop> {
-        let known = self.gathered.indexes.get(&segment.id).or_else(|| self.cache.get(segment.id)).cloned();
+        let known = self
+            .gathered
+            .indexes
+            .get(&segment.id)
+            .or_else(|| self.cache.get((segment.tp, segment.id)))
+            .cloned();
         let indexes = known.ok_or_else(|| Stop::NeedsIndexes(Box::new(segment.clone())))?;
         self.gathered.indexes.insert(segment.id, indexes.clone());
         Ok(indexes)

@@ -40,6 +40,13 @@ impl RemoteSegments {
         &RemoteSegments { by_end: SortedMap::new(), ends: SortedMap::new(), last_deleted: None };
 
     pub fn add(&mut self, segment: RemoteSegment) {
+        // 0.3.0 used ids again after a restart. The end of the new upload must not finish one that was cut short.
+        if let Some(&end) = self.ends.get(&segment.id)
+            && self.by_end[&(end, segment.id)].state == SegmentState::CopyStarted
+        {
+            self.update(segment.id, SegmentState::DeleteFinished);
+        }
+
         // A write that was retried may arrive twice.
         if let Entry::Vacant(end) = self.ends.entry(segment.id) {
             end.insert(segment.end);

@@ -69,6 +69,17 @@ fn a_segment_counts_only_once_it_is_finished_and_only_as_far_as_its_epochs_fit()
 }
 
 #[test]
+fn an_id_that_is_used_again_neither_finishes_nor_replaces_another_segment() {
+    let mut segments = uploaded(&[(0, 2)]);
+    segments.add(segment(9, 2, 4));
+    for id in [0, 9] {
+        segments.add(segment(id, 4, 6));
+        segments.update(Uuid::from_u128(id), SegmentState::CopyFinished);
+    }
+    assert_eq!(segments.uploaded_to(&log(&[0; 8], 0, -1)), Offset(2));
+}
+
+#[test]
 fn retention_by_size_counts_each_byte_once() {
     // Offsets 2 to 5 are both local and remote, two leaders have uploaded 2 and 3, and one upload has failed.
     let mut segments = uploaded(&[(0, 2), (2, 4), (2, 4), (4, 6)]);

@@ -299,7 +299,7 @@ impl ReplicaManager {
                 SegmentRecord::Updated { tp, id, state } => {
                     self.tier.segments.entry(tp).or_default().update(id, state);
                     if state >= SegmentState::DeleteStarted {
-                        self.tier.indexes.remove(id);
+                        self.tier.indexes.remove((tp, id));
                     }
                     changed.insert(tp);
                 }
