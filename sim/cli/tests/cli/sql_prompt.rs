@@ -14,7 +14,7 @@ CREATE STREAM orders (who STRING KEY, n INT) WITH (KAFKA_TOPIC='orders', VALUE_F
 CREATE TABLE users (who STRING PRIMARY KEY, city STRING) WITH (KAFKA_TOPIC='users', VALUE_FORMAT='JSON', PARTITIONS=2);
 ";
 
-/// Pipes a script in. Returns the exit code, the results, and the warnings and errors.
+/// Pipes a script in. Returns the exit code, the results, and the notes, warnings and errors.
 fn sql(arguments: &[&str], script: impl AsRef<[u8]>) -> String {
     let mut command = trial_in(Path::new(env!("CARGO_TARGET_TMPDIR")));
     command.arg("sql").args(arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -22,8 +22,9 @@ fn sql(arguments: &[&str], script: impl AsRef<[u8]>) -> String {
     process.stdin.take().unwrap().write_all(script.as_ref()).unwrap();
     let output = process.wait_with_output().unwrap();
     let notes = text(&output.stderr);
-    let problems =
-        notes.split_inclusive('\n').filter(|line| line.starts_with("error") || line.starts_with("warning"));
+    let problems = notes
+        .split_inclusive('\n')
+        .filter(|line| ["error", "warning", "note"].iter().any(|it| line.starts_with(it)));
     format!("exit {}\n{}{}", output.status.code().unwrap(), text(&output.stdout), String::from_iter(problems))
 }
 
@@ -73,6 +74,7 @@ fn queries_read_the_clock_and_warn_of_what_they_cannot_do() {
         WAS_OLD,IS_OLDER,ID
         true,true,
         warning: ksql.timestamp.throw.on.invalid has no effect in Trial
+        note: UNIX_TIMESTAMP() reads the clock, as in ksqlDB; Trial 0.2.0 gave the record's time, which is in ROWTIME
         warning: query CSAS_AGES_0 cannot compute 1 / 0: division by zero; such results are null, or their rows are missing
         warning: the SELECT cannot compute CAST('a' AS INTEGER): the value does not fit the type; such results are null, or their rows are missing
         error: line 6: config ksql.no.such.thing: queries have no such config; remove it
