@@ -173,7 +173,7 @@ impl KnownNames {
                 Target::Sender => "sender",
                 _ => return,
             };
-            let what = format!("{name:?}: only brokers have disks");
+            let what = format!("{name:?}: only brokers, controllers, databases and queries have disks");
             wrong.get_or_insert_with(|| (name, what).into());
         });
         wrong

@@ -399,6 +399,8 @@ fn rejects_settings_that_have_no_effect() {
     refused(
         "kill = { leader_of = \"orders-0\" }",
         "fsync_stall = [\"broker-1\", \"produce-0\"]",
-        expect![[r#"s.toml:19: fault: "produce-0": only brokers have disks"#]],
+        expect![[
+            r#"s.toml:19: fault: "produce-0": only brokers, controllers, databases and queries have disks"#
+        ]],
     );
 }

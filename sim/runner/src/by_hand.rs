@@ -479,7 +479,10 @@ mod tests {
         let unknown = refused(r#"{"pauze": "broker-1"}"#);
         assert!(unknown.starts_with("fault: unknown field `pauze`, expected one of `kill`"), "{unknown}");
         assert!(unknown.ends_with("; did you mean \"pause\"?"), "{unknown}");
-        assert_eq!(refused(r#"{"fsync_stall": "outside"}"#), "fault: \"outside\": only brokers have disks");
+        assert_eq!(
+            refused(r#"{"fsync_stall": "outside"}"#),
+            "fault: \"outside\": only brokers, controllers, databases and queries have disks"
+        );
         let exec = refused(r#"{"exec": "touch ran"}"#);
         assert!(exec.starts_with("fault: run `touch ran`: a command cannot reach a cluster"), "{exec}");
     }

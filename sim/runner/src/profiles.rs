@@ -2,7 +2,7 @@
 
 use trial_scenarios::{Scenario, Workload, properties};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_world::{MachineProfile, Role};
+use trial_world::{DiskProfile, MachineProfile, Role};
 
 use crate::hosts::HostPlan;
 use crate::member::MemberConfig;
@@ -10,7 +10,7 @@ use crate::member::MemberConfig;
 /// Returns the profile of each of `hosts`.
 ///
 /// Racks are zones, numbered in the order of their names. A client runs in the zone of its `client.rack`; the
-/// others take turns. The operator and the services cost nothing.
+/// others take turns. The operator and the services cost nothing, unless a fault slows their disks.
 pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile> {
     let racks = hosts.iter().filter_map(|host| match &host.config {
         MemberConfig::Broker(broker) => broker.rack.as_deref(),
@@ -33,9 +33,28 @@ pub(crate) fn of(scenario: &Scenario, hosts: &[HostPlan]) -> Vec<MachineProfile>
             clients += 1;
             fleet.client(&config, zone)
         }
+        (_, _, Role::Service(index))
+            if scenario.services[index]
+                .inventory
+                .hosts
+                .iter()
+                .any(|it| it.has_disk && it.name == host.name) =>
+        {
+            MachineProfile { disk: service_disk(scenario), ..MachineProfile::default() }
+        }
         _ => MachineProfile::default(),
     };
     hosts.iter().map(profile).collect()
+}
+
+/// Returns the costs that `slow_disk` multiplies on a service's host. They are those of a broker's disk.
+fn service_disk(scenario: &Scenario) -> DiskProfile {
+    let mut disk = DiskProfile { is_free_when_healthy: true, ..scenario.machine.profile().disk };
+    if let Some(fleet) = &scenario.machine.fleet {
+        disk.sync_latency = fleet.brokers.disk.latency;
+        disk.device_bytes_per_s = fleet.brokers.disk.bytes.per_s;
+    }
+    disk
 }
 
 fn client_config(workload: &Workload) -> SortedMap<String, String> {

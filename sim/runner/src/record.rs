@@ -95,8 +95,9 @@ impl AnyRun {
         record.remarks.extend(most_producer_ids.map(ProducerIds::in_words));
 
         // Some expectations are about the outages, so those come first.
+        let faults = self.faults_with_effect();
         let watch = self.watch.of_mut(cluster);
-        std::mem::take(&mut watch.impact).finish(&mut record, &self.injected, &watch.load, &watch.checkers);
+        std::mem::take(&mut watch.impact).finish(&mut record, &faults, &watch.load, &watch.checkers);
 
         let view = self.cluster(cluster);
         let watch = view.watch;

@@ -34,7 +34,7 @@ impl ClusterView<'_> {
     }
 
     /// Returns a partition's leader and replicas according to the newest metadata.
-    fn partition(&self, tp: &TopicPartition) -> Option<(NodeId, Vec<NodeId>)> {
+    pub(crate) fn partition(&self, tp: &TopicPartition) -> Option<(NodeId, Vec<NodeId>)> {
         let newest = self.newest()?;
         let mut found = None;
         newest.partitions(&mut |p| {

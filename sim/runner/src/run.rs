@@ -5,6 +5,7 @@ mod aimed;
 mod audit;
 mod branch;
 mod destruction;
+mod effects;
 mod faults;
 mod loss;
 mod recovery;
@@ -193,6 +194,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub spans: Vec<FaultSpan>,
     /// The places in `spans` of each plan entry that has had its turn.
     pub(crate) spans_of: SortedMap<usize, Vec<usize>>,
+    /// The injections of written faults, by their indexes in `spans`.
+    injections: SortedMap<usize, effects::Injection>,
     /// The hosts of external clients, if enabled: the shared one, then those of the application.
     pub(crate) outside: Vec<HostId>,
     /// The cluster of each of their open connections, unless it is the first.
@@ -362,6 +365,8 @@ impl AnyRun {
     }
 
     fn finished(&mut self, monitor: Option<Box<Monitor>>) -> Result<Finished, RunError> {
+        self.mark_faults_without_effect();
+
         // The recorder must hear of the last violations before it is taken out.
         self.watch.keep_traces();
         let events = self.world.recorded().iter();

@@ -27,6 +27,8 @@ struct ActiveFault {
     folder: Option<String>,
     /// The capacity in bytes, for a `Full` fault.
     capacity: u64,
+    /// True once it has failed an operation, or has met a power loss.
+    has_struck: bool,
 }
 
 impl Faults {
@@ -54,12 +56,21 @@ impl Faults {
         self.of(path, |fault| *fault == DiskFault::LostFsync).next().is_some()
     }
 
-    fn check(&self, op: Op, path: &str) -> Result<(), DiskError> {
-        let fails = |fault: &DiskFault| matches!(fault, DiskFault::Error(ops) if ops.contain(op));
-        match self.of(path, fails).next() {
-            Some(_) => Err(failed(path, "input/output error (EIO)")),
-            None => Ok(()),
+    /// Notes that the `wanted` faults of `path` strike. Returns false if there is none.
+    pub(super) fn strike(&mut self, path: &str, wanted: &dyn Fn(&DiskFault) -> bool) -> bool {
+        let mut is_struck = false;
+        for one in &mut self.active_faults {
+            if wanted(&one.fault) && DiskPart::has(one.folder.as_deref(), path) {
+                one.has_struck = true;
+                is_struck = true;
+            }
         }
+        is_struck
+    }
+
+    fn check(&mut self, op: Op, path: &str) -> Result<(), DiskError> {
+        let fails = |fault: &DiskFault| matches!(fault, DiskFault::Error(ops) if ops.contain(op));
+        if self.strike(path, &fails) { Err(failed(path, "input/output error (EIO)")) } else { Ok(()) }
     }
 }
 
@@ -85,7 +96,13 @@ impl SimDisk {
                     DiskFault::Full(capacity) => capacity.unwrap_or_else(|| self.used(folder.as_deref())),
                     _ => 0,
                 };
-                let active = ActiveFault { part: part.clone(), fault: fault.clone(), folder, capacity };
+                let active = ActiveFault {
+                    part: part.clone(),
+                    fault: fault.clone(),
+                    folder,
+                    capacity,
+                    has_struck: false,
+                };
                 self.faults_mut().active_faults.push(active);
                 true
             }
@@ -111,6 +128,16 @@ impl SimDisk {
                 true
             }
         }
+    }
+
+    /// Returns true if an injected fault is still in place, and has had nothing to strike so far.
+    pub fn is_dormant(&self, part: &DiskPart, fault: &DiskFault) -> bool {
+        let Some(faults) = self.faults() else { return false };
+        if *fault == DiskFault::MisdirectedWrite {
+            return faults.misdirected.iter().any(|(folder, _)| *folder == part.folder());
+        }
+        let oldest = faults.active_faults.iter().find(|one| one.part == *part && one.fault == *fault);
+        oldest.is_some_and(|one| !one.has_struck)
     }
 
     /// Returns true if no fault is under way, and none has ever struck that can destroy flushed data.
@@ -163,13 +190,19 @@ pub struct NodeDisk<'a> {
 
 impl NodeDisk<'_> {
     #[inline]
-    fn check(&self, op: Op, path: &str) -> Result<(), DiskError> {
-        self.disk.faults().map_or(Ok(()), |faults| faults.check(op, path))
+    fn check(&mut self, op: Op, path: &str) -> Result<(), DiskError> {
+        if self.disk.faults().is_some() { self.disk.faults_mut().check(op, path) } else { Ok(()) }
     }
 
     #[inline]
-    fn check_open(&self, op: Op, file: FileId) -> Result<(), DiskError> {
-        self.disk.faults().map_or(Ok(()), |faults| faults.check(op, self.disk.path(file)))
+    fn check_open(&mut self, op: Op, file: FileId) -> Result<(), DiskError> {
+        if self.disk.faults().is_some() { self.check_faulty(op, file) } else { Ok(()) }
+    }
+
+    #[cold]
+    fn check_faulty(&mut self, op: Op, file: FileId) -> Result<(), DiskError> {
+        let path = self.disk.path(file).to_owned();
+        self.check(op, &path)
     }
 
     #[cold]
@@ -181,6 +214,7 @@ impl NodeDisk<'_> {
         let room = full.map(|one| one.capacity.saturating_sub(self.disk.used(one.folder.as_deref()))).min();
         let len: u64 = chunks.iter().map(|chunk| chunk.len() as u64).sum();
         if let Some(room) = room.filter(|room| *room < len) {
+            self.disk.faults_mut().strike(&path, &|fault| matches!(fault, DiskFault::Full(_)));
             self.disk.append(file, &prefix(chunks, room))?;
             return Err(DiskError::full(&path));
         }

@@ -378,6 +378,7 @@ impl SimDisk {
         self.handles.clear();
         self.lost.clear();
 
+        self.note_power_loss();
         let torn = self.torn_nodes();
         for id in 0..self.nodes.len() as u32 {
             let Some(node) = &mut self.nodes[id as usize] else { continue };

@@ -116,6 +116,8 @@ pub struct DiskProfile {
     pub sync_latency: Span,
     /// Device write rate. An fsync waits for its own bytes and any queued ahead of them.
     pub device_bytes_per_s: u64,
+    /// True if the costs count only under a `slow_disk` fault.
+    pub is_free_when_healthy: bool,
 }
 
 /// CPU time a node spends on messages.

@@ -81,6 +81,12 @@ pub trait Engine<N: Node>: HostControl<N> {
         faults::set(self, fault, false, observer)
     }
 
+    /// Counts the packets or disk operations so far that are in a fault's way. If the count stands still while the
+    /// fault lasts, it has had no effect. Returns `None` if no count can show that.
+    fn exposure(&self, _fault: &ResolvedFault) -> Option<u64> {
+        None
+    }
+
     /// Lets triggers see a host's requests. Call it before the host sends any.
     fn tap(&mut self, _host: HostId) {}
 

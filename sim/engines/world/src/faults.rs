@@ -4,8 +4,10 @@ use trial_faults::{Fault, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Node, Signal};
 
 use crate::engine::Engine;
+use crate::machine::Busy;
 use crate::observer::Observer;
 use crate::platform::LinkFault;
+use crate::sim::Sim;
 use crate::trace::HashedKind;
 use crate::world::HostId;
 
@@ -152,6 +154,39 @@ pub(crate) fn set<N: Node>(
         }
     }
     Ok(())
+}
+
+impl Sim {
+    /// Implements [`Engine::exposure`].
+    pub(crate) fn exposure(&self, fault: &ResolvedFault) -> Option<u64> {
+        let hosts = fault.hosts();
+        let machines =
+            hosts.names().iter().filter_map(|name| Some(&self.machines[self.find(name)? as usize]));
+
+        match fault {
+            Fault::SlowDisk { .. } => Some(machines.map(|machine| machine.slowed).sum()),
+            // A stall also prolongs an earlier one.
+            Fault::FsyncStall(_) => {
+                machines.map(|it| (!matches!(it.busy, Busy::Stalled(_))).then_some(it.stalls)).sum()
+            }
+            Fault::Partition(on) | Fault::LinkDelay { on, .. } | Fault::LinkBandwidth { on, .. } => {
+                let mut uses = 0;
+                for (from, to) in on.directed(self.machines.len() as u32, |name| self.find(name)) {
+                    let (from, to) = (from as usize, to as usize);
+                    // Real clients meet a partition at their socket, before the world hears of them.
+                    if matches!(fault, Fault::Partition(_))
+                        && (self.machines[from].outside || self.machines[to].outside)
+                    {
+                        return None;
+                    }
+                    // A link also carries the acknowledgements for the other direction.
+                    uses += self.net.links[from][to].uses + self.net.links[to][from].uses;
+                }
+                Some(uses)
+            }
+            _ => None,
+        }
+    }
 }
 
 fn check<N: Node>(engine: &(impl Engine<N> + ?Sized), fault: &ResolvedFault) -> Result<(), FaultError> {

@@ -75,6 +75,10 @@ pub(crate) struct Machine {
     pub(crate) outside: bool,
 
     device_free_at: Time,
+    /// The number of steps and write-backs that a slow disk has made longer.
+    pub(crate) slowed: u64,
+    /// The number of steps that have met a stalled fsync.
+    pub(crate) stalls: u64,
     /// True if a write-back is scheduled.
     pub(crate) writes_back: bool,
     pub(crate) disk_epoch: u32,
@@ -121,6 +125,8 @@ impl Machine {
             has_cpu_costs: profile.cpu != CpuProfile::default(),
             outside: false,
             device_free_at: Time::ZERO,
+            slowed: 0,
+            stalls: 0,
             writes_back: false,
             disk_epoch: 0,
             threads,
@@ -153,7 +159,13 @@ impl Machine {
     /// Returns true if disk operations can take time.
     #[inline]
     pub(crate) fn is_metered(&self) -> bool {
-        self.profile.disk != DiskProfile::default() || self.core.holds.stalled > 0 || self.threads.is_some()
+        self.disk() != DiskProfile::default() || self.core.holds.stalled > 0 || self.threads.is_some()
+    }
+
+    #[inline]
+    fn disk(&self) -> DiskProfile {
+        let is_free = self.profile.disk.is_free_when_healthy && self.core.holds.slow.is_empty();
+        if is_free { DiskProfile::default() } else { self.profile.disk }
     }
 
     pub(crate) fn slowness(&self) -> u64 {
@@ -163,7 +175,7 @@ impl Machine {
     /// Returns the duration of a step's disk operations starting at `now`, and reserves the device for its
     /// share.
     pub(crate) fn disk_cost(&mut self, now: Time, usage: &DiskUsage) -> Span {
-        let disk = self.profile.disk;
+        let disk = self.disk();
         let slowness = self.slowness();
         let copied = disk.operation.times(u64::from(usage.operations))
             + transfer_time(usage.bytes_written, disk.write_bytes_per_s)
@@ -184,7 +196,8 @@ impl Machine {
     /// Writes back dirty pages and keeps the device busy for the duration.
     pub(crate) fn write_back(&mut self, now: Time) {
         let bytes = self.core.disk.write_back();
-        let span = transfer_time(bytes, self.profile.disk.device_bytes_per_s).times(self.slowness());
+        let span = transfer_time(bytes, self.disk().device_bytes_per_s).times(self.slowness());
+        self.slowed += u64::from(span > Span::ZERO && self.slowness() > 1);
         self.device_free_at = self.device_free_at.max(now) + span;
     }
 

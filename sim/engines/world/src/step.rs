@@ -256,12 +256,20 @@ impl<N: Node> World<N> {
         let slowness = machine.slowness();
         match &mut machine.threads {
             Some(Threads::Broker(broker)) => {
+                machine.slowed += u64::from(slowness > 1 && usage.operations > 0);
                 broker.charge_disk(machine.core.clock.now(now), &usage, slowness)
             }
             Some(Threads::Client(client)) => cost += client.send(now, &self.effects, &mut self.sizes),
-            None => cost += machine.disk_cost(now + cost, &usage),
+            None => {
+                let disk = machine.disk_cost(now + cost, &usage);
+                machine.slowed += u64::from(slowness > 1 && disk > Span::ZERO);
+                cost += disk;
+            }
         }
-        (cost, machine.core.holds.stalled > 0 && usage.syncs > 0)
+
+        let is_stalled = machine.core.holds.stalled > 0 && usage.syncs > 0;
+        machine.stalls += u64::from(is_stalled);
+        (cost, is_stalled)
     }
 
     /// Hashes the step's effects and records message sizes. With [`Wire::Bytes`], also replaces each message

@@ -1,7 +1,7 @@
 //! The [`World`] type and its event loop.
 
 use trial_disk::SimDisk;
-use trial_faults::{Commands, Fault};
+use trial_faults::{Commands, Fault, ResolvedFault};
 use trial_node::{Effect, Node, Now, Time};
 use trial_wire::ApiKey;
 
@@ -208,6 +208,10 @@ impl<N: Node> Engine<N> for World<N> {
 
     fn refuses(&self, fault: &Fault<()>) -> Option<&'static str> {
         matches!(fault, Fault::Exec(_)).then_some(Commands::REFUSED)
+    }
+
+    fn exposure(&self, fault: &ResolvedFault) -> Option<u64> {
+        self.sim.exposure(fault)
     }
 
     fn work(&self, host: HostId) -> Option<(Work, MachineProfile)> {

@@ -44,6 +44,7 @@ impl AnyRun {
 
     /// Injects a fault whose targets have been resolved to hosts.
     pub fn strike(&mut self, moment: Moment, fault: ResolvedFault) -> Result<(), RunError> {
+        let injection = self.follow_injection(moment.entry, &fault);
         self.report_corrupted(&fault);
         let hosts = fault.hosts();
         let hit =
@@ -86,6 +87,7 @@ impl AnyRun {
                 what: fault.in_words(),
             },
         );
+        self.injections.extend(injection.map(|injection| (span, injection)));
         let injected = self.injected.entries.len();
         self.injected.entries.push(FaultEntry::once(Span(moment.at.0), fault.clone(), written));
 
@@ -173,6 +175,7 @@ impl AnyRun {
             recorder.healed(now, span);
         }
         self.disarm(moment.entry);
+        self.settle_effect(span);
         let healed = self.world.heal(&fault, &mut self.watch);
         healed.map_err(|error| RunError::Fault { at: now, what: error.to_string() })?;
         self.spans[span].to_ns = now.0;

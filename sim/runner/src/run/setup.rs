@@ -88,6 +88,7 @@ impl<E: Engine<Member>> Run<E> {
             plan,
             injected: FaultPlan::default(),
             spans: Vec::new(),
+            injections: Default::default(),
             active: Vec::new(),
             traffic: Traffic::default(),
             guest: None,

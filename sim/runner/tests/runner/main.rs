@@ -8,6 +8,7 @@ mod counter;
 mod decisions;
 mod disks;
 mod failover;
+mod fault_effects;
 mod ksql;
 mod loads;
 mod mirror;

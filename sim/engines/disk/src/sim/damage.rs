@@ -7,7 +7,7 @@ use trial_node::{Disk, FileId, Rng};
 use trial_sorted::{Sort, SortedSet};
 
 use super::{File, Kind, NameOp, SimDisk};
-use crate::fault::{DiskPart, EVERY_FILE};
+use crate::fault::{DiskFault, DiskPart, EVERY_FILE};
 use crate::faulty::{Faults, SECTOR};
 use crate::rope::Rope;
 use trial_node::path_in;
@@ -227,6 +227,20 @@ impl SimDisk {
             }
         }
         lost
+    }
+
+    /// Notes the faults that a power loss brings to bear. A lost fsync may also be that of a file's name.
+    pub(super) fn note_power_loss(&mut self) {
+        if self.faults.is_none() {
+            return;
+        }
+        for (path, _) in self.files_in(None) {
+            let is_dirty = self.file_at(&path).is_some_and(File::is_dirty);
+            let strikes = |fault: &DiskFault| {
+                *fault == DiskFault::LostFsync || (*fault == DiskFault::TornWrite && is_dirty)
+            };
+            self.faults_mut().strike(&path, &strikes);
+        }
     }
 
     /// Returns the nodes affected by a torn-write fault.

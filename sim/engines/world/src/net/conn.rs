@@ -268,6 +268,13 @@ impl Network {
         self.links[from as usize][to as usize].is_cut()
     }
 
+    /// Counts a packet on a link, and returns true if it gets through.
+    pub(crate) fn pass(&mut self, from: u32, to: u32) -> bool {
+        let link = &mut self.links[from as usize][to as usize];
+        link.uses += 1;
+        !link.is_cut()
+    }
+
     /// Frees a segment's message.
     pub(crate) fn discard(&mut self, segment: Segment) {
         if let SegmentKind::Message { place, .. } = segment.kind {

@@ -11,6 +11,8 @@ pub(crate) struct Link {
     profile: LinkProfile,
     /// Number of active partitions.
     pub(crate) cuts: u32,
+    /// The number of times that a packet has tried to enter or leave it.
+    pub(crate) uses: u64,
     /// Total fixed delay added by faults.
     add: Span,
     /// Maximum random delay added by faults.
@@ -28,6 +30,7 @@ impl Link {
         Link {
             profile,
             cuts: 0,
+            uses: 0,
             add: Span::ZERO,
             jitter: Span::ZERO,
             limits: Vec::new(),

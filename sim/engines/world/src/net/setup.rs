@@ -34,7 +34,7 @@ impl Sim {
         let from = conn.ends[0].host;
         let to = conn.ends[1].host;
         let epoch = conn.epoch;
-        if self.net.is_cut(from, to) {
+        if !self.net.pass(from, to) {
             return self.syn_lost(slot);
         }
         let at = self.now + self.latency(from, to);
@@ -148,7 +148,7 @@ impl Sim {
         let from = conn.ends[1 - end].host;
         let to = conn.ends[end].host;
         let epoch = conn.epoch;
-        if !self.net.is_cut(from, to) {
+        if self.net.pass(from, to) {
             let at: Time = self.now + self.latency(from, to);
             self.queue.schedule(at, Event::Reset { conn: slot, end: end as u8, epoch });
         }

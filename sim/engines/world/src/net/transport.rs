@@ -110,7 +110,7 @@ impl Sim {
 
     fn transmit(&mut self, pipe: u32, segment: Segment) {
         let (from, to) = self.net.hosts(pipe);
-        if self.net.is_cut(from, to) {
+        if !self.net.pass(from, to) {
             self.net.pipe_mut(pipe).waiting.push_front(segment);
             return self.back_off(pipe, 0);
         }
@@ -152,7 +152,7 @@ impl Sim {
         }
         let segment = p.in_flight.pop_front().expect("each segment in flight has its arrival");
         let (from, to) = self.net.hosts(pipe);
-        if self.net.is_cut(from, to) || self.machines[to as usize].is_off() {
+        if !self.net.pass(from, to) || self.machines[to as usize].is_off() {
             self.lose(pipe, segment);
             return None;
         }
@@ -314,16 +314,14 @@ impl Sim {
             return None;
         }
 
-        let gets_through =
-            !self.net.is_cut(from, to) && !self.net.is_cut(to, from) && !self.machines[to as usize].is_off();
         let attempt = match p.flow {
             Flow::Clear | Flow::Dead => return None,
             Flow::AwaitingAck => 0,
             Flow::Backoff { attempt } => attempt,
         };
 
-        if gets_through {
-            let unknown = conn.ends[1 - sender].state == EndState::Closed;
+        let unknown = conn.ends[1 - sender].state == EndState::Closed;
+        if self.net.pass(from, to) && !self.net.is_cut(to, from) && !self.machines[to as usize].is_off() {
             self.net.pipe_mut(pipe).flow = Flow::Clear;
             if unknown && self.net.pipe(pipe).0.pipes[sender].waiting.is_empty() {
                 // The unacknowledged data is retransmitted to a peer that no longer knows the connection.

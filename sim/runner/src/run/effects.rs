@@ -1,0 +1,143 @@
+//! Finds the written faults that were injected, but met nothing to act on.
+
+use trial_faults::{DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
+use trial_node::view::BrokerView;
+use trial_sorted::SortedSet;
+use trial_world::{HostId, Role};
+
+use super::AnyRun;
+use crate::member::Member;
+
+/// One injection of a fault from the scenario.
+#[derive(Clone)]
+pub(super) struct Injection {
+    /// The index in the plan.
+    entry: usize,
+    /// The index among the injected faults.
+    injected: usize,
+    outcome: Outcome,
+}
+
+#[derive(Clone, Copy)]
+enum Outcome {
+    /// Not yet known. It holds the engine's count at the injection.
+    Open {
+        exposure: Option<u64>,
+    },
+    Acted,
+    NoEffect {
+        why: &'static str,
+    },
+}
+
+impl AnyRun {
+    /// Notes the state just before a fault is injected, if the scenario has written that fault.
+    pub(super) fn follow_injection(&self, entry: usize, fault: &ResolvedFault) -> Option<Injection> {
+        if entry >= self.planned {
+            return None;
+        }
+        let outcome = match self.why_futile(entry, fault) {
+            Some(why) => Outcome::NoEffect { why },
+            None => Outcome::Open { exposure: self.world.exposure(fault) },
+        };
+        Some(Injection { entry, injected: self.injected.entries.len(), outcome })
+    }
+
+    /// Decides whether the fault of a span has acted. Call it before the fault heals.
+    pub(super) fn settle_effect(&mut self, span: usize) {
+        let Some(&Injection { entry, injected, outcome: Outcome::Open { exposure } }) =
+            self.injections.get(&span)
+        else {
+            return;
+        };
+        let fault = self.injected.entries[injected].fault.clone();
+
+        let is_idle = match &fault {
+            Fault::Disk { part, what, .. } => {
+                self.targets(&fault).into_iter().all(|host| self.world.core(host).disk.is_dormant(part, what))
+            }
+            _ => exposure.is_some() && self.world.exposure(&fault) == exposure,
+        };
+        let outcome = if is_idle { Outcome::NoEffect { why: why_idle(&fault) } } else { Outcome::Acted };
+        self.injections.insert(span, Injection { entry, injected, outcome });
+    }
+
+    /// Marks the timeline at the end of a run. A fault that repeats has acted if any repetition has.
+    pub(super) fn mark_faults_without_effect(&mut self) {
+        for span in Vec::from_iter(self.injections.keys().copied()) {
+            self.settle_effect(span);
+        }
+        let acted = self.injections.values().filter(|it| matches!(it.outcome, Outcome::Acted));
+        let acted = SortedSet::from_iter(acted.map(|it| it.entry));
+
+        for (span, injection) in &self.injections {
+            if let Outcome::NoEffect { why } = injection.outcome
+                && !acted.contains(&injection.entry)
+            {
+                let span = &mut self.spans[*span];
+                span.had_no_effect = true;
+                span.what.push_str(&format!(" (no effect: {why})"));
+            }
+        }
+    }
+
+    /// Returns the injected faults that can be blamed for an outage: one for each span that is not marked.
+    pub(crate) fn faults_with_effect(&self) -> FaultPlan<Hosts> {
+        let idle = self.injections.iter().filter(|(span, _)| self.spans[**span].had_no_effect);
+        let idle = SortedSet::from_iter(idle.map(|(_, injection)| injection.injected));
+        let others = self.injected.entries.iter().enumerate().filter(|(index, _)| !idle.contains(index));
+        FaultPlan { entries: others.map(|(_, entry)| entry.clone()).collect() }
+    }
+
+    /// Returns the reason if it is clear from the start that a fault changes nothing.
+    fn why_futile(&self, entry: usize, fault: &ResolvedFault) -> Option<&'static str> {
+        let mut hosts = self.targets(fault).into_iter();
+        match fault {
+            Fault::Pause(_) => hosts
+                .all(|host| self.world.node(host).is_none() && !self.world.is_outside(host))
+                .then_some("no process was running"),
+            Fault::ClockSkew { .. } => hosts
+                .all(|host| self.ignores_clock(host))
+                .then_some("nothing there reads the host's simulated clock"),
+            Fault::TransferLeadership(Leadership::Quorum(_)) => {
+                let mut servers = hosts.filter_map(|host| self.world.node(host).and_then(Member::broker));
+                servers.all(|server| !server.quorum().is_leader).then_some("it did not lead the quorum")
+            }
+            Fault::TransferLeadership(Leadership::Partition(tp)) => {
+                let (leader, replicas) = self.cluster_of(&self.plan.entries[entry]).partition(tp)?;
+                (replicas.first() == Some(&leader)).then_some("that replica was the leader already")
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns true for the hosts of real processes, and for the object store.
+    fn ignores_clock(&self, host: HostId) -> bool {
+        let row = &self.watch.hosts[host];
+        match row.role {
+            Role::Service(index) => {
+                self.watch.of(row.cluster).scenario.services[index].inventory.serves_brokers
+            }
+            _ => self.world.is_outside(host),
+        }
+    }
+
+    fn targets(&self, fault: &ResolvedFault) -> Vec<HostId> {
+        fault.hosts().names().iter().filter_map(|name| self.world.find(name)).collect()
+    }
+}
+
+/// Says what a fault has waited for in vain.
+fn why_idle(fault: &ResolvedFault) -> &'static str {
+    match fault {
+        Fault::SlowDisk { .. } => "no disk operation took longer",
+        Fault::FsyncStall(_) => "there was no fsync",
+        Fault::Disk { what: DiskFault::Full(_), .. } => "no write ran out of space",
+        Fault::Disk { what: DiskFault::TornWrite | DiskFault::LostFsync, .. } => {
+            "no power loss met unsynced data"
+        }
+        Fault::Disk { what: DiskFault::MisdirectedWrite, .. } => "no segment was written",
+        Fault::Disk { .. } => "there was no such disk operation",
+        _ => "nothing was sent on those links",
+    }
+}
