@@ -9,6 +9,7 @@
 mod context;
 mod convert;
 mod error;
+mod harmless;
 mod machine;
 mod offset;
 mod pattern;
@@ -22,6 +23,7 @@ use trial_sorted::SortedMap;
 pub use context::{Cluster, Context, Environment, TaskId};
 pub use convert::{Converter, ConverterRole};
 pub use error::ConnectError;
+pub use harmless::is_harmless;
 pub use machine::{
     Connector, Errant, FixedTasks, Machine, MetricSink, PutResult, SinkOffsets, SinkTask, SourceTask,
 };
@@ -29,8 +31,11 @@ pub use offset::{SourceOffset, SourceOffsets, SourcePartition};
 pub use pattern::Pattern;
 pub use plugin::{ConnectorType, Plugin, Plugins};
 pub use record::{Acknowledged, Data, Header, Record, SinkRecord, SourceRecord};
-pub use settings::{Definition, SettingType, Settings, Validation, with_prefix};
+pub use settings::{Definition, SettingType, Settings, Validation, has_placeholder, with_prefix};
 pub use transform::Transforms;
+
+/// The release of Debezium that its connectors and its transform follow.
+pub const DEBEZIUM_RELEASE: &str = "3.6.0.Final";
 
 /// The config of a worker, a connector or a task.
 pub type Properties = SortedMap<String, String>;

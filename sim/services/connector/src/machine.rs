@@ -122,6 +122,11 @@ pub struct Errant {
 /// A task that writes to another system. While a `put` runs, only [`SinkTask::put_result`] and the methods of
 /// [`Machine`] are called.
 pub trait SinkTask: Machine {
+    /// Goes on with its start. It is called in each step until it is ready, and no record comes before that.
+    fn start(&mut self, _now: Now, _io: &mut Io<'_>) -> Poll<Result<(), ConnectError>> {
+        Poll::Ready(Ok(()))
+    }
+
     /// Hears of partitions that it was assigned.
     fn open(&mut self, _partitions: &[TopicPartition]) {}
 

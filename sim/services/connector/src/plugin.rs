@@ -40,6 +40,11 @@ pub trait Plugin: Debug + Send + Sync {
     /// Returns the full name of its tasks' class, for `task.class`.
     fn task_class(&self) -> &'static str;
 
+    /// Returns the release of the original that it follows, unless that is part of Kafka.
+    fn version(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Says whether it is a source or a sink.
     fn connector_type(&self) -> ConnectorType;
 

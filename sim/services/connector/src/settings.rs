@@ -15,6 +15,11 @@ pub fn with_prefix(config: &Properties, prefix: &str) -> Properties {
     inside.map(|(name, value)| (name.to_owned(), value.clone())).collect()
 }
 
+/// Tells a config provider's `${file:path:key}` from a connector's own `${topic}`.
+pub fn has_placeholder(value: &str) -> bool {
+    value.split("${").skip(1).any(|rest| rest.split('}').next().is_some_and(|inside| inside.contains(':')))
+}
+
 /// The type of a setting.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SettingType {
@@ -62,6 +67,8 @@ pub struct Validation {
     pub errors: SortedMap<String, Vec<String>>,
     /// The settings that have a meaning, set or not, in the order in which they were read.
     pub definitions: Vec<Definition>,
+    /// Sentences on the settings that are accepted, but may act otherwise in the original.
+    pub caveats: Vec<String>,
 }
 
 impl Validation {
@@ -72,6 +79,7 @@ impl Validation {
             let new: Vec<_> = errors.into_iter().filter(|error| !own.contains(error)).collect();
             own.extend(new);
         }
+        self.caveats.extend(other.caveats);
         for definition in other.definitions {
             if !self.defines(&definition.name) {
                 self.definitions.push(definition);
@@ -168,6 +176,11 @@ impl<'a> Settings<'a> {
     /// Notes a mistake in the setting `name`.
     pub fn error(&mut self, name: &str, message: impl ToString) {
         self.validation.errors.entry(self.full_name(name)).or_default().push(message.to_string());
+    }
+
+    /// Notes that the setting `name` may act otherwise in the original. `what` continues a sentence after the name.
+    pub fn caveat(&mut self, name: &str, what: impl Display) {
+        self.validation.caveats.push(format!("{} {what}", self.full_name(name)));
     }
 
     /// Notes an invalid value in Kafka's words. They quote the value, so this is not for secrets.

@@ -13,6 +13,9 @@ pub(crate) const PORT: u16 = 5432;
 pub(crate) struct Request {
     pub session: Session,
     pub query: Query,
+    /// True if the task has ever given up on a query. Only the judge uses it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_timed_out: bool,
 }
 
 /// The task behind a connection, as a real one shows in its application name.
@@ -40,6 +43,10 @@ pub(crate) enum Query {
         confirmed: Option<(String, u64)>,
     },
     DropSlot(String),
+    /// Only tests the connection.
+    Ping,
+    /// Is answered only when the server shuts down, as MySQL then ends the stream of its log.
+    AwaitShutdown,
     /// Begins a transaction. It ends any that the same task has left open.
     Write(Batch),
     Commit,

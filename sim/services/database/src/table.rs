@@ -51,7 +51,8 @@ pub struct Table {
     /// True if its timestamps ignore `clock_skew`. Defaults to false.
     #[serde(default)]
     pub steady_clock: bool,
-    /// The time for which the database's log keeps its changes for Debezium. Defaults to for ever.
+    /// The time for which the database's log keeps its changes for Debezium. Defaults to the shortest of the
+    /// database's other tables, or else to for ever.
     #[serde(default, with = "quantity::span::option")]
     pub log_retention: Option<Span>,
 }
@@ -162,6 +163,12 @@ impl Catalog {
     pub fn tables_of(&self, database: usize) -> impl Iterator<Item = (usize, &Table)> {
         let name = self.databases.get(database).map(|database| database.name.as_str());
         self.tables.iter().enumerate().filter(move |(_, table)| Some(table.database()) == name)
+    }
+
+    pub fn log_retention(&self, table: usize) -> Option<Span> {
+        let own = &self.tables[table];
+        let others = self.tables.iter().filter(|other| other.database() == own.database());
+        own.log_retention.or_else(|| others.filter_map(|other| other.log_retention).min())
     }
 
     pub fn find(&self, database: usize, name: &str) -> Option<(usize, &Table)> {

@@ -44,8 +44,10 @@ fn two_connectors_cannot_share_a_slot() {
 
 #[test]
 fn settings_without_effect_get_a_note() {
-    let scenario =
-        read(&[POLLING], &["in.numeric.mapping=best_fit", "in.query=SELECT * FROM orders WHERE id > 5"]);
+    let scenario = read(
+        &[POLLING],
+        &["in.mode=timestamp", "in.numeric.mapping=best_fit", "in.query=SELECT * FROM orders WHERE id > 5"],
+    );
     let notes = scenario.unwrap().notes().join("\n");
     assert!(notes.contains("numeric.mapping") && notes.contains("taken as SELECT *"), "{notes}");
     assert!(!notes.contains("poll.interval.ms"), "{notes}");

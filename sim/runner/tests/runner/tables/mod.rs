@@ -1,6 +1,7 @@
 //! Tables, their connectors, and the checker that compares them.
 
 mod input;
+mod originals;
 mod sinks;
 mod sources;
 mod stories;

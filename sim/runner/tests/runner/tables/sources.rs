@@ -51,8 +51,7 @@ fn bulk_mode_repeats_the_table_and_misses_nothing() {
 fn debezium_delivers_every_change_of_a_database_that_loses_power() {
     let outage = fault("8s", "power_off = 'database'", "2s");
     let outcome = run(&[DEBEZIUM, &outage], &[LATE[0], "in.snapshot.mode=initial"]);
-    let outcome =
-        outcome.has(&[], &["source.missed", "source.duplicates", "source.unseen"], &["table.deletes"]);
+    let outcome = outcome.has(&[], &["source.missed", "source.unseen"], &["table.deletes"]);
 
     // The snapshot leaves out only the few versions that were replaced before it.
     let changes: u64 =

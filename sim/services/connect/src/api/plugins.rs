@@ -1,7 +1,9 @@
 //! Lists the worker's plugins and their settings, and validates configs.
 
 use serde_json::{Value, json};
-use trial_connector::{Converter, ConverterRole, Definition, Properties, Transforms, Validation};
+use trial_connector::{
+    Converter, ConverterRole, DEBEZIUM_RELEASE, Definition, Properties, Transforms, Validation,
+};
 use trial_sorted::Sort;
 
 use super::call::{Call, Outcome, ok, patched};
@@ -24,10 +26,16 @@ pub(super) fn list(call: &Call, herder: &Herder) -> Outcome {
         classes.extend(Transforms::classes().map(|class| (class, "transformation")));
         classes.extend(Transforms::predicate_classes().map(|class| (class, "predicate")));
     }
-    ok(classes
-        .iter()
-        .map(|(class, kind)| json!({ "class": class, "type": kind, "version": VERSION }))
-        .collect())
+
+    let described =
+        |&(class, kind)| json!({ "class": class, "type": kind, "version": version(class, herder) });
+    ok(classes.iter().map(described).collect())
+}
+
+/// Returns the release that a class follows.
+pub(super) fn version(class: &str, herder: &Herder) -> &'static str {
+    let of_others = if class.starts_with("io.debezium.") { DEBEZIUM_RELEASE } else { VERSION };
+    herder.config().tasks.plugins.find(class).and_then(|plugin| plugin.version()).unwrap_or(of_others)
 }
 
 pub(super) fn definitions(call: &Call, herder: &Herder) -> Outcome {

@@ -38,7 +38,7 @@ pub(super) fn of_task(call: &Call, herder: &Herder) -> Outcome {
     let id = call.task()?;
     let status = herder.statuses().tasks.get(&id);
     let status = status.ok_or_else(|| ApiError::NotFound(format!("No status found for task {id}")))?;
-    ok(described(status, Some(id.task), false))
+    ok(described(status, version_of(call.name(), herder), Some(id.task), false))
 }
 
 pub(super) fn restart(call: &Call, _: &Herder) -> Outcome {
@@ -78,19 +78,26 @@ fn restarting(name: &str, herder: &Herder, itself: bool, tasks: &[u32]) -> Resul
     let own = statuses.connectors.get(name);
     let own = own.ok_or_else(|| ApiError::NotFound(format!("No status found for connector {name}")))?;
 
+    let version = version_of(name, herder);
     let of_tasks = statuses.tasks.iter().filter(|(id, _)| id.connector == name);
-    let of_tasks = of_tasks.map(|(id, status)| described(status, Some(id.task), tasks.contains(&id.task)));
+    let of_tasks =
+        of_tasks.map(|(id, status)| described(status, version, Some(id.task), tasks.contains(&id.task)));
     Ok(json!({
         "name": name,
-        "connector": described(own, None, itself),
+        "connector": described(own, version, None, itself),
         "tasks": Value::from_iter(of_tasks),
         "type": type_name(name, herder),
     }))
 }
 
-fn described(status: &Status, task: Option<u32>, is_restarting: bool) -> Value {
+fn version_of(connector: &str, herder: &Herder) -> &'static str {
+    let class = herder.configs().connectors.get(connector).and_then(|it| it.config.get("connector.class"));
+    class.map_or(VERSION, |class| super::plugins::version(class, herder))
+}
+
+fn described(status: &Status, version: &str, task: Option<u32>, is_restarting: bool) -> Value {
     let state = if is_restarting { State::Restarting } else { status.state };
-    let mut described = json!({ "state": state.name(), "worker_id": status.worker_id, "version": VERSION });
+    let mut described = json!({ "state": state.name(), "worker_id": status.worker_id, "version": version });
     if let Some(task) = task {
         described["id"] = task.into();
     }

@@ -116,9 +116,3 @@ fn listed(validation: Validation) -> Vec<Mistake> {
     });
     each.collect()
 }
-
-/// Returns a note on the settings that nothing has read, if there are any.
-pub(super) fn left_out_note(of: &str, validation: &Validation, config: &Properties) -> Option<String> {
-    let names = validation.left_out(config).join(", ");
-    (!names.is_empty()).then(|| format!("{of}: these settings have no effect here: {names}"))
-}

@@ -3,6 +3,7 @@
 mod check;
 mod connectors;
 mod file;
+mod reservations;
 mod suspects;
 mod table;
 mod watcher;
@@ -18,11 +19,12 @@ use trial_service::{
     ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
+use self::check::wrong_connector;
 pub use self::check::wrong_worker_properties;
-use self::check::{left_out_note, wrong_connector};
 pub(crate) use self::connectors::Unwatched;
 pub use self::connectors::{ConnectorEntries, Connectors};
 pub use self::file::ConnectorFile;
+use self::reservations::add_unobeyed;
 use self::table::{ConnectTable, ExpectedConnect};
 use self::watcher::ConnectWatcher;
 use crate::watch::PROPERTIES;
@@ -177,13 +179,14 @@ impl ConnectDeployment {
             client_configs: vec![self.table.config.clone()],
             // A task waits for its lost worker, and commits only a whole interval after its new start.
             recovery: settings.rebalance_delay + flush_interval,
-            notes: Vec::from_iter(left_out_note(
-                "connect",
-                &WorkerSettings::validate(&self.properties),
-                &self.properties,
-            )),
             ..Inventory::default()
         };
+        add_unobeyed(
+            &mut inventory,
+            "connect",
+            &WorkerSettings::validate(&self.properties),
+            &self.properties,
+        );
 
         for connector in &declared {
             let (name, config) = (&connector.name, &connector.config);
@@ -198,11 +201,12 @@ impl ConnectDeployment {
                 }
                 _ => {}
             }
-            inventory.notes.extend(left_out_note(
+            add_unobeyed(
+                &mut inventory,
                 &format!("connector {name}"),
                 &task::validate(config, &tasks),
                 config,
-            ));
+            );
         }
         inventory
     }

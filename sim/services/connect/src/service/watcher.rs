@@ -106,6 +106,7 @@ impl Watcher for ConnectWatcher {
             accounts: self.failures.iter().map(|failure| failure.account.clone()).collect(),
             reservations: self.reservations.clone(),
             has_written: true,
+            reservations: self.deployment.known_differences(&record),
             ..Findings::default()
         };
         self.judge(run, &record, &mut findings);

@@ -32,7 +32,17 @@ pub(super) struct ClientProperties {
 impl ClientProperties {
     /// Reads `producer.`, `consumer.` and `admin.`, each followed by `infix`.
     pub fn read(settings: &mut Settings<'_>, infix: &str) -> ClientProperties {
-        let mut of = |client: &str| settings.all_within(&format!("{client}.{infix}"));
+        let mut of = |client: &str| {
+            let own = settings.all_within(&format!("{client}.{infix}"));
+            let mut interceptors = own.get("interceptor.classes").into_iter().flat_map(|it| it.split(','));
+            if interceptors.any(|class| !class.trim().is_empty() && !class.contains(".monitoring.")) {
+                settings.caveat(
+                    &format!("{client}.{infix}interceptor.classes"),
+                    "is ignored, but an interceptor can change or drop records",
+                );
+            }
+            own
+        };
         ClientProperties { producer: of("producer"), consumer: of("consumer"), admin: of("admin") }
     }
 }

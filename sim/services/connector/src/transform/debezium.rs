@@ -47,13 +47,13 @@ pub(super) fn extract_new_record_state(settings: &mut Settings<'_>, _: Side) -> 
     Arc::new(move |record, _| extraction.apply(record))
 }
 
-/// Reads today's setting, or else the two that it has replaced.
+/// Returns the fate of deletions, and whether tombstones are kept.
 fn read_deletes(settings: &mut Settings<'_>) -> (Deletes, bool) {
     const MODE: &str = "delete.tombstone.handling.mode";
-    let is_old = settings.optional("drop.tombstones").or(settings.optional("delete.handling.mode")).is_some();
-    if is_old && settings.optional(MODE).is_none() {
-        let modes = [("drop", Deletes::Drop), ("none", Deletes::Tombstone), ("rewrite", Deletes::Rewrite)];
-        return (settings.choice("delete.handling.mode", &modes), !settings.flag("drop.tombstones", true));
+    for old in ["delete.handling.mode", "drop.tombstones"] {
+        if settings.optional(old).is_some() && settings.optional(MODE).is_none() {
+            settings.caveat(old, format!("is ignored, as by Debezium since 3.2; set {MODE}"));
+        }
     }
 
     let modes = [

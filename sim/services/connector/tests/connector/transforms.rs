@@ -163,7 +163,7 @@ fn change_events_become_rows() {
     };
 
     assert_eq!(results(""), r#"{"id":1} tombstone"#);
-    assert_eq!(results(" drop.tombstones=false"), r#"{"id":1} tombstone"#);
+    assert_eq!(results(" delete.handling.mode=rewrite drop.tombstones=false"), r#"{"id":1} tombstone"#);
     assert_eq!(
         results(" delete.tombstone.handling.mode=drop add.fields=op,table:t"),
         r#"{"id":1,"__op":"c","__t":"orders"}"#

@@ -1,5 +1,6 @@
 //! Compares table, topic and table.
 
+mod differences;
 mod expect;
 mod harm;
 mod logs;
@@ -182,6 +183,7 @@ impl Watcher for TableWatcher {
                 .map(|what| ReservationKind::NotJudged.because(what))
                 .collect(),
             accounts: self.accounts.clone(),
+            reservations: self.known_differences(),
             has_written: !self.deployment.pipeline.routes.is_empty(),
             record: Some(ServiceRecord::new(Tables::MANIFEST.plural, record)),
             ..Findings::default()

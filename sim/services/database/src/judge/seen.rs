@@ -1,7 +1,7 @@
 //! The judge's copy of each database, and the queries that it has answered.
 
 use trial_node::Time;
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 
 use crate::protocol::{Cursor, Origin};
 use crate::row::Row;
@@ -19,6 +19,8 @@ pub(super) struct SeenDatabase {
     pub streams: SortedMap<String, Stream>,
     /// The number of committed statements that each connector has made of each record.
     pub writes: SortedMap<String, SortedMap<Origin, u32>>,
+    /// The connectors that have given up on a query.
+    pub impatient: SortedSet<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -36,6 +38,8 @@ pub(super) struct Stream {
     pub attachments: Vec<Attachment>,
     /// The position after which it first followed the log.
     pub start: Option<u64>,
+    /// True if it followed the log on another connection than the last one that attached.
+    pub had_two_readers: bool,
 }
 
 impl Stream {
@@ -52,6 +56,7 @@ impl SeenDatabase {
             polls: SortedMap::new(),
             streams: SortedMap::new(),
             writes: SortedMap::new(),
+            impatient: SortedSet::new(),
         }
     }
 
@@ -74,8 +79,14 @@ impl SeenDatabase {
                 Event::Attached { connector, attachment } => {
                     self.streams.entry(connector.clone()).or_default().attachments.push(*attachment);
                 }
-                Event::Followed { connector, after } => {
-                    self.streams.entry(connector.clone()).or_default().start.get_or_insert(*after);
+                Event::Followed { connector, after, conn } => {
+                    let stream = self.streams.entry(connector.clone()).or_default();
+                    stream.start.get_or_insert(*after);
+                    stream.had_two_readers |=
+                        stream.attachments.last().is_some_and(|last| last.conn != *conn);
+                }
+                Event::TimedOut { connector } => {
+                    self.impatient.insert(connector.clone());
                 }
             }
         }

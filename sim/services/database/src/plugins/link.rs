@@ -23,10 +23,15 @@ pub(crate) struct Attempts {
 impl Attempts {
     pub const ONE: Attempts = Attempts { count: 1, backoff: Span::ZERO };
 
+    /// The default of the JDBC connectors.
+    pub const THREE: Attempts = Attempts { count: 3, backoff: Span::from_secs(10) };
+
     pub fn read(settings: &mut Settings<'_>) -> Attempts {
         Attempts {
-            count: settings.number("connection.attempts", 3, 1..=i32::MAX as u32),
-            backoff: settings.millis("connection.backoff.ms", 10_000).max(PAUSE_MIN),
+            count: settings.number("connection.attempts", Attempts::THREE.count, 1..=i32::MAX as u32),
+            backoff: settings
+                .millis("connection.backoff.ms", Attempts::THREE.backoff.as_millis())
+                .max(PAUSE_MIN),
         }
     }
 }
@@ -48,6 +53,7 @@ pub(super) struct Link {
     attempts: Attempts,
     conn: Option<ConnId>,
     state: State,
+    has_timed_out: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -73,6 +79,7 @@ impl Link {
             attempts,
             conn: None,
             state: State::Idle,
+            has_timed_out: false,
         }
     }
 
@@ -82,6 +89,10 @@ impl Link {
 
     pub fn is_idle(&self) -> bool {
         matches!(self.state, State::Idle)
+    }
+
+    pub fn is_closed(&self) -> bool {
+        self.conn.is_none()
     }
 
     pub fn send(&mut self, now: Now, query: Query, io: &mut Io<'_>) {
@@ -128,6 +139,7 @@ impl Link {
                 self.connect(now, request, attempt + 1, io)
             }
             (state, Input::Timeout) if is_due => {
+                self.has_timed_out |= matches!(state, State::Waiting { .. });
                 self.close(io);
                 self.after_loss(now, state)
             }
@@ -139,14 +151,20 @@ impl Link {
         };
     }
 
+    /// Ends the connection, and forgets any query.
     pub fn close(&mut self, io: &mut Io<'_>) {
+        self.state = State::Idle;
         if let Some(conn) = self.conn.take() {
             io.close(conn);
         }
     }
 
     fn request(&self, query: Query) -> HttpRequest {
-        let body = serde_json::to_vec(&Request { session: self.session.clone(), query });
+        let body = serde_json::to_vec(&Request {
+            session: self.session.clone(),
+            query,
+            has_timed_out: self.has_timed_out,
+        });
         HttpRequest::new(Method::POST, "/", body.expect("a query has only string keys"))
     }
 

@@ -9,15 +9,15 @@ pub(crate) mod sink;
 use std::sync::Arc;
 
 use trial_connector::{
-    ConnectError, Connector, ConnectorType, Context, FixedTasks, Pattern, Plugin, Plugins, Properties,
-    Settings, SinkTask, SourceOffsets, SourceTask, Validation,
+    ConnectError, Connector, ConnectorType, Context, DEBEZIUM_RELEASE, FixedTasks, Pattern, Plugin, Plugins,
+    Properties, Settings, SinkTask, SourceOffsets, SourceTask, Validation,
 };
 use trial_service::ScenarioView;
 
 use self::debezium::{Engine, LogSettings, LogTask};
 pub use self::needs::{NeededTable, tables_of};
 use self::polling::{PollSettings, PollTask};
-use self::sink::{Dialect, SinkSettings, WriteTask};
+use self::sink::{SinkSettings, WriteTask};
 use crate::service::catalog_of;
 use crate::table::{Catalog, Table};
 
@@ -31,27 +31,27 @@ const CLASSES: [Class; 8] = [
     (
         "io.confluent.connect.jdbc.JdbcSourceConnector",
         "io.confluent.connect.jdbc.source.JdbcSourceTask",
-        Kind::Polling { holds_offsets_back: true },
+        Kind::Polling(Vendor::Confluent),
     ),
     (
         "io.aiven.connect.jdbc.JdbcSourceConnector",
         "io.aiven.connect.jdbc.source.JdbcSourceTask",
-        Kind::Polling { holds_offsets_back: false },
+        Kind::Polling(Vendor::Aiven),
     ),
     (
         "io.confluent.connect.jdbc.JdbcSinkConnector",
         "io.confluent.connect.jdbc.sink.JdbcSinkTask",
-        Kind::Sink(Dialect::Jdbc),
+        Kind::Sink(Vendor::Confluent),
     ),
     (
         "io.aiven.connect.jdbc.JdbcSinkConnector",
         "io.aiven.connect.jdbc.sink.JdbcSinkTask",
-        Kind::Sink(Dialect::Jdbc),
+        Kind::Sink(Vendor::Aiven),
     ),
     (
         "io.debezium.connector.jdbc.JdbcSinkConnector",
         "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
-        Kind::Sink(Dialect::Debezium),
+        Kind::Sink(Vendor::Debezium),
     ),
     (
         "io.debezium.connector.postgresql.PostgresConnector",
@@ -72,9 +72,27 @@ const CLASSES: [Class; 8] = [
 
 #[derive(Clone, Copy, Debug)]
 enum Kind {
-    Polling { holds_offsets_back: bool },
+    Polling(Vendor),
     Log(Engine),
-    Sink(Dialect),
+    Sink(Vendor),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Vendor {
+    Confluent,
+    Aiven,
+    Debezium,
+}
+
+impl Vendor {
+    /// Returns the release that its connectors follow.
+    fn release(self) -> &'static str {
+        match self {
+            Vendor::Confluent => "10.9.7",
+            Vendor::Aiven => "6.10.0",
+            Vendor::Debezium => DEBEZIUM_RELEASE,
+        }
+    }
 }
 
 /// The config of any of the connectors.
@@ -101,9 +119,10 @@ impl Role {
         TablePlugin::named_in(config, catalog)?.role(config).ok()
     }
 
-    pub fn supports_exactly_once(&self) -> bool {
+    /// Returns true if each change has an offset of its own, so that transactions deliver it once.
+    pub fn has_exact_offsets(&self) -> bool {
         match self {
-            Role::Polling(settings) => settings.supports_exactly_once(),
+            Role::Polling(settings) => settings.mode.has_ids(),
             Role::Log(_) => true,
             Role::Sink(_) => false,
         }
@@ -128,14 +147,19 @@ impl TablePlugin {
         kind
     }
 
+    fn vendor(&self) -> Vendor {
+        match self.kind() {
+            Kind::Polling(vendor) | Kind::Sink(vendor) => vendor,
+            Kind::Log(_) => Vendor::Debezium,
+        }
+    }
+
     fn read(&self, settings: &mut Settings<'_>) -> Role {
         let catalog = &self.catalog;
         match self.kind() {
-            Kind::Polling { holds_offsets_back } => {
-                Role::Polling(PollSettings::read(settings, catalog, holds_offsets_back))
-            }
+            Kind::Polling(vendor) => Role::Polling(PollSettings::read(settings, catalog, vendor)),
             Kind::Log(engine) => Role::Log(LogSettings::read(settings, catalog, engine)),
-            Kind::Sink(dialect) => Role::Sink(SinkSettings::read(settings, catalog, dialect)),
+            Kind::Sink(vendor) => Role::Sink(SinkSettings::read(settings, catalog, vendor)),
         }
     }
 
@@ -155,6 +179,10 @@ impl Plugin for TablePlugin {
         task_class
     }
 
+    fn version(&self) -> Option<&'static str> {
+        Some(self.vendor().release())
+    }
+
     fn connector_type(&self) -> ConnectorType {
         if matches!(self.kind(), Kind::Sink(_)) { ConnectorType::Sink } else { ConnectorType::Source }
     }
@@ -164,7 +192,8 @@ impl Plugin for TablePlugin {
     }
 
     fn supports_exactly_once(&self, config: &Properties) -> bool {
-        self.read(&mut Settings::new(config)).supports_exactly_once()
+        // Confluent's source does not implement `exactlyOnceSupport`, so Connect takes it as unsupported.
+        self.vendor() != Vendor::Confluent && self.read(&mut Settings::new(config)).has_exact_offsets()
     }
 
     fn connector(&self, _: &Context, config: &Properties) -> Result<Box<dyn Connector>, ConnectError> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_connector::{Properties, Settings};
 
-use super::polling::table_in;
+use super::polling::tables::{columns_of, table_in};
 use super::{Kind, Role, TablePlugin, is_plain};
 
 /// A table that a connector names.
@@ -29,18 +29,11 @@ pub fn tables_of(config: &Properties) -> Option<Vec<NeededTable>> {
     let plugin = TablePlugin::named_in(config, &Arc::default())?;
     let mut settings = Settings::new(config);
     let address = settings.optional("database.hostname").or_else(|| settings.optional("connection.url"));
-    let mut first = |name| settings.list(name, "").into_iter().next();
 
-    let mut table = NeededTable {
-        name: String::new(),
-        key: first("incrementing.column.name"),
-        timestamp: first("timestamp.column.name"),
-        is_read: !matches!(plugin.kind(), Kind::Sink(_)),
-        host: address.and_then(host_in),
-    };
+    let mut sink_key = None;
     let names = match plugin.read(&mut settings) {
         Role::Sink(sink) => {
-            table.key = Some(sink.key_fields.join(",")).filter(|key| !key.is_empty());
+            sink_key = Some(sink.key_fields.join(",")).filter(|key| !key.is_empty());
             let topics = settings.list("topics", "").into_iter().filter(|_| !sink.creates_tables);
             topics.map(|topic| sink.table_of(&topic)).collect()
         }
@@ -51,7 +44,18 @@ pub fn tables_of(config: &Properties) -> Option<Vec<NeededTable>> {
     };
 
     let names = names.into_iter().map(|name| name.replace("\\.", ".").replace(['"', '`'], ""));
-    Some(names.filter(|name| is_plain(name)).map(|name| NeededTable { name, ..table.clone() }).collect())
+    let tables = names.filter(|name| is_plain(name)).map(|name| {
+        let [key, timestamp] = columns_of(&mut settings, &name);
+        let is_read = !matches!(plugin.kind(), Kind::Sink(_));
+        NeededTable {
+            name,
+            key: sink_key.clone().or(key),
+            timestamp,
+            is_read,
+            host: address.and_then(host_in),
+        }
+    });
+    Some(tables.collect())
 }
 
 /// Takes `db` from `db.example.com` or `jdbc:postgresql://user:secret@db:5432/shop`.
@@ -72,7 +76,7 @@ mod tests {
             ("connector.class", "JdbcSource"),
             ("connection.url", "jdbc:postgresql://me:secret@pg.example.com:5432/shop?ssl=true"),
             ("table.include.list", r"shop\.orders, audit_.*"),
-            ("timestamp.column.name", "modified,created"),
+            ("timestamp.columns.mapping", "audit_.*:[at], .*orders:[modified|created]"),
         ];
         let config = Properties::from(config.map(|(name, value)| (name.to_owned(), value.to_owned())));
 

@@ -18,7 +18,7 @@ use self::load::Load;
 pub(crate) use self::store::{Entry, Store};
 pub(crate) use self::targets::{TargetRow, taken};
 use self::wal::Wal;
-use crate::protocol::{Batch, ChangeKind, Cursor, Session};
+use crate::protocol::{Answer, Batch, ChangeKind, Cursor, Query, Request, Session};
 use crate::row::Row;
 use crate::table::Catalog;
 
@@ -42,6 +42,8 @@ pub(crate) struct Server {
     load: Load,
     /// The open transaction of each sink task. With only one, a write that was given up cannot overtake later ones.
     staged: SortedMap<Session, (ConnId, Batch)>,
+    /// The connections that wait to hear of a shutdown.
+    listeners: Vec<ConnId>,
     is_set_up: bool,
 }
 
@@ -62,6 +64,10 @@ pub(crate) enum Event {
     Followed {
         connector: String,
         after: u64,
+        conn: ConnId,
+    },
+    TimedOut {
+        connector: String,
     },
 }
 
@@ -69,6 +75,7 @@ pub(crate) enum Event {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Attachment {
     pub at: Time,
+    pub conn: ConnId,
     pub position: u64,
     /// The number of rows in its snapshot, if it took one.
     pub snapshot: Option<usize>,
@@ -92,6 +99,7 @@ impl Node for Server {
             wal,
             load,
             staged: SortedMap::new(),
+            listeners: Vec::new(),
             is_set_up: false,
         })
     }
@@ -123,18 +131,21 @@ impl Server {
         }
 
         match input {
-            Input::Signal(Signal::Terminate) => io.halt(HaltReason::Shutdown),
-            Input::HttpRequest { conn, request } => {
-                let response = match serde_json::from_slice(&request.body) {
-                    Ok(request) => {
-                        let answer = self.answer(now, conn, request, io.disk)?;
-                        let body = serde_json::to_vec(&answer).expect("an answer has no maps");
-                        HttpResponse::new(StatusCode::OK, body)
-                    }
-                    Err(_) => HttpResponse::new(StatusCode::BAD_REQUEST, ""),
-                };
-                io.http_respond(conn, response);
+            Input::Signal(Signal::Terminate) => {
+                for &conn in &self.listeners {
+                    io.http_respond(conn, response(&Answer::Done));
+                }
+                io.halt(HaltReason::Shutdown);
             }
+            Input::Closed { conn, .. } => self.listeners.retain(|other| *other != conn),
+            Input::HttpRequest { conn, request } => match serde_json::from_slice(&request.body) {
+                Ok(Request { query: Query::AwaitShutdown, .. }) => self.listeners.push(conn),
+                Ok(request) => {
+                    let answer = self.answer(now, conn, request, io.disk)?;
+                    io.http_respond(conn, response(&answer));
+                }
+                Err(_) => io.http_respond(conn, HttpResponse::new(StatusCode::BAD_REQUEST, "")),
+            },
             _ => {}
         }
         Ok(())
@@ -162,4 +173,8 @@ impl Server {
         self.events.push(Event::Logged(entry));
         Ok(())
     }
+}
+
+fn response(answer: &Answer) -> HttpResponse {
+    HttpResponse::new(StatusCode::OK, serde_json::to_vec(answer).expect("an answer has no maps"))
 }

@@ -13,21 +13,26 @@ impl Server {
         &mut self,
         now: Now,
         conn: ConnId,
-        Request { session, query }: Request,
+        Request { session, query, has_timed_out }: Request,
         disk: &mut dyn Disk,
     ) -> Result<Answer, DiskError> {
+        if has_timed_out {
+            self.events.push(Event::TimedOut { connector: session.connector.clone() });
+        }
+
         match query {
+            Query::Ping | Query::AwaitShutdown => Ok(Answer::Done),
             Query::Select { table, order, after } => {
                 Ok(self.select(now, session.connector, table, order, after))
             }
-            Query::Attach(attach) => self.attach(now, session.connector, &attach, disk),
+            Query::Attach(attach) => self.attach(now, conn, session.connector, &attach, disk),
             Query::Follow { tables, after, limit, confirmed } => {
                 if let Some((name, position)) = confirmed
                     && self.store.slots.get(&name).is_some_and(|old| *old < position)
                 {
                     self.log(Entry::Slot { name, position: Some(position) }, disk)?;
                 }
-                self.events.push(Event::Followed { connector: session.connector, after });
+                self.events.push(Event::Followed { connector: session.connector, after, conn });
                 Ok(self.follow(now, &tables, after, limit))
             }
             Query::DropSlot(name) => {
@@ -68,6 +73,7 @@ impl Server {
     fn attach(
         &mut self,
         now: Now,
+        conn: ConnId,
         connector: String,
         attach: &Attach,
         disk: &mut dyn Disk,
@@ -97,6 +103,7 @@ impl Server {
 
         let attachment = Attachment {
             at: now.mono,
+            conn,
             position,
             snapshot: snapshot.as_ref().map(Vec::len),
             stored: attach.stored,
@@ -117,15 +124,14 @@ impl Server {
         Answer::Changes { position: last.map_or(self.store.position(), |last| last.row.position), changes }
     }
 
-    /// Returns true if the log lacks the next change of these tables, or the position itself.
+    /// Returns true if the log lacks the position or the next change. All tables share the log, so the changes of a
+    /// busy table push out the position of a quiet one.
     fn is_lost(&self, now: Now, tables: &[usize], position: u64) -> bool {
-        let has_expired = |&table: &usize| {
-            self.config.catalog.tables[table].log_retention.is_some_and(|retention| {
-                let next = self.store.changes_after(position).iter().find(|change| change.table == table);
-                next.is_some_and(|next| self.store.times(next).committed + retention < now.mono)
-            })
-        };
-        position > self.store.position() || tables.iter().any(has_expired)
+        let retention = tables.iter().filter_map(|table| self.config.catalog.log_retention(*table)).min();
+        let next = self.store.changes_after(position).first();
+        let expiry =
+            next.zip(retention).map(|(next, retention)| self.store.times(next).committed + retention);
+        position > self.store.position() || expiry.is_some_and(|at| at < now.mono)
     }
 
     fn commit(

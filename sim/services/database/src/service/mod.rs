@@ -85,12 +85,7 @@ impl Deployment for TableDeployment {
 
         // The last rows arrive only with the next poll, so the time to recover must allow for one.
         let recovery = self.pipeline.longest_wait(&self.catalog);
-        Inventory {
-            hosts: hosts.collect(),
-            recovery,
-            notes: self.pipeline.notes.clone(),
-            ..Inventory::default()
-        }
+        Inventory { hosts: hosts.collect(), recovery, ..Inventory::default() }
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {

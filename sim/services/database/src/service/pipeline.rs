@@ -7,9 +7,10 @@ use std::sync::Arc;
 
 use trial_connect::task::{dead_letter_topic, sink_group, topics_of};
 use trial_connect::{ConnectDeployment, DeclaredConnector, ExactlyOnce, WorkerSettings};
-use trial_connector::{Pattern, Properties, Record, Settings, SourcePartition, Transforms};
+use trial_connector::{ConnectError, Pattern, Properties, Record, Settings, SourcePartition, Transforms};
 use trial_node::{Offset, Span};
 use trial_service::{Deployment, ScenarioView};
+use trial_sorted::SortedMap;
 
 use crate::plugins::Role;
 use crate::plugins::debezium::LogSettings;
@@ -32,7 +33,8 @@ pub(crate) struct Pipeline {
     pub worker_hosts: Vec<String>,
     pub offsets_topic: String,
     pub status_topic: String,
-    pub notes: Vec<String>,
+    /// The topic, if any, to which each connector's transforms would send Debezium's schema changes.
+    pub schema_topics: SortedMap<String, Result<Option<String>, ConnectError>>,
     flush_interval: Span,
 }
 
@@ -100,7 +102,7 @@ impl Pipeline {
     ) {
         let Some(role) = Role::of(config, catalog) else { return };
         let transforms = Transforms::read(&mut Settings::new(config));
-        let is_exactly_once = has_transactions && role.supports_exactly_once();
+        let is_exactly_once = has_transactions && role.has_exact_offsets();
         let routes_by_value = config.keys().any(|key| key.ends_with(".route.by.field"));
 
         let mut add_route =
@@ -127,11 +129,6 @@ impl Pipeline {
                     let samples = [vec![table.record(row)], vec![table.record(row)], Vec::new()];
                     add_route(settings.database, table.index, &reader, &table.partition, samples);
                 }
-                if config.get("query").is_some_and(|query| query.split_whitespace().count() > 4) {
-                    self.notes.push(format!(
-                        "connector {name}: its query is taken as SELECT * FROM its first table"
-                    ));
-                }
             }
             Role::Log(settings) => {
                 let reader = Reader::Log(Arc::new(settings.clone()));
@@ -147,6 +144,12 @@ impl Pipeline {
                     let samples = ChangeKind::ALL.map(|kind| table.changed(&change(kind), 0));
                     add_route(settings.database, table.index, &reader, &settings.partition, samples);
                 }
+                if let Some(mut record) = settings.schema_change() {
+                    record.timestamp = Some(SAMPLE_TIMES_MS[0]);
+                    let outcome = transforms.apply(&mut record, None).map_err(|(_, error)| error);
+                    let topic = outcome.map(|is_kept| is_kept.then(|| record.topic.as_str().to_owned()));
+                    self.schema_topics.insert(name.clone(), topic);
+                }
             }
             Role::Sink(settings) => self.sinks.push(Sink::new(name, config, worker, settings, transforms)),
         }
@@ -157,7 +160,7 @@ impl Pipeline {
         let waits = self.routes.iter().map(|route| {
             let polling = match &route.reader {
                 Reader::Polling(settings) => settings.interval + settings.delay,
-                Reader::Log(settings) => settings.interval,
+                Reader::Log(settings) => settings.interval + settings.retry_wait,
             };
             catalog.tables[route.table].lateness() + polling + self.flush_interval
         });

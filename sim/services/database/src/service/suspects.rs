@@ -8,10 +8,11 @@ use trial_text::quantity::format_span;
 use super::TableDeployment;
 use super::pipeline::{Reader, Route, Sink};
 use crate::judge::{MISSED_ROW, WRONG_COPY};
+use crate::plugins::Vendor;
 use crate::plugins::debezium::LogSettings;
 use crate::plugins::link::Attempts;
 use crate::plugins::polling::{Mode, PollSettings};
-use crate::plugins::sink::{Dialect, KeyMode};
+use crate::plugins::sink::KeyMode;
 use crate::protocol::Action;
 use crate::table::Table;
 
@@ -19,6 +20,8 @@ use crate::table::Table;
 pub(crate) const STEADY_CLOCK: &str = "steady_clock";
 /// Enough connection attempts for an outage of hours.
 const MANY_ATTEMPTS: u32 = 1_000;
+const GAVE_UP: (&str, &str) =
+    ("gave up on the database before it was back", "a task looks healthy while its database is away");
 
 /// Describes a setting whose value `now` may have the `effect`, and whose value `better` has the `price`.
 fn suspect(
@@ -52,7 +55,9 @@ impl TableDeployment {
                 suspects.extend(of_attempts(&route.connector, settings.attempts));
                 suspects
             }
-            Reader::Log(settings) => of_log(&route.connector, settings, table),
+            Reader::Log(settings) => {
+                of_log(&route.connector, settings, table, self.catalog.log_retention(route.table))
+            }
         }
     }
 
@@ -71,8 +76,23 @@ impl TableDeployment {
                 words,
             ));
         }
-        if settings.dialect == Dialect::Jdbc {
+        if settings.vendor == Vendor::Confluent {
             suspects.extend(of_attempts(connector, settings.attempts));
+        }
+        if !settings.reconnects {
+            let words = (
+                "let a lost connection fail the sink at once",
+                "after a failover to a replica that was behind, the sink goes on and leaves a gap",
+            );
+            suspects.push(suspect(
+                config(connector, "connection.restart.on.errors"),
+                (false, true),
+                FAILED_TASK,
+                words,
+            ));
+        } else if settings.vendor == Vendor::Debezium && settings.retries_max < MANY_ATTEMPTS {
+            let retries = (settings.retries_max, MANY_ATTEMPTS);
+            suspects.push(suspect(config(connector, "flush.max.retries"), retries, FAILED_TASK, GAVE_UP));
         }
         if sink.is_tolerant && sink.dead_letter_topic.is_none() {
             let key = config(connector, "errors.deadletterqueue.topic.name");
@@ -97,11 +117,9 @@ impl TableDeployment {
 }
 
 fn of_attempts(connector: &str, attempts: Attempts) -> Option<ServiceSuspect> {
-    let words =
-        ("gave up on the database before it was back", "a task looks healthy while its database is away");
     let key = config(connector, "connection.attempts");
     (attempts.count < MANY_ATTEMPTS)
-        .then(|| suspect(key, (attempts.count, MANY_ATTEMPTS), FAILED_TASK, words))
+        .then(|| suspect(key, (attempts.count, MANY_ATTEMPTS), FAILED_TASK, GAVE_UP))
 }
 
 fn of_polling(connector: &str, settings: &PollSettings, table: &Table) -> Vec<ServiceSuspect> {
@@ -145,7 +163,12 @@ fn of_polling(connector: &str, settings: &PollSettings, table: &Table) -> Vec<Se
     suspects
 }
 
-fn of_log(connector: &str, settings: &LogSettings, table: &Table) -> Vec<ServiceSuspect> {
+fn of_log(
+    connector: &str,
+    settings: &LogSettings,
+    table: &Table,
+    retention: Option<Span>,
+) -> Vec<ServiceSuspect> {
     let mut suspects = Vec::new();
     if settings.drops_slot {
         let words = (
@@ -154,7 +177,14 @@ fn of_log(connector: &str, settings: &LogSettings, table: &Table) -> Vec<Service
         );
         suspects.push(suspect(config(connector, "slot.drop.on.stop"), (true, false), MISSED_ROW, words));
     }
-    if let Some(retention) = table.log_retention {
+    if retention.is_some() && settings.heartbeat_interval == Span::ZERO {
+        let words = (
+            "let the offset of a quiet table grow older than the log",
+            "the connector writes to one more topic",
+        );
+        suspects.push(suspect(config(connector, "heartbeat.interval.ms"), (0, 1_000), MISSED_ROW, words));
+    }
+    if let Some(retention) = retention {
         let words = ("dropped changes that the connector had not read", "the log needs more disk");
         suspects.push(suspect(
             field(table, "log_retention"),

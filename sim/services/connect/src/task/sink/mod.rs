@@ -157,7 +157,7 @@ impl SinkRun {
         }
 
         self.route(now, input, io);
-        if let Err(error) = self.prepare(now) {
+        if let Err(error) = self.prepare(now, io) {
             status.fail(Failure::new(Stage::Start, error, now));
         }
         if self.phase == Phase::Preparing && status.is_ending() {
@@ -203,8 +203,8 @@ impl SinkRun {
         }
     }
 
-    /// Sees to the dead letter queue before the first record, and to the subscription from then on.
-    fn prepare(&mut self, now: Now) -> Result<(), ConnectError> {
+    /// Sees to the dead letter queue and the task's start before the first record, and to the subscription from then on.
+    fn prepare(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), ConnectError> {
         if let Some(error) = self.topics.take_error() {
             let message = format!("Could not initialize dead letter queue: {}", error.message);
             return Err(ConnectError::fatal(message));
@@ -215,6 +215,9 @@ impl SinkRun {
             if let Some(letters) = &mut self.dead_letters
                 && !letters.prepare(now, &mut self.topics)?
             {
+                return Ok(());
+            }
+            if self.task.start(now, io)?.is_pending() {
                 return Ok(());
             }
             self.phase = Phase::Running;

@@ -165,3 +165,24 @@ fn filled(shape: &Shape, values: impl IntoIterator<Item = Datum>) -> Datum {
     let Shape::Record { fields, .. } = shape else { return Datum::Null };
     Datum::Record(fields.iter().map(|field| field.name.clone()).zip(values).collect())
 }
+
+/// Makes a heartbeat, whose only purpose is to carry an offset.
+pub(super) fn heartbeat(topic: &str, server: &str, now_ms: i64) -> Record {
+    let key =
+        single("common.ServerNameKey", Field::new("serverName", Shape::Text), Datum::Text(server.to_owned()));
+    let value = single("common.Heartbeat", Field::new("ts_ms", Shape::Int64), Datum::Int(now_ms));
+    Record { partition: Some(0), ..Record::new(TopicName(topic.to_owned().into()), key, value) }
+}
+
+/// Makes the outline of a schema change, to see what transforms would do with one.
+pub(super) fn schema_change(topic: &str) -> Record {
+    let [key, value] = ["mysql.SchemaChangeKey", "mysql.SchemaChangeValue"]
+        .map(|name| single(name, Field::new("databaseName", Shape::Text), Datum::Text(String::new())));
+    Record::new(TopicName(topic.to_owned().into()), key, value)
+}
+
+fn single(name: &str, field: Field, value: Datum) -> Data {
+    let shape = Shape::Record { name: format!("io.debezium.connector.{name}"), fields: vec![field] };
+    let datum = filled(&shape, [value]);
+    Data::Typed(Arc::new(shape), datum)
+}

@@ -4,7 +4,7 @@ mod events;
 mod task;
 
 use serde_json::json;
-use trial_connector::{Pattern, Settings, SourceOffset, SourcePartition};
+use trial_connector::{Pattern, Record, Settings, SourceOffset, SourcePartition, has_placeholder};
 use trial_formats::TimeUnit;
 use trial_node::Span;
 
@@ -44,12 +44,18 @@ pub(crate) struct LogSettings {
     pub slot: Option<String>,
     pub drops_slot: bool,
     pub interval: Span,
+    /// Zero for no heartbeats.
+    pub heartbeat_interval: Span,
+    heartbeat_topic: String,
+    prefix: String,
+    has_schema_changes: bool,
     engine: Engine,
     trusts_slot: bool,
     batch_max: usize,
     /// Negative for no limit.
     retries_max: i64,
-    retry_wait: Span,
+    /// The time between attempts to connect again.
+    pub retry_wait: Span,
 }
 
 impl LogSettings {
@@ -60,35 +66,81 @@ impl LogSettings {
         let dbname = if is_postgres { settings.required("database.dbname") } else { "" };
         let database = database_at(settings, "database.hostname", &format!("{host}/{dbname}"), catalog);
 
-        let modes = [
-            ("initial", SnapshotMode::Initial),
-            ("always", SnapshotMode::Always),
-            ("initial_only", SnapshotMode::InitialOnly),
-            ("no_data", SnapshotMode::NoData),
-            ("never", SnapshotMode::NoData),
-            ("schema_only", SnapshotMode::NoData),
-            ("when_needed", SnapshotMode::WhenNeeded),
-        ];
+        let heartbeat_prefix = settings.text("topic.heartbeat.prefix", "__debezium-heartbeat");
+        let heartbeat_topic = settings.optional("topic.heartbeat.name").map(str::to_owned);
+        let restart_wait = settings.millis("retriable.restart.connector.wait.ms", 10_000);
+        let retry_wait = if is_postgres {
+            restart_wait
+        } else {
+            settings.millis("connect.keep.alive.interval.ms", 60_000)
+        };
         let strategies = [
             ("no_validation", false),
             ("trust_offset", false),
             ("trust_slot", true),
             ("trust_greater_lsn", true),
         ];
-        LogSettings {
+        let log = LogSettings {
             database: database.unwrap_or_default(),
             tables: capture_tables(settings, catalog, database, Names { engine, prefix, dbname }),
             partition: SourcePartition::new(&json!({ "server": prefix })),
-            snapshot_mode: settings.choice("snapshot.mode", &modes),
+            snapshot_mode: read_snapshot_mode(settings),
             slot: is_postgres.then(|| settings.text("slot.name", "debezium")),
             drops_slot: is_postgres && settings.flag("slot.drop.on.stop", false),
             interval: settings.millis("poll.interval.ms", 500).max(PAUSE_MIN),
+            heartbeat_interval: settings.millis("heartbeat.interval.ms", 0),
+            heartbeat_topic: heartbeat_topic.unwrap_or_else(|| format!("{heartbeat_prefix}.{prefix}")),
+            prefix: prefix.to_owned(),
+            has_schema_changes: !is_postgres && settings.flag("include.schema.changes", true),
             engine,
             trusts_slot: is_postgres && settings.choice("offset.mismatch.strategy", &strategies),
             batch_max: settings.number("max.batch.size", 2_048, 1..=i32::MAX as usize),
             retries_max: settings.number("errors.max.retries", -1, -1..=i64::MAX),
-            retry_wait: settings.millis("retriable.restart.connector.wait.ms", 10_000).max(PAUSE_MIN),
+            retry_wait: retry_wait.max(PAUSE_MIN),
+        };
+
+        log.check(settings);
+        let may_expire = log.tables.iter().any(|table| catalog.log_retention(table.index).is_some());
+        if is_postgres
+            && may_expire
+            && settings.optional("publication.autocreate.mode").is_some_and(|it| it != "all_tables")
+        {
+            settings.caveat(
+                "publication.autocreate.mode",
+                "is taken as all_tables, so heartbeats follow every table",
+            );
         }
+        log
+    }
+
+    /// Applies the rules of Debezium's `validate` that no type or range expresses.
+    fn check(&self, settings: &mut Settings<'_>) {
+        let is_slot_name = |name: &String| {
+            (1..=63).contains(&name.len()) && name.chars().all(|it| matches!(it, 'a'..='z' | '0'..='9' | '_'))
+        };
+        let queue_max = settings.number("max.queue.size", 8_192, 1..=i32::MAX as usize);
+        let skipped = settings.list("skipped.operations", "t");
+        let are_operations =
+            skipped.iter().all(|it| ["r", "c", "u", "d", "t", "none"].contains(&it.as_str()));
+        let has_pause = settings.millis("poll.interval.ms", 500) > Span::ZERO;
+
+        for (name, is_valid, rule) in [
+            ("slot.name", self.slot.iter().all(is_slot_name), "use up to 63 small letters, digits or `_`"),
+            ("topic.prefix", is_plain(&self.prefix), "use letters, digits, `.`, `-` or `_`"),
+            ("max.queue.size", self.batch_max < queue_max, "it must be above max.batch.size"),
+            ("max.batch.size", self.batch_max < queue_max, "it must be below max.queue.size"),
+            ("skipped.operations", are_operations, "use c, u, d, t or none"),
+            ("poll.interval.ms", has_pause, "it must be positive"),
+        ] {
+            if !is_valid && settings.optional(name).is_some_and(|value| !has_placeholder(value)) {
+                settings.invalid(name, rule);
+            }
+        }
+    }
+
+    /// Returns a sample of the schema changes, if the original writes any.
+    pub fn schema_change(&self) -> Option<Record> {
+        self.has_schema_changes.then(|| events::schema_change(&self.prefix))
     }
 
     /// Returns the position in an offset, or `None` if that is from the middle of a snapshot.
@@ -113,6 +165,25 @@ impl LogSettings {
     }
 }
 
+fn read_snapshot_mode(settings: &mut Settings<'_>) -> SnapshotMode {
+    const NAME: &str = "snapshot.mode";
+    let modes = [
+        ("initial", SnapshotMode::Initial),
+        ("always", SnapshotMode::Always),
+        ("initial_only", SnapshotMode::InitialOnly),
+        ("no_data", SnapshotMode::NoData),
+        ("when_needed", SnapshotMode::WhenNeeded),
+    ];
+
+    let given = settings.text(NAME, "initial").to_ascii_lowercase();
+    if matches!(given.as_str(), "never" | "schema_only") {
+        settings
+            .caveat(NAME, format!("is {given}, which Debezium refuses since 3.3; it is taken as no_data"));
+        return SnapshotMode::NoData;
+    }
+    settings.choice(NAME, &modes)
+}
+
 fn capture_tables(
     settings: &mut Settings<'_>,
     catalog: &Catalog,
@@ -129,9 +200,11 @@ fn capture_tables(
     let schemas = Filter::read(settings, level);
     let tables = Filter::read(settings, "table");
 
-    let is_connect_time =
-        settings.optional("time.precision.mode").is_some_and(|it| it.eq_ignore_ascii_case("connect"));
-    let time_form = if is_connect_time { TimeForm::Timestamp } else { TimeForm::Number(unit) };
+    let precision = settings.text("time.precision.mode", "adaptive").to_ascii_lowercase();
+    if precision != "connect" && !precision.starts_with("adaptive") {
+        settings.caveat("time.precision.mode", "is taken as adaptive");
+    }
+    let time_form = if precision == "connect" { TimeForm::Timestamp } else { TimeForm::Number(unit) };
     let has_tombstones = settings.flag("tombstones.on.delete", true);
     let skipped = settings.list("skipped.operations", "t");
     let is_skipped =

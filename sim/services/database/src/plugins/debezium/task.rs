@@ -1,12 +1,15 @@
 //! The one task of a Debezium source. It attaches to the log, hands over a snapshot if it needs one, and follows.
+//!
+//! `scripts/conformance/debezium/tasks` compares what it does in outages with the real tasks.
 
 use std::collections::VecDeque;
 
 use trial_connector::{ConnectError, Context, Machine, SourceOffsets, SourceRecord, SourceTask};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
+use trial_workloads::conn_of;
 
-use super::events::{CapturedTable, Moment};
-use super::{LogSettings, SnapshotMode};
+use super::events::{CapturedTable, Moment, heartbeat};
+use super::{Engine, LogSettings, SnapshotMode};
 use crate::plugins::link::{Attempts, Link, LinkError};
 use crate::protocol::{Answer, Attach, Change, Query, Snapshot};
 use crate::row::Row;
@@ -18,9 +21,13 @@ const EXCEPTION: &str = "io.debezium.DebeziumException";
 pub(crate) struct LogTask {
     settings: LogSettings,
     link: Link,
-    /// The position of its offset, or later that of the last change it has received.
+    /// Waits for MySQL's shutdown. It gets no timer, so it never gives up.
+    shutdown: Link,
+    /// The position up to which it has received the log.
     position: Option<u64>,
-    is_attached: bool,
+    /// The position of the offset in Kafka.
+    stored: Option<u64>,
+    attached_at: Option<Time>,
     /// The rest of the snapshot, and the database's clock when it was taken.
     snapshot: VecDeque<(usize, Row)>,
     snapshot_ms: i64,
@@ -28,7 +35,9 @@ pub(crate) struct LogTask {
     confirmed: Option<u64>,
     /// `None` once it has nothing more to do.
     next_at: Option<Time>,
-    failures: i64,
+    /// The restarts since the last change that it handed over.
+    restarts: i64,
+    heartbeat_at: Time,
 }
 
 impl LogTask {
@@ -40,15 +49,19 @@ impl LogTask {
     ) -> LogTask {
         let position = offsets.get(&settings.partition).and_then(|offset| settings.position_at(offset));
         let is_done = settings.snapshot_mode == SnapshotMode::InitialOnly && position.is_some();
+        let link = Link::new(&catalog.databases[settings.database], context, Attempts::ONE);
         LogTask {
-            link: Link::new(&catalog.databases[settings.database], context, Attempts::ONE),
+            shutdown: link.clone(),
+            link,
             position,
-            is_attached: false,
+            stored: position,
+            attached_at: None,
             snapshot: VecDeque::new(),
             snapshot_ms: 0,
             confirmed: None,
             next_at: (!is_done).then_some(Time::ZERO),
-            failures: 0,
+            restarts: 0,
+            heartbeat_at: Time::ZERO,
             settings,
         }
     }
@@ -56,7 +69,7 @@ impl LogTask {
     fn query(&self) -> Query {
         let LogSettings { slot, trusts_slot, batch_max, snapshot_mode, .. } = &self.settings;
         let tables = self.settings.tables.iter().map(|table| table.index).collect();
-        if let (true, Some(after)) = (self.is_attached, self.position) {
+        if let (Some(_), Some(after)) = (self.attached_at, self.position) {
             return Query::Follow {
                 tables,
                 after,
@@ -65,7 +78,7 @@ impl LogTask {
             };
         }
 
-        let snapshot = match (snapshot_mode, self.position) {
+        let snapshot = match (snapshot_mode, self.stored) {
             (SnapshotMode::NoData, _) => Snapshot::No,
             (SnapshotMode::Always, _) | (_, None) => Snapshot::Yes,
             (SnapshotMode::WhenNeeded, Some(_)) => Snapshot::IfLost,
@@ -74,7 +87,7 @@ impl LogTask {
         Query::Attach(Attach {
             tables,
             slot: slot.clone(),
-            stored: self.position,
+            stored: self.stored,
             trusts_slot: *trusts_slot,
             snapshot,
         })
@@ -86,10 +99,9 @@ impl LogTask {
         answer: Answer,
         records: &mut Vec<SourceRecord>,
     ) -> Result<(), ConnectError> {
-        self.failures = 0;
         match answer {
             Answer::Attached { position, now_ms, snapshot } => {
-                (self.position, self.is_attached) = (Some(position), true);
+                (self.position, self.attached_at) = (Some(position), Some(now.mono));
                 (self.snapshot, self.snapshot_ms) = (snapshot.unwrap_or_default().into(), now_ms);
                 self.next_at = (self.settings.snapshot_mode != SnapshotMode::InitialOnly).then_some(now.mono);
             }
@@ -100,9 +112,13 @@ impl LogTask {
                 for change in &changes {
                     self.hand_over_change(now, change, records);
                 }
+                if !records.is_empty() {
+                    self.restarts = 0;
+                }
+                self.hand_over_heartbeat(now, position, records);
             }
-            _ if self.is_attached && self.settings.snapshot_mode == SnapshotMode::WhenNeeded => {
-                self.is_attached = false;
+            _ if self.is_streaming_slot() && self.settings.snapshot_mode == SnapshotMode::WhenNeeded => {
+                self.attached_at = None;
             }
             _ => {
                 let why = "the connector's position in the log is no longer available on the server; \
@@ -113,17 +129,34 @@ impl LogTask {
         Ok(())
     }
 
-    fn retry(&mut self, now: Now, error: LinkError) -> Result<(), ConnectError> {
-        let (LinkError::Unreachable(why) | LinkError::Broken(why)) = error;
-        self.failures += 1;
-        self.next_at = Some(now.mono + self.settings.retry_wait);
+    fn is_streaming_slot(&self) -> bool {
+        self.settings.engine == Engine::Postgres && self.attached_at.is_some() && self.next_at.is_some()
+    }
 
-        let is_over = (0..self.failures).contains(&self.settings.retries_max);
-        if is_over {
-            Err(ConnectError::of_class(EXCEPTION, format!("no retries are left: {why}")))
-        } else {
-            Ok(())
+    fn retry(&mut self, now: Now, why: &str) -> Result<(), ConnectError> {
+        let wait = self.settings.retry_wait;
+        self.next_at = Some(now.mono + wait);
+
+        match (self.settings.engine, self.attached_at) {
+            // `errors.max.retries` does not count a start that fails.
+            (Engine::Postgres, None) => {}
+            // The task starts again from its stored offset, and so repeats the changes since then.
+            (Engine::Postgres, Some(_)) => {
+                if self.restarts == self.settings.retries_max {
+                    return Err(ConnectError::of_class(EXCEPTION, format!("no retries are left: {why}")));
+                }
+                self.restarts += 1;
+                self.attached_at = None;
+            }
+            (Engine::MySql, None) => {
+                return Err(ConnectError::of_class(EXCEPTION, format!("the task could not start: {why}")));
+            }
+            // The binlog client's keep-alive thread connects again at its next turn, and goes on where it was.
+            (Engine::MySql, Some(since)) => {
+                self.next_at = Some(since + Span((now.mono.since(since).0 + 1).next_multiple_of(wait.0)));
+            }
         }
+        Ok(())
     }
 
     fn table(&self, index: usize) -> &CapturedTable {
@@ -136,6 +169,21 @@ impl LogTask {
         for record in self.table(change.table).changed(change, now.wall_ms) {
             records.push(SourceRecord::new(self.settings.partition.clone(), offset.clone(), record));
         }
+    }
+
+    fn hand_over_heartbeat(&mut self, now: Now, position: u64, records: &mut Vec<SourceRecord>) {
+        let LogSettings { heartbeat_interval, heartbeat_topic, prefix, partition, .. } = &self.settings;
+        if *heartbeat_interval == Span::ZERO || now.mono < self.heartbeat_at {
+            return;
+        }
+
+        self.heartbeat_at = now.mono + *heartbeat_interval;
+        let offset = self.settings.offset(position, 0, now.wall_ms, false);
+        records.push(SourceRecord::new(
+            partition.clone(),
+            offset,
+            heartbeat(heartbeat_topic, prefix, now.wall_ms),
+        ));
     }
 
     fn hand_over_snapshot(&mut self, now: Now, records: &mut Vec<SourceRecord>) {
@@ -156,11 +204,14 @@ impl LogTask {
 
 impl Machine for LogTask {
     fn owns(&self, conn: ConnId) -> bool {
-        self.link.owns(conn)
+        self.link.owns(conn) || self.shutdown.owns(conn)
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        self.link.handle(now, input, io);
+        match conn_of(&input) {
+            Some(conn) if self.shutdown.owns(conn) => self.shutdown.handle(now, input, io),
+            _ => self.link.handle(now, input, io),
+        }
     }
 
     fn poll_timeout(&self) -> Option<Time> {
@@ -169,6 +220,7 @@ impl Machine for LogTask {
 
     fn stop(&mut self, _: Now, io: &mut Io<'_>) {
         self.link.close(io);
+        self.shutdown.close(io);
     }
 }
 
@@ -179,9 +231,30 @@ impl SourceTask for LogTask {
         io: &mut Io<'_>,
         records: &mut Vec<SourceRecord>,
     ) -> Result<(), ConnectError> {
+        // In 3.6.0, `MySqlErrorHandler` finds no error retriable, whatever `errors.max.retries` says.
+        if let Some(Ok(_)) = self.shutdown.outcome() {
+            return Err(ConnectError::of_class(
+                EXCEPTION,
+                "the database shut down and ended the stream of its log",
+            ));
+        }
+
         match self.link.outcome() {
-            Some(Ok(answer)) => self.receive(now, answer, records)?,
-            Some(Err(error)) => self.retry(now, error)?,
+            Some(Ok(answer)) => {
+                self.receive(now, answer, records)?;
+                if self.settings.engine == Engine::MySql && self.next_at.is_some() && self.shutdown.is_idle()
+                {
+                    self.shutdown.send(now, Query::AwaitShutdown, io);
+                }
+            }
+            Some(Err(LinkError::Unreachable(why) | LinkError::Broken(why))) => {
+                self.shutdown.close(io);
+                self.retry(now, &why)?;
+            }
+            // A stream also breaks between two of our queries.
+            None if self.is_streaming_slot() && self.link.is_closed() => {
+                self.retry(now, "the connection to the database was lost")?;
+            }
             None => {}
         }
 
@@ -198,8 +271,9 @@ impl SourceTask for LogTask {
     }
 
     fn commit(&mut self, _: Now, committed: &SourceOffsets, _: &mut Io<'_>) {
-        let position = committed.get(&self.settings.partition).and_then(|it| self.settings.position_at(it));
-        self.confirmed = self.confirmed.max(position);
+        let Some(offset) = committed.get(&self.settings.partition) else { return };
+        self.stored = self.settings.position_at(offset);
+        self.confirmed = self.confirmed.max(self.stored);
     }
 
     fn finish(&mut self, now: Now, io: &mut Io<'_>) -> bool {

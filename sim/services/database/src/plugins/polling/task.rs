@@ -70,7 +70,7 @@ impl PollTask {
         };
 
         self.failures += 1;
-        let is_over = (0..self.failures).contains(&self.settings.query_retries);
+        let is_over = (1..=self.failures).contains(&self.settings.query_attempts);
         if is_over { Err(ConnectError::fatal(format!("no query retries are left: {why}"))) } else { Ok(()) }
     }
 

@@ -7,8 +7,8 @@ use trial_connector::Settings;
 use trial_node::Span;
 
 pub(super) use self::task::WriteTask;
-use super::database_at;
 use super::link::{Attempts, PAUSE_MIN};
+use super::{Vendor, database_at};
 use crate::protocol::Action;
 use crate::server::taken;
 use crate::table::Catalog;
@@ -32,6 +32,7 @@ pub(crate) enum KeyMode {
 #[derive(Clone, Debug)]
 pub(crate) struct SinkSettings {
     pub database: usize,
+    pub vendor: Vendor,
     pub dialect: Dialect,
     /// Never [`Action::Delete`].
     pub action: Action,
@@ -43,7 +44,10 @@ pub(crate) struct SinkSettings {
     fields: Vec<String>,
     deletes: bool,
     pub creates_tables: bool,
-    retries_max: u32,
+    pub evolves_tables: bool,
+    /// False if a lost connection fails the task at once.
+    pub reconnects: bool,
+    pub retries_max: u32,
     retry_backoff: Span,
 }
 
@@ -54,7 +58,7 @@ impl Dialect {
 }
 
 impl SinkSettings {
-    pub(super) fn read(settings: &mut Settings<'_>, catalog: &Catalog, dialect: Dialect) -> SinkSettings {
+    pub(super) fn read(settings: &mut Settings<'_>, catalog: &Catalog, vendor: Vendor) -> SinkSettings {
         let url = settings.required("connection.url");
         let database = database_at(settings, "connection.url", url, catalog);
         let actions = [("insert", Action::Insert), ("upsert", Action::Upsert), ("update", Action::Update)];
@@ -65,15 +69,28 @@ impl SinkSettings {
             ("record_value", KeyMode::RecordValue),
         ];
 
-        let is_jdbc = dialect == Dialect::Jdbc;
+        let is_jdbc = vendor != Vendor::Debezium;
+        let dialect = if is_jdbc { Dialect::Jdbc } else { Dialect::Debezium };
+        let [creates_tables, evolves_tables] = match dialect {
+            Dialect::Jdbc => ["auto.create", "auto.evolve"].map(|name| settings.flag(name, false)),
+            Dialect::Debezium => {
+                [settings.choice("schema.evolution", &[("none", false), ("basic", true)]); 2]
+            }
+        };
+
         let either = |jdbc, debezium| if is_jdbc { jdbc } else { debezium };
         let table_format = settings.text("table.name.format", "${topic}");
         let sink = SinkSettings {
             database: database.unwrap_or_default(),
+            vendor,
             dialect,
             action: settings.choice("insert.mode", &actions),
             key_mode: settings.choice(dialect.key_mode_name(), &key_modes),
-            attempts: if is_jdbc { Attempts::read(settings) } else { Attempts::ONE },
+            attempts: match vendor {
+                Vendor::Confluent => Attempts::read(settings),
+                Vendor::Aiven => Attempts::THREE,
+                Vendor::Debezium => Attempts::ONE,
+            },
             table_format: if is_jdbc {
                 table_format
             } else {
@@ -82,10 +99,9 @@ impl SinkSettings {
             key_fields: settings.list(either("pk.fields", "primary.key.fields"), ""),
             fields: settings.list(either("fields.whitelist", "field.include.list"), ""),
             deletes: settings.flag("delete.enabled", false),
-            creates_tables: match dialect {
-                Dialect::Jdbc => settings.flag("auto.create", false),
-                Dialect::Debezium => settings.choice("schema.evolution", &[("none", false), ("basic", true)]),
-            },
+            creates_tables,
+            evolves_tables,
+            reconnects: is_jdbc || settings.flag("connection.restart.on.errors", false),
             retries_max: settings.number(
                 either("max.retries", "flush.max.retries"),
                 if is_jdbc { 10 } else { 5 },

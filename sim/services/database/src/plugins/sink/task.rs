@@ -7,6 +7,7 @@ use trial_connector::{ConnectError, Context, Errant, Machine, PutResult, SinkRec
 use trial_node::{ConnId, Input, Io, Now, Time};
 
 use super::{Dialect, SinkSettings};
+use crate::plugins::Vendor;
 use crate::plugins::link::{Link, LinkError};
 use crate::protocol::{Answer, Batch, Origin, Query, Refusal, Statement};
 use crate::table::Catalog;
@@ -16,6 +17,8 @@ pub(crate) struct WriteTask {
     settings: SinkSettings,
     link: Link,
     may_report: bool,
+    /// Debezium's sink connects when it starts, and the others for their first batch.
+    is_starting: bool,
     /// The failed attempts since the last batch that ended.
     retries: u32,
     /// The statements that are not committed yet, each with the index of its record.
@@ -30,7 +33,8 @@ impl WriteTask {
     pub fn new(settings: SinkSettings, catalog: &Catalog, context: &Context) -> WriteTask {
         WriteTask {
             link: Link::new(&catalog.databases[settings.database], context, settings.attempts),
-            may_report: context.reports_errant_records && settings.dialect == Dialect::Jdbc,
+            may_report: context.reports_errant_records && settings.vendor == Vendor::Confluent,
+            is_starting: settings.vendor == Vendor::Debezium,
             retries: 0,
             statements: VecDeque::new(),
             errants: None,
@@ -72,7 +76,7 @@ impl WriteTask {
                 self.result = Some(Err(ConnectError::fatal(why)));
                 return;
             }
-            Err(LinkError::Unreachable(why) | LinkError::Broken(why)) => (why, true),
+            Err(LinkError::Unreachable(why) | LinkError::Broken(why)) => (why, self.settings.reconnects),
             Ok(_) if self.is_committing => {
                 self.statements.drain(..self.transaction_size());
                 return self.write(now, io);
@@ -109,7 +113,9 @@ impl Machine for WriteTask {
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.link.handle(now, input, io);
-        if let Some(outcome) = self.link.outcome() {
+        if !self.is_starting
+            && let Some(outcome) = self.link.outcome()
+        {
             self.receive(now, outcome, io);
         }
     }
@@ -124,6 +130,18 @@ impl Machine for WriteTask {
 }
 
 impl SinkTask for WriteTask {
+    fn start(&mut self, now: Now, io: &mut Io<'_>) -> Poll<Result<(), ConnectError>> {
+        match self.link.outcome() {
+            Some(Err(LinkError::Unreachable(why) | LinkError::Broken(why))) => {
+                return Poll::Ready(Err(ConnectError::fatal(why)));
+            }
+            Some(Ok(_)) => self.is_starting = false,
+            None if self.is_starting && self.link.is_idle() => self.link.send(now, Query::Ping, io),
+            None => {}
+        }
+        if self.is_starting { Poll::Pending } else { Poll::Ready(Ok(())) }
+    }
+
     fn put(&mut self, now: Now, records: &[SinkRecord], io: &mut Io<'_>) {
         self.statements.clear();
         self.errants = None;

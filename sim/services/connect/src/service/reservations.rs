@@ -1,0 +1,64 @@
+//! Says where workers and connectors may have acted otherwise than the real ones.
+
+use trial_connector::{Properties, Validation, has_placeholder, is_harmless};
+use trial_service::{Inventory, Reservation, ReservationKind};
+
+use super::ConnectDeployment;
+use crate::ExactlyOnce;
+use crate::watch::ConnectRecord;
+
+/// Adds the notes and reservations on the settings of `owner` that are not obeyed.
+pub(super) fn add_unobeyed(
+    inventory: &mut Inventory,
+    owner: &str,
+    validation: &Validation,
+    config: &Properties,
+) {
+    let listed = |what: &str, names: &[&str]| {
+        (!names.is_empty()).then(|| format!("{owner}: {what}: {}", names.join(", ")))
+    };
+    let left_out = validation.left_out(config);
+    inventory.notes.extend(listed("these settings have no effect here", &left_out));
+    let caveats = validation.caveats.iter().map(|caveat| format!("{owner}: {caveat}"));
+    inventory.notes.extend(caveats.clone());
+
+    // Any address leads to a simulated database, so a placeholder in one does no harm.
+    let is_unresolved = |name: &str, value: &str| {
+        has_placeholder(value) && !matches!(name, "connection.url" | "database.hostname")
+    };
+    let unobeyed =
+        config.iter().filter(|(name, value)| left_out.contains(&name.as_str()) || is_unresolved(name, value));
+    let deciding =
+        Vec::from_iter(unobeyed.map(|(name, _)| name.as_str()).filter(|name| !is_harmless(name, config)));
+
+    let sentences =
+        caveats.chain(listed("these settings can decide what is delivered, but were not obeyed", &deciding));
+    inventory.reservations.extend(sentences.map(|what| ReservationKind::SettingIgnored.because(what)));
+}
+
+impl ConnectDeployment {
+    /// Lists the documented differences from Kafka's workers that touch a bound of this run.
+    pub(super) fn known_differences(&self, record: &ConnectRecord) -> Vec<Reservation> {
+        let bounds = &self.connectors.expected;
+        let has_lost_coordinator = record.coordinator_losses > 0;
+        let has_moved_task = record.workers > 1 && record.connectors.iter().any(|it| it.longest_down_ns > 0);
+        let fences = self.settings.exactly_once == ExactlyOnce::Enabled;
+
+        let differences = [
+            (
+                has_lost_coordinator && bounds.iter().any(|it| it.twice_max.is_some()),
+                "twice_max: a worker without a coordinator stopped its tasks, which Kafka's does not always do",
+            ),
+            (
+                has_lost_coordinator && self.expected.iter().any(|it| it.rebalances_max.is_some()),
+                "rebalances_max: a worker that cannot read its configs stays in the group, where Kafka's leaves",
+            ),
+            (
+                fences && has_moved_task && bounds.iter().any(|it| it.failures_max.is_some()),
+                "failures_max: a new exactly-once task waits for a leader that is away, where Kafka's fails",
+            ),
+        ];
+        let met = differences.into_iter().filter(|(is_met, _)| *is_met);
+        met.map(|(_, what)| ReservationKind::KnownDifference.because(what.to_owned())).collect()
+    }
+}
