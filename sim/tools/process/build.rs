@@ -18,17 +18,18 @@ fn main() -> Result<(), Box<dyn Error>> {
     }
 
     // The library links against no libc, so that it loads under glibc even if Trial is built for musl. But
-    // glibc before 2.34 keeps `dlsym` and the semaphores in libraries that a program may not load. Empty
-    // stand-ins record the need for them; musl takes both names to mean itself.
+    // glibc before 2.34 keeps `dlsym`, semaphores and timers in libraries that a program may not load. Empty
+    // stand-ins record the need for them; musl takes these names to mean itself.
     let empty = out.join("empty.c");
     fs::write(&empty, "typedef int nothing;\n")?;
-    let needed = ["libdl.so.2", "libpthread.so.0"];
+    let needed = ["libdl.so.2", "libpthread.so.0", "librt.so.1"];
     for name in needed {
         run(compiler()?.arg(&empty).arg(format!("-Wl,-soname,{name}")).arg("-o").arg(out.join(name)))?;
     }
 
     run(compiler()?
-        .args(["preload/clock.c", "preload/calls.c", "-Wl,--no-as-needed"])
+        .args(["preload/clock.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"])
+        .arg("-Wl,--no-as-needed")
         .args(needed.map(|name| out.join(name)))
         .arg("-o")
         .arg(library))

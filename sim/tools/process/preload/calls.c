@@ -3,13 +3,12 @@
 
 #include "clock.h"
 
-#define EXPORT __attribute__((visibility("default")))
-
 enum { TIMER_ABSTIME = 1, THRD_TIMEDOUT = 4 };
 
 typedef struct { uint64_t bits[16]; } SignalSet;
 typedef struct { int fd; short events, revents; } PollFd;
 typedef struct { Timespec interval, value; } TimerSpec;
+typedef struct { Timeval interval, value; } TimerVal;
 
 extern int pthread_sigmask(int how, const SignalSet *set, SignalSet *old);
 EXPORT int ppoll(PollFd *fds, unsigned long count, const Timespec *timeout, const SignalSet *mask);
@@ -51,13 +50,31 @@ EXPORT long time(long *seconds) {
 /* C11 numbers its clocks from 1. */
 EXPORT int timespec_get(Timespec *time, int base) { return base > 0 && clock_gettime(base - 1, time) == 0 ? base : 0; }
 
-/* The kernel's timer is not sped up, but it must not be late by all that was skipped before. */
-EXPORT int timerfd_settime(int fd, int flags, const TimerSpec *timer, TimerSpec *old) {
-  if (!(flags & TIMER_ABSTIME) || !timer || !is_positive(&timer->value)) return REAL(timerfd_settime)(fd, flags, timer, old);
+/* The kernel's timers, which are not sped up */
 
-  int64_t deadline = to_nanos(&timer->value) - skipped();
-  TimerSpec real = {timer->interval, from_nanos(deadline > 0 ? deadline : 1)};
-  return REAL(timerfd_settime)(fd, flags, &real, old);
+EXPORT int timerfd_settime(int fd, int flags, const TimerSpec *timer, TimerSpec *old) {
+  if (!timer || !is_positive(&timer->value)) return REAL(timerfd_settime)(fd, flags, timer, old);
+
+  /* A deadline must not be late by all that was skipped before. */
+  int64_t value = to_nanos(&timer->value) - (flags & TIMER_ABSTIME ? skipped() : 0);
+  TimerSpec real = {timer->interval, from_nanos(value > 0 ? value : 1)};
+  int result = REAL(timerfd_settime)(fd, flags, &real, old);
+
+  if (raw_syscall(SYS_timerfd_gettime, fd, (long)&real, 0, 0, 0, 0) == 0) audit_kernel_timer(to_nanos(&real.value));
+  return result;
+}
+
+EXPORT unsigned alarm(unsigned seconds) {
+  audit_kernel_timer(seconds * SECOND);
+  return REAL(alarm)(seconds);
+}
+
+EXPORT int setitimer(int which, const TimerVal *timer, TimerVal *old) {
+  enum { ITIMER_REAL = 0 };
+  Timespec span = {0, 0};
+  if (which == ITIMER_REAL && timer) span = (Timespec){timer->value.seconds, timer->value.micros * MICROSECOND};
+  if (is_finite(&span)) audit_kernel_timer(to_nanos(&span));
+  return REAL(setitimer)(which, timer, old);
 }
 
 /* Waits for descriptors

@@ -5,7 +5,7 @@
 #define STORE(place, value) __atomic_store_n(&(place), value, __ATOMIC_RELEASE)
 #define SWAP(place, old, new) __sync_bool_compare_and_swap(&(place), old, new)
 
-/* These two and both layouts must match src/clock. */
+/* These two and the layouts must match src/clock. */
 #define SPEED_MAX 200
 #define SLOT_COUNT 256
 
@@ -14,6 +14,7 @@ typedef struct { uint8_t version; int64_t skipped[2]; } Page;
 
 /* `wake_by` is the end of the slice on the real monotonic clock, or 0 in a free slot. */
 typedef struct Slot { int64_t wake_by, deadline, thread; } Slot;
+typedef struct { Slot slots[SLOT_COUNT]; bool has_real_wait; } Table;
 
 /* Slices are short while Trial skips, and long otherwise, to save CPU. */
 #define SLICE_MIN_SKIPPING (500 * MICROSECOND)
@@ -23,14 +24,11 @@ typedef struct Slot { int64_t wake_by, deadline, thread; } Slot;
 /* A thread that is killed in a wait never frees its slot. */
 #define ABANDONED_AFTER (5 * SECOND)
 
-#define RTLD_NEXT ((void *)-1)
-extern void *dlsym(void *, const char *);
 extern void *dlvsym(void *, const char *, const char *) __attribute__((weak));
-extern char *dlerror(void);
 extern char *getenv(const char *);
 
 static const Page *page;
-static Slot *slots;
+static Table *table;
 static void *functions[REAL_COUNT];
 
 long raw_syscall(long number, long a, long b, long c, long d, long e, long f) {
@@ -46,16 +44,17 @@ long raw_syscall(long number, long a, long b, long c, long d, long e, long f) {
 #endif
 }
 
-void *real_function(int index) {
 #define AS_NAME(name) #name,
-  static const char *const names[] = {REAL_FUNCTIONS(AS_NAME)};
+const char *const real_names[REAL_COUNT] = {REAL_FUNCTIONS(AS_NAME)};
+
+void *real_function(int index) {
   void *function = LOAD(functions[index]);
   if (function) return function;
 
   /* Before glibc 2.36, dlsym finds the conditions of 2002, which have another layout. */
   bool has_old_version = index >= REAL_pthread_cond_signal && index <= REAL_pthread_cond_timedwait;
-  if (has_old_version && dlvsym) function = dlvsym(RTLD_NEXT, names[index], "GLIBC_2.3.2");
-  if (!function) function = dlsym(RTLD_NEXT, names[index]);
+  if (has_old_version && dlvsym) function = dlvsym(RTLD_NEXT, real_names[index], "GLIBC_2.3.2");
+  if (!function) function = dlsym(RTLD_NEXT, real_names[index]);
 
   STORE(functions[index], function);
   return function;
@@ -76,7 +75,7 @@ static void *map_file(const char *variable, long size, bool is_writable) {
 
 /* Also runs on first use, because the constructors of other libraries may read the clock before ours runs. */
 static void map_files(void) {
-  if (!LOAD(slots)) STORE(slots, map_file("TRIAL_CLOCK_WAITS", SLOT_COUNT * sizeof(Slot), true));
+  if (!LOAD(table)) STORE(table, map_file("TRIAL_CLOCK_WAITS", sizeof(Table), true));
   if (!LOAD(page)) STORE(page, map_file("TRIAL_CLOCK", sizeof(Page), false));
 }
 
@@ -145,8 +144,8 @@ static int64_t shortest_slice(int64_t now, int64_t total) {
 }
 
 static Slot *claim_slot(int64_t now) {
-  for (int index = 0; slots && index < SLOT_COUNT; index++) {
-    Slot *slot = &slots[index];
+  for (int index = 0; table && index < SLOT_COUNT; index++) {
+    Slot *slot = &table->slots[index];
     int64_t wake_by = LOAD(slot->wake_by);
     bool is_free = wake_by == 0 || now - wake_by > ABANDONED_AFTER;
     if (is_free && SWAP(slot->wake_by, wake_by, now)) {
@@ -161,8 +160,15 @@ bool next_slice(Wait *wait) {
   int64_t total = skipped();
   int64_t now = real_now(MONOTONIC);
   int64_t left = wait->deadline - total - now;
-  if (left <= 0 && wait->has_begun) return false;
-  wait->has_begun = true;
+  if (!wait->has_begun) {
+    wait->has_begun = true;
+    wait->began = now;
+    wait->length = left;
+    audit_start(wait);
+  } else if (left <= 0) {
+    audit_timeout(wait);
+    return false;
+  }
 
   int64_t slice = left / SPEED_MAX;
   int64_t shortest = shortest_slice(now, total);
@@ -193,4 +199,8 @@ int64_t time_left(const Wait *wait) {
 
 void end_wait(Wait *wait) {
   if (wait->slot) SWAP(wait->slot->wake_by, wait->wake_by, 0);
+}
+
+void report_real_wait(void) {
+  if (table) STORE(table->has_real_wait, true);
 }

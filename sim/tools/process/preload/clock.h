@@ -6,6 +6,8 @@
 #include <stdint.h>
 #include <sys/syscall.h>
 
+#define EXPORT __attribute__((visibility("default")))
+
 #define MICROSECOND 1000L
 #define MILLISECOND 1000000L
 #define SECOND 1000000000L
@@ -18,7 +20,7 @@ typedef struct { long seconds, micros; } Timeval;
 /* The functions of libc that wrappers call. */
 #define REAL_FUNCTIONS(X) \
   X(clock_gettime) X(clock_nanosleep) X(nanosleep) X(pthread_sigmask) X(sigtimedwait) X(timerfd_settime) \
-  X(poll) X(ppoll) X(select) X(pselect) X(epoll_pwait) \
+  X(poll) X(ppoll) X(select) X(pselect) X(epoll_pwait) X(alarm) X(setitimer) X(dlopen) \
   X(pthread_cond_signal) X(pthread_cond_broadcast) X(pthread_cond_timedwait) X(pthread_cond_clockwait) \
   X(cnd_signal) X(cnd_broadcast) X(cnd_timedwait) X(mtx_timedlock) X(sem_timedwait) X(sem_clockwait) \
   X(pthread_mutex_timedlock) X(pthread_mutex_clocklock) \
@@ -27,6 +29,11 @@ typedef struct { long seconds, micros; } Timeval;
 #define AS_INDEX(name) REAL_##name,
 enum { REAL_FUNCTIONS(AS_INDEX) REAL_COUNT };
 
+#define RTLD_NEXT ((void *)-1)
+extern void *dlsym(void *, const char *);
+extern char *dlerror(void);
+
+extern const char *const real_names[REAL_COUNT];
 void *real_function(int index);
 #define REAL(name) ((__typeof__(&name))real_function(REAL_##name))
 
@@ -45,6 +52,8 @@ static inline Timespec from_nanos(int64_t nanos) { return (Timespec){nanos / SEC
 typedef struct {
   int64_t deadline; /* on the shifted monotonic clock */
   int64_t wake_by;  /* the end of the slice, on the real monotonic clock */
+  int64_t began;    /* on the real monotonic clock */
+  int64_t length;   /* the time that was left then */
   Timespec slice;
   bool has_begun;
   struct Slot *slot;
@@ -58,6 +67,13 @@ bool next_slice(Wait *wait);
 Timespec slice_end(const Wait *wait, int clock);
 int64_t time_left(const Wait *wait);
 void end_wait(Wait *wait);
+
+/* Tells Trial that skips do not shorten some wait of this command. */
+void report_real_wait(void);
+/* These call it if they find such a wait. */
+void audit_start(const Wait *wait);
+void audit_timeout(const Wait *wait);
+void audit_kernel_timer(int64_t nanos);
 
 /* Declares a wait that ends with its scope. */
 #define WAIT __attribute__((cleanup(end_wait))) Wait

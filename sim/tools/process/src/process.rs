@@ -109,12 +109,17 @@ impl Process {
         self.output.bytes.load(Ordering::Relaxed)
     }
 
-    /// Tells whether the processes that do the work obey the [`SharedClock`]. Scans `/proc`.
+    /// Tells whether the processes that do the work can obey the [`SharedClock`]. Scans `/proc`.
     ///
     /// These are the processes with a TCP socket or, if there are none, those without children.
     pub fn follows_clock(&mut self) -> bool {
         self.exit().is_none()
             && self.waits.as_ref().is_some_and(|waits| clock::is_followed(&mut self.tree, waits))
+    }
+
+    /// Tells whether a thread was seen to wait for a time on the real clock, although it has the [`SharedClock`].
+    pub fn has_left_clock(&self) -> bool {
+        self.waits.as_ref().is_some_and(Waits::has_real_wait)
     }
 
     /// Lists the ports to which the tree has opened TCP connections since the last call. Always empty without `/proc`.

@@ -30,7 +30,8 @@ const SKIPPED_NANOS_MAX: i64 = 20 * 365 * 86_400 * 1_000_000_000;
 ///
 /// A preloaded library adds the skipped time to libc's clocks. It cuts each timed wait into slices of real time, and
 /// looks at the clock between them. This covers sleeps, `poll`, `select`, `epoll`, conditions, semaphores, locks,
-/// and futexes called through `syscall()`.
+/// and futexes called through `syscall()`. [`Process::has_left_clock`](crate::Process::has_left_clock) tells of waits that
+/// keep to the real clock nevertheless.
 ///
 /// # Limits
 ///

@@ -13,6 +13,8 @@ use super::file::SharedFile;
 /// The layout of `Slot` in `preload/clock.c`: `wake_by`, `deadline` and `thread`.
 const SLOT_BYTES: usize = 24;
 const SLOT_COUNT: usize = 256;
+/// The place of `has_real_wait` in `Table`.
+const FLAG_OFFSET: usize = SLOT_COUNT * SLOT_BYTES;
 
 /// A timer may fire this much before or after the end of a slice.
 const TIMER_SLACK_NANOS: i64 = 500_000;
@@ -40,12 +42,18 @@ pub(crate) enum Phase {
 
 impl Waits {
     pub(super) fn create(folder: &Path, skipped_nanos: Arc<AtomicI64>) -> io::Result<Waits> {
-        let buffer = vec![0; SLOT_COUNT * SLOT_BYTES];
+        let buffer = vec![0; FLAG_OFFSET + size_of::<i64>()];
         Ok(Waits { table: SharedFile::create(folder, "waits", &buffer)?, skipped_nanos, buffer })
     }
 
     pub(super) fn path(&self) -> &Path {
         self.table.path()
+    }
+
+    /// Returns true once `preload/audit.c` has found a wait that skips do not shorten.
+    pub(crate) fn has_real_wait(&self) -> bool {
+        let mut flag = [0];
+        self.table.file().read_exact_at(&mut flag, FLAG_OFFSET as u64).is_ok() && flag != [0]
     }
 
     /// Lists the waiting threads by id. A slot that changes meanwhile may be misread for this one call.

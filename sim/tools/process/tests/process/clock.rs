@@ -36,6 +36,38 @@ fn every_kind_of_wait_follows_the_skips() {
 }
 
 #[test]
+fn a_wait_either_follows_the_skips_or_is_reported() {
+    let (folder, mut clock) = clock();
+    let program = folder.path().join("deadline");
+    let libraries = tempfile::tempdir().unwrap();
+    compile("listener.c", &["-shared", "-fPIC"], &libraries.path().join("libbeside.so"));
+    let runpath = format!("-Wl,--enable-new-dtags,-rpath,{}", libraries.path().display());
+    compile("deadline.c", &["-ldl", &runpath], &program);
+
+    for (source, how, follows) in [
+        ("librt.so.1", "timeout", true),
+        ("librt.so.1", "deadline", true),
+        ("libc.so.6", "ticks", true),
+        ("libc.so.6", "schedule", true),
+        ("libc.so.6", "alarm", false),
+        ("libc.so.6", "timerfd", false),
+        ("real", "timeout", false),
+        ("real", "deadline", false),
+    ] {
+        let args = vec![source.into(), how.into()];
+        let launch = Launch { program: program.clone().into(), args, ..Launch::default() };
+        let mut process = Process::start(&keeper(), &launch, Some(&clock)).unwrap();
+        wait_until(|| {
+            clock.skip(Duration::from_secs(5));
+            process.exit().is_some() || process.has_left_clock()
+        });
+
+        assert_eq!(process.has_left_clock(), !follows, "{source} {how}");
+        assert!(!follows || process.exit() == Some(Exit::Code(0)), "{source} {how}");
+    }
+}
+
+#[test]
 fn a_paused_wait_catches_up() {
     let (_folder, mut clock) = clock();
     let mut process = Process::start(&keeper(), &shell("echo up; exec sleep 9999"), Some(&clock)).unwrap();
