@@ -9,7 +9,8 @@ use crate::run::{CaseFailure, CaseResult};
 
 impl TestRecord {
     /// Returns one case for each try. A test without a verdict gets an errored one too, so that it never looks green.
-    pub fn junit_cases(&self) -> Vec<JunitCase> {
+    /// A pass with reservations gets one that is skipped, or errored if `is_strict`.
+    pub fn junit_cases(&self, is_strict: bool) -> Vec<JunitCase> {
         let mut cases = Vec::new();
         let mut uses: SortedMap<String, u32> = SortedMap::new();
         for tried in &self.tries {
@@ -24,6 +25,13 @@ impl TestRecord {
         if self.verdict != TestVerdict::Pass && !is_red {
             let why = self.why.as_deref().unwrap_or("no verdict");
             cases.push(JunitCase::aborted("verdict".to_owned(), &self.app, "", why));
+        }
+        if let Some(reason) = self.reserved_pass() {
+            let result = match is_strict {
+                true => CaseResult::Aborted(reason),
+                false => CaseResult::Skipped { class: format!("trial.{}", self.app), wall_ns: 0, reason },
+            };
+            cases.push(JunitCase::new(self.app.clone(), "reservations".to_owned(), result));
         }
         cases
     }

@@ -32,21 +32,28 @@ impl TestRecord {
         tries.truncate(TRIES_MAX);
 
         let details = tries.iter().map(|tried| self.details(tried)).collect();
+        let reservations = Vec::from_iter(self.reservations.iter().map(|it| it.what.clone()));
         let sections = [
+            sentences("reservations", "Reservations", &reservations),
             sentences("checked", "What was checked", &self.checked),
             sentences("not-checked", "What was not checked", &self.not_checked),
             self.overview(&tries),
             Section::new("details", "Each try", details),
         ];
 
-        let mut out = page_start(&format!("{}: {}", self.app, self.verdict.word()), STYLE);
+        let mut out = page_start(&format!("{}: {}", self.app, self.badge()), STYLE);
         out += &self.header();
         out.extend(sections.iter().map(Section::to_html));
         out + PAGE_END
     }
 
+    fn badge(&self) -> &'static str {
+        if self.reserved_pass().is_some() { "pass, with reservations" } else { self.verdict.word() }
+    }
+
     fn header(&self) -> String {
         let (class, result) = match self.verdict {
+            TestVerdict::Pass if !self.reservations.is_empty() => ("unjudged", "It kept"),
             TestVerdict::Pass => ("pass", "It kept"),
             TestVerdict::Fail => ("fail", "It did not keep"),
             TestVerdict::Unjudged => ("unjudged", "There is no verdict on"),
@@ -61,7 +68,7 @@ impl TestRecord {
         format!(
             "<header>\n<h1>{} <span class=\"badge {class}\">{}</span></h1>\n{}{}</header>\n",
             esc(&self.app),
-            self.verdict.word(),
+            self.badge(),
             blocks_to_html(&blocks),
             strip([("real time", took.as_str()), ("commit", self.commit.as_str())]),
         )

@@ -20,6 +20,8 @@ pub struct TestRecord {
     pub promise: String,
     /// The verdict.
     pub verdict: TestVerdict,
+    /// The things that were asked for, but not tried or not judged. `--strict` accepts no pass that has any.
+    pub reservations: Vec<crate::Reservation>,
     /// The harm and its moment in the most telling failed try, or the reason why there is no verdict.
     pub why: Option<String>,
     /// That try's mistake and its usual fix, if the requests show it.
@@ -71,6 +73,9 @@ pub struct TryRecord {
     pub fix: Option<String>,
     /// The command that repeats the try.
     pub repeat: Option<String>,
+    /// Its share of [`TestRecord::reservations`].
+    #[serde(skip)]
+    pub reservations: Vec<crate::Reservation>,
     /// The number of inputs that were committed, or of ids that an application without input acknowledged.
     pub inputs: u64,
     /// The number of committed outputs.

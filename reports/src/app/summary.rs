@@ -13,7 +13,10 @@ impl TestRecord {
         let rows = self.rows();
         let width = rows.iter().map(|(label, _)| label.len()).fold("inspect".len(), usize::max);
 
-        let mut out = format!("{}: {} ({}), {}", self.app, self.verdict.word(), self.promise, self.extent());
+        let mut out = match self.reserved_pass() {
+            Some(verdict) => format!("{}: {verdict}", self.app),
+            None => format!("{}: {} ({}), {}", self.app, self.verdict.word(), self.promise, self.extent()),
+        };
         for (label, text) in rows {
             for (index, line) in text.lines().enumerate() {
                 let label = if index == 0 { label } else { "" };
@@ -24,7 +27,8 @@ impl TestRecord {
     }
 
     fn rows(&self) -> Vec<(&'static str, String)> {
-        let mut rows = Vec::new();
+        let kept = self.reserved_pass().map(|_| ("kept", format!("{}, {}", self.promise, self.extent())));
+        let mut rows = Vec::from_iter(kept);
         for (label, text) in [("WHY", &self.why), ("FIX", &self.fix), ("repeat", &self.repeat)] {
             rows.extend(text.clone().map(|text| (label, text)));
         }

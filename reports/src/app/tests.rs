@@ -72,7 +72,7 @@ fn unjudged() -> TestRecord {
 
 fn junit(record: &TestRecord) -> String {
     let mut document = Junit::default();
-    for case in record.junit_cases() {
+    for case in record.junit_cases(false) {
         document.add(&case, None).unwrap();
     }
     let mut xml = Vec::new();
@@ -179,4 +179,19 @@ fn the_page_escapes_all_text_and_opens_failed_tries() {
 
     let body = page.split_once("<main>\n").unwrap().1;
     expect_test::expect_file!["../../tests/golden/test.html"].assert_eq(body);
+}
+
+#[test]
+fn every_form_of_a_pass_shows_its_reservations() {
+    let reservation = crate::ReservationKind::FaultMissed.because("no fault struck in join".to_owned());
+    let record = TestRecord { reservations: vec![reservation], ..green() };
+
+    let first_line = "pipeline.py: pass, with reservations: no fault struck in join\n";
+    assert!(record.summary().starts_with(first_line), "{}", record.summary());
+    for form in [junit(&record), record.to_html()] {
+        assert!(
+            form.contains("pass, with reservations") && form.contains("no fault struck in join"),
+            "{form}"
+        );
+    }
 }

@@ -17,6 +17,13 @@ impl TestRecord {
         self.tries.get(self.leading?)
     }
 
+    /// Words a pass that has reservations: `pass, with reservations: ...`.
+    pub fn reserved_pass(&self) -> Option<String> {
+        let sentences = Vec::from_iter(self.reservations.iter().map(|it| &*it.what));
+        (self.verdict == TestVerdict::Pass && !sentences.is_empty())
+            .then(|| format!("pass, with reservations: {}", sentences.join("; ")))
+    }
+
     /// Lists the tries: the leading one, the other failed ones, then the rest.
     pub(super) fn worst_first(&self) -> Vec<&TryRecord> {
         let mut numbered: Vec<_> = self.tries.iter().enumerate().collect();

@@ -20,11 +20,11 @@ Examples:
   trial test --in in --out out --promise at-least-once -- java -jar app.jar
   trial test --in in --result ./ids.sh --reset ./empty.sh -- ./sink {bootstrap}
   trial test --in in --out out --schema order.avsc -- python pipeline.py
-  trial test mine.toml --junit out.xml                   the scenario's [[app]], for a CI server
+  trial test mine.toml --strict --junit out.xml          the scenario's [[app]], for a CI server
 
 The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE. In its arguments and in
 --env, {bootstrap}, {instance} and {dir} are replaced.
-Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input or no verdict.")]
+Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.")]
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers]
     pub scenario: Option<String>,
@@ -125,6 +125,9 @@ pub struct TestArgs {
     /// Also write the results as JUnit XML, with one test case per try.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
+    /// Exit with 2 if a pass has reservations, as when a fault never struck. Use this in CI.
+    #[arg(long)]
+    pub strict: bool,
     /// Print one JSON object (schema trial.test/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,

@@ -44,7 +44,10 @@ pub fn test(args: &TestArgs) -> Result<bool> {
     } else {
         say!("{}", record.summary());
     }
-    suite.end(&record)?;
+    suite.end(&record, args.strict)?;
+    if let Some(verdict) = record.reserved_pass().filter(|_| args.strict) {
+        bail!("--strict does not accept this verdict on {}: {verdict}", record.app);
+    }
 
     match (record.verdict, record.why.filter(|_| args.json)) {
         (TestVerdict::Pass, _) => Ok(true),

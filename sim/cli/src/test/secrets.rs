@@ -57,7 +57,8 @@ impl Secrets {
     /// Masks all texts of a record.
     pub fn hide_in(&self, record: &mut TestRecord) {
         let sentences = record.why.iter_mut().chain(&mut record.fix).chain(&mut record.checked);
-        for text in sentences.chain(&mut record.not_checked) {
+        let reservations = record.reservations.iter_mut().map(|it| &mut it.what);
+        for text in sentences.chain(&mut record.not_checked).chain(reservations) {
             *text = self.output(text);
         }
         for tried in &mut record.tries {

@@ -44,6 +44,7 @@ class Verdict:
     report: str | None
     wall_ns: int
     tries: list[Try]
+    reservations: list[dict[str, str]] | None = None
 
     @property
     def passed(self) -> bool:

@@ -31,7 +31,7 @@ impl Obstacle {
 /// The reason why a try ends early.
 #[derive(Debug)]
 pub(crate) enum Halt {
-    /// The user asked to stop.
+    /// The user asked to stop, or the sweep starts again on the real clock.
     Stopped,
     /// The try cannot go on.
     Blocked(Obstacle),

@@ -1,12 +1,12 @@
 //! Makes tries side by side, and passes their news to one thread.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use trial_reports::app::OutputLine;
 
-use crate::rig::{Oddity, Oversight};
+use crate::rig::{Brakes, Oddity, Oversight};
 
 const HEARTBEAT: Duration = Duration::from_millis(200);
 
@@ -19,11 +19,11 @@ pub(crate) enum News<T> {
     Heartbeat,
 }
 
-/// Runs jobs `0..count` on up to `threads` threads, and calls `hear` on this one. No job begins after `stop`.
+/// Runs jobs `0..count` on up to `threads` threads, and calls `hear` on this one. No job begins once the `brakes` are on.
 pub(crate) fn run<T: Send>(
     count: usize,
     threads: usize,
-    stop: &AtomicBool,
+    brakes: Brakes<'_>,
     job: &(dyn Fn(usize, Oversight<'_>) -> T + Sync),
     hear: &mut dyn FnMut(News<T>),
 ) {
@@ -39,8 +39,8 @@ pub(crate) fn run<T: Send>(
                 let notice =
                     |oddity, lines: &[OutputLine]| drop(sender.send(News::Oddity(oddity, lines.to_vec())));
                 let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-                for index in indexes.take_while(|index| *index < count && !stop.load(Ordering::Relaxed)) {
-                    drop(sender.send(News::Done(index, job(index, Oversight { stop, notice: &notice }))));
+                for index in indexes.take_while(|index| *index < count && !brakes.are_on()) {
+                    drop(sender.send(News::Done(index, job(index, Oversight { brakes, notice: &notice }))));
                 }
             });
         }

@@ -12,7 +12,7 @@ use crate::baseline::Baseline;
 use crate::input::{self, Prepared};
 use crate::obstacle::{Halt, LastLines, Obstacle};
 use crate::pool::{self, News};
-use crate::rig::{self, Oddity};
+use crate::rig::{self, Brakes, Oddity};
 use crate::tries::{self, Script, Try};
 use crate::verdict::{self, Coverage};
 use crate::{Progress, TestPlan};
@@ -26,7 +26,7 @@ const SLOW_JOBS_PER_CORE: usize = 16;
 struct Sweep<'a> {
     plan: &'a TestPlan,
     input: Vec<Prepared>,
-    stop: &'a AtomicBool,
+    brakes: Brakes<'a>,
     progress: &'a mut dyn FnMut(Progress<'_>),
     records: Vec<TryRecord>,
     /// The number of tries that were begun or planned, which numbers their recordings.
@@ -45,10 +45,12 @@ pub(crate) fn run(
     let prepare =
         |topic: &str| input::prepare(plan, topic, rig::partitions(plan, topic), rig::wall_clock_ms());
     let input = plan.input_topic.as_deref().map(prepare).transpose()?.unwrap_or_default();
+    let on_real_clock = TestPlan { speed: 1, ..plan.clone() };
+    let has_left_clock = AtomicBool::new(false);
     let mut sweep = Sweep {
         plan,
         input,
-        stop,
+        brakes: Brakes { stop, has_left_clock: &has_left_clock },
         progress,
         records: Vec::new(),
         numbered: 0,
@@ -57,25 +59,20 @@ pub(crate) fn run(
         oddities: SortedSet::new(),
     };
 
-    let (baseline, may_overlap) = match sweep.learn() {
-        Ok(learned) => learned,
-        Err(Halt::Blocked(obstacle)) => return Err(obstacle),
-        Err(Halt::Stopped) => return Ok(verdict::of(plan, sweep.records, None)),
-    };
-    let all = tries::all(plan, &baseline);
-    let selected = tries::select(all.clone(), &plan.selection)?;
-    sweep.total = Some(sweep.records.len() + selected.len());
-    sweep.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });
+    let judged = sweep.judge(Vec::new());
+    if !has_left_clock.swap(false, Ordering::Relaxed) {
+        return judged;
+    }
 
-    let is_whole = !stop.load(Ordering::Relaxed);
-    let coverage = Coverage {
-        baseline: &baseline,
-        left_out: all.len() - selected.len(),
-        oddities: &sweep.oddities,
-        blocked: sweep.blocked,
-        is_whole,
-    };
-    Ok(verdict::of(plan, sweep.records, Some(coverage)))
+    (sweep.progress)(Progress::Note(
+        "some waits of the application do not follow the skipped clock, so the test starts again on the real one; \
+         some tries take a minute or two",
+    ));
+    // Harmed records are a fact on any clock. A try that held or was stuck has to be made again.
+    let mut harmed = judged.map(|record| record.tries).unwrap_or_default();
+    harmed.retain(|tried| tried.outcome == TryOutcome::Harmed);
+    Sweep { plan: &on_real_clock, records: Vec::new(), total: None, oddities: SortedSet::new(), ..sweep }
+        .judge(harmed)
 }
 
 fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
@@ -85,6 +82,32 @@ fn jobs(plan: &TestPlan, baseline: &Baseline) -> usize {
 }
 
 impl Sweep<'_> {
+    /// Makes all tries, and sums them up together with `earlier` ones.
+    fn judge(&mut self, earlier: Vec<TryRecord>) -> Result<TestRecord, Obstacle> {
+        let plan = self.plan;
+        let learned = self.learn();
+        self.records.extend(earlier);
+        let (baseline, may_overlap) = match learned {
+            Ok(learned) => learned,
+            Err(Halt::Blocked(obstacle)) => return Err(obstacle),
+            Err(Halt::Stopped) => return Ok(verdict::of(plan, std::mem::take(&mut self.records), None)),
+        };
+
+        let all = tries::all(plan, &baseline);
+        let selected = tries::select(all.clone(), &plan.selection)?;
+        self.total = Some(self.records.len() + selected.len());
+        self.try_all(&selected, &baseline, if may_overlap { jobs(plan, &baseline) } else { 1 });
+
+        let coverage = Coverage {
+            baseline: &baseline,
+            left_out: all.len() - selected.len(),
+            oddities: &self.oddities,
+            blocked: self.blocked.take(),
+            is_whole: !self.brakes.are_on(),
+        };
+        Ok(verdict::of(plan, std::mem::take(&mut self.records), Some(coverage)))
+    }
+
     /// Makes the runs without faults. Also returns whether tries can run side by side.
     fn learn(&mut self) -> Result<(Baseline, bool), Halt> {
         let seed = self.plan.selection.seed;
@@ -195,7 +218,7 @@ impl Sweep<'_> {
             )
         };
 
-        pool::run(tries.len(), jobs, self.stop, &job, &mut |news| {
+        pool::run(tries.len(), jobs, self.brakes, &job, &mut |news| {
             match news {
                 News::Done(index, result) => take(self, index, result),
                 // Before the first run has ended, an obstacle may say the same.

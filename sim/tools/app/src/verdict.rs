@@ -2,6 +2,7 @@
 
 use trial_delivery::{Comparison, Expected, Promise};
 use trial_reports::app::{SCHEMA, TestRecord, TestVerdict, TryOutcome, TryRecord};
+use trial_reports::{Reservation, ReservationKind};
 use trial_sorted::SortedSet;
 use trial_text::format::{counted, listed};
 use trial_wire::ApiKey;
@@ -65,6 +66,7 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
     }
 
     if let Some(coverage) = coverage {
+        record.reservations = reservations(coverage.baseline, &tries);
         record.checked = checked(plan, coverage.baseline, &tries);
         record.not_checked = [limits(plan, coverage.baseline), gaps(&coverage, &tries)].concat();
     }
@@ -119,6 +121,32 @@ fn checked(plan: &TestPlan, baseline: &Baseline, tries: &[TryRecord]) -> Vec<Str
         checked.push("the order of each input key within an output partition".to_owned());
     }
     checked
+}
+
+fn reservations(baseline: &Baseline, tries: &[TryRecord]) -> Vec<Reservation> {
+    let mut all = Vec::new();
+    for reservation in tries.iter().flat_map(|it| &it.reservations) {
+        if !all.contains(reservation) {
+            all.push(reservation.clone());
+        }
+    }
+
+    // Tries of one name differ only in timing or seed, so one that struck is enough.
+    let has_struck =
+        |name: &String| tries.iter().any(|it| it.name == *name && it.outcome != TryOutcome::Missed);
+    let names = SortedSet::from_iter(tries.iter().map(|it| it.name.clone()));
+    let missed = Vec::from_iter(names.into_iter().filter(|name| !has_struck(name)));
+    if !missed.is_empty() {
+        all.push(ReservationKind::FaultMissed.because(format!("no fault struck in {}", listed(&missed, 6))));
+    }
+
+    if baseline.is_slow {
+        all.push(ReservationKind::NotJudged.because(format!(
+            "the application ran on the real clock, so timeouts of more than {} were not checked",
+            seconds(OUTAGE_MAX_SLOW)
+        )));
+    }
+    all
 }
 
 /// Lists what this way of testing cannot show.

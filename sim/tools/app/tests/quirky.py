@@ -1,10 +1,12 @@
 """Copies `in` to `out` at least once, with the quirk that its argument names."""
 
+import ctypes
 import json
 import os
 import signal
 import socket
 import sys
+import threading
 import time
 
 from confluent_kafka import Consumer, Producer
@@ -32,6 +34,17 @@ def outputs(record):
             return [record | {"at": time.time(), "by": os.environ["INSTANCE"]}]
 
 
+def watchdog() -> None:
+    """Wakes every five seconds, by a clock that no skip moves."""
+    libc = ctypes.CDLL("libc.so.6", os.RTLD_NOLOAD)
+    now = (ctypes.c_long * 2)()
+    while True:
+        libc.clock_gettime(time.CLOCK_MONOTONIC, now)
+        time.sleep(5 - (now[0] + now[1] / 1e9) % 5)
+
+
+if QUIRK == "own-clock":
+    threading.Thread(target=watchdog, daemon=True).start()
 if QUIRK == "ignores-sigterm":
     signal.signal(signal.SIGTERM, signal.SIG_IGN)
 if QUIRK == "fixed-port":

@@ -74,9 +74,9 @@ def test_a_filter_that_forgets_in_a_restart_is_red():
 
 
 def test_times_and_instance_numbers_in_outputs_are_no_harm():
-    result = verdict([*QUIRKY, "none"], only="kill-after:OffsetCommit", promise="exactly-once")
+    result = verdict([*QUIRKY, "none"], only="kill-after:OffsetCommit", promise="exactly-once", scenario=["--strict"])
 
-    assert result["verdict"] == "pass"
+    assert (result["code"], result["reservations"]) == (0, [])
     assert "that outputs have the same `amount` and `id` as without faults" in result["checked"]
 
 
@@ -97,6 +97,16 @@ def test_a_written_fault_that_never_fires_is_named(tmp_path):
 
     assert result["verdict"] == "pass"
     assert any("after EndTxn" in line and "never fired" in line for line in result["not_checked"])
+    assert (result["code"], [each["kind"] for each in result["reservations"]]) == (0, ["fault-missed"])
+
+
+def test_waits_that_do_not_follow_the_skips_lead_to_the_real_clock_and_fail_strict(tmp_path):
+    junit = tmp_path / "junit.xml"
+    result = verdict([*QUIRKY, "own-clock"], only="close-after", scenario=["--strict", "--junit", junit])
+
+    assert (result["code"], result["verdict"]) == (2, "pass")
+    assert "starts again on the real one" in result["stderr"]
+    assert '<error message="pass, with reservations: the application ran on the real clock' in junit.read_text()
 
 
 def test_ignoring_sigterm_is_told_once():

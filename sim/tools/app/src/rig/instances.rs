@@ -1,6 +1,7 @@
 //! Supervises the application's processes, and keeps each in step with its simulated host.
 
 use std::path::PathBuf;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use trial_node::{Span, Time};
@@ -177,6 +178,11 @@ impl Rig<'_> {
             }
 
             let Some(running) = &mut slot.running else { continue };
+            if running.process.has_left_clock() {
+                self.oversight.brakes.has_left_clock.store(true, Ordering::Relaxed);
+                return Err(Halt::Stopped);
+            }
+
             let exit = running.process.exit();
             let lines = running.process.take_lines();
             let is_flood = running.process.output_bytes() > FLOOD;

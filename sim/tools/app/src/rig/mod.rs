@@ -56,10 +56,25 @@ pub(crate) enum Oddity {
     Floods,
 }
 
+/// The flags that end all tries of a sweep.
+#[derive(Clone, Copy)]
+pub(crate) struct Brakes<'a> {
+    /// Set by the user.
+    pub stop: &'a AtomicBool,
+    /// Set by a try in which a wait of the application did not follow the skipped clock.
+    pub has_left_clock: &'a AtomicBool,
+}
+
+impl Brakes<'_> {
+    pub fn are_on(self) -> bool {
+        self.stop.load(Ordering::Relaxed) || self.has_left_clock.load(Ordering::Relaxed)
+    }
+}
+
 /// A try's link to the sweep.
 #[derive(Clone, Copy)]
 pub(crate) struct Oversight<'a> {
-    pub stop: &'a AtomicBool,
+    pub brakes: Brakes<'a>,
     pub notice: &'a (dyn Fn(Oddity, &[OutputLine]) + Sync),
 }
 
@@ -289,7 +304,7 @@ impl<'a> Rig<'a> {
 
     /// Lets a little time pass, for all parts.
     pub fn tick(&mut self) -> Result<(), Halt> {
-        if self.oversight.stop.load(Ordering::Relaxed) {
+        if self.oversight.brakes.are_on() {
             return Err(Halt::Stopped);
         }
 
