@@ -4,8 +4,16 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 
 /** An input, such as {"id": 7, "amount": 5}. */
-record Payment(long id, long amount) {
+final class Payment {
     private static final JsonFactory JSON = new JsonFactory();
+
+    final long id;
+    final long amount;
+
+    private Payment(long id, long amount) {
+        this.id = id;
+        this.amount = amount;
+    }
 
     static Payment parse(String text) {
         try (JsonParser parser = JSON.createParser(text)) {

@@ -41,7 +41,7 @@ public final class RunningTotal implements ConsumerRebalanceListener {
     }
 
     public static void main(String[] arguments) {
-        mistake = Mistake.parse(arguments, "keep-totals", "totals-in-memory", "no-fencing");
+        mistake = Mistake.parse(arguments, "keep-totals", "totals-in-memory", "no-fencing", "redo-commit");
         String servers = System.getenv("KAFKA_BOOTSTRAP_SERVERS");
         Object instance = mistake.equals("no-fencing") ? UUID.randomUUID() : System.getenv().getOrDefault("INSTANCE", "0");
         Map<String, Object> producerConfig = Map.of("bootstrap.servers", servers, "transactional.id", GROUP + "-" + instance);
@@ -80,7 +80,7 @@ public final class RunningTotal implements ConsumerRebalanceListener {
             producer.beginTransaction();
             try {
                 write(batch);
-                retry(producer::commitTransaction);
+                commit(batch);
             } catch (ProducerFencedException fenced) {
                 throw fenced;
             } catch (KafkaException error) {
@@ -99,8 +99,8 @@ public final class RunningTotal implements ConsumerRebalanceListener {
 
             for (ConsumerRecord<String, String> record : batch.records(partition)) {
                 Payment payment = Payment.parse(record.value());
-                long total = totals.merge(partition, payment.amount(), Long::sum);
-                String output = "{\"id\": " + payment.id() + ", \"total\": " + total + "}";
+                long total = totals.merge(partition, payment.amount, Long::sum);
+                String output = "{\"id\": " + payment.id + ", \"total\": " + total + "}";
 
                 producer.send(new ProducerRecord<>("out", record.key(), output));
                 offsets.put(partition, new OffsetAndMetadata(record.offset() + 1, record.leaderEpoch(), Long.toString(total)));
@@ -114,6 +114,19 @@ public final class RunningTotal implements ConsumerRebalanceListener {
         // With the member's id and generation, the group refuses the offsets if the partitions have moved to another member.
         var membership = mistake.equals("no-fencing") ? new ConsumerGroupMetadata(GROUP) : consumer.groupMetadata();
         producer.sendOffsetsToTransaction(offsets, membership);
+    }
+
+    private void commit(ConsumerRecords<String, String> batch) {
+        try {
+            producer.commitTransaction();
+        } catch (TimeoutException unknown) {
+            retry(producer::commitTransaction);
+            if (mistake.equals("redo-commit")) {
+                producer.beginTransaction();
+                write(batch);
+                retry(producer::commitTransaction);
+            }
+        }
     }
 
     private long committedTotal(TopicPartition partition) {

@@ -34,7 +34,7 @@ public final class StreamsSum {
         StreamsBuilder builder = new StreamsBuilder();
         builder.stream("in", Consumed.with(Serdes.String(), Serdes.String()))
                 .groupByKey()
-                .aggregate(() -> 0L, (key, value, sum) -> sum + Payment.parse(value).amount(), store)
+                .aggregate(() -> 0L, (key, value, sum) -> sum + Payment.parse(value).amount, store)
                 .toStream()
                 .mapValues(sum -> "{\"sum\": " + sum + "}")
                 .to("out", Produced.with(Serdes.String(), Serdes.String()));
