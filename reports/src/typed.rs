@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{CauseKind, Pending, Property};
 use trial_sorted::SortedMap;
 
-use crate::{GroupFigures, RunRecord, ViolationRecord};
+use crate::{GroupFigures, RunRecord, ViolationRecord, Work};
 
 /// The figure that an expectation puts a bound on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,6 +99,10 @@ pub struct TypedFacts {
     subjects: Vec<Subject>,
     slowest_writes_ns: SortedMap<String, u64>,
     #[serde(default)]
+    acked_by_topic: SortedMap<String, u64>,
+    #[serde(default)]
+    work: SortedMap<String, Vec<Work>>,
+    #[serde(default)]
     clusters: Vec<TypedFacts>,
 }
 
@@ -108,6 +112,8 @@ impl RunRecord {
         TypedFacts {
             violations: self.violations.iter().map(|violation| violation.facts.clone()).collect(),
             slowest_writes_ns: self.slowest_writes_ns.clone(),
+            acked_by_topic: self.acked_by_topic.clone(),
+            work: self.services.0.iter().map(|service| (service.key.clone(), service.work.clone())).collect(),
             clusters: self.clusters.iter().map(|cluster| cluster.record.typed_facts()).collect(),
             subjects: self.expectations.iter().map(|expectation| expectation.subject.clone()).collect(),
         }
@@ -123,6 +129,10 @@ impl RunRecord {
             expectation.subject.clone_from(subject);
         }
         self.slowest_writes_ns.clone_from(&typed.slowest_writes_ns);
+        self.acked_by_topic.clone_from(&typed.acked_by_topic);
+        for service in &mut self.services.0 {
+            service.work = typed.work.get(&service.key).cloned().unwrap_or_default();
+        }
         for (cluster, typed) in self.clusters.iter_mut().zip(&typed.clusters) {
             cluster.record = std::mem::take(&mut cluster.record).with_typed_facts(typed);
         }

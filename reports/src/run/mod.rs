@@ -27,6 +27,7 @@ mod verdict;
 mod violations;
 mod whole;
 mod why;
+mod work;
 mod write;
 
 pub use alerts::{AlertRecord, Alerts, Firing};
@@ -49,4 +50,5 @@ pub use trouble::*;
 pub use verdict::Caveat;
 pub use violations::ViolationGroup;
 pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame};
+pub use work::Work;
 pub use write::{to_json, write};

@@ -70,6 +70,9 @@ pub struct RunRecord {
     pub sent_records: u64,
     /// Records acknowledged.
     pub acked_records: u64,
+    /// The same by topic, in the record of one cluster. The JSON form leaves it out.
+    #[serde(skip)]
+    pub acked_by_topic: SortedMap<String, u64>,
     /// Records that producers gave up on.
     pub failed_records: u64,
     /// Failed records, by Kafka error name.
@@ -107,6 +110,9 @@ pub struct RunRecord {
     /// The periods in which a producer's `send()` blocked, so that later records were overdue.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocked_sends: Vec<crate::ClientPeriod>,
+    /// The parts of those periods in which the producer reported that `buffer.memory` was used up.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub full_buffers: Vec<crate::ClientPeriod>,
     /// The consumer groups.
     #[serde(default)]
     pub groups: Vec<GroupFigures>,

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::RunRecord;
 use crate::draw::TimeAxis;
 use crate::layout::{Section, Summary};
+use crate::{RunRecord, Work};
 
 /// Shows a service's figures to people.
 pub trait Presentation: fmt::Debug + Send + Sync {
@@ -23,6 +23,11 @@ pub trait Presentation: fmt::Debug + Send + Sync {
     /// Adds lines to the summary that a run prints.
     fn summarize(&self, summary: &mut Summary);
 
+    /// Lists the work behind these figures. A changed run with less of it proves nothing.
+    fn work(&self) -> Vec<Work> {
+        Vec::new()
+    }
+
     /// Returns sections for the report's page. Charts over the `run` share its `time` axis.
     fn sections(&self, _run: &RunRecord, _time: TimeAxis) -> Vec<Section> {
         Vec::new()
@@ -32,8 +37,10 @@ pub trait Presentation: fmt::Debug + Send + Sync {
 /// The figures of one service. This crate knows no service, so it keeps them as JSON.
 #[derive(Clone, Debug)]
 pub struct ServiceRecord {
-    key: String,
+    pub(crate) key: String,
     json: Json,
+    /// Travels in [`crate::TypedFacts`].
+    pub(crate) work: Vec<Work>,
     /// Lost in the JSON form. Reports are written by the process that made the run.
     presentation: Option<Arc<dyn Presentation>>,
 }
@@ -48,6 +55,7 @@ impl ServiceRecord {
         ServiceRecord {
             key: key.to_owned(),
             json: json.expect("figures are plain data"),
+            work: figures.work(),
             presentation: Some(Arc::new(figures)),
         }
     }
@@ -74,6 +82,11 @@ impl ServiceRecords {
         self.0.iter().find(|record| record.key == key)
     }
 
+    /// Lists the work of one cluster's services, each figure with its service's key.
+    pub fn work(&self) -> impl Iterator<Item = (&str, &Work)> {
+        self.0.iter().flat_map(|record| record.work.iter().map(|work| (&*record.key, work)))
+    }
+
     /// Adds the figures of another cluster. Lists under the same key are joined; of other figures, the first stay.
     /// They bring no presentation, because each cluster shows its own.
     pub(crate) fn join(&mut self, other: &ServiceRecords) {
@@ -81,9 +94,12 @@ impl ServiceRecords {
             match (self.0.iter_mut().find(|own| own.key == *key).map(|own| &mut own.json), json) {
                 (Some(Json::List(own)), Json::List(more)) => own.extend_from_slice(more),
                 (Some(_), _) => {}
-                (None, _) => {
-                    self.0.push(ServiceRecord { key: key.clone(), json: json.clone(), presentation: None })
-                }
+                (None, _) => self.0.push(ServiceRecord {
+                    key: key.clone(),
+                    json: json.clone(),
+                    work: Vec::new(),
+                    presentation: None,
+                }),
             }
         }
     }
@@ -103,7 +119,9 @@ impl<'de> Deserialize<'de> for ServiceRecords {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<ServiceRecords, D::Error> {
         let fields = Fields::deserialize(deserializer)?.0.into_iter();
         Ok(ServiceRecords(
-            fields.map(|(key, json)| ServiceRecord { key, json, presentation: None }).collect(),
+            fields
+                .map(|(key, json)| ServiceRecord { key, json, work: Vec::new(), presentation: None })
+                .collect(),
         ))
     }
 }

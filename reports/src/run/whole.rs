@@ -122,6 +122,7 @@ impl RunRecord {
         self.mishandled.extend_from_slice(&own.mishandled);
         self.accounts.extend_from_slice(&own.accounts);
         self.blocked_sends.extend_from_slice(&own.blocked_sends);
+        self.full_buffers.extend_from_slice(&own.full_buffers);
         self.groups.extend_from_slice(&own.groups);
         self.fenced.extend_from_slice(&own.fenced);
         self.restarts.extend_from_slice(&own.restarts);

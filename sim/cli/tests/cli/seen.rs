@@ -148,7 +148,7 @@ fn a_fault_that_prolongs_an_outage_is_a_step() {
     let faults = r#"fault = [{ at = "10s", kill = ["broker-1", "broker-2"], for = "15s" }, { at = "22s", kill = "broker-3", for = "9s" }]"#;
     let chain = Case::new("prolonged", &format!("{THREE_COPIES}{faults}")).first("--outage");
     assert_eq!(chain.faults, [1], "{chain}");
-    tells(&chain, "It went on because at 22 s");
+    tells(&chain, "While it lasted, at 22 s");
     assert!(!blames(&chain, "min.insync.replicas"), "{chain}");
 }
 
@@ -219,6 +219,15 @@ workload = [{ kind = "produce", topic = "events", rate = "20/s", value_bytes = 5
 fault = [{ at = "6s", link_delay = { on = { around = "broker-3" }, add = "2ms" }, for = "2s" }]"#;
     let chain = Case::new("too-large", scenario).first("");
     assert!(chain.faults.is_empty() && chain.decided.iter().any(|it| it.name == "batch.size"), "{chain:#?}");
+}
+
+#[test]
+fn a_send_that_waits_for_metadata_does_not_blame_the_buffer() {
+    let listed = trial_in(&folder("seen-list")).args(["list", "power-loss-of-all"]).output().unwrap();
+    let (_, record) = Case::new("late-send", &text(&listed.stdout)).run("--no-reruns");
+
+    assert!(!record.blocked_sends.is_empty() && record.full_buffers.is_empty());
+    assert!(record.outages.iter().flat_map(|it| &it.reasons).all(|it| it.kind != ReasonKind::BufferFull));
 }
 
 #[test]

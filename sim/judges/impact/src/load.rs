@@ -34,6 +34,8 @@ pub(crate) struct Acks {
     pub(crate) last_failure: Time,
     /// The highest latency, in ns.
     slowest: u64,
+    /// The number of acknowledged records.
+    pub(crate) records: u64,
     /// The producers that ever waited longer than [`GAP_MIN`].
     pub(crate) kept_waiting: SortedSet<HostId>,
 }
@@ -171,6 +173,7 @@ impl LoadFigures {
 
                 let earliest = self.awake(host, earliest);
                 let acks = self.acks_of(tp);
+                acks.records += sequences.len() as u64;
                 acks.slowest = acks.slowest.max(slowest);
                 acks.waited_by(host, at.since(earliest)).add(at, earliest);
             }

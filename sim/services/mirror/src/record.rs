@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
 use trial_reports::draw::{TimeAxis, lag_chart};
 use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord};
+use trial_reports::{Presentation, RunRecord, Work};
 use trial_text::format::{count, counted, span};
 
 /// The most points of a series. A longer run gets coarser ones.
@@ -199,6 +199,17 @@ impl MirrorRecord {
 }
 
 impl Presentation for MirrorRecords {
+    fn work(&self) -> Vec<Work> {
+        let mut work = Vec::new();
+        for MirrorRecord { from, to, total, topics, .. } in &self.0 {
+            work.push(Work::Surplus { cluster: Some(to.clone()), count: total.duplicates });
+            for TopicRecord { topic, figures, .. } in topics {
+                work.push(Work::done(&format!("{topic} from {from} to {to}"), figures.copied));
+            }
+        }
+        work
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.each("mirror", self.0.iter().map(MirrorRecord::in_words));
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, draw::TimeAxis};
+use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
 use trial_text::format::{bytes, counted};
 
 use crate::table::ExpectedStore;
@@ -71,6 +71,10 @@ impl StoreRecord {
 }
 
 impl Presentation for StoreRecord {
+    fn work(&self) -> Vec<Work> {
+        Vec::from_iter(Work::active("uploaded", self.uploaded))
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.line("object store", self.of_segments());
         summary.line("its requests", self.of_requests());

@@ -7,10 +7,11 @@ use trial_sorted::Sort;
 
 use super::causes::Investigation;
 use super::cost::costs;
-use super::harm::{Effect, Harm, new_violations, shirks};
+use super::harm::{Effect, Harm, new_violations};
 use super::lab::{Lab, Outcome, World};
 use super::luck::{BATCH, Family, chance};
 use super::suspect::{Change, Standing};
+use super::work::shirks;
 
 const CURES_MAX: usize = 3;
 /// The number of runs in which a cure is tried, if the limit allows, and the least that is worth reporting.
@@ -254,7 +255,7 @@ impl<'a> Search<'a> {
             && after.violations.iter().all(|it| it.cause.is_some());
         let is_sound =
             !self.harm.breaks_otherwise(before, after) && new_violations(before, after).next().is_none();
-        self.harm.size(after) <= size_max && (is_price || is_sound)
+        self.harm.size(after) <= size_max && !self.harm.keeps_red(after) && (is_price || is_sound)
     }
 
     fn describe(&self, change: Change, runs: &[Rc<RunRecord>]) -> Cure {
@@ -306,7 +307,7 @@ fn touches_all_of(edit: &RunEdit, other: &RunEdit) -> bool {
         && other.mend.iter().all(|it| edit.mend.contains(it))
 }
 
-/// Warns that the command of a cure ends red, if it does.
+/// Warns that the command of a cure ends red for another reason, if it does.
 fn still_red(cured: &RunRecord) -> String {
     let violated = cured.violations.iter().find(|it| !it.expected).map(|it| &*it.property);
     let unmet = cured.expectations.iter().find(|it| !it.met);

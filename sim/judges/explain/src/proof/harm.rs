@@ -5,14 +5,12 @@ use trial_node::{Property, Symptom};
 use trial_reports::{Chain, Expectation, Outage, OutageKind, RunRecord, Subject, Trouble, ViolationRecord};
 use trial_text::format::{counted, span};
 
+use super::work::shirks;
+
 /// Two periods are about the same time if no more than this lies between them, in ns.
 const NEAR_NS: u64 = 1_000_000_000;
-/// The time by which a changed run may be late with its first acknowledgement, in ns.
-const START_SLACK_NS: u64 = 2_000_000_000;
 /// A harm is all but gone if it has shrunk to this part.
 const TRACE_SHARE: u64 = 10;
-/// A run that acknowledges less than this part of another's records has not done the same work.
-const WORK_SHARE: u64 = 4;
 
 /// The harm of one chain.
 pub(super) struct Harm<'a> {
@@ -95,10 +93,9 @@ impl<'a> Harm<'a> {
 
     /// Returns true if acknowledged records are gone.
     pub(super) fn is_loss(&self) -> bool {
-        let is_sign = |property: Property| LOSS.contains(&property) && !property.is_about_recovery();
         self.trouble == Trouble::Lost
             || self.subject() == Some(&Subject::Lost)
-            || (self.original.lost_records > 0 && self.violated().any(is_sign))
+            || (self.original.lost_records > 0 && self.violated().any(is_sign_of_loss))
     }
 
     /// Returns true if the harm fails a run, or would unless the scenario expected it.
@@ -202,6 +199,21 @@ impl<'a> Harm<'a> {
             || (after.lost_records > 0 && before.lost_records == 0)
     }
 
+    /// Returns true if a run fails for this harm's reason, even if another check reports it.
+    pub(super) fn keeps_red(&self, run: &RunRecord) -> bool {
+        let is_unfinished = |it: &ViolationRecord| it.is_about_recovery() || it.facts.pending.is_some();
+        let mut own = self.original.violations.iter().filter(|it| self.properties.contains(&it.property));
+        let is_about_progress = self.is_about_availability() || own.any(is_unfinished);
+
+        let is_same = |it: &ViolationRecord| {
+            self.properties.contains(&it.property)
+                || (is_about_progress && is_unfinished(it))
+                || (self.is_loss() && it.kafka_property().is_some_and(is_sign_of_loss))
+        };
+        run.violations.iter().any(|it| !it.expected && is_same(it))
+            || run.expectations.iter().any(|it| !it.met && self.properties.contains(&it.what))
+    }
+
     /// Describes a size, or returns `None` for a harm that has none.
     pub(super) fn amount(&self, size: u64) -> Option<String> {
         let has_count = self.is_loss() || !self.is_verdict() || self.size(self.original) > 1;
@@ -251,6 +263,10 @@ impl<'a> Harm<'a> {
         let periods = periods.filter(|period| !self.is_local || is_near(period));
         periods.map(|(from, to)| to.saturating_sub(from)).max().unwrap_or(0)
     }
+}
+
+fn is_sign_of_loss(property: Property) -> bool {
+    LOSS.contains(&property) && !property.is_about_recovery()
 }
 
 fn symptom(violation: &ViolationRecord) -> Option<Symptom> {
@@ -321,29 +337,6 @@ fn figure(expectation: &Expectation, run: &RunRecord) -> u64 {
 
 fn without_outcome(run: &RunRecord) -> u64 {
     run.sent_records.saturating_sub(run.acked_records + run.failed_records)
-}
-
-/// Returns true if a run does not do the work of another: a cluster that takes no records loses none.
-pub(super) fn shirks(before: &RunRecord, after: &RunRecord) -> bool {
-    let acked = |run: &RunRecord| run.acked_records + run.outside.as_ref().map_or(0, |it| it.acked_records);
-    let has_less_load = after.scheduled_records * 2 < before.scheduled_records;
-
-    // An application that is stuck may send the same records again and again.
-    let work = if before.scheduled_records > 0 {
-        acked(before).min(before.scheduled_records)
-    } else {
-        acked(before)
-    };
-    (acked(after) * WORK_SHARE < work && !has_less_load) || starts_late(before, after)
-}
-
-/// Returns true if the load gets going later, so that the faults meet another situation.
-fn starts_late(before: &RunRecord, after: &RunRecord) -> bool {
-    let first_ns = |run: &RunRecord| {
-        Some(run.series.acked.iter().position(|acked| *acked > 0)? as u64 * run.series.interval_ns)
-    };
-    let slack_ns = START_SLACK_NS + before.series.interval_ns.max(after.series.interval_ns);
-    first_ns(before).zip(first_ns(after)).is_some_and(|(was, is)| is > was + slack_ns)
 }
 
 /// Returns true if producers or consumers now wait so much longer that a wait of `size_ns` has only moved, or if

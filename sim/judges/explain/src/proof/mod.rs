@@ -23,6 +23,7 @@ mod suspect;
 #[cfg(test)]
 mod tests;
 mod verdict;
+mod work;
 
 use trial_reports::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;

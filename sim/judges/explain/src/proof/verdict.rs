@@ -174,7 +174,7 @@ impl Investigation<'_> {
         let open = linked.filter_map(|Tested { suspect, screening, was_doubted, .. }| {
             let state = match screening.as_ref().map(|it| it.effect) {
                 Some(Effect::Stays) => return None,
-                Some(Effect::Unclear) => "Without it, the run goes wrong in another way.",
+                Some(Effect::Unclear) => "Without it, the run does less work or goes wrong in another way.",
                 Some(_) if *was_doubted => "This run is better without it, but that may be luck.",
                 _ => "It was not fully tested.",
             };

@@ -17,7 +17,7 @@ impl Inquiry<'_> {
         (from, to): (Time, Time),
     ) -> bool {
         let facts = self.facts;
-        let blocked = facts.record.blocked_sends.iter().find_map(|period| {
+        let blocked = facts.record.full_buffers.iter().find_map(|period| {
             let host = facts.host_named(&period.host).filter(|host| client.is_none_or(|it| it == *host))?;
             let shared = Time(period.to_ns).min(to).since(Time(period.from_ns).max(from));
             (shared.times(2) > to.since(from)).then_some((host, Time(period.from_ns)))

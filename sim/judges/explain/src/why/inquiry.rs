@@ -51,10 +51,11 @@ impl<'a> Inquiry<'a> {
         self.say(event.at, format!("at {}, {}", when(event.at), self.roster.describe(event)));
     }
 
-    /// Adds a sentence with its cause, or admits that none was recorded.
+    /// Adds a sentence with its suspect, or admits that none was recorded. A suspect only fits in time and place, so
+    /// the sentence does not call it the cause.
     pub(super) fn because(&mut self, at: Time, effect: &str, cause: Option<String>) {
         match cause {
-            Some(cause) => self.say(at, format!("{effect}, because {cause}")),
+            Some(cause) => self.say(at, format!("{effect}; the suspect: {cause}")),
             None if self.blames_kafka() => self.say(at, effect),
             None => self.dead_end(at, &format!("{effect}; no recorded fault explains that")),
         }

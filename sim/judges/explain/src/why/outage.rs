@@ -79,7 +79,7 @@ impl Inquiry<'_> {
 
         self.cite(&|it| outage.faults.contains(&it.span));
         for fault in roster.faults.iter().filter(|it| outage.faults.contains(&it.span)).take(PHASES_MAX) {
-            let lead = if self.is_in_time(fault.from) { "" } else { "it went on because " };
+            let lead = if self.is_in_time(fault.from) { "" } else { "while it lasted, " };
             self.say(fault.from, format!("{lead}{}", fault.told()));
         }
     }

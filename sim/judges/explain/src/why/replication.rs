@@ -75,7 +75,7 @@ impl Inquiry<'_> {
             self.say(
                 back,
                 format!(
-                    "writes to {own} queued behind those to {tp} on the connection to {}",
+                    "writes to {own} may have queued behind those to {tp} on a connection to {}",
                     roster.host(leader)
                 ),
             );
@@ -148,7 +148,7 @@ impl Inquiry<'_> {
         let facts = self.facts;
         let timeout = |name| Span::from_millis(1).times(facts.number(partition, name, at));
         if !new.replicas.contains(&broker) {
-            self.because(at, effect, Some("a reassignment removed its replica".to_owned()));
+            self.say(at, format!("{effect}, because a reassignment removed its replica"));
         } else if let Some(fenced) = facts.fencing(broker, at) {
             self.silence(broker, fenced, timeout("broker.session.timeout.ms"), (at, effect));
         } else {

@@ -216,9 +216,9 @@ fn a_loss_leads_to_acks_and_the_crash() {
 
     expect![[r#"
         orders-0 lost 1 acknowledged record. A guess, not proved: it happened because acks=1 did not wait for a copy on broker-2, which took over as leader, after broker-1 was killed at 10.002 s (fault 1).
-          broker-2 never copied offset 0, which broker-1 appended at 10 s, because broker-1 was killed at 10.002 s (fault 1).
+          broker-2 never copied offset 0, which broker-1 appended at 10 s; the suspect: broker-1 was killed at 10.002 s (fault 1).
           The record at orders-0 offset 0 went to broker-1 and counted as written at 10.001 s; acks=1 waits for no follower.
-          broker-1 stopped leading orders-0 at 12 s, because broker-1 was killed at 10.002 s (fault 1).
+          broker-1 stopped leading orders-0 at 12 s; the suspect: broker-1 was killed at 10.002 s (fault 1).
           At 12 s, broker-2 began to lead orders-0 in epoch 1 at offset 0.
     "#]].assert_eq(&run.story());
     let [chain] = &run.chains()[..] else { panic!("one harm has one chain") };
@@ -235,7 +235,7 @@ fn a_duplicate_leads_to_the_retry() {
     expect![[r#"
         The record at orders-0 offset 0 was written twice. A guess, not proved: it happened because enable.idempotence=false kept the broker from recognizing a retry, after broker-1 was paused at 10.001 s (fault 1).
           At 10 s, broker-1 appended offset 0 to orders-0.
-          The request that produce-0 sent to broker-1 at 9.999 s was given up without an answer at 14 s, because broker-1 was paused at 10.001 s (fault 1).
+          The request that produce-0 sent to broker-1 at 9.999 s was given up without an answer at 14 s; the suspect: broker-1 was paused at 10.001 s (fault 1).
           The producer sent the batch again, and broker-1 appended it at 15.1 s as offset 1.
     "#]].assert_eq(&run.story());
 }

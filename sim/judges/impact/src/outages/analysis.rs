@@ -27,8 +27,8 @@ pub(super) struct Analysis<'a> {
     /// The whole run.
     pub run: Period,
     pub quorum: Vec<Explanation>,
-    /// For each leader, the periods in which it held Produce requests for a follower that was gone.
-    pub held_requests: SortedMap<HostId, Vec<Explanation>>,
+    /// For each producer and leader, the periods in which Produce requests were held for a follower that was gone.
+    pub held_requests: SortedMap<(HostId, HostId), Vec<Explanation>>,
     /// For each producer, the periods in which one partition's records filled its buffer.
     pub backlogs: SortedMap<HostId, Vec<Backlog>>,
     pub partitions: SortedMap<TopicPartition, Vec<Explanation>>,

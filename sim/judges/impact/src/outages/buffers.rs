@@ -1,14 +1,18 @@
 //! Explains why healthy partitions get no writes: all partitions share a producer's buffer, so records that one
 //! of them does not take make `send()` block for the others.
 
-use trial_node::TopicPartition;
+use trial_node::{Span, Time, TopicPartition};
 use trial_reports::ReasonKind;
 use trial_sorted::SortedMap;
 use trial_world::HostId;
 
+use super::Host;
 use super::analysis::Analysis;
 use super::explanation::Explanation;
 use super::period::Period;
+
+/// The time after one report of a full buffer in which a producer makes no other.
+const REPORT_PAUSE: Span = Span::from_secs(1);
 
 /// A period in which a producer's `send()` blocked, and the partition whose outage had filled its buffer.
 pub(super) struct Backlog {
@@ -17,13 +21,23 @@ pub(super) struct Backlog {
     faults: Vec<usize>,
 }
 
+impl Host {
+    /// Narrows the periods in which `send()` blocked to those with a full buffer. It also blocks for lack of metadata.
+    pub(super) fn full_buffers(&self, blocked: &[(Time, Time)]) -> impl Iterator<Item = Period> {
+        blocked.iter().filter_map(|&(from, to)| {
+            let index = self.buffer_refusals.partition_point(|at| *at + REPORT_PAUSE <= from);
+            let first = self.buffer_refusals.get(index).filter(|at| **at < to)?;
+            Some(Period::new(from.max(*first), to))
+        })
+    }
+}
+
 impl Analysis<'_> {
     pub(super) fn find_backlogs(&self) -> SortedMap<HostId, Vec<Backlog>> {
         let mut backlogs: SortedMap<HostId, Vec<Backlog>> = SortedMap::new();
         for (producer, periods) in &self.load.blocked {
-            for backlog in
-                periods.iter().filter_map(|(from, to)| self.backlog(*producer, Period::new(*from, *to)))
-            {
+            let full = self.host(*producer).full_buffers(periods);
+            for backlog in full.filter_map(|period| self.backlog(*producer, period)) {
                 backlogs.entry(*producer).or_default().push(backlog);
             }
         }

@@ -60,6 +60,8 @@ struct Host {
     transactional_id: Option<String>,
     share_group: Option<String>,
     times_fenced: u64,
+    /// The times at which its producer found `buffer.memory` used up, at most one a second.
+    buffer_refusals: Vec<Time>,
 }
 
 /// Collects the facts behind a run's outages and record counts.
@@ -212,6 +214,11 @@ impl Impact {
             record
                 .blocked_sends
                 .extend(periods.iter().map(|(from, to)| of_client(*host, Period::new(*from, *to))));
+            let full = self.hosts[host.0 as usize].full_buffers(periods);
+            record.full_buffers.extend(full.map(|period| of_client(*host, period)));
+        }
+        for (tp, acks) in load.acks() {
+            *record.acked_by_topic.entry(tp.topic.as_str().to_owned()).or_default() += acks.records;
         }
         for mut group in self.groups.all {
             for (host, member) in &group.members {
@@ -296,6 +303,9 @@ impl Impact {
                     ClientEvent::SendFailed { .. } => self.failed(client, event, load),
                     _ => self.groups.event(step.at, step.host, event, load),
                 }
+            }
+            Effect::Decided(decision) if decision.setting == "buffer.memory" => {
+                host.buffer_refusals.push(step.at)
             }
             Effect::Connect { conn, to } => host.connections.connecting(step.at, *conn, to.host.clone()),
             Effect::Close { conn } => host.connections.closed(step.at, *conn),

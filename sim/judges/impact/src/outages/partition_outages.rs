@@ -110,8 +110,10 @@ impl Analysis<'_> {
         for (part, state) in unexplained_states(&outage, partition) {
             self.explain_catching_up(&mut outage, part, state);
         }
-        for (part, state) in unexplained_states(&outage, partition) {
-            self.explain_queueing(&mut outage, part, state);
+        for producer in &producers {
+            for (part, state) in unexplained_states(&outage, partition) {
+                self.explain_queueing(&mut outage, part, state, *producer);
+            }
         }
         for producer in &producers {
             self.explain_full_buffer(&mut outage, tp, *producer);
@@ -251,7 +253,8 @@ impl Analysis<'_> {
 
             let ends_with_state = state.period.to.since(part.to) <= GAP_MIN;
             if part.from.since(back) <= COINCIDENCE || ends_with_state {
-                let what = format!("the leader waited for {}, which was back and catching up", host.name);
+                // Only the times link the wait to this follower.
+                let what = format!("{} was back but not yet in sync, which can hold up writes", host.name);
                 let faults = self.faults.that_sidelined(follower, Period::new(state.period.from, back));
                 outage.add(ReasonKind::FollowerCatchingUp, period, what, faults);
             }

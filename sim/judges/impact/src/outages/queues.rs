@@ -11,9 +11,9 @@ use super::partitions::State;
 use super::period::Period;
 
 impl Analysis<'_> {
-    pub(super) fn find_held_requests(&self) -> SortedMap<HostId, Vec<Explanation>> {
-        let mut by_leader: SortedMap<HostId, Vec<Explanation>> = SortedMap::new();
-        for tp in self.load.acks().keys() {
+    pub(super) fn find_held_requests(&self) -> SortedMap<(HostId, HostId), Vec<Explanation>> {
+        let mut by_connection: SortedMap<(HostId, HostId), Vec<Explanation>> = SortedMap::new();
+        for (tp, acks) in self.load.acks() {
             let Some(partition) = self.notes.partitions.get(tp) else { continue };
             for (part, state) in self.write_gaps(tp).into_iter().flat_map(|gap| partition.states(gap)) {
                 let mut held = Explanation::new(part);
@@ -22,11 +22,13 @@ impl Analysis<'_> {
                 let Some(leader) = state.leader else { continue };
                 for finding in held.findings {
                     let held = Explanation { period: finding.period, findings: vec![finding] };
-                    by_leader.entry(leader).or_default().push(held);
+                    for producer in &acks.kept_waiting {
+                        by_connection.entry((*producer, leader)).or_default().push(held.clone());
+                    }
                 }
             }
         }
-        for held in by_leader.values_mut() {
+        for held in by_connection.values_mut() {
             held.stable_sort_by_key(|held| held.period);
             // Many partitions wait for the same follower.
             held.dedup_by(|next, kept| next.period.to <= kept.period.to && next.faults() == kept.faults());
@@ -38,11 +40,17 @@ impl Analysis<'_> {
                 overlaps
             });
         }
-        by_leader
+        by_connection
     }
 
-    pub(super) fn explain_queueing(&self, outage: &mut Explanation, part: Period, state: &State) {
-        let held = state.leader.and_then(|leader| self.held_requests.get(&leader));
+    pub(super) fn explain_queueing(
+        &self,
+        outage: &mut Explanation,
+        part: Period,
+        state: &State,
+        producer: HostId,
+    ) {
+        let held = state.leader.and_then(|leader| self.held_requests.get(&(producer, leader)));
         for held in during(held.map_or(&[], Vec::as_slice), part) {
             let what =
                 "queued behind writes to another partition of the same leader, which waited for a follower";

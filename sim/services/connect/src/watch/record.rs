@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_reports::draw::TimeAxis;
 use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord};
+use trial_reports::{Presentation, RunRecord, Work};
 use trial_text::format::{count, counted, span};
 
 /// The figures of a group of workers. Times are in ns of simulated time.
@@ -99,6 +99,10 @@ impl ConnectorRecord {
 }
 
 impl Presentation for ConnectRecord {
+    fn work(&self) -> Vec<Work> {
+        self.connectors.iter().filter_map(|it| Work::active(&it.name, it.records)).collect()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.each(
             "connect",

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Presentation, RunRecord, draw::TimeAxis};
+use trial_reports::{Presentation, RunRecord, Work, draw::TimeAxis};
 use trial_text::format::{count, counted};
 
 /// The figures of a scenario's tables: first the tables, then the sources, then each sink with its copies.
@@ -148,6 +148,19 @@ impl Figures {
 }
 
 impl Presentation for TablesRecord {
+    fn work(&self) -> Vec<Work> {
+        let each = self.0.iter().flat_map(|figures| match figures {
+            Figures::Table(it) => vec![Work::done(&it.table, it.inserts + it.updates + it.deletes)],
+            Figures::Source(it) => vec![
+                Work::done(&format!("{} from {}", it.connector, it.table), it.delivered),
+                Work::Surplus { cluster: None, count: it.duplicates },
+            ],
+            Figures::Sink(it) => vec![Work::done(&format!("sink {}", it.connector), it.written)],
+            Figures::Copy(_) => Vec::new(),
+        });
+        each.collect()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         for (label, text) in self.0.iter().map(Figures::in_words) {
             summary.line(label, text);

@@ -2,7 +2,7 @@
 
 use trial_reports::draw::TimeAxis;
 use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord};
+use trial_reports::{Presentation, RunRecord, Work};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
@@ -168,6 +168,17 @@ fn list<T, K: Ord>(
 }
 
 impl Presentation for FailoverRecord {
+    fn work(&self) -> Vec<Work> {
+        let repeats = self.0.iter().map(|step| {
+            let counts = step.groups.iter().filter_map(|group| match group.read_again {
+                Figure::Measured(count) => Some(count),
+                Figure::Missing { .. } => None,
+            });
+            Work::Surplus { cluster: step.to.clone(), count: counts.max().unwrap_or(0) }
+        });
+        repeats.collect()
+    }
+
     fn lead(&self, summary: &mut Summary) {
         for step in &self.0 {
             summary.line("FAILOVER", step.headline());

@@ -5,7 +5,7 @@ use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time
 use trial_prompt::{COMMAND_TOPIC, Command};
 use trial_query::InstanceState;
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Presentation, ReservationKind, RunRecord, ServiceRecord, draw::TimeAxis};
+use trial_reports::{Presentation, ReservationKind, RunRecord, ServiceRecord, Work, draw::TimeAxis};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
@@ -150,6 +150,11 @@ impl KsqlRecord {
 }
 
 impl Presentation for KsqlRecord {
+    fn work(&self) -> Vec<Work> {
+        let counts = [("definitions", self.definitions), ("rows", self.rows), ("queries", self.queries)];
+        counts.map(|(part, count)| Work::done(part, count)).into()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.line("ksql", self.in_words());
     }

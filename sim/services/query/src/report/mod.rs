@@ -6,7 +6,7 @@ mod topology;
 use serde::{Deserialize, Serialize};
 use trial_reports::draw::TimeAxis;
 use trial_reports::layout::{Section, Summary};
-use trial_reports::{Presentation, ResultSet, RunRecord};
+use trial_reports::{Presentation, ResultSet, RunRecord, Work};
 use trial_text::format::{bytes, count, counted, span};
 
 /// All persistent queries of a run.
@@ -117,6 +117,14 @@ pub struct StoreRecord {
 }
 
 impl Presentation for QueryRecords {
+    fn work(&self) -> Vec<Work> {
+        let each = self.0.iter().flat_map(|query| {
+            let part = format!("{} {}", query.name, query.id);
+            [Work::done(&part, query.processed)].into_iter().chain(Work::active(&part, query.outputs))
+        });
+        each.collect()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         for query in &self.0 {
             summary.line(

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, draw::TimeAxis};
+use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRegistry;
@@ -118,6 +118,11 @@ impl RegistryRecord {
 }
 
 impl Presentation for RegistryRecord {
+    fn work(&self) -> Vec<Work> {
+        let counts = [("registered", self.registered), ("encoded", self.encoded), ("decoded", self.decoded)];
+        counts.into_iter().filter_map(|(part, count)| Work::active(part, count)).collect()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.each("registry", self.in_words());
     }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, draw::TimeAxis};
+use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRest;
@@ -77,6 +77,13 @@ impl RestRecord {
 }
 
 impl Presentation for RestRecord {
+    fn work(&self) -> Vec<Work> {
+        [Work::done("received", self.received)]
+            .into_iter()
+            .chain(Work::active("produced", self.produced))
+            .collect()
+    }
+
     fn summarize(&self, summary: &mut Summary) {
         summary.line("rest", self.of_proxy());
         if let Some(clients) = self.of_clients() {
