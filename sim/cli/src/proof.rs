@@ -1,4 +1,4 @@
-//! Proves the causes of a run on all cores, with progress, until it is done or the user presses Ctrl-C.
+//! Proves the causes of a run in worker processes, with progress, until it is done or the user presses Ctrl-C.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -19,7 +19,7 @@ use trial_server::session::{SessionFile, list_inputs};
 use crate::flags::{EffortArgs, ProofArgs};
 use crate::input;
 use crate::out::status::Status;
-use crate::out::{complain, repeat};
+use crate::out::{complain, repeat, report};
 
 /// The chains that are proved on request.
 const CHAINS_ASKED: usize = 4;
@@ -36,6 +36,14 @@ pub struct Proving<'a> {
 }
 
 impl Proving<'_> {
+    /// Explains a red run whose report is on disk already, and then writes the report again. A proof can take minutes,
+    /// and a job that is killed in them must not lose its results.
+    pub fn add_to_report(&self, record: &mut RunRecord) -> Result<()> {
+        self.explain_if_red(record);
+        let folder = self.folder.filter(|_| record.why.is_some());
+        folder.map_or(Ok(()), |folder| report::write(record, folder).map(drop))
+    }
+
     /// Explains a red run and proves its causes. A failure to do so does not cost the verdict.
     pub fn explain_if_red(&self, record: &mut RunRecord) {
         crate::rerun::explain_if_red(self.stored, record);
@@ -72,7 +80,7 @@ impl Proving<'_> {
             job.excerpt.inputs = list_inputs(SessionFile::open(session)?.entries);
         }
 
-        let mut pool = Pool::of_workers(None, EffortArgs::HANG_AFTER)?;
+        let mut pool = Pool::of_workers(self.limit.jobs, EffortArgs::HANG_AFTER)?;
         let mut status = Status::new();
         let progress = &mut |made| {
             status.show(format!(

@@ -142,7 +142,7 @@ struct Results<'a> {
 
 impl Results<'_> {
     /// Writes the files and prints the record, which it returns.
-    fn publish(&self, mut finished: Finished) -> Result<RunRecord> {
+    fn publish(&self, finished: Finished) -> Result<RunRecord> {
         report::attach(Some(self.spec), self.folder)?;
         let named = RunSpec { changes: self.args.changes.added_to(Changes::default()), ..self.spec.clone() };
         let proving = crate::proof::Proving {
@@ -151,13 +151,13 @@ impl Results<'_> {
             folder: self.folder,
             limit: self.args.proof,
         };
-        proving.explain_if_red(&mut finished.record);
 
         if let Some(history) = &self.history {
             history.write(&finished)?;
         }
-        let record = finished.record;
+        let mut record = finished.record;
         let html = self.folder.map(|folder| report::write(&record, folder)).transpose()?;
+        proving.add_to_report(&mut record)?;
 
         if self.args.json {
             report::print_json(&record)?;

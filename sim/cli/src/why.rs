@@ -106,9 +106,19 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
         (None, _) => {}
     }
 
-    // The folder may get the scenario that the commands of cures name.
+    // The report is written twice, so that it outlives a proof that is killed.
     let folder = args.report.as_deref();
-    folder.map(report::prepare).transpose()?;
+    if let Some(folder) = folder {
+        report::prepare(folder)?;
+        let links = record.why.iter().flat_map(|why| &why.chains).flat_map(|chain| &chain.steps);
+        let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
+        match record.clusters.get_mut(run.cluster) {
+            Some(cluster) => cluster.record.frames = frames,
+            None => record.frames = frames,
+        }
+        report::attach(Some(&run.spec), Some(folder))?;
+        report::write(&record, folder)?;
+    }
     Proving { stored: &run.spec, named: &run.named, folder, limit: args.proof }.answer(&mut record)?;
 
     let why = record.why.clone().unwrap_or_default();
@@ -119,14 +129,7 @@ pub fn why(args: &WhyArgs) -> Result<bool> {
     }
 
     if let Some(folder) = folder {
-        let links = why.chains.iter().flat_map(|chain| &chain.steps);
-        let frames = trial_explain::frames(&recording, links.map(|step| Time(step.at_ns)));
-        match record.clusters.get_mut(run.cluster) {
-            Some(cluster) => cluster.record.frames = frames,
-            None => record.frames = frames,
-        }
-        report::attach(Some(&run.spec), Some(folder))?;
-        trial_reports::write(&record, folder).context("--report")?;
+        report::write(&record, folder)?;
     }
     Ok(true)
 }

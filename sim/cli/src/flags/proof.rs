@@ -1,8 +1,10 @@
 //! The flags that limit the proof of causes.
 
+use std::num::NonZeroUsize;
+
 use clap::Args;
 
-/// Flags that say how often a run may be repeated.
+/// Flags that say how often a run may be repeated, and on how many cores.
 #[derive(Clone, Copy, Debug, Default, Args)]
 pub struct ProofArgs {
     /// Repeat the run at most this many times to prove causes and try cures. [default: 400, or fewer for a large run]
@@ -11,4 +13,7 @@ pub struct ProofArgs {
     /// Prove nothing: causes stay guesses, and no cure is tried.
     #[arg(long, conflicts_with = "reruns")]
     pub no_reruns: bool,
+    /// The number of runs at once. [default: the number of cores; 1 for a range of long or real-time runs]
+    #[arg(short, long, value_name = "N", value_parser = super::jobs)]
+    pub jobs: Option<NonZeroUsize>,
 }

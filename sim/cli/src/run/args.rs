@@ -58,9 +58,6 @@ pub struct RunArgs {
     /// With --seeds: continue after a failure.
     #[arg(long, requires = "seeds")]
     pub keep_going: bool,
-    /// With --seeds: the number of runs at once. Defaults to the number of cores, or 1 for long or real-time runs.
-    #[arg(short, long, requires = "seeds", value_name = "N", value_parser = flags::jobs)]
-    pub jobs: Option<std::num::NonZeroUsize>,
     /// Behave like the first release, to find out why one of its sessions diverges.
     #[arg(long, hide = true)]
     pub legacy: bool,
@@ -172,7 +169,7 @@ impl RunArgs {
         Ok(TestArgs {
             seed: Some(self.seed()),
             seeds: self.seeds,
-            jobs: self.jobs,
+            jobs: self.proof.jobs,
             variant: self.variant,
             report: self.report.clone(),
             junit: self.junit.clone(),

@@ -65,6 +65,11 @@ impl Suites<'_> {
         })
     }
 
+    /// Writes the results so far, however many there are.
+    pub fn flush(&mut self) -> Result<()> {
+        self.file.as_mut().map_or(Ok(()), |file| file.flush().with_context(|| unwritten(file.path())))
+    }
+
     /// Marks the file as complete, unless that has been done.
     pub fn finish(&mut self) -> Result<()> {
         self.file.take().map_or(Ok(()), |mut file| file.finish().with_context(|| unwritten(file.path())))

@@ -46,9 +46,6 @@ pub fn run(
     }
     let stored = spec.engine.is_repeatable().then(|| recipe::stored(spec, &scenario));
     report::attach(stored.as_ref(), folder)?;
-    if let Some(stored) = &stored {
-        Proving { stored, named: spec, folder, limit: args.proof }.explain_if_red(&mut finished.record);
-    }
 
     // This may save a copy of a piped input, so it is called only if the command is shown.
     let repeat = || repeat::command(spec, &scenario.mask(), args.report.as_deref());
@@ -62,7 +59,7 @@ pub fn run(
     if let Some(history) = history {
         history.write(&finished)?;
     }
-    let Finished { record, recorded: events, .. } = finished;
+    let Finished { mut record, recorded: events, .. } = finished;
     let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
 
     // A run that stopped at the memory budget, or that --strict refuses, is an error in the JUnit file, not a failed check.
@@ -70,6 +67,9 @@ pub fn run(
     if passed.is_ok() {
         suites.end(&record)?;
         suites.finish()?;
+    }
+    if let Some(stored) = &stored {
+        Proving { stored, named: spec, folder, limit: args.proof }.add_to_report(&mut record)?;
     }
 
     for line in events.iter().filter(|_| args.events.is_some()) {

@@ -34,7 +34,8 @@ pub fn run(
     // Runs in real time would disturb each other, and long ones need gigabytes each.
     let one_by_one =
         spec.engine == EngineKind::Tcp || duration::note_if_long(scenario, &spec.engine).is_some();
-    let mut pool = Pool::of_workers(args.jobs.or(one_by_one.then_some(NonZeroUsize::MIN)), Duration::MAX)?;
+    let mut pool =
+        Pool::of_workers(args.proof.jobs.or(one_by_one.then_some(NonZeroUsize::MIN)), Duration::MAX)?;
 
     let variants = if args.every_variant { scenario.all_variants() } else { vec![scenario.variant()] };
     let runs = variants.iter().flat_map(|variant| (seeds.first..=seeds.last).map(|seed| (*variant, seed)));
@@ -54,14 +55,6 @@ pub fn run(
         let repeat = repeat::command(&spec, &scenario.mask(), args.report.as_deref());
         match pool.answer()? {
             Ok(mut completed) => {
-                if completed.record.verdict == Verdict::Fail && !args.json && spec.engine.is_repeatable() {
-                    let stored = recipe::stored(&spec, &scenario.clone().choose(variant)?);
-                    // With --keep-going, there may be a thousand more.
-                    let limit = ProofArgs { no_reruns: args.proof.no_reruns || !all_passed, ..args.proof };
-                    let proving =
-                        Proving { stored: &stored, named: &spec, folder: args.report.as_deref(), limit };
-                    proving.explain_if_red(&mut completed.record);
-                }
                 match args.strict.passed(&completed.record) {
                     Ok(_) => suites.end(&completed.record)?,
                     Err(error) => {
@@ -69,7 +62,28 @@ pub fn run(
                         refused.get_or_insert(error.context(format!("seed {seed}")));
                     }
                 }
-                print(&completed, &repeat, args.json);
+                print(&completed, args.json);
+
+                if completed.record.verdict == Verdict::Fail && !args.json && spec.engine.is_repeatable() {
+                    let stored = recipe::stored(&spec, &scenario.clone().choose(variant)?);
+                    // With --keep-going, there may be a thousand more.
+                    let limit = ProofArgs { no_reruns: args.proof.no_reruns || !all_passed, ..args.proof };
+                    let is_last =
+                        !args.keep_going || (seed == seeds.last && variants.last() == Some(&variant));
+                    if !limit.no_reruns {
+                        // The proof has workers of its own, and the job may be killed before it ends.
+                        pool.suspend();
+                        if is_last { suites.finish() } else { suites.flush() }?;
+                    }
+
+                    let proving =
+                        Proving { stored: &stored, named: &spec, folder: args.report.as_deref(), limit };
+                    proving.explain_if_red(&mut completed.record);
+                }
+                if completed.record.verdict == Verdict::Fail && !args.json {
+                    print_failures(&completed.record);
+                    say!("repeat: {repeat}");
+                }
                 all_passed &= completed.record.verdict == Verdict::Pass;
             }
             Err(error @ (Breakdown::Refused(_) | Breakdown::Aborted(_) | Breakdown::OutOfMemory(_))) => {
@@ -110,7 +124,7 @@ fn job(spec: &RunSpec, prepared: &PreparedRun) -> Result<(Job, Option<NamedTempF
     Ok((Job { corpus_copy, detailed: true, ..Job::new(spec) }, copy))
 }
 
-fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
+fn print(Completed { record, output }: &Completed, json: bool) {
     if json {
         return say!("{}", output.json);
     }
@@ -135,8 +149,4 @@ fn print(Completed { record, output }: &Completed, repeat: &str, json: bool) {
         record.variant,
         if is_expected { ", as expected" } else { "" },
     );
-    if record.verdict == Verdict::Fail {
-        print_failures(record);
-        say!("repeat: {repeat}");
-    }
 }

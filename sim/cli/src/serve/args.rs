@@ -106,6 +106,8 @@ pub struct ServeArgs {
     pub seed: u64,
     #[command(flatten)]
     pub variant: VariantArgs,
+    #[command(flatten)]
+    pub proof: crate::flags::ProofArgs,
     /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,

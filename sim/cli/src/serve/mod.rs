@@ -80,13 +80,12 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
         .map_or(Ok(()), |(journal, file)| close_journal(journal, file, outcome));
     let session = args.record.as_ref().filter(|file| file.is_file() && recorded.is_ok());
     let replay = session.map(|file| rerun::of_session(file, &spec)).transpose()?;
-    if let Some(stored) = &replay {
-        let proving =
-            crate::proof::Proving { stored, named: stored, folder: Some(&folder), limit: Default::default() };
-        proving.explain_if_red(&mut record);
-    }
     let html = report::attach(replay.as_ref(), Some(&folder)).and_then(|()| report::write(&record, &folder));
     recorded?;
+    if let Some(stored) = replay.as_ref().filter(|_| html.is_ok()) {
+        crate::proof::Proving { stored, named: stored, folder: Some(&folder), limit: args.proof }
+            .add_to_report(&mut record)?;
+    }
 
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
     args.strict.passed(&record)

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 use trial_sorted::Sort;
 
-use crate::harness::{folder, text, trial_in};
+use crate::harness::{folder, text, trial_in, wait_until};
 
 const LONE_LEADER: &str = r#"
 duration = "16s"
@@ -126,6 +126,44 @@ fn a_cure_does_not_work_by_sending_nothing() {
     let printed = says(&folder("proof-idle"), &["why", "kafka-late-marker", "--reruns", "100"]);
     assert!(printed.contains("With late-marker mended, no record is lost"), "{printed}");
     assert!(!printed.contains("With transaction.state.log"), "{printed}");
+}
+
+#[test]
+fn a_setting_that_stops_a_group_is_neither_cause_nor_cure() {
+    let why = why("synced-too-early", &["--reruns", "60"]);
+    let claims = format!("{:?} {}", causes(&why), why["cures"]);
+    assert!(!claims.contains("offsets.topic.replication.factor"), "{claims}");
+}
+
+#[test]
+fn a_cure_does_not_leave_the_run_red_for_the_same_reason() {
+    let cures = why("slow-store", &["--reruns", "80"])["cures"].to_string();
+    assert!(cures.contains("everything recovers") && !cures.contains("then red"), "{cures}");
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn a_proof_obeys_jobs_and_starts_after_the_results_are_written() {
+    for (flags, report) in [("--report out", "out/report.html"), ("--seeds 1-9", "junit.xml")] {
+        let folder = with_scenario("jobs", LONE_LEADER);
+        let mut command = trial_in(&folder);
+        command.args(["run", "my case.toml", "--jobs=1", "--reruns=12", "--junit=junit.xml"]);
+        let mut child = command.args(flags.split(' ')).stdout(Stdio::null()).spawn().unwrap();
+
+        // The workers that are seen once the results are whole can only be those of the proof.
+        let parent = format!("\nPPid:\t{}\n", child.id());
+        let mut workers_max = 0;
+        wait_until("the end of the run", || {
+            let junit = fs::read_to_string(folder.join("junit.xml")).unwrap_or_default();
+            if junit.contains(r#"failures="1" errors="0""#) && folder.join(report).exists() {
+                let processes = fs::read_dir("/proc").unwrap().flatten();
+                let states = processes.filter_map(|it| fs::read_to_string(it.path().join("status")).ok());
+                workers_max = states.filter(|state| state.contains(&parent)).count().max(workers_max);
+            }
+            child.try_wait().unwrap().is_some()
+        });
+        assert_eq!((workers_max, child.wait().unwrap().code()), (1, Some(1)), "{flags}");
+    }
 }
 
 #[test]

@@ -81,6 +81,15 @@ impl JunitFile {
         Ok(())
     }
 
+    /// Like [`JunitFile::update`], but also for a large file.
+    ///
+    /// # Errors
+    /// Any I/O error.
+    pub fn flush(&mut self) -> io::Result<()> {
+        self.pause = Duration::ZERO;
+        self.update()
+    }
+
     /// Writes the final document.
     ///
     /// # Errors

@@ -134,10 +134,23 @@ impl Pool {
         self.answer()
     }
 
+    /// Ends the workers, to free their cores and memory. Their jobs start anew when the next answer is awaited.
+    pub fn suspend(&mut self) {
+        self.workers.clear();
+        for task in &mut self.tasks {
+            task.worker = None;
+        }
+    }
+
     /// Abandons all outstanding jobs.
     pub(crate) fn cancel(&mut self) {
         self.tasks.clear();
         self.workers.retain(|_, worker| worker.silence.is_none());
+    }
+
+    /// The most jobs that run at once.
+    pub(crate) fn size(&self) -> usize {
+        self.size
     }
 
     /// Returns a command for the program that the workers run, without their arguments.
@@ -261,10 +274,7 @@ impl Pool {
     /// Starts over with half as many workers, each with twice the memory, so that no answer depends on their number.
     fn make_room(&mut self) {
         self.size = self.size.div_ceil(2);
-        self.workers.clear();
-        for task in &mut self.tasks {
-            task.worker = None;
-        }
+        self.suspend();
     }
 }
 

@@ -125,6 +125,7 @@ fn record_session(case: &Case, pool: &mut Pool, file: &Path) -> Result<(), Campa
 fn report(spec: &RunSpec, pool: &Pool, folder: &Path) -> Result<Option<Explanation>, CampaignError> {
     let mut command = pool.program();
     command.args(spec.arguments(&Mask::default(), &Path::to_owned));
+    command.arg(format!("--jobs={}", pool.size()));
     let output = command.arg("--report").arg(folder).output().map_err(CampaignError::Spawn)?;
     put(&folder.join("summary.txt"), &String::from_utf8_lossy(&[output.stdout, output.stderr].concat()))?;
     Ok(get_json::<RunRecord>(&folder.join("record.json")).and_then(|record| record.why))
