@@ -132,6 +132,7 @@ impl CampaignArgs {
             report: self.results.report.clone(),
             junit: self.results.junit.clone(),
             json: self.results.json,
+            strict: self.results.strict.strict,
             ..TestArgs::of_scenario(named, Caller::Campaign)
         })
     }

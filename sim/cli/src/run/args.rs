@@ -174,6 +174,7 @@ impl RunArgs {
             report: self.report.clone(),
             junit: self.junit.clone(),
             json: self.json,
+            strict: self.strict.strict,
             ..TestArgs::of_scenario(&self.scenario, Caller::Run)
         })
     }

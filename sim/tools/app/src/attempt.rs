@@ -6,8 +6,7 @@ use std::time::Instant;
 use trial_delivery::{Delivered, Harm, HarmKind, Promise, judge_acknowledged, judge_order};
 use trial_node::Span;
 use trial_reports::app::{HarmRecord, TryEvent, TryOutcome, TryRecord};
-use trial_reports::{Reservation, ReservationKind};
-use trial_scenarios::Scenario;
+use trial_reports::{Reservation, ReservationKind, RunRecord};
 use trial_sorted::Sort;
 use trial_text::format::listed;
 
@@ -100,7 +99,6 @@ pub(crate) fn attempt(
         .iter()
         .map(|span| TryEvent { at_ns: span.from_ns, what: format!("fault: {}", span.what) });
     let mut events = Vec::from_iter(faults);
-    let reservations = reservations(&rig.run().scenario, &it.script, &findings);
     let (cluster, seen) = rig.close()?;
 
     events.extend(seen.events.iter().cloned());
@@ -115,7 +113,7 @@ pub(crate) fn attempt(
         outputs: findings.delivered.outputs.len() as u64,
         harms: harm_records(&findings.harms),
         fault_ns: findings.strike.as_ref().map(|strike| strike.at.0),
-        reservations,
+        reservations: reservations(&cluster, &it.script),
         events,
         output: seen.output.clone(),
         session: session.map(Path::to_owned),
@@ -245,13 +243,14 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
     }
 }
 
-/// Lists the settings of a try's scenario that were not obeyed, and its written faults that never struck.
-fn reservations(scenario: &Scenario, script: &Script, findings: &Findings) -> Vec<Reservation> {
-    let has_written_faults = *script == Script::AsWritten && scenario.nemesis.is_none();
-    let idle = findings.idle_faults.iter().filter(|_| has_written_faults);
-    let missed =
-        idle.map(|fault| ReservationKind::FaultMissed.because(format!("a fault never struck ({fault})")));
-    scenario.reservations().into_iter().chain(missed).collect()
+/// Picks the cluster's reservations that bear on the application. The scenario's own checks decide no try.
+fn reservations(cluster: &RunRecord, script: &Script) -> Vec<Reservation> {
+    let relevant = cluster.reservations.iter().filter(|it| match it.kind {
+        ReservationKind::FaultSkipped | ReservationKind::FaultMissed => *script == Script::AsWritten,
+        ReservationKind::SettingIgnored | ReservationKind::KnownDifference => true,
+        ReservationKind::NotJudged => false,
+    });
+    relevant.cloned().collect()
 }
 
 fn harm_records(harms: &[Harm]) -> Vec<HarmRecord> {
