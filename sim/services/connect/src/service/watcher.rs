@@ -104,9 +104,8 @@ impl Watcher for ConnectWatcher {
         let mut findings = Findings {
             mishandled: skipping.collect(),
             accounts: self.failures.iter().map(|failure| failure.account.clone()).collect(),
-            reservations: self.reservations.clone(),
+            reservations: [self.reservations.clone(), self.deployment.known_differences(&record)].concat(),
             has_written: true,
-            reservations: self.deployment.known_differences(&record),
             ..Findings::default()
         };
         self.judge(run, &record, &mut findings);
