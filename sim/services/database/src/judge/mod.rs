@@ -181,9 +181,9 @@ impl Watcher for TableWatcher {
                 .unjudged
                 .into_iter()
                 .map(|what| ReservationKind::NotJudged.because(what))
+                .chain(self.known_differences())
                 .collect(),
             accounts: self.accounts.clone(),
-            reservations: self.known_differences(),
             has_written: !self.deployment.pipeline.routes.is_empty(),
             record: Some(ServiceRecord::new(Tables::MANIFEST.plural, record)),
             ..Findings::default()
