@@ -220,6 +220,7 @@ fn add_readers(readers: &mut Vec<DeclaredReader>, role: &ConsumerRole<'_>, consu
     let policy = role.config.get("auto.offset.reset").and_then(|reset| ResetPolicy::parse(&reset.text()));
     let resets_to_latest = policy == Some(ResetPolicy::Latest);
     let resets_by_duration = matches!(policy, Some(ResetPolicy::ByDuration(_)));
+    let stores_early = role.config.get("enable.auto.offset.store").is_some_and(|it| it.text() == "true");
     for consumer in consumers {
         match readers.iter_mut().find(|reader| role.group.is_some() && reader.group.as_deref() == role.group)
         {
@@ -227,12 +228,14 @@ fn add_readers(readers: &mut Vec<DeclaredReader>, role: &ConsumerRole<'_>, consu
                 group.consumers.push(consumer);
                 group.resets_to_latest |= resets_to_latest;
                 group.resets_by_duration |= resets_by_duration;
+                group.stores_early |= stores_early;
             }
             None => readers.push(DeclaredReader {
                 group: role.group.map(str::to_owned),
                 consumers: vec![consumer],
                 resets_to_latest,
                 resets_by_duration,
+                stores_early,
             }),
         }
     }

@@ -35,6 +35,8 @@ pub struct DeclaredReader {
     pub resets_to_latest: bool,
     /// True if a consumer has `auto.offset.reset=by_duration`.
     pub resets_by_duration: bool,
+    /// True if a consumer has `enable.auto.offset.store=true`, so that it may commit a record while processing it.
+    pub stores_early: bool,
 }
 
 /// A consumer group that copies records from one topic to another.

@@ -9,6 +9,7 @@ use trial_node::{OpenError, Span};
 use trial_sorted::SortedMap;
 use trial_text::quantity::parse_span;
 
+pub use names::{is_foreign_to_java, unobeyed};
 pub use translate::{ClientKind, Translation, advice_if_unknown, jaas_config};
 pub(crate) use translate::{not_implemented, simple_name};
 

@@ -182,7 +182,19 @@ impl ConsumeWorkload {
             config.insert("group.id".to_owned(), group.to_string());
             number(&mut config, "group.instance.id", index);
         }
-        consumer_config(config)
+        let mut config = consumer_config(config)?;
+
+        // Only librdkafka has an offset store, so naming it asks for that library's way to commit.
+        if let Some(group) = config.group.as_mut().filter(|it| it.auto_commit && it.auto_store.is_some()) {
+            group.commits_in_background = true;
+            if self.poll_loop.processing_time == Span::ZERO {
+                // A record is processed in the moment of its poll, so both ways to store are the same.
+                group.auto_store = Some(true);
+            } else if !self.config.contains_key("max.poll.records") {
+                config.max_poll_records = 1;
+            }
+        }
+        Ok(config)
     }
 }
 

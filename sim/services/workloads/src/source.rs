@@ -49,6 +49,10 @@ pub(super) struct Source {
     /// The records left to process, and the time at which the first is done. They are counted off one by one,
     /// so that a paused process makes no progress.
     processing: Option<(usize, Time)>,
+    /// Set if commits can overtake processing. A record then enters the history only once it is processed.
+    in_hand: Option<VecDeque<(usize, PolledRecord)>>,
+    /// The application closes its consumer once it has processed the records in hand.
+    wants_to_close: bool,
     /// A supervisor restarts the consumer after a fatal error.
     supervised: bool,
     /// The end of the delay before a restart.
@@ -98,6 +102,8 @@ impl Source {
 
         let client_id = StrBytes::from_string(format!("{}-consumer-{number}", process.client_id.as_str()));
         let group = config.group.as_ref().map(|group| group.group_id.clone());
+        let commits_meanwhile = poll_loop.processing_time > Span::ZERO
+            && config.group.as_ref().is_some_and(|group| group.commits_in_background);
         let mut consumer = Consumer::new(config, client_id, process.bootstrap.clone())?;
         let slot = consumer.topic(topic);
         if group.is_some() {
@@ -112,6 +118,8 @@ impl Source {
             fresh: Box::new(consumer.clone()),
             poll_loop,
             processing: None,
+            in_hand: commits_meanwhile.then(VecDeque::new),
+            wants_to_close: false,
             supervised: !process.behavior.is_legacy(),
             restart_at: None,
             earlier_error: None,
@@ -229,7 +237,7 @@ impl Source {
             group: self.group.clone(),
             epoch: self.epoch,
             revoking: !self.revoking.is_empty(),
-            uncommitted,
+            uncommitted: uncommitted || self.has_records_in_hand(),
             holdup: self.holdup(),
         }
     }
@@ -248,6 +256,7 @@ impl Source {
         self.restart_at.take_if(|at| *at <= now.mono);
         if let Some((left, _)) = self.processing.take_if(|(_, at)| *at <= now.mono) {
             self.process(now, left - 1);
+            self.finish_record(now, io);
         }
         match input {
             Some(input) => self.consumer.handle(now, input, io),
@@ -259,6 +268,39 @@ impl Source {
     fn process(&mut self, now: Now, records: usize) {
         let each = self.poll_loop.processing_time;
         self.processing = (records > 0 && each > Span::ZERO).then(|| (records, now.mono + each));
+    }
+
+    fn has_records_in_hand(&self) -> bool {
+        self.in_hand.as_ref().is_some_and(|records| !records.is_empty())
+    }
+
+    /// Logs the first record in hand as read.
+    fn finish_record(&mut self, now: Now, io: &mut Io<'_>) {
+        let Some((index, record)) = self.in_hand.as_mut().and_then(VecDeque::pop_front) else { return };
+        self.store(index, record.offset + 1);
+        io.history(ClientEvent::Polled { consumer: self.number, tp: self.tp(index), records: vec![record] });
+        if self.wants_to_close {
+            self.close(now);
+        }
+    }
+
+    /// Cuts the processing short if an event ends a position, since the history must have the reads before that end.
+    fn finish_records_before(&mut self, event: &ConsumerEvent, now: Now, io: &mut Io<'_>) {
+        let ended = match event {
+            ConsumerEvent::PositionReset { index, .. } => std::slice::from_ref(index),
+            ConsumerEvent::Revoking { partitions } | ConsumerEvent::Lost { partitions } => partitions,
+            _ => return,
+        };
+        while self.in_hand.iter().flatten().any(|(index, _)| ended.contains(index)) {
+            self.finish_record(now, io);
+        }
+    }
+
+    /// Stores the offset after processed records, unless the poll has.
+    fn store(&mut self, index: usize, next: Offset) {
+        if !self.consumer.stores_on_poll() {
+            self.consumer.store_offset(index, next);
+        }
     }
 
     /// Sends any requests that are due.
@@ -285,6 +327,14 @@ impl Source {
         // causes.
         let mut current: Option<OpenEvent> = None;
         let mut hand = |index: usize, record: &RecordRef<'_>| {
+            let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
+            let id = id.and_then(|id| RecordId::from_header(id, mark));
+            let polled = PolledRecord { offset: Offset(record.offset), id };
+            if let Some(in_hand) = &mut self.in_hand {
+                in_hand.push_back((index, polled));
+                return each(io, index, &partitions[index], record);
+            }
+
             if current.as_ref().is_none_or(|open| open.partition != index) {
                 let tp = partitions[index].clone();
                 current = Some(OpenEvent { partition: index, at: io.effects.len(), tp: tp.clone() });
@@ -295,9 +345,7 @@ impl Source {
             let Effect::History(ClientEvent::Polled { records, .. }) = &mut io.effects[*at] else {
                 unreachable!("the Polled event was pushed at this index")
             };
-            let id = record.headers.find(RecordId::HEADER.as_bytes()).flatten();
-            let id = id.and_then(|id| RecordId::from_header(id, mark));
-            records.push(PolledRecord { offset: Offset(record.offset), id });
+            records.push(polled);
             each(io, index, tp, record);
         };
 
@@ -335,6 +383,7 @@ impl Source {
             return 0;
         }
         if let Some((index, FetchedBatch { base_offset, records, size })) = self.unprocessed.pop_front() {
+            self.store(index, base_offset + i64::from(records));
             io.measure(Measure::Read {
                 consumer: self.number,
                 tp: self.tp(index),
@@ -392,7 +441,10 @@ impl Source {
 
     /// Starts closing the consumer.
     pub fn close(&mut self, now: Now) {
-        self.consumer.close(now);
+        self.wants_to_close = self.has_records_in_hand();
+        if !self.wants_to_close {
+            self.consumer.close(now);
+        }
     }
 
     pub fn is_closed(&self) -> bool {
@@ -409,6 +461,7 @@ impl Source {
         let mut signals = Vec::new();
         let consumer = self.number;
         for event in events {
+            self.finish_records_before(&event, now, io);
             match event {
                 ConsumerEvent::PositionReset { index, from, to } => {
                     let tp = self.tp(index);

@@ -10,7 +10,8 @@ use crate::{ClientProperty, Property, PropertyInfo};
 pub(crate) const INFO: PropertyInfo = PropertyInfo {
     property: Property::ConsumerSkip,
     about: "A consumer never skips a record, either while polling or when its position is reset, unless \
-            its position has expired and auto.offset.reset is latest or by_duration.",
+            its position has expired and auto.offset.reset is latest or by_duration. A group that commits \
+            in the background processes every record that it commits.",
     source: "Jepsen's Kafka workload: poll skip",
 };
 
@@ -60,6 +61,7 @@ impl ClientProperty for ConsumerSkip {
     }
 
     fn finish(&mut self, _: Time, history: &History, out: &mut Findings) {
+        report_unprocessed(history, out);
         for gap in &self.gaps {
             let (name, partition) = history.partition(gap.slot);
             let end = gap.to.0.min(partition.values.len() as i64);
@@ -92,5 +94,33 @@ impl ClientProperty for ConsumerSkip {
                 );
             }
         }
+    }
+}
+
+fn report_unprocessed(history: &History, out: &mut Findings) {
+    for (at, group, slot, gap) in history.readers.unprocessed() {
+        let (name, partition) = history.partition(slot);
+        // Only the audit knows the offsets of records that were sent with `acks=0`.
+        let holds_record = |offset: &Offset| {
+            history.visible_records(slot, *offset..*offset + 1) > 0
+                || partition.audited.binary_search_by_key(offset, |(found, _)| *found).is_ok()
+        };
+        let offsets = (gap.start.0..gap.end.0).map(Offset);
+        let mut lost = offsets.filter(|it| !partition.removable.superseded.contains(it)).filter(holds_record);
+        let Some(first) = lost.next() else { continue };
+
+        let records = match lost.count() {
+            0 => format!("the record at {name} offset {first}"),
+            more => format!("{} records from {name} offset {first}", more + 1),
+        };
+        let evidence = vec![
+            format!("group {group} never processed {records}"),
+            format!(
+                "it resumed at offset {}, which a member had committed while it was still processing \
+                 (enable.auto.offset.store=true)",
+                gap.end
+            ),
+        ];
+        out.report_in(Scope::Clients(name), at, evidence);
     }
 }

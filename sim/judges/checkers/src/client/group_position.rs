@@ -107,6 +107,10 @@ impl ClientProperty for GroupPosition {
                     && self.reset_to.get(&(group.clone(), tp.clone())).is_none_or(|reset| to > reset)
                 {
                     if self.offered.get(&(group.clone(), tp.clone())).is_some_and(|offered| to <= offered) {
+                        // The last owner may still be processing them. If it never finishes, consumer-skip says so.
+                        if history.readers.stores_early(*consumer) {
+                            return;
+                        }
                         let reset = self
                             .reset_to
                             .get(&(group.clone(), tp.clone()))

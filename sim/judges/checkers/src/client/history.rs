@@ -288,8 +288,8 @@ impl History {
     pub(crate) fn follow_readers(&mut self, at: Time, event: &ClientEvent, slot: u32) {
         match event {
             ClientEvent::Polled { consumer, records, .. } => {
-                if let Some(last) = records.last() {
-                    self.readers.polled(*consumer, slot, last.offset);
+                if let Some((first, last)) = records.first().zip(records.last()) {
+                    self.readers.polled(*consumer, slot, first.offset..last.offset + 1);
                 }
             }
             ClientEvent::PositionReset { consumer, from, to, .. } => {

@@ -50,6 +50,10 @@ struct Progress {
     abandoned: Vec<Range<Offset>>,
     /// Records were deleted before the group had committed them. It may have read them in vain.
     has_expired_work: bool,
+    /// The highest offset that a member tried to commit.
+    offered: Offset,
+    /// Offsets that were committed and never processed, each with the time at which the group resumed behind them.
+    unprocessed: Vec<(Time, Range<Offset>)>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -74,9 +78,13 @@ impl Readers {
         Readers { index: members.collect(), readers, ..Readers::default() }
     }
 
-    pub(crate) fn polled(&mut self, consumer: u32, slot: u32, last: Offset) {
+    pub(crate) fn polled(&mut self, consumer: u32, slot: u32, read: Range<Offset>) {
         if let Some(progress) = self.progress_mut(consumer, slot) {
-            progress.furthest = progress.furthest.max(last + 1);
+            progress.furthest = progress.furthest.max(read.end);
+            // A member that was only slow finishes its records after its successor has begun.
+            for (_, gap) in progress.unprocessed.iter_mut().filter(|(_, gap)| read.start < gap.end) {
+                gap.start = read.end.clamp(gap.start, gap.end);
+            }
         }
     }
 
@@ -93,6 +101,7 @@ impl Readers {
         let to_latest = from < removable.below && self.reset_may_skip(consumer);
         let by_duration = self.reader(consumer).is_some_and(|reader| reader.resets_by_duration);
         let retention = self.offsets_retention;
+        let stores_early = self.stores_early(consumer);
 
         let Some(progress) = self.progress_mut(consumer, slot) else { return };
         if expired && progress.committed_at.map(|then| at.since(then)) < retention {
@@ -108,9 +117,12 @@ impl Readers {
             progress.abandoned.push(progress.committed..to);
         }
 
+        let by_early_commit = stores_early && is_start && !by_operator && kept < to && to <= progress.offered;
+        progress.unprocessed.extend(by_early_commit.then_some((at, kept..to)));
+
         let jumps = [
             Some((furthest..kept, Jump::Expired(removable.setting.clone()))),
-            (to_latest && !by_operator).then_some((kept..to, Jump::ToLatest)),
+            (to_latest && !by_operator && !by_early_commit).then_some((kept..to, Jump::ToLatest)),
             by_operator.then_some((kept..to, Jump::ResetForward)),
             by_operator.then_some((to..furthest, Jump::ResetBack)),
             (expired && (to <= removable.below || by_duration)).then_some((to..furthest, Jump::Back)),
@@ -150,6 +162,11 @@ impl Readers {
         match event {
             GroupEvent::CommitInvoked { consumer, commit, offsets, .. } => {
                 let slots = offsets.iter().filter_map(|(tp, offset)| Some((*slots.get(tp)?, *offset)));
+                for (slot, offset) in slots.clone() {
+                    if let Some(progress) = self.progress_mut(*consumer, slot) {
+                        progress.offered = progress.offered.max(offset);
+                    }
+                }
                 self.commits.insert((*consumer, *commit), (at, self.clock_behind, slots.collect()));
             }
             GroupEvent::CommitAcked { consumer, commit } => {
@@ -182,6 +199,19 @@ impl Readers {
     /// Returns true if the consumer's `auto.offset.reset` can pass over records.
     pub(crate) fn reset_may_skip(&self, consumer: u32) -> bool {
         self.reader(consumer).is_some_and(|reader| reader.resets_to_latest || reader.resets_by_duration)
+    }
+
+    /// Returns true if the consumer's group may commit a record while it is being processed.
+    pub(crate) fn stores_early(&self, consumer: u32) -> bool {
+        self.reader(consumer).is_some_and(|reader| reader.stores_early)
+    }
+
+    /// Lists the offsets that such a group resumed behind and never processed, with the time, its name and the slot.
+    pub(crate) fn unprocessed(&self) -> impl Iterator<Item = (Time, &str, u32, Range<Offset>)> {
+        self.progress.iter().flat_map(|((index, slot), progress)| {
+            let group = self.readers[*index].group.as_deref().unwrap_or_default();
+            progress.unprocessed.iter().map(move |(at, gap)| (*at, group, *slot, gap.clone()))
+        })
     }
 
     fn reader(&self, consumer: u32) -> Option<&DeclaredReader> {

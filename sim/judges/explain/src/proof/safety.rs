@@ -3,11 +3,12 @@
 use trial_scenarios::{Scenario, UNSET};
 
 /// The settings whose values run from risky to safe, each with its default.
-const GRADED: [(&str, &str, &[&str]); 9] = [
+const GRADED: [(&str, &str, &[&str]); 10] = [
     ("acks", "all", &["0", "1", "all"]),
     ("unclean.leader.election.enable", "false", &["true", "false"]),
     ("enable.idempotence", "true", &["false", "true"]),
     ("enable.auto.commit", "true", &["true", "false"]),
+    ("enable.auto.offset.store", "false", &["true", "false"]),
     ("isolation.level", "read_uncommitted", &["read_uncommitted", "read_committed"]),
     ("auto.offset.reset", "earliest", &["latest", "earliest"]),
     ("processing.guarantee", "at_least_once", &["at_least_once", "exactly_once_v2"]),

@@ -351,6 +351,7 @@ impl Consumer {
         }
 
         let max = self.config.max_poll_records;
+        let stores = self.stores_on_poll();
         let mut taken = 0;
         while taken < max
             && let Some(fetched) = self.fetched.front_mut()
@@ -365,6 +366,9 @@ impl Consumer {
 
             let outcome = take(fetched, max - taken);
             assigned.position = Some(fetched.next);
+            if stores {
+                assigned.stored = Some(fetched.next.offset);
+            }
             self.dirty.push(index);
             match outcome {
                 Ok(more) => {

@@ -49,6 +49,8 @@ pub(super) struct Assigned {
     /// The last known committed offset.
     pub committed: Option<Offset>,
     pub commit_metadata: StrBytes,
+    /// The offset for the next commit in the background.
+    pub stored: Option<Offset>,
     pub state: FetchState,
     pub position: Option<FetchPosition>,
     /// The position stems from a deleted topic of the same name, and has not been used since.
@@ -82,6 +84,7 @@ impl Assigned {
             revoking: false,
             ownership: 0,
             committed: None,
+            stored: None,
             commit_metadata: StrBytes::default(),
             state: FetchState::AwaitReset(policy),
             position: None,

@@ -15,9 +15,9 @@ const PRODUCER: &str = "acks batch.size buffer.memory compression.gzip.level com
     partitioner.class retries transaction.timeout.ms transactional.id";
 
 const CONSUMER: &str = "auto.commit.interval.ms auto.offset.reset check.crcs client.rack default.api.timeout.ms \
-    enable.auto.commit fetch.max.bytes fetch.max.wait.ms fetch.min.bytes group.id group.instance.id group.protocol \
-    group.remote.assignor heartbeat.interval.ms isolation.level max.partition.fetch.bytes max.poll.interval.ms \
-    max.poll.records partition.assignment.strategy session.timeout.ms";
+    enable.auto.commit enable.auto.offset.store fetch.max.bytes fetch.max.wait.ms fetch.min.bytes group.id \
+    group.instance.id group.protocol group.remote.assignor heartbeat.interval.ms isolation.level \
+    max.partition.fetch.bytes max.poll.interval.ms max.poll.records partition.assignment.strategy session.timeout.ms";
 
 /// It includes the configs that a share consumer refuses, because its parser knows what to set instead.
 const SHARE_CONSUMER: &str = "auto.offset.reset check.crcs client.rack enable.auto.commit fetch.max.bytes \
@@ -69,7 +69,6 @@ const HARMLESS: &str = "allow.auto.create.topics api.version* auto.include.jmx.r
 /// Properties that would matter but are not implemented: their accepted values, and the closest substitute.
 const FIXED: &[(&str, &str, Option<&str>)] = &[
     ("batch.num.messages", "10000", Some("batch.size")),
-    ("enable.auto.offset.store", "true", Some("enable.auto.commit")),
     ("enable.gapless.guarantee", "false", None),
     ("fetch.error.backoff.ms", "500", Some("retry.backoff.ms")),
     ("fetch.queue.backoff.ms", "1000", None),
@@ -94,6 +93,10 @@ const FIXED: &[(&str, &str, Option<&str>)] = &[
     ("transaction.two.phase.commit.enable", "false", None),
 ];
 
+/// The packages of interceptors that only watch.
+const WATCHERS: [&str; 5] =
+    ["brave.", "io.confluent.monitoring.", "io.micrometer.", "io.opentelemetry.", "io.opentracing."];
+
 /// The meaning of a property for one kind of client.
 pub(super) enum Meaning {
     /// The client implements it under this name.
@@ -113,20 +116,49 @@ fn implemented(kind: ClientKind) -> impl Iterator<Item = &'static str> {
     own.split(' ').chain(SHARED.split(' '))
 }
 
-/// Looks up a property, whatever its case, separators and framework prefix.
-pub(super) fn meaning(kind: ClientKind, written: &str) -> Option<Meaning> {
-    let (own, other, other_kind) = match kind {
-        ClientKind::Producer => ("producer", "consumer", ClientKind::Consumer),
-        ClientKind::Consumer => ("consumer", "producer", ClientKind::Producer),
-        ClientKind::ShareConsumer => ("consumer", "producer", ClientKind::Consumer),
-    };
+/// Returns a name folded, and without its framework's prefix.
+fn bare(kind: ClientKind, written: &str) -> String {
+    let own = if kind == ClientKind::Producer { "producer" } else { "consumer" };
     let written = folded(written);
     let prefixes = ["springkafka", "kafka", own, "override", "properties"];
     let name =
         prefixes.iter().fold(written.as_str(), |name, prefix| name.strip_prefix(prefix).unwrap_or(name));
     let name = name.strip_suffix("config").filter(|name| *name != "sasljaas").unwrap_or(name);
     let alias = ALIASES.iter().find(|(alias, _)| folded(alias) == name);
-    let name = alias.map_or(name.to_owned(), |(_, name)| folded(name));
+    alias.map_or(name.to_owned(), |(_, name)| folded(name))
+}
+
+/// Returns the usual name of a property that Trial accepts and ignores, if this value can change what a real client
+/// delivers.
+pub fn unobeyed(kind: ClientKind, written: &str, value: &str) -> Option<&'static str> {
+    let produces = kind == ClientKind::Producer;
+    let mut classes = value.split([',', '[', ']', ' ']).filter(|it| !["", "class", "null"].contains(it));
+    let intercepts = classes.any(|class| !WATCHERS.iter().any(|package| class.starts_with(package)));
+
+    let value = folded(value);
+    let cases = [
+        ("allow.auto.create.topics", !produces && value == "true"),
+        ("auto.register.schemas", produces && value == "false"),
+        ("interceptor.classes", intercepts),
+        ("partitioner", produces && value == "consistentrandom"),
+    ];
+    let name = bare(kind, written);
+    cases.into_iter().find(|(known, differs)| *differs && folded(known) == name).map(|(known, _)| known)
+}
+
+/// Returns true for a name that is unknown, or that only Trial takes for another. A service in Java ignores both.
+pub fn is_foreign_to_java(kind: ClientKind, written: &str) -> bool {
+    meaning(kind, written).is_none_or(|it| matches!(it, Meaning::Implemented(name) if name != written))
+}
+
+/// Looks up a property, whatever its case, separators and framework prefix.
+pub(super) fn meaning(kind: ClientKind, written: &str) -> Option<Meaning> {
+    let (other, other_kind) = match kind {
+        ClientKind::Producer => ("consumer", ClientKind::Consumer),
+        ClientKind::Consumer => ("producer", ClientKind::Producer),
+        ClientKind::ShareConsumer => ("producer", ClientKind::Consumer),
+    };
+    let name = bare(kind, written);
     let matches = |known: &str| match known.strip_suffix('*') {
         Some(start) => name.starts_with(&folded(start)),
         None => folded(known) == name,

@@ -36,9 +36,10 @@ const NAMES: [&str; 17] = [
 /// The spellings of two of the [`NAMES`] in ksqlDB.
 const KSQL_NAMES: [&str; 2] = ["ksql.fail.on.deserialization.error", "ksql.fail.on.production.error"];
 /// Client properties that an instance sets itself.
-const OVERRIDDEN: [&str; 5] = [
+const OVERRIDDEN: [&str; 6] = [
     "bootstrap.servers",
     "enable.auto.commit",
+    "enable.auto.offset.store",
     "group.id",
     "partition.assignment.strategy",
     "transactional.id",

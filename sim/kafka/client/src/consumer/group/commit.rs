@@ -1,4 +1,8 @@
 //! Commits offsets, either on request or automatically (`enable.auto.commit`).
+//!
+//! Java's auto-commit runs inside a poll, and so covers only records that the application is done with. That of
+//! librdkafka 2.16 runs on a timer, and covers the offsets that were stored: by the poll that returned a record
+//! (`enable.auto.offset.store`), or else by the application.
 
 use trial_node::{Decision, Io, LeaderEpoch, Now, Offset, Span, Time};
 use trial_sorted::SortedMap;
@@ -76,6 +80,16 @@ impl Consumer {
         self.begin_commit(now, offsets, false, false, self.config.default_api_timeout)
     }
 
+    /// librdkafka's `offsets_store`: offers `offset` to the next commit in the background.
+    pub fn store_offset(&mut self, index: usize, offset: Offset) {
+        self.partitions[index].stored = Some(offset);
+    }
+
+    /// Returns true if [`Consumer::take`] stores the offsets of its records itself.
+    pub fn stores_on_poll(&self) -> bool {
+        self.group.as_ref().is_some_and(|group| group.config.stores_on_poll())
+    }
+
     fn ownership(&self, index: usize) -> Ownership {
         Ownership { index, number: self.partitions[index].ownership }
     }
@@ -116,8 +130,14 @@ impl Consumer {
         id
     }
 
-    /// Returns the consumed position of every owned partition.
+    /// Returns the positions for an auto-commit.
     fn consumed(&self) -> Vec<(Ownership, FetchPosition)> {
+        if self.group.as_ref().is_some_and(|group| group.config.commits_in_background) {
+            let stored = self.owned().filter_map(|index| Some((index, self.partitions[index].stored?)));
+            let new = stored.filter(|(index, offset)| self.committed(*index) != Some(*offset));
+            return self.positions_of(&Vec::from_iter(new));
+        }
+
         let position = |index| Some((self.ownership(index), self.partitions[index].position?));
         self.owned().filter_map(position).collect()
     }
@@ -133,10 +153,11 @@ impl Consumer {
         (!consumed.is_empty()).then(|| self.begin_commit(now, consumed, true, true, timeout))
     }
 
-    /// Restarts the auto-commit timer.
+    /// Restarts the auto-commit timer. One that runs in the background keeps its beat.
     pub(super) fn begin_auto_commit(&mut self, now: Now) {
         let group = self.group_mut();
-        if !group.config.auto_commit {
+        let keeps_beat = group.config.commits_in_background && group.commits.auto_at > Some(now.mono);
+        if !group.config.auto_commit || keeps_beat {
             return;
         }
         let interval = group.config.auto_commit_interval;
@@ -147,6 +168,18 @@ impl Consumer {
                 Decision::allowed("enable.auto.commit", true, now.mono),
                 Decision::allowed("auto.commit.interval.ms", interval, now.mono),
             ]);
+            if self.stores_on_poll() {
+                self.decisions.pending.push(Decision::allowed("enable.auto.offset.store", true, now.mono));
+            }
+        }
+    }
+
+    /// Runs librdkafka's timer, which starts with the consumer.
+    pub(super) fn commit_in_background(&mut self, now: Now) {
+        let group = self.group_mut();
+        if group.config.commits_in_background && group.closing.is_none() {
+            group.commits.auto_at.get_or_insert(now.mono);
+            self.auto_commit_if_due(now);
         }
     }
 

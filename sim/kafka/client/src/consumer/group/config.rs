@@ -43,6 +43,11 @@ pub struct MembershipConfig {
     pub auto_commit: bool,
     /// `auto.commit.interval.ms`.
     pub auto_commit_interval: Span,
+    /// librdkafka's `enable.auto.offset.store`, if it is set.
+    pub auto_store: Option<bool>,
+    /// Auto-commit works as in librdkafka: a timer commits the stored offsets, even between polls. Only an
+    /// application that stands in for that library sets this.
+    pub commits_in_background: bool,
     /// The application subscribed with a rebalance listener. Without one, a KIP-848 member rebalances between
     /// polls.
     pub rebalance_listener: bool,
@@ -61,6 +66,8 @@ impl MembershipConfig {
             heartbeat_interval: Span::from_secs(3),
             max_poll_interval: Span::from_secs(300),
             auto_commit: true,
+            auto_store: None,
+            commits_in_background: false,
             rebalance_listener: true,
             auto_commit_interval: Span::from_secs(5),
         }
@@ -92,10 +99,17 @@ impl MembershipConfig {
         config.auto_commit = group_id.is_some();
         properties.flag("enable.auto.commit", &mut config.auto_commit)?;
         properties.millis("auto.commit.interval.ms", &mut config.auto_commit_interval)?;
+        let stores = [("true", Some(true)), ("false", Some(false))];
+        properties.choice("enable.auto.offset.store", &stores, &mut config.auto_store)?;
         if config.auto_commit && group_id.is_none() {
             return Err(invalid("enable.auto.commit", "requires group.id".to_owned()));
         }
         Ok(group_id.map(|_| config))
+    }
+
+    /// Returns true if a record's offset can be committed as soon as the application has the record.
+    pub(super) fn stores_on_poll(&self) -> bool {
+        self.commits_in_background && self.auto_store == Some(true)
     }
 
     fn read_classic(&mut self, properties: &mut Properties<'_>) -> Result<(), OpenError> {

@@ -370,6 +370,7 @@ impl Consumer {
         if !self.group_mut().since_poll.reconciled {
             self.ask_for_committed(now, io);
         }
+        self.commit_in_background(now);
         self.send_commit(now, io);
         self.drive_close(now, io);
     }
