@@ -19,13 +19,14 @@ const WARNINGS_MAX: usize = 10;
 pub struct SchemaDecoder {
     remote: Option<RemoteRegistry>,
     file: PathBuf,
+    topic: Option<String>,
     /// The replicas that `local` was read from. They are looked for only once a record of the file has an id.
     replicas: Vec<PathBuf>,
     has_looked: bool,
     local: Option<State>,
     schemas: Schemas,
     /// The ids without a schema, so that each is asked for once.
-    missing: SortedMap<SchemaId, String>,
+    missing: SortedMap<(SchemaId, String), String>,
     failures: SortedMap<Case, Failure>,
 }
 
@@ -49,6 +50,7 @@ impl SchemaDecoder {
         SchemaDecoder {
             remote,
             file: PathBuf::new(),
+            topic: None,
             replicas: Vec::new(),
             has_looked: false,
             local: None,
@@ -60,6 +62,10 @@ impl SchemaDecoder {
 
     pub fn turn_to(&mut self, file: &Path) {
         self.file = file.to_owned();
+        self.topic = std::path::absolute(file).ok().and_then(|file| {
+            let (topic, _partition) = file.parent()?.file_name()?.to_str()?.rsplit_once('-')?;
+            Some(topic.to_owned())
+        });
         self.has_looked = false;
     }
 
@@ -72,7 +78,9 @@ impl SchemaDecoder {
             let frame = Frame::read(bytes?, header.and_then(|(_, id)| id)).ok();
             let frame = frame.filter(|frame| frame.id != SchemaId::Number(0))?;
 
-            self.json(frame).map_err(|(case, why)| self.note(case, part, record.offset, &why)).ok()
+            self.json(frame, part == "key")
+                .map_err(|(case, why)| self.note(case, part, record.offset, &why))
+                .ok()
         })
     }
 
@@ -91,21 +99,26 @@ impl SchemaDecoder {
         warnings
     }
 
-    fn json(&mut self, frame: Frame<'_>) -> Result<String, (Case, String)> {
+    fn json(&mut self, frame: Frame<'_>, is_key: bool) -> Result<String, (Case, String)> {
         let id = frame.id;
-        let datum = frame.decode(&self.schema(id)?);
+        let datum = frame.decode(&self.schema(id, self.subject(is_key))?);
         let datum =
             datum.map_err(|error| (Case::Damaged(id), format!("it does not fit schema {id}: {error}")))?;
         Ok(datum.to_json())
     }
 
-    fn schema(&mut self, id: SchemaId) -> Result<Schema, (Case, String)> {
+    /// Returns the subject by the name of the partition's folder, or nothing for a file that lies elsewhere.
+    fn subject(&self, is_key: bool) -> String {
+        self.topic.as_ref().map(|topic| trial_serdes::subject_of(topic, is_key)).unwrap_or_default()
+    }
+
+    fn schema(&mut self, id: SchemaId, subject: String) -> Result<Schema, (Case, String)> {
         self.look_for_replicas();
-        if let Some(why) = self.missing.get(&id) {
+        if let Some(why) = self.missing.get(&(id, subject.clone())) {
             return Err((Case::NoSchema(id), why.clone()));
         }
 
-        let ask = |schemas: &mut Schemas| schemas.by_id(id);
+        let ask = |schemas: &mut Schemas| schemas.by_id(id, &subject);
         let (found, source) = match (&self.remote, &self.local) {
             (Some(remote), _) => (self.schemas.wait(ask, |request| remote.ask(&request)), "the registry"),
             (None, Some(state)) => {
@@ -124,7 +137,7 @@ impl SchemaDecoder {
                 RegistryError::NotFound { .. } => format!("{source} has no schema with the id {id}"),
                 error => format!("schema {id}: {error}"),
             };
-            self.missing.insert(id, why.clone());
+            self.missing.insert((id, subject), why.clone());
             (Case::NoSchema(id), why)
         })
     }

@@ -116,9 +116,13 @@ impl InputQueue {
     }
 
     /// Lets the records through whose schemas are settled, up to the first that must wait for the registry.
-    pub fn resolve(&mut self, link: &mut SchemaLink, task: Option<(&Task, i32)>) {
+    pub fn resolve(&mut self, topic: &str, link: &mut SchemaLink, task: Option<(&Task, i32)>) {
         while let Some((fetched_at, PartitionRecord { key, value, headers, .. })) = self.unresolved.front()
-            && link.resolve(self.framing.schema_ids(key.as_deref(), value.as_deref(), headers), *fetched_at)
+            && link.resolve(
+                topic,
+                self.framing.schema_ids(key.as_deref(), value.as_deref(), headers),
+                *fetched_at,
+            )
             && let Some((_, record)) = self.unresolved.pop_front()
         {
             self.push_ready(record, task);

@@ -4,7 +4,7 @@ use std::task::{Poll, ready};
 
 use trial_formats::SchemaId;
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
-use trial_serdes::{NewSchema, RegistryClient, RegistryConfig, RegistryError};
+use trial_serdes::{NewSchema, RegistryClient, RegistryConfig, RegistryError, subject_of};
 use trial_sorted::SortedMap;
 use trial_sql::{SchemaAnswer, SchemaRequest, StoredSchema};
 use trial_streams::{KnownSchemas, Subject};
@@ -24,12 +24,20 @@ pub struct SchemaLink {
     clients: Vec<RegistryClient>,
     schemas: KnownSchemas,
     requests: Vec<(SchemaRequest, Option<SchemaAnswer>)>,
-    lookups: SortedMap<SchemaId, Lookup>,
+    lookups: SortedMap<IdInTopic, Lookup>,
     /// The ids that the registry did not have, each with the time of the question.
-    unknown: SortedMap<SchemaId, Time>,
+    unknown: SortedMap<IdInTopic, Time>,
     /// The time to ask again, or to ask something new.
     wake_at: Option<Time>,
     trouble: Option<String>,
+}
+
+/// An id in the keys or values of a topic, whose subject decides in which context it counts.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct IdInTopic {
+    id: SchemaId,
+    topic: String,
+    is_key: bool,
 }
 
 /// The search for an id.
@@ -91,10 +99,19 @@ impl SchemaLink {
 
     /// Returns true if a record with these ids can be processed: each is known, or known to be unknown. Otherwise
     /// it looks them up.
-    pub fn resolve(&mut self, ids: impl IntoIterator<Item = SchemaId>, fetched_at: Time) -> bool {
+    pub fn resolve(
+        &mut self,
+        topic: &str,
+        ids: impl IntoIterator<Item = (SchemaId, bool)>,
+        fetched_at: Time,
+    ) -> bool {
         let mut is_settled = true;
-        for id in ids {
-            if self.schemas.contains(id) || self.unknown.get(&id).is_some_and(|asked| *asked >= fetched_at) {
+        for (id, is_key) in ids {
+            if self.schemas.looked_up(topic, is_key).is_some_and(|known| known.contains(id)) {
+                continue;
+            }
+            let id = IdInTopic { id, topic: topic.to_owned(), is_key };
+            if self.unknown.get(&id).is_some_and(|asked| *asked >= fetched_at) {
                 continue;
             }
             is_settled = false;
@@ -196,22 +213,23 @@ impl SchemaLink {
 
     fn advance_lookups(&mut self, now: Time) {
         for (id, mut lookup) in std::mem::take(&mut self.lookups) {
-            if !self.advance_lookup(id, &mut lookup, now) {
+            if !self.advance_lookup(&id, &mut lookup, now) {
                 self.lookups.insert(id, lookup);
             }
         }
     }
 
     /// Returns true once the id is settled.
-    fn advance_lookup(&mut self, id: SchemaId, lookup: &mut Lookup, now: Time) -> bool {
+    fn advance_lookup(&mut self, wanted: &IdInTopic, lookup: &mut Lookup, now: Time) -> bool {
+        let IdInTopic { id, ref topic, is_key } = *wanted;
         let since = *lookup.since.get_or_insert(now);
         let last = self.clients.len() - 1;
         while let Some(client) = self.clients.get_mut(lookup.client) {
-            let Poll::Ready(result) = client.by_id(id) else { return false };
+            let Poll::Ready(result) = client.by_id(id, &subject_of(topic, is_key)) else { return false };
             match result {
                 Err(RegistryError::NotFound { .. }) => {}
                 Err(RegistryError::NoRegistry) => {
-                    self.schemas.insert(
+                    self.schemas.looked_up_mut(topic, is_key).insert(
                         id,
                         Err("there is no schema registry; give its URL with --registry".to_owned()),
                     );
@@ -219,7 +237,9 @@ impl SchemaLink {
                 }
                 Err(RegistryError::References { .. }) if lookup.client < last || lookup.is_doubtful => {}
                 Ok(_) | Err(RegistryError::BadSchema(_) | RegistryError::References { .. }) => {
-                    self.schemas.insert(id, result.map_err(|error| error.to_string()));
+                    self.schemas
+                        .looked_up_mut(topic, is_key)
+                        .insert(id, result.map_err(|error| error.to_string()));
                     return true;
                 }
                 // A refused login says as little about the id as an outage does.
@@ -240,7 +260,7 @@ impl SchemaLink {
         if self.unknown.len() >= UNKNOWN_MAX {
             self.unknown.clear();
         }
-        self.unknown.insert(id, since);
+        self.unknown.insert(wanted.clone(), since);
         true
     }
 }
@@ -251,9 +271,10 @@ fn send(client: &mut RegistryClient, request: &SchemaRequest) -> Poll<Result<Sch
             let latest = ready!(client.latest(subject))?;
             SchemaAnswer::Found { id: Some(latest.id), schema: StoredSchema(latest.schema) }
         }
-        &SchemaRequest::ById { id } => {
-            SchemaAnswer::Found { id: Some(id), schema: StoredSchema(ready!(client.by_id(id.into()))?) }
-        }
+        &SchemaRequest::ById { id, ref subject } => SchemaAnswer::Found {
+            id: Some(id),
+            schema: StoredSchema(ready!(client.by_id(id.into(), subject))?),
+        },
         SchemaRequest::Register { subject, schema } => {
             SchemaAnswer::Registered { id: ready!(client.register(subject, &NewSchema::from(&schema.0)))? }
         }

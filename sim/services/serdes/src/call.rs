@@ -19,7 +19,8 @@ const EXCERPT: usize = 200;
 /// One request.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Call {
-    ById(SchemaId),
+    /// The subject lets the registry choose among its contexts, each of which has its own ids. It may be empty.
+    ById(SchemaId, String),
     Latest(String),
     Version(String, u32),
     /// A version that a schema refers to, which may have been soft-deleted since.
@@ -55,7 +56,7 @@ struct Failure {
 impl Call {
     pub fn subject(&self) -> Option<&str> {
         match self {
-            Call::ById(_) => None,
+            Call::ById(..) => None,
             Call::Latest(subject)
             | Call::Version(subject, _)
             | Call::Referenced(subject, _)
@@ -78,8 +79,12 @@ impl Call {
         let bare = |method, target| HttpRequest::new(method, target, "");
 
         let mut request = match self {
-            Call::ById(id @ SchemaId::Number(_)) => bare(Method::GET, format!("/schemas/ids/{id}")),
-            Call::ById(guid) => bare(Method::GET, format!("/schemas/guids/{guid}")),
+            Call::ById(guid @ SchemaId::Guid(_), _) => bare(Method::GET, format!("/schemas/guids/{guid}")),
+            Call::ById(id, subject) if subject.is_empty() => bare(Method::GET, format!("/schemas/ids/{id}")),
+            Call::ById(id, subject) => bare(
+                Method::GET,
+                format!("/schemas/ids/{id}?subject={}", utf8_percent_encode(subject, ESCAPED)),
+            ),
             Call::Latest(_) => bare(Method::GET, format!("{subject}/versions/latest")),
             Call::Version(_, version) => bare(Method::GET, format!("{subject}/versions/{version}")),
             Call::Referenced(_, version) => {

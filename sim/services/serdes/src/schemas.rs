@@ -59,9 +59,9 @@ impl Schemas {
         Schemas { is_absent: true, ..Schemas::default() }
     }
 
-    /// Returns the schema that a record names.
-    pub fn by_id(&mut self, id: SchemaId) -> Answer<Schema> {
-        self.schema(&Call::ById(id), &mut Trail::default())
+    /// Returns the schema that a record of `subject` names. With an empty subject, only the default context is searched.
+    pub fn by_id(&mut self, id: SchemaId, subject: &str) -> Answer<Schema> {
+        self.schema(&Call::ById(id, subject.to_owned()), &mut Trail::default())
     }
 
     /// Returns the newest version of a subject.
@@ -181,7 +181,7 @@ impl Schemas {
         // A follower may not have read a new schema yet.
         if outcome
             .as_ref()
-            .is_err_and(|error| error.is_transient() || matches!(call, Call::ById(_) | Call::Referenced(..)))
+            .is_err_and(|error| error.is_transient() || matches!(call, Call::ById(..) | Call::Referenced(..)))
         {
             self.calls.remove(call);
         }

@@ -18,6 +18,9 @@ pub enum SchemaRequest {
     ById {
         /// The id.
         id: u32,
+        /// The subject that chooses its context, or nothing.
+        #[serde(default)]
+        subject: String,
     },
     /// Asks whether any version of a subject is this schema. Only `ASSERT SCHEMA` does.
     LookUp {

@@ -98,6 +98,7 @@ impl Source {
         schemas: &KnownSchemas,
     ) -> Result<Row, String> {
         let read = |codec: &Codec, bytes, id_header| {
+            let schemas = schemas.of(&self.topic, id_header == KEY_SCHEMA_HEADER);
             codec.read(bytes, Header::last(headers, id_header), schemas).map_err(|error| error.to_string())
         };
         let mut cells = SortedMap::from([(ROWTIME.to_owned(), Value::BigInt(timestamp))]);

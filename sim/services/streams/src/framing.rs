@@ -57,17 +57,18 @@ impl Framing {
         .collect()
     }
 
-    /// Lists the schemas that must be looked up before a record can be read.
+    /// Lists the schemas that must be looked up before a record can be read, each with true for its key.
     pub fn schema_ids(
         self,
         key: Option<&[u8]>,
         value: Option<&[u8]>,
         headers: &[Header],
-    ) -> impl Iterator<Item = SchemaId> + use<> {
+    ) -> impl Iterator<Item = (SchemaId, bool)> + use<> {
         let id =
             |bytes: Option<&[u8]>, header| Some(Frame::read(bytes?, Header::last(headers, header)).ok()?.id);
         let key = id(key.filter(|_| self.key), KEY_SCHEMA_HEADER);
-        key.into_iter().chain(id(value.filter(|_| self.value), VALUE_SCHEMA_HEADER))
+        let value = id(value.filter(|_| self.value), VALUE_SCHEMA_HEADER);
+        key.map(|id| (id, true)).into_iter().chain(value.map(|id| (id, false)))
     }
 }
 
@@ -81,6 +82,8 @@ struct Tables {
     by_id: SortedMap<SchemaId, Result<WriterSchema, String>>,
     /// The ids of the schemas to write with, by [`Subject::fingerprint`].
     registered: SortedMap<u64, u32>,
+    /// The answers for each topic's values and keys. An id means another schema in each of a registry's contexts.
+    by_topic: SortedMap<String, [KnownSchemas; 2]>,
 }
 
 /// The schema that a record was written with.
@@ -92,6 +95,21 @@ pub(crate) struct WriterSchema {
 }
 
 impl KnownSchemas {
+    /// Returns the schemas that were looked up for a topic's keys or values, if any.
+    pub fn looked_up(&self, topic: &str, is_key: bool) -> Option<&KnownSchemas> {
+        Some(&self.0.as_ref()?.by_topic.get(topic)?[usize::from(is_key)])
+    }
+
+    /// Returns the schemas to read a topic's keys or values with. A topic that is only written has the registered ones.
+    pub fn of(&self, topic: &str, is_key: bool) -> &KnownSchemas {
+        self.looked_up(topic, is_key).unwrap_or(self)
+    }
+
+    /// Returns the place for the schemas that are looked up for a topic's keys or values.
+    pub fn looked_up_mut(&mut self, topic: &str, is_key: bool) -> &mut KnownSchemas {
+        &mut self.tables().by_topic.entry(topic.to_owned()).or_default()[usize::from(is_key)]
+    }
+
     /// Tells whether the registry has had a schema for this id.
     pub fn contains(&self, id: SchemaId) -> bool {
         self.get(id).is_some()
@@ -127,6 +145,10 @@ impl KnownSchemas {
         let Some(other) = other.0.as_deref().cloned() else { return };
         self.tables().by_id.extend(other.by_id);
         self.tables().registered.extend(other.registered);
+        for (topic, [values, keys]) in other.by_topic {
+            self.looked_up_mut(&topic, false).merge(&values);
+            self.looked_up_mut(&topic, true).merge(&keys);
+        }
     }
 
     /// Tells whether one is a clone of the other, and neither has changed since.

@@ -39,7 +39,9 @@ pub(super) struct RegistryConverter {
     normalizes: bool,
     /// By topic and schema.
     codecs: Cache<(String, Arc<Shape>), Codec>,
-    shapes: Cache<SchemaId, Arc<Shape>>,
+    /// By topic and id, because topics in different contexts use one id for different schemas.
+    writers: Cache<(String, SchemaId), Schema>,
+    shapes: Cache<(String, SchemaId), Arc<Shape>>,
 }
 
 impl RegistryConverter {
@@ -80,6 +82,7 @@ impl RegistryConverter {
             lookup,
             normalizes: settings.flag("normalize.schemas", false),
             codecs: Cache::default(),
+            writers: Cache::default(),
             shapes: Cache::default(),
         }
     }
@@ -149,26 +152,38 @@ impl RegistryConverter {
         schemas: &mut Schemas,
     ) -> Poll<Result<Data, ConnectError>> {
         let format = self.schema_type;
-        self.read_frame(bytes, schemas).map_err(|error| explained(error, "deserialize", format, topic))
+        self.read_frame(topic, bytes, schemas).map_err(|error| explained(error, "deserialize", format, topic))
     }
 
-    fn read_frame(&mut self, bytes: &[u8], schemas: &mut Schemas) -> Poll<Result<Data, ConnectError>> {
+    fn read_frame(
+        &mut self,
+        topic: &str,
+        bytes: &[u8],
+        schemas: &mut Schemas,
+    ) -> Poll<Result<Data, ConnectError>> {
         let frame = Frame::read(bytes, None).map_err(record_error)?;
-        let schema = ready!(schemas.by_id(frame.id)).map_err(registry_error)?;
+        let is_own = |(known, id): &(String, SchemaId)| *id == frame.id && known == topic;
+        let schema = match self.writers.find(is_own) {
+            Some(schema) => schema,
+            None => {
+                let found = ready!(schemas.by_id(frame.id, &subject_of(topic, self.is_key)));
+                self.writers.insert((topic.to_owned(), frame.id), found.map_err(registry_error)?)
+            }
+        };
         if schema.schema_type() != self.schema_type {
             let message = format!("schema {} is of the type {}", frame.id, schema.schema_type().name());
             return Poll::Ready(Err(ConnectError::data(message)));
         }
-        let datum = frame.decode(&schema).map_err(record_error)?;
+        let datum = frame.decode(schema).map_err(record_error)?;
 
         // A Protobuf record names one of its file's messages after the id, and the first with a 0.
         let has_usual_shape = self.schema_type != SchemaType::Protobuf || bytes.get(5) == Some(&0);
-        if let Some(shape) = self.shapes.find(|id| has_usual_shape && *id == frame.id) {
+        if let Some(shape) = self.shapes.find(|key| has_usual_shape && is_own(key)) {
             return Poll::Ready(Ok(Data::Typed(shape.clone(), datum)));
         }
-        let shape = Arc::new(frame.shape(&schema).map_err(record_error)?);
+        let shape = Arc::new(frame.shape(schema).map_err(record_error)?);
         if has_usual_shape {
-            self.shapes.insert(frame.id, shape.clone());
+            self.shapes.insert((topic.to_owned(), frame.id), shape.clone());
         }
         Poll::Ready(Ok(Data::Typed(shape, datum)))
     }

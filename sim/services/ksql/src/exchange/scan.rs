@@ -253,9 +253,10 @@ impl Sink {
 
 fn printed(record: &Fetched, source: Option<&Source>, schemas: &KnownSchemas) -> String {
     let time = Value::Timestamp(record.timestamp).to_string().replace('-', "/").replace('T', " ");
-    let key = record.key.as_deref().map(|key| trial_sql::key_text(source, key, &record.headers, schemas));
+    let [of_keys, of_values] = [true, false].map(|is_key| schemas.of(&record.tp.topic, is_key));
+    let key = record.key.as_deref().map(|key| trial_sql::key_text(source, key, &record.headers, of_keys));
     let value =
-        record.value.as_deref().map(|value| trial_sql::value_text(source, value, &record.headers, schemas));
+        record.value.as_deref().map(|value| trial_sql::value_text(source, value, &record.headers, of_values));
     let [key, value] =
         [key, value].map(|text| text.map_or("<null>".to_owned(), |text| text.replace('\n', "\\n")));
     format!("rowtime: {time} Z, key: {key}, value: {value}, partition: {}", record.tp.partition)

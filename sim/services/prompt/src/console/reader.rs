@@ -116,10 +116,13 @@ impl Reader {
 
     /// Lets the records through whose schemas are settled, up to each partition's first that must wait.
     pub fn resolve(&mut self, registry: &mut SchemaLink) {
-        for Partition { framing, unread, unresolved, .. } in &mut self.partitions {
+        for Partition { tp, framing, unread, unresolved, .. } in &mut self.partitions {
             while let Some((fetched_at, Fetched { key, value, headers, .. })) = unresolved.front()
-                && registry
-                    .resolve(framing.schema_ids(key.as_deref(), value.as_deref(), headers), *fetched_at)
+                && registry.resolve(
+                    &tp.topic,
+                    framing.schema_ids(key.as_deref(), value.as_deref(), headers),
+                    *fetched_at,
+                )
             {
                 unread.extend(unresolved.pop_front().map(|(_, record)| record));
             }

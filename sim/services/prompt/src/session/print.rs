@@ -79,12 +79,26 @@ impl RecordSink for Printer {
                 record
                     .key
                     .as_deref()
-                    .map(|key| trial_sql::key_text(source, key, &record.headers, &self.schemas))
+                    .map(|key| {
+                        trial_sql::key_text(
+                            source,
+                            key,
+                            &record.headers,
+                            self.schemas.of(&record.tp.topic, true),
+                        )
+                    })
                     .into(),
                 record
                     .value
                     .as_deref()
-                    .map(|value| trial_sql::value_text(source, value, &record.headers, &self.schemas))
+                    .map(|value| {
+                        trial_sql::value_text(
+                            source,
+                            value,
+                            &record.headers,
+                            self.schemas.of(&record.tp.topic, false),
+                        )
+                    })
                     .into(),
             ]);
         }

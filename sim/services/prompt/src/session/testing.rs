@@ -133,7 +133,8 @@ impl SqlSession {
             let latest = SchemaRequest::Latest { subject: subject.unwrap_or_default() };
             return Ok(self.find_schema(&latest)?.is_some());
         };
-        match (self.find_schema(&SchemaRequest::ById { id })?, subject) {
+        let by_id = SchemaRequest::ById { id, subject: subject.clone().unwrap_or_default() };
+        match (self.find_schema(&by_id)?, subject) {
             (Some(schema), Some(subject)) => {
                 Ok(self.find_schema(&SchemaRequest::LookUp { subject, schema })?.is_some())
             }

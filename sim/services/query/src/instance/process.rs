@@ -59,7 +59,7 @@ impl Instance {
             local.task.set_schemas(self.link.schemas());
             let chooser = (tenure.inputs.len() > 1).then_some((&local.task, local.id.partition));
             for input in &mut tenure.inputs {
-                input.resolve(&mut self.link, chooser);
+                input.resolve(&self.config.plan.topic(input.topic).name, &mut self.link, chooser);
             }
 
             while tenure.stage == TaskStage::Running

@@ -68,16 +68,19 @@ fn a_subject_is_registered_read_checked_and_deleted() {
 #[test]
 fn only_answers_that_can_change_are_asked_for_again() {
     let mut session = Session::new();
-    assert!(matches!(session.ask(|it| it.by_id(1.into())), Err(RegistryError::NotFound { code: 40403, .. })));
+    assert!(matches!(
+        session.ask(|it| it.by_id(1.into(), "")),
+        Err(RegistryError::NotFound { code: 40403, .. })
+    ));
     session.registry.register("s", order("a"));
-    session.ask(|it| it.by_id(1.into())).unwrap();
+    session.ask(|it| it.by_id(1.into(), "")).unwrap();
     assert_eq!(session.ask(|it| it.latest("s")).unwrap().version, 1);
 
     session.registry.register("s", order("a b?"));
     assert_eq!(session.ask(|it| it.latest("s")).unwrap().version, 1);
     session.schemas.refresh();
     assert_eq!(session.ask(|it| it.latest("s")).unwrap().version, 2);
-    session.ask(|it| it.by_id(1.into())).unwrap();
+    session.ask(|it| it.by_id(1.into(), "")).unwrap();
     assert_eq!(session.requests, 4);
 }
 
@@ -93,7 +96,7 @@ fn references_are_followed_from_an_id_or_a_guid() {
 
     let guid = session.registry.ask("GET /schemas/ids/3")["guid"].as_str().unwrap().replace('-', "");
     for id in [SchemaId::Number(3), SchemaId::Guid(u128::from_str_radix(&guid, 16).unwrap().to_be_bytes())] {
-        let schema = session.ask(|it| it.by_id(id)).unwrap();
+        let schema = session.ask(|it| it.by_id(id, "")).unwrap();
         assert_eq!(schema.validate(&json!([{ "order": { "a": 1 } }])), Ok(()));
     }
     assert_eq!(session.requests, 5);
@@ -132,7 +135,7 @@ fn odd_servers_get_a_clear_error() {
     let error = |status, body: &dyn Fn(usize) -> String| {
         let mut count = 0..;
         let send = |_| Ok(HttpResponse::new(status, body(count.next().unwrap())));
-        Schemas::default().wait(|it| it.by_id(1.into()), send).unwrap_err().to_string()
+        Schemas::default().wait(|it| it.by_id(1.into(), ""), send).unwrap_err().to_string()
     };
     assert!(
         error(StatusCode::OK, &|_| invoice("a", 1).to_string())

@@ -74,7 +74,7 @@ impl Registry {
             SchemaRequest::Latest { subject } => {
                 self.latest.get(subject).and_then(found).unwrap_or(SchemaAnswer::Missing)
             }
-            SchemaRequest::ById { id } => found(id).unwrap_or(SchemaAnswer::Missing),
+            SchemaRequest::ById { id, .. } => found(id).unwrap_or(SchemaAnswer::Missing),
             SchemaRequest::Register { subject, schema } => {
                 SchemaAnswer::Registered { id: self.register(subject, &schema.0, None) }
             }

@@ -34,7 +34,7 @@ impl Part<'_> {
         );
 
         let id = id as u32;
-        let schema = self.with.session.schema_by_id(id, at)?;
+        let schema = self.with.session.schema_by_id(id, self.subject(), at)?;
         self.adopt(format, &schema, Some(id), &format!("the schema with the id {id}")).map(Some)
     }
 

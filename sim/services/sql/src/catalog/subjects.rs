@@ -26,8 +26,13 @@ impl Catalog {
         })
     }
 
-    pub(super) fn schema_by_id(&self, id: u32, at: usize) -> Result<Schema> {
-        match self.ask(SchemaRequest::ById { id }, &format!("look up the schema with the id {id}"), at)? {
+    pub(super) fn schema_by_id(&self, id: u32, subject: String, at: usize) -> Result<Schema> {
+        // The commands that 0.3.0 stored have their answers without a subject.
+        let stored = SchemaRequest::ById { id, subject: String::new() };
+        let is_stored = self.answers.iter().any(|(asked, _)| *asked == stored);
+        let request = if is_stored { stored } else { SchemaRequest::ById { id, subject } };
+
+        match self.ask(request, &format!("look up the schema with the id {id}"), at)? {
             SchemaAnswer::Found { schema, .. } => Ok(schema.0.clone()),
             _ => bail!(at, "the registry has no schema with the id {id}"),
         }

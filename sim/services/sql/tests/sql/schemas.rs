@@ -38,7 +38,7 @@ impl Lab {
     fn answer(&mut self, request: &SchemaRequest) -> SchemaAnswer {
         let id = match request {
             SchemaRequest::Latest { subject } => self.subjects.get(subject).copied(),
-            SchemaRequest::ById { id } => Some(*id),
+            SchemaRequest::ById { id, .. } => Some(*id),
             SchemaRequest::LookUp { .. } => unreachable!("only ASSERT SCHEMA asks this"),
             SchemaRequest::Delete { subject } => {
                 return self

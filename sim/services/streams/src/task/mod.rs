@@ -220,9 +220,14 @@ fn decode(
     source: &SourceRecord<'_>,
     schemas: &KnownSchemas,
 ) -> Result<Record, String> {
+    let topic = plan.topic(source.topic);
     let read = |serde: &Serde, bytes: &[u8], id_header: &str| match serde.with_schema() {
-        Some(codec) if plan.topic(source.topic).kind == TopicKind::External => codec
-            .read(Some(bytes), Header::last(source.headers, id_header), schemas)
+        Some(codec) if topic.kind == TopicKind::External => codec
+            .read(
+                Some(bytes),
+                Header::last(source.headers, id_header),
+                schemas.of(&topic.name, id_header == KEY_SCHEMA_HEADER),
+            )
             .map_err(|error| error.to_string()),
         _ => serde.decode(bytes),
     };

@@ -4,7 +4,7 @@ use std::task::Poll;
 
 use trial_formats::{Codec, Frame, KEY_SCHEMA_HEADER, RecordError, Schema, SchemaId, VALUE_SCHEMA_HEADER};
 use trial_node::{Endpoint, Offset, RecordId, RunMark, Span, Time, TopicPartition};
-use trial_serdes::{RegistryClient, RegistryConfig};
+use trial_serdes::{RegistryClient, RegistryConfig, subject_of};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::RecordRef;
 
@@ -185,7 +185,7 @@ impl Deserializer {
     fn next_answered(&mut self, now: Time) -> Option<Held> {
         for (&id, held) in self.held.iter_mut().filter(|(_, held)| held.ask_at.is_none_or(|at| at <= now)) {
             held.ask_at = None;
-            let error = match self.client.by_id(id) {
+            let error = match self.client.by_id(id, &subject_of(&held.first.tp.topic, held.first.is_key)) {
                 Poll::Pending => continue,
                 Poll::Ready(Err(error)) => error,
                 Poll::Ready(Ok(schema)) => {

@@ -6,7 +6,7 @@ use std::task::{Poll, ready};
 use bytes::Bytes;
 use trial_delivery::{Entry, IdSource, Place};
 use trial_formats::{Frame, KEY_SCHEMA_HEADER, Schema, SchemaId, VALUE_SCHEMA_HEADER};
-use trial_serdes::{Answer, RegistryClient, RegistryError};
+use trial_serdes::{Answer, RegistryClient, RegistryError, subject_of};
 use trial_sorted::SortedMap;
 
 use crate::encoding::plain;
@@ -27,9 +27,9 @@ pub(super) struct RawRecord {
 pub(super) struct Decoder {
     pub waiting: VecDeque<RawRecord>,
     /// The number of registry clients that have denied an id. A follower may not have read its schema yet.
-    denials: SortedMap<SchemaId, usize>,
+    denials: SortedMap<(SchemaId, String), usize>,
     /// The ids without a schema, so that each is asked for once.
-    missing: SortedMap<SchemaId, String>,
+    missing: SortedMap<(SchemaId, String), String>,
     topics: SortedMap<String, Values>,
 }
 
@@ -69,9 +69,11 @@ impl Decoder {
     }
 
     fn decode(&mut self, record: &mut RawRecord, registries: &mut [RegistryClient]) -> Poll<()> {
-        let key = ready!(self.part(record.key.as_deref(), record.header(KEY_SCHEMA_HEADER), registries));
+        let [of_key, of_value] = [true, false].map(|is_key| subject_of(&record.place.topic, is_key));
+        let key =
+            ready!(self.part(of_key, record.key.as_deref(), record.header(KEY_SCHEMA_HEADER), registries));
         let header = record.header(VALUE_SCHEMA_HEADER);
-        let value = ready!(self.part(record.value.as_deref(), header, registries));
+        let value = ready!(self.part(of_value, record.value.as_deref(), header, registries));
 
         let values = self.topics.entry(record.place.topic.clone()).or_default();
         values.has_binary |= record.value.as_deref().is_some_and(|bytes| is_binary(bytes, header));
@@ -97,6 +99,7 @@ impl Decoder {
     /// Returns `None` for bytes that do not start like a schema id.
     fn part(
         &mut self,
+        subject: String,
         bytes: Option<&[u8]>,
         header: Option<&[u8]>,
         registries: &mut [RegistryClient],
@@ -106,22 +109,24 @@ impl Decoder {
         let Some(bytes) = bytes.filter(starts_so) else {
             return Poll::Ready(None);
         };
-        self.framed(bytes, header, registries).map(Some)
+        self.framed(subject, bytes, header, registries).map(Some)
     }
 
     fn framed(
         &mut self,
+        subject: String,
         bytes: &[u8],
         header: Option<&[u8]>,
         registries: &mut [RegistryClient],
     ) -> Poll<Result<Bytes, String>> {
         let frame = Frame::read(bytes, header).map_err(|error| error.to_string())?;
         let id = frame.id;
-        if let Some(why) = self.missing.get(&id) {
+        let wanted = (id, subject);
+        if let Some(why) = self.missing.get(&wanted) {
             return Poll::Ready(Err(why.clone()));
         }
 
-        let why = match ready!(self.schema(id, registries)) {
+        let why = match ready!(self.schema(&wanted, registries)) {
             Ok(schema) => {
                 let datum =
                     frame.decode(&schema).map_err(|error| format!("it does not fit schema {id}: {error}"));
@@ -130,16 +135,20 @@ impl Decoder {
             Err(RegistryError::NotFound { .. }) => format!("the registry has no schema with the id {id}"),
             Err(error) => format!("schema {id}: {error}"),
         };
-        self.missing.insert(id, why.clone());
+        self.missing.insert(wanted, why.clone());
         Poll::Ready(Err(why))
     }
 
     /// Asks one client after the other, until one has the schema or all have denied it.
-    fn schema(&mut self, id: SchemaId, registries: &mut [RegistryClient]) -> Answer<Schema> {
+    fn schema(
+        &mut self,
+        (id, subject): &(SchemaId, String),
+        registries: &mut [RegistryClient],
+    ) -> Answer<Schema> {
         let last = registries.len() - 1;
-        let denials = self.denials.entry(id).or_default();
+        let denials = self.denials.entry((*id, subject.clone())).or_default();
         loop {
-            match ready!(patiently(|| registries[*denials].by_id(id))) {
+            match ready!(patiently(|| registries[*denials].by_id(*id, subject))) {
                 Err(RegistryError::NotFound { .. }) if *denials < last => *denials += 1,
                 answer => return Poll::Ready(answer),
             }

@@ -72,7 +72,9 @@ impl SchemaChoice {
 
     /// Like Confluent's proxy, it refuses a schema that the subject does not have.
     fn by_id(&self, call: &mut Call<'_>, id: u32, expected: Option<SchemaType>) -> Step<Resolved> {
-        let schema = call.registry(|schemas| schemas.by_id(id.into()))?;
+        // A strategy that needs the name of the record cannot tell the subject yet.
+        let subject = self.subject(call, None).unwrap_or_default();
+        let schema = call.registry(|schemas| schemas.by_id(id.into(), &subject))?;
         if expected.is_some_and(|expected| expected != schema.schema_type()) {
             let format = Format::Schema(schema.schema_type());
             return Err(

@@ -192,7 +192,8 @@ fn decode(call: &mut Call<'_>, format: Format, record: &Polled, part: usize) -> 
         Format::Schema(expected) => {
             let header = record.schema_headers[part].as_deref();
             let frame = Frame::read(bytes, header).map_err(|error| unreadable(&error))?;
-            let schema = match call.registry(|schemas| schemas.by_id(frame.id)) {
+            let subject = trial_serdes::subject_of(&record.partition.topic, part == 0);
+            let schema = match call.registry(|schemas| schemas.by_id(frame.id, &subject)) {
                 Err(Stop::Failed(ApiError::Registry(error))) => return Err(unreadable(&error)),
                 answer => answer?,
             };
