@@ -22,6 +22,7 @@ mod sealed;
 mod services;
 mod tables;
 mod text;
+mod unobeyed;
 
 pub mod catalog;
 pub mod corpus;

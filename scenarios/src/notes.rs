@@ -3,7 +3,7 @@
 use trial_client::network::NetworkConfig;
 use trial_metadata::config::ConfigScope;
 use trial_node::Span;
-use trial_service::Reservation;
+use trial_service::{Reservation, ReservationKind};
 
 use crate::Scenario;
 use crate::tables::cluster::number;
@@ -28,7 +28,8 @@ impl Scenario {
 
     /// Returns the reservations that follow from this cluster's settings alone.
     pub fn reservations(&self) -> Vec<Reservation> {
-        self.inventories().flat_map(|inventory| &inventory.reservations).cloned().collect()
+        let ignored = self.unobeyed_settings().map(|what| ReservationKind::SettingIgnored.because(what));
+        self.inventories().flat_map(|inventory| &inventory.reservations).cloned().chain(ignored).collect()
     }
 
     fn own_notes(&self) -> Vec<String> {

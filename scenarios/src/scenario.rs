@@ -96,6 +96,10 @@ pub struct Scenario {
     /// Expected results. By default, all checkers must pass.
     #[serde(default)]
     pub expect: Expect,
+    /// The names of settings that your real system has and this scenario lacks, and that can change what is delivered.
+    /// Each is a reservation on a pass. `trial import` lists those that it has to leave out.
+    #[serde(default)]
+    pub not_obeyed: Vec<String>,
     /// True when replaying a session that the first release recorded.
     #[serde(skip)]
     pub legacy: bool,

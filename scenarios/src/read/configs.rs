@@ -1,7 +1,7 @@
 //! Rewrites tables of Kafka configs to Kafka's own names and values.
 
 use toml::Value;
-use trial_client::properties::{ClientKind, Translation};
+use trial_client::properties::{ClientKind, Translation, unobeyed};
 use trial_metadata::config::{ConfigKind, ConfigScope};
 use trial_node::config::plain_value;
 use trial_service::ConfigNames;
@@ -116,11 +116,27 @@ pub(super) fn client(kind: ClientKind, config: &mut Node, findings: &mut Finding
     let entry = |index: usize| &entries[index].0;
     let Translation { properties, ignored, refused } = Translation::new(kind, &given);
     findings.ignored.extend(ignored.into_iter().map(|index| entry(index).key.clone()));
+    let deciding = given.iter().filter_map(|(name, value)| unobeyed(kind, name, value));
+    findings.not_obeyed.extend(deciding.map(str::to_owned));
     for (index, why) in refused {
         findings.problems.push((entry(index).at, format!("config {}: {why}", entry(index).key)));
     }
     let properties = properties.iter().map(|(name, (index, value))| rewritten(entry(*index), name, value));
     config.content = Content::Table(properties.collect());
+}
+
+/// Rewrites the properties of a consumer whose application decides itself when to commit.
+pub(super) fn committing_consumer(config: &mut Node, findings: &mut Findings) {
+    const STORE: &str = "enable.auto.offset.store";
+    client(ClientKind::Consumer, config, findings);
+
+    let is = |name, value| config.child(name).and_then(Node::text).is_some_and(|text| text == value);
+    if is(STORE, "true") && !is("enable.auto.commit", "false") {
+        findings.not_obeyed.insert(STORE.to_owned());
+    }
+    if let Content::Table(entries) = &mut config.content {
+        findings.ignored.extend(entries.extract_if(.., |entry| entry.key == STORE).map(|entry| entry.key));
+    }
 }
 
 /// Rewrites the configs of brokers or of a topic. They are validated later.

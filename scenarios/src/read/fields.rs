@@ -88,9 +88,8 @@ fn standardize_value(table: &str, entry: &mut Node, findings: &mut Findings) {
         ("ProduceEntry" | "BankEntry", "config") | (_, "producer") => {
             configs::client(ClientKind::Producer, entry, findings)
         }
-        ("ConsumeEntry", "config") | (_, "consumer") => {
-            configs::client(ClientKind::Consumer, entry, findings)
-        }
+        (_, "consumer") => configs::committing_consumer(entry, findings),
+        ("ConsumeEntry", "config") => configs::client(ClientKind::Consumer, entry, findings),
         ("ShareEntry", "config") => configs::client(ClientKind::ShareConsumer, entry, findings),
         ("ShareGroup", "config") => configs::server(ConfigScope::Group, entry, findings),
         ("Cluster", "config") | (_, "broker_config") => configs::server(ConfigScope::Broker, entry, findings),

@@ -33,6 +33,8 @@ pub(super) struct Findings {
     pub notes: Vec<(usize, String)>,
     /// The client properties that have no effect.
     pub ignored: SortedSet<String>,
+    /// The settings that were dropped although they can change what is delivered.
+    pub not_obeyed: SortedSet<String>,
     /// The services that the file may use.
     pub services: Vec<Manifest>,
     /// The service whose entries are being read.

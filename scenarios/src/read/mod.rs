@@ -261,6 +261,7 @@ fn read_tree(
     let (mut clusters, services): (Vec<Scenario>, Vec<_>) = read.into_iter().unzip();
 
     let nodes = root.descendants();
+    findings.not_obeyed.extend(left_out.iter().flat_map(|it| it.not_obeyed.iter().cloned()));
     let mut left_out = left_out.into_iter();
     for scenario in &mut clusters {
         scenario.source = text.to_owned();
@@ -301,6 +302,13 @@ fn read_tree(
     {
         // An edited copy is read without the flags, and must still have the same hosts and topics.
         table.insert("app".to_owned(), vec![app.outline()].into());
+    }
+    if let Some(table) = standard.as_table_mut().filter(|_| !findings.not_obeyed.is_empty()) {
+        // The settings themselves are gone from the text, and an edited copy must still have their reservations.
+        findings.not_obeyed.extend(clusters[0].not_obeyed.clone());
+        let names = Vec::from_iter(findings.not_obeyed);
+        clusters.iter_mut().for_each(|scenario| scenario.not_obeyed.clone_from(&names));
+        table.insert("not_obeyed".to_owned(), names.into());
     }
     if let Some(table) = standard.as_table().filter(|_| standard != as_written || text.is_empty()) {
         let source = table.to_string();

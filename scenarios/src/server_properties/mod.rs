@@ -16,6 +16,7 @@ use crate::ScenarioError;
 use crate::read::spelled;
 use sort::{Reason, THREAD_POOLS, flat_log_dirs};
 
+pub(crate) use sort::decides_delivery;
 pub use sort::{Configs, LeftOut};
 
 /// Parses a properties file. As in Java, the last value of a name wins.

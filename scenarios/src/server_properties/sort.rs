@@ -46,6 +46,8 @@ const SECURITY: &[&str] = &[
     "ssl.",
     "super.users",
 ];
+/// Parts of the names of unimplemented configs that cannot turn a pass into a loss. More flushes only make a log safer.
+const HOUSEKEEPING: &[&str] = &["compression.codec", "flush.", "metadata.", "quota.window."];
 /// Configs that the brokers ignore, but that say how much work their machines do in parallel.
 pub(super) const THREAD_POOLS: [&str; 3] = ["num.io.threads", "num.network.threads", "num.replica.fetchers"];
 
@@ -89,14 +91,17 @@ impl Reason {
 /// The names of the configs that were left out, by reason. Values are not kept, since any might be a secret.
 #[derive(Clone, Debug, Default)]
 pub struct LeftOut {
-    kafka: KafkaVersion,
+    /// The version of Kafka that the configs are meant for.
+    pub kafka: KafkaVersion,
+    /// The names of those that can change what is delivered.
+    pub not_obeyed: SortedSet<String>,
     names: SortedMap<Reason, SortedSet<String>>,
 }
 
 impl LeftOut {
     /// Starts an empty list, for configs that are meant for this version of Kafka.
     pub fn new(kafka: KafkaVersion) -> LeftOut {
-        LeftOut { kafka, names: SortedMap::new() }
+        LeftOut { kafka, ..LeftOut::default() }
     }
 
     /// Returns the configs that a scenario can use, and remembers the others.
@@ -113,7 +118,14 @@ impl LeftOut {
         for (name, value) in configs {
             match judge(scope, &name, value.trim(), self.kafka) {
                 Ok(None) => drop(kept.insert(name, value.trim().to_owned())),
-                Ok(Some(reason)) => self.add(reason, &name),
+                Ok(Some(reason)) => {
+                    self.add(reason, &name);
+                    let lacks_value = matches!(reason, Reason::Value | Reason::Placeholder);
+                    let may_matter = reason == Reason::Unimplemented && !has_part(&name, HOUSEKEEPING);
+                    if may_matter || (lacks_value && scope.has_effect(&name, self.kafka)) {
+                        self.not_obeyed.insert(name);
+                    }
+                }
                 Err(error) => errors.push(error.to_string()),
             }
         }
@@ -123,9 +135,13 @@ impl LeftOut {
     pub(super) fn add(&mut self, reason: Reason, name: &str) {
         // A broken continuation line turns part of a key or password into a name.
         let is_plain = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'.' | b'-' | b'_');
-        let is_name = reason == Reason::Wiring || (name.contains('.') && name.bytes().all(is_plain));
+        let is_known = [ConfigScope::Broker, ConfigScope::Topic]
+            .into_iter()
+            .any(|scope| KafkaVersion::ALL.into_iter().any(|kafka| scope.exists_in(name, kafka)));
+        let is_name =
+            reason == Reason::Wiring || is_known || (name.contains('.') && name.bytes().all(is_plain));
         let shown = match name {
-            _ if name.starts_with("confluent.") => "confluent.*",
+            _ if name.starts_with("confluent.") && reason != Reason::Unimplemented => "confluent.*",
             _ if is_name => name,
             _ => "(oddly named entries)",
         };
@@ -141,12 +157,29 @@ impl LeftOut {
     }
 }
 
+/// Returns true for a value with which a config that otherwise passes as harmless, old or unknown changes what is
+/// delivered.
+pub(crate) fn decides_delivery(name: &str, value: &str) -> bool {
+    match name {
+        "confluent.key.schema.validation" | "confluent.value.schema.validation" => {
+            value.eq_ignore_ascii_case("true")
+        }
+        "confluent.log.placement.constraints" | "confluent.placement.constraints" => !value.is_empty(),
+        "log.cleaner.threads" => value == "0",
+        "offsets.commit.required.acks" => value != "-1",
+        _ => false,
+    }
+}
+
 fn judge(
     scope: ConfigScope,
     name: &str,
     value: &str,
     kafka: KafkaVersion,
 ) -> Result<Option<Reason>, ConfigError> {
+    if decides_delivery(name, value) {
+        return Ok(Some(Reason::Unimplemented));
+    }
     let is_security =
         is_secret(name) || (has_part(name, SECURITY) && name != "listener.security.protocol.map");
     if let Some(reason) = is_security.then_some(Reason::Security).or(Reason::by_name(name)) {

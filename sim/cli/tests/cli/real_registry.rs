@@ -109,6 +109,32 @@ fn a_dump_decodes_what_it_can_and_warns_once_for_each_case() {
 }
 
 #[test]
+fn an_id_counts_in_the_context_of_its_topics_subject() {
+    let folder = folder("real-registry-context");
+    let cluster = Cluster::serve(&folder, &[&REGISTRY[..], &["--data-dir", "data"]].concat());
+    let url = format!("http://{}", cluster.registry.as_ref().unwrap());
+    let schema = r#"{"type": "record", "name": "R", "fields": [{"name": "n", "type": "int"}]}"#;
+    let body = serde_json::json!({ "schema": schema }).to_string();
+    exchange(&cluster.registry, "POST /subjects/:.linked:t-value/versions", "", &body);
+
+    // The record has the id 1 and the number 21. The query's own schema gets the id 1 too, in the default context.
+    let script = "
+        CREATE STREAM raw (b BYTES) WITH (kafka_topic = 't', partitions = 1, replicas = 3, value_format = 'KAFKA');
+        CREATE STREAM s WITH (kafka_topic = 't', value_format = 'AVRO');
+        CREATE STREAM words AS SELECT 'twice is ' + CAST(n * 2 AS STRING) AS text FROM s;
+        INSERT INTO raw VALUES (TO_BYTES('AAAAAAEq', 'base64'));
+        SELECT 'once is ' + CAST(n AS STRING) FROM s;
+        SELECT * FROM words;";
+    let (_, said) =
+        trial(&folder, &["sql", "--bootstrap", &cluster.bootstrap, "--registry", &url, "-e", script]);
+    assert!(said.contains("once is 21") && said.contains("twice is 42"), "{said}");
+
+    let segment = "data/broker-1/t-0/00000000000000000000.log";
+    let (_, said) = trial(&folder, &["log", "dump", segment, "--registry", &url]);
+    assert!(said.contains(r#"payload: {"n":21}"#), "{said}");
+}
+
+#[test]
 fn a_test_refuses_a_placeholder_without_a_registry() {
     let test = ["test", "--out", "out", "--env", "URL={registry}", "--", "true"];
     let (code, said) = trial(&folder("real-registry-placeholder"), &test);

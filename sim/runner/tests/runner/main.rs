@@ -17,6 +17,7 @@ mod registry;
 mod rest;
 mod schemas;
 mod services;
+mod settings;
 mod share;
 mod share_why;
 mod small;

@@ -225,3 +225,17 @@ fn mistakes_get_one_message() {
         assert!(error.contains(message), "{error}");
     }
 }
+
+#[test]
+fn the_checkpoint_connector_can_have_topics_of_its_own() {
+    let reader = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\ngroup = 'near'";
+    let text = file("AB", &[&mirror('A', 'B', ""), reader]);
+    for (topics, has_checkpoints) in [("checkpoints.topics=ord.*", true), ("checkpoints.topics=other", false)]
+    {
+        let flow = green(&text, &[topics]).remove(0);
+        assert_eq!(
+            (flow.total.copied, flow.groups.iter().any(|it| it.checkpoints > 0)),
+            (200, has_checkpoints)
+        );
+    }
+}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use trial_client::admin::{Admin, AdminConfig};
 use trial_client::consumer::{Consumer, ConsumerConfig};
 use trial_client::producer::{Producer, ProducerConfig};
-use trial_client::properties::{ClientKind, Translation, advice_if_unknown};
+use trial_client::properties::{ClientKind, Translation, is_foreign_to_java};
 use trial_node::{Behavior, Endpoint};
 use trial_wire::StrBytes;
 
@@ -65,7 +65,7 @@ impl Environment {
         })
     }
 
-    /// Makes a producer. `given` has client properties as people write them; unknown ones are ignored, as in Java.
+    /// Makes a producer. `given` has client properties by Java's names; others are ignored, as in Java.
     pub fn producer(
         &self,
         cluster: &Cluster,
@@ -127,7 +127,7 @@ fn translated(kind: ClientKind, cluster: &Cluster, given: &Properties) -> Result
     let mut all = cluster.login.clone();
     all.extend(given.clone().into_iter().filter(|(name, _)| applies(name)));
 
-    let known: Vec<_> = all.into_iter().filter(|(name, _)| advice_if_unknown(kind, name).is_none()).collect();
+    let known: Vec<_> = all.into_iter().filter(|(name, _)| !is_foreign_to_java(kind, name)).collect();
 
     let translation = Translation::new(kind, &known);
     if let Some((index, why)) = translation.refused.first() {

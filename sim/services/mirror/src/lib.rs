@@ -1,4 +1,4 @@
-//! MirrorMaker 2, as Kafka 4.1 has it: three connectors that copy one cluster's records, topics and group offsets
+//! MirrorMaker 2, as Kafka 4.1.1 has it: three connectors that copy one cluster's records, topics and group offsets
 //! to another.
 //!
 //! [`Mirrors`] runs them on Connect workers of their own, one group for each [`Flow`]. Its watcher compares the logs of
@@ -13,8 +13,8 @@ mod settings;
 mod watcher;
 
 pub use codec::{Checkpoint, Heartbeat, OffsetSync};
-pub use connectors::plugins;
+pub use connectors::{client_properties, plugins};
 pub use policy::ReplicationPolicy;
 pub use record::{CopyFigures, GroupRecord, LagPoint, MirrorRecord, MirrorRecords, TopicRecord};
 pub use service::{Flow, MirrorDeployment, Mirrors};
-pub use settings::{ConfigUse, FlowSettings, Side, config_use};
+pub use settings::{CHECKPOINT_FILTERS, ConfigUse, FlowSettings, Side, config_use, is_unobeyed};

@@ -180,6 +180,11 @@ impl Description {
         }
     }
 
+    /// Notes that settings are missing from the scenario, if there are any.
+    pub fn leave_out_settings(&mut self, why: &str, names: &[String]) {
+        self.notes.extend(settings_note(why, names));
+    }
+
     /// Picks one of the clusters that a source names.
     pub fn choose(&mut self, names: &[String], options: &ImportOptions) -> Result<usize, ImportError> {
         let Some(wanted) = &options.cluster else {
@@ -204,6 +209,11 @@ pub(crate) fn number(config: &Configs, name: &str) -> Option<u32> {
 
 pub(crate) fn counted(count: usize, noun: &str) -> String {
     format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+/// Returns a note on settings that are left out. It names them all, since any may be the one that matters.
+pub(crate) fn settings_note(why: &str, names: &[String]) -> Option<String> {
+    (!names.is_empty()).then(|| format!("left out ({why}): {}", names.join(", ")))
 }
 
 /// Joins the first few names and counts the rest.

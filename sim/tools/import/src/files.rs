@@ -100,10 +100,19 @@ impl Sources {
         for resource in kubernetes::take_strimzi(&mut self.resources, &["KafkaConnect", "KafkaConnector"]) {
             connect.add_resource(&resource)?;
         }
+        self.start.leave_out("connectors that are paused or stopped", &connect.halted);
 
         let resources = kubernetes::take_strimzi(&mut self.resources, &["KafkaMirrorMaker2"]);
         let connectors = Vec::from_iter(connect.connectors.extract_if(.., |it| mirrors::is_of_mirror(it)));
-        Ok((Mirroring::read(&self.mirror_makers, &resources, &connectors)?, connect))
+        let mirroring = Mirroring::read(&self.mirror_makers, &resources, &connectors, &connect)?;
+
+        // Workers that run nothing else are now those of the mirrors.
+        if connect.connectors.is_empty() {
+            let used =
+                Vec::from_iter(connectors.iter().filter_map(|it| Some(connect.workers_of(it)?.name.clone())));
+            connect.workers.retain(|workers| !used.contains(&workers.name));
+        }
+        Ok((mirroring, connect))
     }
 
     /// Names the operators' `Kafka` resources.

@@ -1,14 +1,14 @@
 //! Kafka's container images: their releases, and the variables that each turns into broker properties.
 
-use trial_metadata::config::{ConfigError, ConfigScope};
-use trial_node::Behavior;
+use trial_metadata::config::ConfigScope;
+use trial_node::KafkaVersion;
 use trial_scenarios::server_properties::Configs;
 
 use crate::description::release;
 
 const BROKER_IMAGES: [&str; 6] =
     ["kafka", "kafka-native", "cp-kafka", "cp-server", "cp-enterprise-kafka", "confluent-local"];
-/// Variables that configure the JVM or the image's scripts, after translation to property names.
+/// Parts of the variables that configure the JVM or the image's scripts, after translation to property names.
 const NOT_PROPERTIES: [&str; 8] =
     ["opts", "jmx.", "log4j", "kraft", "create.topics", "cluster.id", "credentials", "filename"];
 /// The properties that Bitnami's image also takes without `CFG_`. These spellings win.
@@ -97,7 +97,7 @@ impl Maker {
             let has_cfg = rest.starts_with("CFG_");
             let name = rest.trim_start_matches("CFG_").to_ascii_lowercase().replace('_', ".");
             let name = name.replace("...", "-").replace("..", "_");
-            if NOT_PROPERTIES.iter().any(|part| name.contains(part)) {
+            if NOT_PROPERTIES.iter().any(|part| name.contains(part)) && !is_broker_config(&name) {
                 continue;
             }
 
@@ -130,6 +130,5 @@ impl Maker {
 }
 
 fn is_broker_config(name: &str) -> bool {
-    let checked = ConfigScope::Broker.check(name, "", Behavior::default());
-    name == "broker.rack" || !matches!(checked, Err(ConfigError::Unknown { .. }))
+    KafkaVersion::ALL.into_iter().any(|kafka| ConfigScope::Broker.exists_in(name, kafka))
 }

@@ -40,7 +40,7 @@ impl Layout {
         let mut layout = Layout { brokers, controllers, config };
         layout.count_brokers(cluster, options)?;
         layout.ensure_quorum(&mut cluster.notes);
-        layout.fit_replica_counts(cluster);
+        layout.fit_replica_counts(cluster, left_out);
         layout.fill_racks(cluster, options);
         Ok(layout)
     }
@@ -97,7 +97,7 @@ impl Layout {
         }
     }
 
-    fn fit_replica_counts(&mut self, cluster: &mut Description) {
+    fn fit_replica_counts(&mut self, cluster: &mut Description, left_out: &mut LeftOut) {
         let brokers = self.brokers.len() as u32;
         let mut unusable = Vec::new();
         let mut unknown = Vec::new();
@@ -110,6 +110,9 @@ impl Layout {
                 self.config.insert(name.to_owned(), brokers.to_string());
             }
         }
+
+        // Without that topic, no group of the real cluster gets a record.
+        left_out.not_obeyed.extend(unusable.iter().filter(|name| name.starts_with("offsets.")).cloned());
 
         let reasons = [
             (unusable, "a real cluster of this size could not use the topics"),

@@ -35,7 +35,8 @@ pub(crate) fn describe(mut survey: Survey) -> Description {
         });
     }
     add_quotas(&survey.quotas, &mut cluster);
-    let never = ["records", "offsets", "users", "ACLs", "the placement of internal topics"];
+    let never =
+        ["records", "offsets", "users", "ACLs", "the configs of groups", "the placement of internal topics"];
     cluster.leave_out("never imported", &never.map(str::to_owned));
 
     let group = |GroupInfo { id, members, consumer_protocol, topics }| Group {

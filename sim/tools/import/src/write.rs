@@ -30,6 +30,8 @@ pub(crate) struct Outline {
     pub duration: Span,
     pub sections: Vec<DraftSection>,
     pub notes: Vec<String>,
+    /// The settings of services that were left out although they can change what is delivered.
+    pub not_obeyed: SortedSet<String>,
     pub has_topics: bool,
 }
 
@@ -41,6 +43,7 @@ impl Outline {
             duration: Span::from_secs(20),
             sections: Vec::new(),
             notes: Vec::new(),
+            not_obeyed: SortedSet::new(),
             has_topics: true,
         }
     }
@@ -63,6 +66,7 @@ impl Outline {
 
     pub fn finish(self, left_out: &LeftOut) -> Imported {
         let mut draft = self.draft();
+        draft.declare_not_obeyed(left_out.not_obeyed.iter().chain(&self.not_obeyed).cloned().collect());
         let mut seen = SortedSet::new();
         let notes = self.notes.into_iter().chain(left_out.notes()).filter(|note| seen.insert(note.clone()));
         draft.notes = notes.map(|note| note.replace(char::is_control, " ")).collect();

@@ -102,8 +102,9 @@ fn report_unprocessed(history: &History, out: &mut Findings) {
         let (name, partition) = history.partition(slot);
         // Only the audit knows the offsets of records that were sent with `acks=0`.
         let holds_record = |offset: &Offset| {
+            let place = partition.audited.last_partition_point(|(found, _)| found < offset);
             history.visible_records(slot, *offset..*offset + 1) > 0
-                || partition.audited.binary_search_by_key(offset, |(found, _)| *found).is_ok()
+                || partition.audited.get(place).is_some_and(|(found, _)| found == offset)
         };
         let offsets = (gap.start.0..gap.end.0).map(Offset);
         let mut lost = offsets.filter(|it| !partition.removable.superseded.contains(it)).filter(holds_record);

@@ -30,7 +30,7 @@ impl<'a> Clients<'a> {
         self.context.environment.admin(
             self.cluster(side)?,
             &self.id(role),
-            &properties(self.config, side, "admin"),
+            &client_properties(self.config, side, "admin"),
         )
     }
 
@@ -46,7 +46,7 @@ impl<'a> Clients<'a> {
         self.context.environment.producer(
             self.cluster(side)?,
             &self.id(role),
-            &properties(self.config, side, "producer"),
+            &client_properties(self.config, side, "producer"),
         )
     }
 
@@ -103,13 +103,13 @@ pub(crate) fn reads_committed(config: &Properties) -> bool {
 }
 
 fn consumer_properties(config: &Properties, side: Side) -> Properties {
-    let mut properties = properties(config, side, "consumer");
+    let mut properties = client_properties(config, side, "consumer");
     properties.entry("auto.offset.reset".to_owned()).or_insert_with(|| "earliest".to_owned());
     properties
 }
 
 /// Joins the configs of a cluster, of a kind of client, and of that kind on that cluster. The last wins.
-fn properties(config: &Properties, side: Side, kind: &str) -> Properties {
+pub fn client_properties(config: &Properties, side: Side, kind: &str) -> Properties {
     let side = side.name();
 
     // MirrorMaker takes only addresses and logins from a cluster's own prefix.

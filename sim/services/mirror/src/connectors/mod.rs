@@ -18,6 +18,7 @@ use trial_node::{Io, Now, Time};
 use trial_wire::{StrBytes, TopicName};
 
 use self::clients::Clients;
+pub use self::clients::client_properties;
 pub(crate) use self::clients::reads_committed;
 pub(crate) use self::source::CopyTask;
 use crate::FlowSettings;

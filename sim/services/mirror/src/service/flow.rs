@@ -11,7 +11,7 @@ use trial_text::format::counted;
 use super::suspects;
 use super::table::MirrorTable;
 use crate::connectors::{Class, plugins_from, reads_committed};
-use crate::{ConfigUse, FlowSettings, Side, config_use};
+use crate::{CHECKPOINT_FILTERS, ConfigUse, FlowSettings, Side, config_use};
 
 const WORKERS_MAX: u32 = 20;
 const BYTES: &str = "org.apache.kafka.connect.converters.ByteArrayConverter";
@@ -37,7 +37,8 @@ pub struct Flow {
     /// The entry's configs as text.
     pub(super) config: Properties,
     pub(super) connector_config: Properties,
-    worker_config: Properties,
+    /// The config of its workers.
+    pub worker_config: Properties,
     pub(crate) workers: WorkerSettings,
     pub(crate) reads_committed: bool,
     pub(crate) is_exactly_once: bool,
@@ -140,7 +141,7 @@ impl Flow {
     fn worker(&self, target: &dyn ScenarioView) -> WorkerConfig {
         let plugins = plugins_from(self.start).into_iter().collect();
         WorkerConfig {
-            declared: Class::ALL.map(|class| self.connector(class)).into(),
+            declared: self.connectors().into(),
             calls_leader: Settings::new(&self.config).flag(INTERNAL_REST, true),
             ..WorkerConfig::new(
                 String::new(),
@@ -152,6 +153,11 @@ impl Flow {
         }
     }
 
+    /// Returns the source, heartbeat and checkpoint connector.
+    pub fn connectors(&self) -> [DeclaredConnector; 3] {
+        Class::ALL.map(|class| self.connector(class))
+    }
+
     fn connector(&self, class: Class) -> DeclaredConnector {
         let name = class.simple_name().to_owned();
         let mut config = self.connector_config.clone();
@@ -159,6 +165,10 @@ impl Flow {
         config.insert("connector.class".to_owned(), class.full_name().to_owned());
         if class != Class::Source {
             config.remove("exactly.once.support");
+        }
+        for filter in CHECKPOINT_FILTERS {
+            let own = config.remove(&format!("checkpoints.{filter}")).filter(|_| class == Class::Checkpoint);
+            config.extend(own.map(|patterns| (filter.to_owned(), patterns)));
         }
         DeclaredConnector { name, config, at: self.start, initial_state: None, auto_restart: None }
     }

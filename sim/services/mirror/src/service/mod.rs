@@ -10,8 +10,8 @@ use std::sync::Arc;
 use trial_connector::TaskId;
 use trial_node::Span;
 use trial_service::{
-    ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView, Service,
-    ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ReservationKind,
+    ScenarioView, Service, ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 use trial_text::format::listed;
 
@@ -22,7 +22,7 @@ use self::table::MirrorTable;
 use crate::connectors::Class;
 use crate::settings::is_own;
 use crate::watcher::{MirrorWatcher, properties};
-use crate::{ConfigUse, config_use};
+use crate::{ConfigUse, config_use, is_unobeyed};
 
 const NAMES_MAX: usize = 10;
 
@@ -128,13 +128,21 @@ fn inventory(cluster: &str, flows: &[Arc<Flow>], copies: &Copies) -> Inventory {
             flow.workers.rebalance_delay + refreshes.into_iter().flatten().max().unwrap_or(Span::ZERO);
         inventory.recovery = inventory.recovery.max(recovery);
 
+        let not_obeyed = flow.config.iter().filter(|(name, value)| {
+            is_unobeyed(name, value) || (*name == "source.cluster.alias" && **value != flow.from)
+        });
+        inventory.reservations.extend(not_obeyed.map(|(name, _)| {
+            ReservationKind::SettingIgnored
+                .because(format!("{name} was not obeyed: it can change what {flow} copies"))
+        }));
+
         let idle = Vec::from_iter(
             flow.config.keys().filter(|name| config_use(name) == ConfigUse::NoEffect).cloned(),
         );
         inventory.notes.extend((!idle.is_empty()).then(|| {
-            let names = listed(&idle, NAMES_MAX);
+            let names = idle.join(", ");
             format!(
-                "{flow} ignores {names}; configs of its clients start with consumer. or producer.override."
+                "{flow} ignores {names}; configs of its clients have Java's names, and start with consumer. or producer.override."
             )
         }));
     }

@@ -5,7 +5,7 @@ mod names;
 use trial_connector::{Pattern, Settings};
 use trial_node::Span;
 
-pub use self::names::{ConfigUse, config_use};
+pub use self::names::{CHECKPOINT_FILTERS, ConfigUse, config_use, is_unobeyed};
 pub(crate) use self::names::{is_own, unknown};
 use crate::ReplicationPolicy;
 
@@ -293,7 +293,7 @@ pub(crate) mod tests {
 
     #[test]
     fn each_name_has_its_reader() {
-        let names = ["topics", "offset.storage.topic", "consumer.x", "isolation.level", "topcis"];
+        let names = ["topics", "offset.storage.topic", "consumer.client.rack", "isolation.level", "topcis"];
         let expected = [
             ConfigUse::Connector,
             ConfigUse::Worker,

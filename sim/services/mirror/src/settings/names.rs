@@ -1,10 +1,10 @@
 //! The names in the `config` table of a `[[mirror]]`, and the part of MirrorMaker that reads each.
 
-use trial_client::properties::{ClientKind, advice_if_unknown};
+use trial_client::properties::{ClientKind, advice_if_unknown, is_foreign_to_java, unobeyed};
 
 /// In these lists, a star stands for any ending.
-const CONNECTOR: &str = "checkpoints.topic.replication.factor config.properties.exclude \
-    emit.checkpoints.enabled emit.checkpoints.interval.seconds emit.heartbeats.enabled \
+const CONNECTOR: &str = "checkpoints.topic.replication.factor checkpoints.topics checkpoints.topics.exclude \
+    config.properties.exclude emit.checkpoints.enabled emit.checkpoints.interval.seconds emit.heartbeats.enabled \
     emit.heartbeats.interval.seconds emit.offset-syncs.enabled enabled errors.* exactly.once.support groups \
     groups.exclude header.converter* heartbeats.replication.enabled heartbeats.topic.replication.factor \
     key.converter* offset-syncs.topic.location offset-syncs.topic.replication.factor offset.lag.max predicates* \
@@ -29,6 +29,18 @@ const NO_EFFECT: &str = "add.source.alias.to.metrics admin.timeout.ms auto.inclu
     group.filter.class groups.blacklist listeners metric.reporters metrics.* rest.* source.cluster.* \
     target.cluster.* tasks.max.enforce topic.filter.class topics.blacklist use.incremental.alter.configs";
 
+/// The settings without effect that choose a class, each with the one that Trial has.
+const CLASSES: [(&str, &str); 4] = [
+    ("config.property.filter.class", "org.apache.kafka.connect.mirror.DefaultConfigPropertyFilter"),
+    ("forwarding.admin.class", "org.apache.kafka.clients.admin.ForwardingAdmin"),
+    ("group.filter.class", "org.apache.kafka.connect.mirror.DefaultGroupFilter"),
+    ("topic.filter.class", "org.apache.kafka.connect.mirror.DefaultTopicFilter"),
+];
+
+/// The settings that the checkpoint connector has apart from the source connector on a Connect cluster. `[[mirror]]`
+/// takes them with `checkpoints.` in front.
+pub const CHECKPOINT_FILTERS: [&str; 2] = ["topics", "topics.exclude"];
+
 /// The part of a mirror that reads a config.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConfigUse {
@@ -38,7 +50,8 @@ pub enum ConfigUse {
     Worker,
     /// The Kafka clients that its prefix names.
     Client,
-    /// None, though MirrorMaker accepts it. That includes a client's config without a prefix.
+    /// None, though MirrorMaker accepts it. That includes a client's config without a prefix, or by a name
+    /// that Java's clients do not have.
     NoEffect,
     /// None, and MirrorMaker does not know it.
     Unknown,
@@ -56,10 +69,36 @@ pub fn config_use(name: &str) -> ConfigUse {
     let is_of = |kind| advice_if_unknown(kind, name).is_none();
 
     match lists.into_iter().find(|(list, _)| list.split(' ').any(fits)) {
+        Some((_, ConfigUse::Client))
+            if of_client(name).is_some_and(|(kind, bare)| is_foreign_to_java(kind, bare)) =>
+        {
+            ConfigUse::NoEffect
+        }
         Some((_, found)) => found,
         None if is_of(ClientKind::Producer) || is_of(ClientKind::Consumer) => ConfigUse::NoEffect,
         None => ConfigUse::Unknown,
     }
+}
+
+/// Splits a client's config into the kind of client and the name that it gets.
+fn of_client(name: &str) -> Option<(ClientKind, &str)> {
+    if let Some(bare) = name.strip_prefix("producer.override.") {
+        return Some((ClientKind::Producer, bare));
+    }
+    match name.strip_prefix("source.").or(name.strip_prefix("target.")).unwrap_or(name).split_once('.')? {
+        ("producer", bare) => Some((ClientKind::Producer, bare)),
+        ("admin" | "consumer", bare) => Some((ClientKind::Consumer, bare)),
+        _ => None,
+    }
+}
+
+/// Returns true for a setting that Trial ignores, and with which MirrorMaker can copy something else.
+pub fn is_unobeyed(name: &str, value: &str) -> bool {
+    let of_clients = of_client(name).and_then(|(kind, bare)| unobeyed(kind, bare, value));
+    of_clients == Some("interceptor.classes")
+        || CLASSES.iter().any(|(known, class)| *known == name && value.trim() != *class)
+        // MirrorMaker 3 obeys these.
+        || ["config.properties.blacklist", "groups.blacklist", "topics.blacklist"].contains(&name)
 }
 
 /// Returns true for the names that `--set NAME=VALUE` gives to mirrors alone. Workloads have the others too.

@@ -14,8 +14,8 @@ use toml::Table;
 use trial_node::Endpoint;
 use trial_reports::{ResultSet, ServiceRecord};
 use trial_service::{
-    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioTopic, ScenarioView, Service,
-    ServiceHost, Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ReservationKind, ScenarioTopic,
+    ScenarioView, Service, ServiceHost, Spanned, WatchOptions, Watcher,
 };
 use trial_sql::Catalog;
 use trial_streams::{Plan, TopicKind};
@@ -152,6 +152,13 @@ impl Deployment for QueryDeployment {
             "a streams group ignores the client's num.standby.replicas; set group.streams.num.standby.replicas under [cluster.config]".to_owned()
         });
 
+        let not_obeyed =
+            trial_sorted::SortedSet::from_iter(self.applications().flat_map(|it| &it.settings.not_obeyed));
+        let reservations = not_obeyed.into_iter().map(|name| {
+            ReservationKind::SettingIgnored
+                .because(format!("{name} was not obeyed: it can change a query's results"))
+        });
+
         Inventory {
             hosts: hosts.collect(),
             topics: self.created.clone(),
@@ -159,6 +166,7 @@ impl Deployment for QueryDeployment {
             groups: self.applications().map(|it| it.plan.application_id().to_owned()).collect(),
             transactional_ids: self.entries().flat_map(QueryEntry::transactional_ids).collect(),
             client_configs: self.entries().map(|query| query.config.clone()).collect(),
+            reservations: reservations.collect(),
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
             notes: self.entries().flat_map(|query| query.program.notes.clone()).chain(standby_note).collect(),
             ..Inventory::default()

@@ -6,7 +6,7 @@ mod without_effect;
 use trial_client::consumer::{Assignor, ConsumerConfig, GroupProtocol};
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::advice_if_unknown;
-use trial_client::properties::{ClientKind, Properties, Translation, invalid};
+use trial_client::properties::{ClientKind, Properties, Translation, invalid, unobeyed};
 use trial_node::config::plain_value;
 use trial_node::{OpenError, Span};
 use trial_sorted::SortedMap;
@@ -71,6 +71,8 @@ pub struct Settings {
     pub topic: SortedMap<String, String>,
     /// The names that were accepted but have no effect.
     pub ignored: Vec<String>,
+    /// Those of them whose values can change the results.
+    pub not_obeyed: Vec<String>,
     /// The main consumer. An instance sets its `group.id`.
     pub consumer: ConsumerConfig,
     /// The producer. An instance sets its `transactional.id`.
@@ -116,6 +118,7 @@ impl Settings {
         let mut unknown = Vec::new();
         for (name, value) in given {
             let name = Settings::standard_name(name);
+            settings.not_obeyed.extend(is_unobeyed(&name, value).then(|| name.clone()));
             if let Some(name) = name.strip_prefix("topic.") {
                 settings.topic.insert(name.to_owned(), plain_value(name, value));
             } else if chooses_streams_group(&name, value) {
@@ -327,6 +330,14 @@ fn refuse_unknown(unknown: &[(String, String)]) -> Result<(), OpenError> {
     let others =
         String::from_iter(others.iter().map(|(name, fix)| format!("\n  config {name}: also unknown; {fix}")));
     Err(invalid(first, format!("queries have no such config; {fix}{others}")))
+}
+
+/// Returns true for a setting that Trial ignores, and with which Kafka Streams or ksqlDB can give other results.
+fn is_unobeyed(name: &str, value: &str) -> bool {
+    let (kinds, bare) = addressed(name);
+    let mut of_clients = kinds.iter().filter_map(|kind| unobeyed(*kind, bare, value));
+    without_effect::decides_results(name, value)
+        || of_clients.any(|name| ["auto.register.schemas", "interceptor.classes"].contains(&name))
 }
 
 /// Tells whether a known client property has an effect on some client of an instance.

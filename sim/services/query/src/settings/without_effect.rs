@@ -37,6 +37,35 @@ const OF_KSQL: &str = "
     variable.substitution.enable verticle.instances websocket.connection.max.timeout.ms worker.pool.size
     config.dir heap.opts jmx.opts jvm.performance.opts log4j. opts";
 
+/// Those of the names above that can change a query's results, each with the value that describes what Trial does.
+const DECIDING: [(&str, &str); 20] = [
+    ("ksql.cast.strings.preserve.nulls", "true"),
+    ("ksql.headers.columns.enabled", "true"),
+    ("ksql.insert.into.values.enabled", "true"),
+    ("ksql.json.sr.converter.deserializer.enabled", "true"),
+    ("ksql.lambdas.enabled", "true"),
+    ("ksql.nested.error.set.null", "true"),
+    ("ksql.pull.queries.enable", "true"),
+    ("ksql.queries.file", ""),
+    ("ksql.query.pull.max.allowed.offset.lag", "9223372036854775807"),
+    ("ksql.query.pull.max.qps", "2147483647"),
+    ("ksql.query.pull.table.scan.enabled", "true"),
+    ("ksql.rowpartition.rowoffset.enabled", "true"),
+    ("ksql.sink.partitions", ""),
+    ("ksql.sink.replicas", ""),
+    ("ksql.sink.window.change.log.additional.retention", "1000000"),
+    ("ksql.source.table.materialization.enabled", "true"),
+    ("ksql.suppress.buffer.size.bytes", "-1"),
+    ("ksql.suppress.enabled", "true"),
+    ("ksql.timestamp.throw.on.invalid", "false"),
+    ("windowstore.changelog.additional.retention.ms", "86400000"),
+];
+
+/// Returns true if ignoring this value can change a query's results.
+pub fn decides_results(name: &str, value: &str) -> bool {
+    DECIDING.iter().any(|(known, usual)| *known == name && !value.trim().eq_ignore_ascii_case(usual))
+}
+
 fn lists(list: &str, name: &str) -> bool {
     list.split_whitespace().any(|known| known == name || (known.ends_with('.') && name.starts_with(known)))
 }

@@ -110,12 +110,12 @@ impl Container {
         };
         if skips_variables {
             let names = Vec::from_iter(std::mem::take(&mut translation.config).into_keys());
-            cluster.leave_out(
+            cluster.leave_out_settings(
                 &format!("{name} starts from a properties file and ignores its variables"),
                 &names,
             );
         }
-        cluster.leave_out(maker.prefix_rule(), &translation.ignored);
+        cluster.leave_out_settings(maker.prefix_rule(), &translation.ignored);
         if maker == Maker::Other && self.environment.keys().any(|variable| variable.starts_with("KAFKA_CFG_"))
         {
             cluster

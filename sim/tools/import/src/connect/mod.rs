@@ -25,15 +25,17 @@ const PRIVATE: [&str; 9] =
 pub(crate) struct ConnectSetup {
     pub workers: Vec<Workers>,
     pub connectors: Vec<Connector>,
+    /// The names of the connectors that are paused or stopped.
+    pub halted: Vec<String>,
 }
 
 /// A cluster of workers.
 #[derive(Clone)]
 pub(crate) struct Workers {
     /// The name of the resource or file.
-    name: String,
-    count: Option<u32>,
-    config: Configs,
+    pub name: String,
+    pub count: Option<u32>,
+    pub config: Configs,
 }
 
 /// A connector with all its settings.
@@ -111,8 +113,18 @@ impl ConnectSetup {
                 is_restarted: switch(&spec.at(&["autoRestart", "enabled"])) == Some(true),
                 replaced: Vec::new(),
             });
+        } else {
+            self.halted.push(name);
         }
         Ok(())
+    }
+
+    /// Returns the workers that run a connector, if the files tell.
+    pub fn workers_of(&self, connector: &Connector) -> Option<&Workers> {
+        match (&connector.owner, &self.workers[..]) {
+            (None, [only]) => Some(only),
+            (owner, all) => all.iter().find(|workers| owner.as_ref() == Some(&workers.name)),
+        }
     }
 
     /// Names all its parts.
@@ -143,8 +155,9 @@ pub(crate) fn strimzi_workers(resource: &Document) -> Result<u32, ImportError> {
 
 /// Returns false for a setting that holds a secret, a login or an address, even if Trial acts on it.
 pub(crate) fn may_be_copied(name: &str) -> bool {
-    // The names of transforms and predicates are the user's own words.
-    let own_words = if name.starts_with("transforms.") || name.starts_with("predicates.") { 2 } else { 0 };
+    // The names of transforms, predicates and groups of topics are the user's own words.
+    let named = [("transforms.", 2), ("predicates.", 2), ("topic.creation.", 3)];
+    let own_words = named.iter().find(|(start, _)| name.starts_with(start)).map_or(0, |(_, words)| *words);
     let rest = name.splitn(own_words + 1, '.').last().unwrap_or(name);
     !trial_scenarios::secret::is_secret(name) && PRIVATE.iter().all(|part| !rest.contains(part))
 }

@@ -7,6 +7,7 @@ use trial_node::Span;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
+use trial_sorted::SortedSet;
 
 use super::tables::Databases;
 use super::{ConnectSetup, Connector, Workers, may_be_copied};
@@ -49,7 +50,8 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
     outline.duration = outline.duration.max(DURATION_MIN);
 
     let validation = WorkerSettings::validate(&worker_config);
-    let worker_config = usable("the workers", worker_config, &[], &validation, notes);
+    let worker_config =
+        usable("the workers", worker_config, &[], &validation, notes, &mut outline.not_obeyed);
     outline.sections.push(DraftSection::connect(workers.count.unwrap_or(2), &worker_config));
     let settings = match read(outline) {
         Ok(Some(settings)) => settings,
@@ -84,7 +86,7 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
 
 /// Picks the first cluster of workers, and its connectors.
 fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Connector>) {
-    let ConnectSetup { workers: mut clusters, mut connectors } = setup;
+    let ConnectSetup { workers: mut clusters, mut connectors, .. } = setup;
     let owns = |workers: &Workers, connector: &Connector| connector.owner.as_ref() == Some(&workers.name);
     let first_used = clusters.iter().position(|workers| connectors.iter().any(|it| owns(workers, it)));
 
@@ -141,8 +143,10 @@ fn add_connector(
     connector.config.insert("name".to_owned(), name.clone());
 
     let mut own_notes = Vec::new();
+    let mut not_obeyed = SortedSet::new();
     let validation = task::validate(&connector.config, settings);
-    let mut config = usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes);
+    let mut config =
+        usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes, &mut not_obeyed);
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
@@ -154,6 +158,7 @@ fn add_connector(
         return None;
     }
     notes.append(&mut own_notes);
+    outline.not_obeyed.extend(not_obeyed);
     Some(config)
 }
 
@@ -164,6 +169,7 @@ fn usable(
     replaced: &[&str],
     validation: &Validation,
     notes: &mut Vec<String>,
+    not_obeyed: &mut SortedSet<String>,
 ) -> Configs {
     let unread = Vec::from_iter(validation.left_out(&config).into_iter().map(str::to_owned));
     let is_ours = |name: &str| replaced.contains(&name) || name.ends_with(REGISTRY_SETTING);
@@ -173,12 +179,15 @@ fn usable(
     let idle = Vec::from_iter(idle.map(|(name, _)| name));
     let unresolved = config.extract_if(.., |_, value| has_placeholder(value));
     let unresolved = Vec::from_iter(unresolved.map(|(name, _)| name));
+    not_obeyed.extend(unresolved.iter().cloned());
 
     for (why, names) in [
         ("logins, addresses and other settings that have no effect here", idle),
         ("a placeholder stands for their values, so their defaults apply", unresolved),
     ] {
-        notes.extend((!names.is_empty()).then(|| format!("left out of {owner} ({why}): {}", listed(&names))));
+        notes.extend(
+            (!names.is_empty()).then(|| format!("left out of {owner} ({why}): {}", names.join(", "))),
+        );
     }
     config
 }

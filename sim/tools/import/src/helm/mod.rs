@@ -22,6 +22,7 @@ const KRAFT_SINCE: u32 = 22;
 /// Values that name configs kept elsewhere in Kubernetes.
 const REFERENCES: [&str; 4] =
     ["existingConfigmap", "existingSecretConfig", "extraEnvVarsCM", "extraEnvVarsSecret"];
+const KEPT_ELSEWHERE: &str = "kept in Kubernetes, so your configs may differ";
 
 pub(crate) fn read(sources: &[Source], cluster: &mut Description) -> Result<(), ImportError> {
     let values = Values(sources);
@@ -36,7 +37,10 @@ pub(crate) fn read(sources: &[Source], cluster: &mut Description) -> Result<(), 
         Some(version) => format!("took the defaults of Bitnami's kafka chart, version {version}"),
         None => format!("assumed Bitnami's kafka chart, version {}, and its defaults", layout.versions()),
     });
-    cluster.leave_out("that version of the chart ignores them", &layout.ignored_keys(&values));
+    cluster.leave_out_settings("that version of the chart ignores them", &layout.ignored_keys(&values));
+    if sources.iter().any(|source| source.has_values_elsewhere) {
+        cluster.leave_out(KEPT_ELSEWHERE, &["valuesFrom".to_owned()]);
+    }
     cluster.has_zones =
         values.has(&["brokerRackAssignment"]) || values.has(&["brokerRackAwareness", "enabled"]);
 
@@ -140,7 +144,14 @@ impl Chart<'_> {
         let mut references: Vec<String> =
             references.filter(|path| values.has(path)).map(|path| path.join(".")).collect();
         references.dedup();
-        cluster.leave_out("kept in Kubernetes, so your configs may differ", &references);
+        cluster.leave_out(KEPT_ELSEWHERE, &references);
+
+        let commands = ["command", "args"].map(|key| under(pool, &[key]));
+        let commands = commands.iter().filter(|path| values.has(path)).map(|path| path.join("."));
+        cluster.leave_out(
+            "not followed, so any configs that they override are missing",
+            &Vec::from_iter(commands),
+        );
         Ok(())
     }
 
@@ -157,13 +168,16 @@ impl Chart<'_> {
             Layout::Flat if whole.is_none() => {
                 config = self.flat_settings();
                 config.append(&mut translation.config);
-                cluster.leave_out(Maker::Bitnami.prefix_rule(), &std::mem::take(&mut translation.ignored));
+                cluster.leave_out_settings(
+                    Maker::Bitnami.prefix_rule(),
+                    &std::mem::take(&mut translation.ignored),
+                );
             }
-            Layout::Flat => cluster.leave_out("`config` replaces them", &self.given_settings()),
+            Layout::Flat => cluster.leave_out_settings("`config` replaces them", &self.given_settings()),
             Layout::ExtraConfig if whole.is_some() => {
                 let extras = [both("extraConfig"), both("extraConfigYaml")].concat();
                 let extras = extras.iter().filter(|path| values.has(path)).map(|path| path.join("."));
-                cluster.leave_out("`config` replaces them", &Vec::from_iter(extras));
+                cluster.leave_out_settings("`config` replaces them", &Vec::from_iter(extras));
             }
             Layout::ExtraConfig => additions = [both("extraConfig"), both("extraConfigYaml")].concat(),
             Layout::Override => additions = both("overrideConfiguration"),
@@ -176,7 +190,7 @@ impl Chart<'_> {
 
         // The chart mounts a finished properties file, and the image then skips its variables.
         let unused: Vec<String> = translation.config.into_keys().chain(translation.ignored).collect();
-        cluster.leave_out("with this chart, the image ignores configs in extraEnvVars", &unused);
+        cluster.leave_out_settings("with this chart, the image ignores configs in extraEnvVars", &unused);
         Ok(config)
     }
 

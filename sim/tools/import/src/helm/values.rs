@@ -65,6 +65,8 @@ pub(crate) struct Source {
     pub describes_cluster: bool,
     /// The chart's major version, if the files name it.
     pub version: Option<u32>,
+    /// True for a release of Flux that takes more values from Kubernetes.
+    pub has_values_elsewhere: bool,
 }
 
 impl Source {
@@ -74,6 +76,7 @@ impl Source {
             document: Document { path: document.path.clone(), yaml },
             describes_cluster,
             version,
+            has_values_elsewhere: document.yaml.at(&["spec", "valuesFrom"]).is_set(),
         };
         if !kubernetes::kind(document).is_empty() {
             let (values, version) = of_release(&document.yaml.at(&["spec"]))?;

@@ -68,7 +68,7 @@ pub(super) fn read(
                 that may differ, such as min.insync.replicas, and `trial import --bootstrap` shows them";
     cluster.notes.push(note.to_owned());
     let used = ["configOverrides", "dependencies", "image", "podTemplate", "rackAssignment", "replicas"];
-    cluster.leave_out(
+    cluster.leave_out_settings(
         "listeners, security, pods and add-ons are not imported",
         &unused_fields(kafka, &["spec"], &used),
     );

@@ -85,7 +85,7 @@ pub(super) fn read(
         unused_fields(kafka, &["spec", "kafka"], &used),
         unused_fields(kafka, &["spec"], &["kafka", "zookeeper"]),
     ];
-    cluster.leave_out("listeners, security, pods and add-ons are not imported", &unused.concat());
+    cluster.leave_out_settings("listeners, security, pods and add-ons are not imported", &unused.concat());
     Ok(())
 }
 
@@ -96,7 +96,10 @@ fn allowed_config(spec: &Yaml, cluster: &mut Description) -> Configs {
     };
     let (dropped, kept): (Configs, Configs) =
         configs(&spec.at(&["config"])).into_iter().partition(|(name, _)| is_forbidden(name));
-    cluster.leave_out("Strimzi ignores them in spec.kafka.config", &Vec::from_iter(dropped.into_keys()));
+    cluster.leave_out_settings(
+        "Strimzi ignores them in spec.kafka.config",
+        &Vec::from_iter(dropped.into_keys()),
+    );
     kept
 }
 

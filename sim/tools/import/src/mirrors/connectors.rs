@@ -1,16 +1,25 @@
 //! Makes one flow of MirrorMaker's three connectors, each of which has a config of its own on a Connect cluster.
 
+use trial_connector::with_prefix;
+use trial_mirror::{CHECKPOINT_FILTERS, ConfigUse, config_use};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedMap;
 
+use super::settings::{converter_of, route_producers};
 use super::{Mirroring, Site};
 use crate::ImportError;
-use crate::connect::Connector;
-use crate::description::listed;
+use crate::connect::{ConnectSetup, Connector};
+use crate::description::settings_note;
 
 /// The starts of the settings that only the checkpoint connector acts on.
-const OF_CHECKPOINTS: [&str; 5] =
-    ["checkpoints.", "emit.checkpoints.", "groups", "refresh.groups.", "sync.group.offsets."];
+const OF_CHECKPOINTS: [&str; 6] = [
+    "checkpoints.",
+    "emit.checkpoints.",
+    "group.filter.",
+    "groups",
+    "refresh.groups.",
+    "sync.group.offsets.",
+];
 /// The same for the heartbeat connector.
 const OF_HEARTBEATS: [&str; 2] = ["emit.heartbeats.", "heartbeats.topic."];
 /// The settings by which the checkpoint connector finds the work of the source connector, with their defaults.
@@ -33,7 +42,11 @@ pub(crate) fn is_of_mirror(connector: &Connector) -> bool {
     Trio::default().slot(connector).is_some()
 }
 
-pub(super) fn read(connectors: &[Connector], mirroring: &mut Mirroring) -> Result<(), ImportError> {
+pub(super) fn read(
+    connectors: &[Connector],
+    connect: &ConnectSetup,
+    mirroring: &mut Mirroring,
+) -> Result<(), ImportError> {
     let mut flows: SortedMap<[String; 2], (&Connector, Trio)> = SortedMap::new();
     for connector in connectors {
         let aliases = ["source", "target"].map(|side| site(&connector.config, side).alias);
@@ -51,7 +64,15 @@ pub(super) fn read(connectors: &[Connector], mirroring: &mut Mirroring) -> Resul
 
     for (first, trio) in flows.into_values() {
         let ends = ["source", "target"].map(|side| site(&first.config, side));
-        trio.add_to(mirroring, &first.place, ends, 1, Configs::new())?;
+        let workers = connect.workers_of(first);
+        let count = workers.and_then(|it| it.count).unwrap_or(1);
+        trio.add_to(
+            mirroring,
+            &first.place,
+            ends,
+            count,
+            workers.map(|it| it.config.clone()).unwrap_or_default(),
+        )?;
     }
     Ok(())
 }
@@ -74,47 +95,87 @@ impl Trio {
         }
     }
 
-    /// Adds the flow, in which each setting comes from the connector that acts on it. `shared` has those of the workers.
+    /// Adds the flow, in which each setting comes from the connector that acts on it.
     pub fn add_to(
         self,
         mirroring: &mut Mirroring,
         place: &str,
         ends: [Site; 2],
         workers: u32,
-        shared: Configs,
+        of_workers: Configs,
     ) -> Result<(), ImportError> {
         let name = format!("{}->{}", ends[0].alias, ends[1].alias);
-        let Some(source) = self.source else {
+        let Some(mut config) = self.source else {
             mirroring.notes.push(format!("left out {name}: without a source connector it copies no records"));
             return Ok(());
         };
 
-        let checkpoint =
-            self.checkpoint.filter(|checkpoint| agrees(&name, &source, checkpoint, &mut mirroring.notes));
-        let mut config = shared;
-        config.extend(source);
+        let is_enabled =
+            |config: &Configs| config.get("enabled").is_none_or(|it| !it.eq_ignore_ascii_case("false"));
+        let mut checkpoint =
+            self.checkpoint.filter(|it| is_enabled(it) && agrees(&name, &config, it, &mut mirroring.notes));
+        if let Some(checkpoint) = &mut checkpoint {
+            for filter in CHECKPOINT_FILTERS {
+                let own = checkpoint.remove(filter).filter(|own| config.get(filter) != Some(own));
+                checkpoint.extend(own.map(|patterns| (format!("checkpoints.{filter}"), patterns)));
+            }
+        }
 
         let mut misplaced = Vec::new();
         let others = [
-            (checkpoint, &OF_CHECKPOINTS[..], "emit.checkpoints.enabled"),
-            (self.heartbeat, &OF_HEARTBEATS[..], "emit.heartbeats.enabled"),
+            ("checkpoint", checkpoint, &OF_CHECKPOINTS[..], "emit.checkpoints.enabled"),
+            ("heartbeat", self.heartbeat, &OF_HEARTBEATS[..], "emit.heartbeats.enabled"),
         ];
-        for (own, starts, switch) in others {
+        for (kind, own, starts, switch) in others {
             let is_own = |name: &String| starts.iter().any(|start| name.starts_with(start));
-            let own = own.unwrap_or_else(|| Configs::from([(switch.to_owned(), "false".to_owned())]));
+            let mut own = own.unwrap_or_else(|| Configs::from([(switch.to_owned(), "false".to_owned())]));
             let strays = config.extract_if(.., |name, _| is_own(name));
             misplaced
                 .extend(strays.filter(|(name, value)| own.get(name) != Some(value)).map(|(name, _)| name));
-            config.extend(own.into_iter().filter(|(name, _)| is_own(name)));
+            config.extend(own.extract_if(.., |name, _| is_own(name)));
+
+            own.retain(|name, value| config.get(name) != Some(value));
+            let why =
+                format!("the {kind} connector of {name} ignores them, or gets the source connector's here");
+            mirroring.notes.extend(settings_note(&why, &Vec::from_iter(own.into_keys())));
         }
 
         if !misplaced.is_empty() {
             let why =
                 "the source connector ignores them; they belong to the checkpoint or heartbeat connector";
-            mirroring.notes.push(format!("left out of {name} ({why}): {}", listed(&misplaced)));
+            mirroring.notes.push(format!("left out of {name} ({why}): {}", misplaced.join(", ")));
         }
+        add_workers(&mut config, of_workers, mirroring);
         mirroring.add(place, ends, workers, config)
     }
+}
+
+/// Adds the workers' settings to those of the connectors, and drops what either has in vain.
+fn add_workers(config: &mut Configs, of_workers: Configs, mirroring: &mut Mirroring) {
+    let mut misplaced = route_producers(config, with_prefix(&of_workers, "producer."));
+    misplaced
+        .extend(config.extract_if(.., |name, _| config_use(name) == ConfigUse::Worker).map(|(name, _)| name));
+    let why = "a connector ignores them; set them on the workers, or use producer.override. for the copies";
+    mirroring.notes.extend(settings_note(why, &misplaced));
+
+    let mut idle = Vec::new();
+    let mut converters = Vec::new();
+    for (name, value) in of_workers.into_iter().filter(|(name, _)| !name.starts_with("producer.")) {
+        // Each mirror gets workers of its own, which cannot share their topics.
+        let names_storage = name.ends_with(".storage.topic") || name.ends_with(".filename");
+        if config_use(&name) == ConfigUse::Worker && !names_storage {
+            config.insert(name, value);
+        } else if converter_of(&name) == Some(&name) && !config.contains_key(&name) {
+            converters.extend((!value.ends_with("ByteArrayConverter")).then_some(name));
+        } else {
+            idle.push(name);
+        }
+    }
+
+    mirroring.notes.extend(settings_note("on the workers, they do not decide what is copied", &idle));
+    let why = "the workers' converters change the copies; give the connectors ByteArrayConverter";
+    mirroring.notes.extend(settings_note(why, &converters));
+    mirroring.not_obeyed.extend(converters);
 }
 
 /// Returns false, with a note, if the checkpoint connector cannot translate what the source connector copies.

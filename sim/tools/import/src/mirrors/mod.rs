@@ -9,9 +9,10 @@ mod strimzi;
 mod write;
 
 use trial_scenarios::server_properties::Configs;
+use trial_sorted::SortedSet;
 
 use crate::ImportError;
-use crate::connect::Connector;
+use crate::connect::{ConnectSetup, Connector};
 use crate::files::Document;
 
 pub(crate) use connectors::is_of_mirror;
@@ -25,6 +26,8 @@ pub(crate) struct Mirroring {
     sites: Vec<Site>,
     flows: Vec<Flow>,
     pub notes: Vec<String>,
+    /// The settings that were left out although they can change what is copied.
+    not_obeyed: SortedSet<String>,
 }
 
 /// A cluster as MirrorMaker knows it.
@@ -52,6 +55,7 @@ impl Mirroring {
         files: &[(String, Configs)],
         resources: &[Document],
         connectors: &[Connector],
+        connect: &ConnectSetup,
     ) -> Result<Mirroring, ImportError> {
         let mut mirroring = Mirroring::default();
         for (place, file) in files {
@@ -60,7 +64,7 @@ impl Mirroring {
         for resource in resources {
             strimzi::read(resource, &mut mirroring)?;
         }
-        connectors::read(connectors, &mut mirroring)?;
+        connectors::read(connectors, connect, &mut mirroring)?;
         Ok(mirroring)
     }
 
@@ -86,7 +90,7 @@ impl Mirroring {
             ));
         }
 
-        let config = settings::usable(given, &mut self.notes);
+        let config = settings::usable(given, self);
         self.flows.push(Flow { config, ..flow });
         Ok(())
     }

@@ -1,20 +1,31 @@
 //! Reads `mm2.properties`. As in MirrorMaker, a setting counts only in the places where it is looked for.
 
 use trial_connector::with_prefix;
-use trial_mirror::{ConfigUse, config_use};
+use trial_mirror::{ConfigUse, config_use, is_unobeyed};
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 
-use super::settings::{IDENTITY_POLICY, POLICY, SEPARATOR};
-use super::{Mirroring, Site};
+use super::settings::{IDENTITY_POLICY, POLICY, SEPARATOR, converter_of, route_producers};
+use super::{Flow, Mirroring, Site};
 use crate::ImportError;
-use crate::description::listed;
+use crate::description::settings_note;
 
 /// The most clusters in a file. Each pair of them is looked at.
 const CLUSTERS_MAX: usize = 32;
 /// The starts of the workers' settings that need no cluster's prefix, and even override those that have it.
 const SHARED_BY_WORKERS: [&str; 6] =
     ["config.storage", "dedicated.mode.", "offset.storage", "status.storage", "task.", "worker."];
+/// The starts of the connectors' settings that count only behind a flow's prefix.
+const ONLY_OF_FLOWS: [&str; 8] = [
+    "exactly.once.support",
+    "header.converter.",
+    "key.converter.",
+    "predicates.",
+    "transaction.boundary",
+    "transforms.",
+    "use.defaults.from",
+    "value.converter.",
+];
 
 /// Tells MirrorMaker's properties from those of a server or a client.
 pub(crate) fn is_of_mirror_maker(file: &Configs) -> bool {
@@ -39,6 +50,17 @@ pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Re
             bootstrap: file.get(&format!("{alias}.bootstrap.servers")).cloned().unwrap_or_default(),
         };
         let mut config = flow_config(file, &aliases, (from, to), &mut misplaced);
+        let mut transforms = config.get("transforms").into_iter().flat_map(|list| list.split(','));
+        let lacks = |name: &String| misplaced.contains(name) && !config.contains_key(name);
+        if let Some(name) =
+            transforms.find_map(|it| Some(format!("transforms.{}.type", it.trim())).filter(lacks))
+        {
+            let what = format!(
+                "MirrorMaker does not find {name}; put {from}->{to}. before each setting of a transform"
+            );
+            return Err(ImportError::new(place, what));
+        }
+
         let alias =
             file.get(&format!("{from}->{to}.source.cluster.alias")).or(file.get("source.cluster.alias"));
         if alias.is_some_and(String::is_empty) && config.get(SEPARATOR).is_some_and(String::is_empty) {
@@ -58,12 +80,16 @@ pub(super) fn read(place: &str, file: &Configs, mirroring: &mut Mirroring) -> Re
     }
     misplaced.extend(file.keys().filter(|name| names_unknown_flow(name, &aliases)).cloned());
     if !misplaced.is_empty() {
-        let names = listed(&Vec::from_iter(misplaced));
+        let names = Vec::from_iter(misplaced).join(", ");
         mirroring.notes.push(format!(
             "left out, since MirrorMaker does not look for them there either (a worker's or client's setting needs \
-             its cluster's alias in front, and a connector's needs none or the flow's): {names}"
+             its cluster's alias in front, and a connector's needs the flow's, or for most of them none): {names}"
         ));
     }
+    let flows = &mirroring.flows[known_flows..];
+    let idle =
+        file.keys().filter(|name| !names_unknown_flow(name, &aliases) && is_idle(name, &aliases, flows));
+    mirroring.notes.extend(settings_note("no enabled flow reads them", &Vec::from_iter(idle.cloned())));
     mirroring.notes.push(
         "assumed one MirrorMaker process; if you run more, set `workers` in each [[mirror]]".to_owned(),
     );
@@ -92,6 +118,23 @@ fn names_unknown_flow(name: &str, aliases: &[&str]) -> bool {
     })
 }
 
+/// Returns true for a setting of a flow that is off, of a cluster without flows, or of the workers of a mere source.
+fn is_idle(name: &str, aliases: &[&str], flows: &[Flow]) -> bool {
+    let behind = |prefix: &str| name.strip_prefix(prefix)?.strip_prefix('.');
+    if let Some((_, rest)) = name.split_once("->") {
+        let is_switch = aliases.iter().any(|to| rest == format!("{to}.enabled"));
+        return !is_switch && flows.iter().all(|flow| behind(&flow.name()).is_none());
+    }
+
+    let reads =
+        |flow: &Flow| behind(&flow.to).is_some() || behind(&flow.from).is_some_and(|it| !is_of_workers(it));
+    aliases.iter().any(|alias| behind(alias).is_some()) && !flows.iter().any(reads)
+}
+
+fn is_of_workers(name: &str) -> bool {
+    config_use(name) == ConfigUse::Worker || converter_of(name).is_some()
+}
+
 /// Collects the settings of one flow. Later places override earlier ones.
 fn flow_config(
     file: &Configs,
@@ -102,15 +145,18 @@ fn flow_config(
     let mut config = Configs::new();
     for (side, alias) in [("source", from), ("target", to)] {
         for (name, value) in with_prefix(file, &format!("{alias}.")) {
-            match config_use(&name) {
-                ConfigUse::Client => config.insert(format!("{side}.{name}"), value),
-                ConfigUse::Worker if alias == from => None,
-                ConfigUse::Connector => {
-                    misplaced.insert(format!("{alias}.{name}"));
-                    None
-                }
-                _ => config.insert(name, value),
-            };
+            let is_of_client = ["admin.", "consumer.", "producer."].iter().any(|it| name.starts_with(it));
+            if is_of_client {
+                config.insert(format!("{side}.{name}"), value);
+            } else if is_of_workers(&name) {
+                config.extend((alias == to).then_some((name, value)));
+            } else if matches!(config_use(&name), ConfigUse::Connector | ConfigUse::Client)
+                || is_unobeyed(&name, &value)
+            {
+                misplaced.insert(format!("{alias}.{name}"));
+            } else {
+                config.insert(name, value);
+            }
         }
     }
 
@@ -119,7 +165,8 @@ fn flow_config(
     };
     for (name, value) in file.iter().filter(|(name, _)| *name != "clusters" && !has_prefix(name)) {
         let is_shared = SHARED_BY_WORKERS.iter().any(|start| name.starts_with(start));
-        if matches!(config_use(name), ConfigUse::Worker | ConfigUse::Client) && !is_shared {
+        let needs_alias = matches!(config_use(name), ConfigUse::Worker | ConfigUse::Client) && !is_shared;
+        if needs_alias || ONLY_OF_FLOWS.iter().any(|start| name.starts_with(start)) {
             misplaced.insert(name.clone());
         } else {
             config.insert(name.clone(), value.clone());
@@ -135,5 +182,8 @@ fn flow_config(
         }
     }
     config.remove("enabled");
+
+    let idle = route_producers(&mut config, with_prefix(file, &format!("{to}.producer.")));
+    misplaced.extend(idle.iter().map(|name| format!("{prefix}{name}")));
     config
 }

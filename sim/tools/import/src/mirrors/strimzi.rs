@@ -1,6 +1,5 @@
 //! Reads Strimzi's `KafkaMirrorMaker2`, with a list of `clusters` or with `target` and `source`.
 
-use trial_mirror::{ConfigUse, config_use};
 use trial_scenarios::server_properties::Configs;
 use trial_text::yaml::Yaml;
 
@@ -8,6 +7,7 @@ use super::connectors::Trio;
 use super::{Mirroring, Site};
 use crate::ImportError;
 use crate::connect::{strimzi_config, strimzi_workers};
+use crate::description::settings_note;
 use crate::fields::configs;
 use crate::files::Document;
 
@@ -32,17 +32,23 @@ pub(super) fn read(resource: &Document, mirroring: &mut Mirroring) -> Result<(),
         let target = cluster(resource, spec.at(&["target"]), target_alias)?;
 
         let trio = Trio {
-            source: connector(mirror, "sourceConnector", "topics"),
-            checkpoint: connector(mirror, "checkpointConnector", "groups"),
-            heartbeat: connector(mirror, "heartbeatConnector", "heartbeats"),
+            source: connector(mirror, "sourceConnector", &["topics"]),
+            checkpoint: connector(mirror, "checkpointConnector", &["groups", "topics"]),
+            heartbeat: connector(mirror, "heartbeatConnector", &[]),
         };
-        let mut shared = configs(&target.at(&["config"]));
-        shared.retain(|name, _| config_use(name) != ConfigUse::Connector);
-        let of_source = configs(&source.at(&["config"])).into_iter();
-        let of_source = of_source.filter(|(name, _)| config_use(name) == ConfigUse::Client);
-        shared.extend(of_source.map(|(name, value)| (format!("source.{name}"), value)));
 
-        trio.add_to(mirroring, &resource.place(mirror), [site(&source), site(&target)], workers, shared)?;
+        // Strimzi passes these on behind `source.cluster.`, where MirrorMaker reads only addresses and logins.
+        let why = "in the config of a source cluster, settings other than logins have no effect; move them to the \
+                   connector's config";
+        let of_source = Vec::from_iter(configs(&source.at(&["config"])).into_keys());
+        mirroring.notes.extend(settings_note(why, &of_source));
+
+        let restarted = mirror.fields().filter(|(_, connector)| connector.at(&["autoRestart"]).is_set());
+        let restarted = Vec::from_iter(restarted.map(|(field, _)| format!("{field}.autoRestart")));
+        mirroring.notes.extend(settings_note("a failed task of a [[mirror]] stays failed", &restarted));
+
+        let of_workers = configs(&target.at(&["config"]));
+        trio.add_to(mirroring, &resource.place(mirror), [site(&source), site(&target)], workers, of_workers)?;
     }
     Ok(())
 }
@@ -71,10 +77,12 @@ fn site(cluster: &Yaml) -> Site {
     Site { alias: text("alias"), bootstrap: text("bootstrapServers") }
 }
 
-/// Returns the config of a connector that runs, with the mirror's patterns for its `subject`.
-fn connector(mirror: &Yaml, field: &str, subject: &str) -> Option<Configs> {
+/// Returns the config of a connector that runs, with the mirror's patterns for its `subjects`.
+fn connector(mirror: &Yaml, field: &str, subjects: &[&str]) -> Option<Configs> {
     let mut config = strimzi_config(&mirror.at(&[field]))?;
-    for (field, name) in PATTERNS.into_iter().filter(|(_, name)| name.starts_with(subject)) {
+    for (field, name) in
+        PATTERNS.into_iter().filter(|(_, name)| subjects.iter().any(|it| name.starts_with(it)))
+    {
         config.extend(mirror.at(&[field]).text().map(|pattern| (name.to_owned(), pattern)));
     }
     Some(config)

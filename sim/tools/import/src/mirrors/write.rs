@@ -39,6 +39,7 @@ pub(crate) fn scenario(
     );
     let mut outline = Outline::new(sources.origin(), summary);
     outline.notes.extend(mirroring.notes.iter().cloned());
+    outline.not_obeyed.clone_from(&mirroring.not_obeyed);
 
     let mut left_out = LeftOut::default();
     let mut entries = Vec::new();
@@ -49,13 +50,18 @@ pub(crate) fn scenario(
     for site in sites {
         let is_loaded = site.alias == main.from;
         let mut cluster = clusters::describe(site, sources, options)?;
+        cluster.notes.extend(cluster.release_note());
+        left_out.kafka = cluster.kafka().unwrap_or_default();
         if is_loaded {
             cluster.leave_out("import Connect apart from the mirrors", &connect.names());
             add_examples(&mut cluster, main, &settings, options)?;
         } else {
             // Producers that move need their topics there, unless the mirror creates them under the same names.
             let takes_over = site.alias == main.to && !settings.policy.keeps_names;
-            cluster.topics = if takes_over { moved_topics.clone() } else { Vec::new() };
+            let stand_ins = if takes_over { moved_topics.clone() } else { Vec::new() };
+            let own = std::mem::replace(&mut cluster.topics, stand_ins).into_iter().map(|topic| topic.name);
+            let why = format!("the topics of {} and their configs, since it has no load", site.alias);
+            cluster.leave_out(&why, &Vec::from_iter(own));
         }
 
         let own_options = ImportOptions { no_load: true, topics: Vec::new(), ..options.clone() };

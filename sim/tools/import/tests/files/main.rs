@@ -3,8 +3,10 @@
 mod compose;
 mod connect;
 mod helm;
+mod mirror_readers;
 mod mirrors;
 mod operators;
+mod settings;
 mod terraform;
 
 use expect_test::{expect, expect_file};

@@ -38,7 +38,7 @@ fn properties_give_clusters_flows_a_loss_and_a_failover() {
             "\"min.insync.replicas\" = 2",
             "at = \"190s\"\npower_off = { region = \"east\" }",
             "[[failover]]\nat = \"190s\"\nfrom = \"east\"\nto = \"west\"",
-            "none or the flow's): east.emit.heartbeats.enabled",
+            "most of them none): east.emit.heartbeats.enabled",
             "!\"emit.heartbeats.enabled\"",
             "!\"tasks.max\"",
             "!example.com",

@@ -1,0 +1,116 @@
+//! A setting that decides what is delivered is obeyed, or else it is a reservation.
+
+use trial_reports::{RunRecord, Verdict};
+use trial_runner::{Run, RunOptions};
+use trial_scenarios::Scenario;
+
+/// The second job is processed from about 16 s to 24 s, and the timer commits at about 20 s.
+const JOBS: &str = r#"
+duration = "40s"
+cluster = { nodes = 3, config = { "offsets.topic.num.partitions" = 1 } }
+topic = [{ name = "jobs", partitions = 1, replication_factor = 3 }]
+
+[[workload]]
+kind = "produce"
+topic = "jobs"
+rate = "1/10s"
+
+[[workload]]
+kind = "consume"
+topic = "jobs"
+group = "workers"
+processing_time = "8s"
+config = { "enable.auto.offset.store" = true, "session.timeout.ms" = 6000 }
+"#;
+const KILL: &str = "[[fault]]\nat = '22s'\nkill = 'consume-0'\nfor = '2s'\n";
+
+fn scenario(text: &str, settings: &[&str]) -> Scenario {
+    let settings = Vec::from_iter(settings.iter().map(|it| it.parse().unwrap()));
+    Scenario::from_toml("test.toml", text).unwrap().with_settings(&settings).unwrap()
+}
+
+fn run(rest: &str, settings: &[&str]) -> RunRecord {
+    let scenario = scenario(&format!("{JOBS}{rest}"), settings);
+    Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record
+}
+
+#[test]
+fn a_crash_loses_the_record_whose_offset_was_stored_early() {
+    let another_group = format!("{KILL}[[workload]]\nkind = 'consume'\ntopic = 'jobs'\ngroup = 'quick'");
+    for record in [run(KILL, &[]), run(&another_group, &["acks=0"]), run(KILL, &["auto.offset.reset=latest"])]
+    {
+        let found = Vec::from_iter(record.violations.iter().map(|it| it.evidence[0].as_str()));
+        assert_eq!(found, ["group workers never processed the record at jobs-0 offset 1"]);
+    }
+}
+
+#[test]
+fn no_record_is_lost_unless_its_commit_overtakes_a_crash() {
+    let pause = KILL.replace("kill", "pause").replace("'2s'", "'15s'");
+    let cases: [(&str, &[&str]); 7] = [
+        ("", &[]),
+        (&KILL.replace("kill", "restart"), &[]),
+        (&pause, &["workload.consume.clients=2"]),
+        (KILL, &["enable.auto.offset.store=false"]),
+        (KILL, &["enable.auto.offset.store=false", "group.protocol=consumer"]),
+        (&KILL.replace("22s", "18s"), &[]),
+        (KILL, &["enable.auto.commit=false"]),
+    ];
+    for (fault, settings) in cases {
+        let record = run(fault, settings);
+        let summary = trial_reports::run_summary(&record, None);
+        assert!(
+            record.verdict == Verdict::Pass && record.read_records >= 4,
+            "{fault} {settings:?}\n{summary}"
+        );
+    }
+}
+
+#[test]
+fn an_ignored_setting_is_a_reservation_only_where_it_can_matter() {
+    let head = "duration = '20s'\ntopic = [{ name = 'a', partitions = 2, replication_factor = 1 }]\n";
+    let one = |rest: &str| format!("{head}cluster.nodes = 3\n{rest}");
+    let producer = "[[workload]]\nkind = 'produce'\ntopic = 'a'\nrate = 1\nkeys = 9\n";
+    let consumer = "[[workload]]\nkind = 'consume'\ntopic = 'a'\n";
+    let query = "[[query]]\nsql = \"CREATE STREAM a (n INT) WITH (kafka_topic = 'a', value_format = 'JSON'); \
+                 CREATE STREAM b AS SELECT * FROM a;\"\n";
+    let mirror = format!(
+        "{head}cluster = [{{ name = 'A', nodes = 3 }}, {{ name = 'B', nodes = 3 }}]\n[[mirror]]\nfrom = 'A'\nto = 'B'\n"
+    );
+    let deletion = "admin = [{ at = '9s', delete_topics = ['a'] }]\n";
+
+    // The file up to a table of configs, the setting, a value that matters, and one that does not.
+    let cases = [
+        (one(&format!("{producer}config")), "interceptor.classes", "my.Filter", "io.opentelemetry.Tracing"),
+        (one(&format!("{producer}{producer}config")), "partitioner", "consistent_random", "murmur2_random"),
+        (one(&format!("[registry]\n{producer}config")), "auto.register.schemas", "false", "true"),
+        (one(&format!("{deletion}{consumer}config")), "allow.auto.create.topics", "true", "false"),
+        (one("[rest]\nconsumer"), "enable.auto.offset.store", "true", "false"),
+        (one("cluster.config"), "log.cleaner.threads", "0", "2"),
+        (one("cluster.properties"), "log.cleaner.enable", "false", "true"),
+        (one("cluster.properties"), "min.insync.replicas", "${env:ISR}", "2"),
+        (one(&format!("{query}config")), "ksql.timestamp.throw.on.invalid", "true", "false"),
+        (format!("{mirror}config"), "consumer.interceptor.classes", "my.Filter", ""),
+        (
+            format!("{mirror}config"),
+            "topic.filter.class",
+            "my.Filter",
+            "org.apache.kafka.connect.mirror.DefaultTopicFilter",
+        ),
+    ];
+    for (start, name, matters, harmless) in cases {
+        let reservations = |value| {
+            // `--set` reads an edited copy, which must not lose them.
+            let edited = scenario(&format!("{start} = \"{name}={value}\\n\""), &["duration=30s"]);
+            Vec::from_iter(edited.each_cluster().flat_map(Scenario::reservations).map(|it| it.what))
+        };
+        assert!(matches!(&reservations(matters)[..], [only] if only.starts_with(name)), "{name}");
+        assert_eq!(reservations(harmless), [""; 0], "{name}");
+    }
+
+    let idle = format!(
+        "{producer}config = {{ partitioner = 'consistent_random', 'auto.register.schemas' = false }}\n\
+         {consumer}config = {{ 'allow.auto.create.topics' = true }}"
+    );
+    assert_eq!(scenario(&one(&idle), &[]).reservations(), []);
+}
