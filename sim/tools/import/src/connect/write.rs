@@ -2,7 +2,7 @@
 
 use trial_connect::task::{self, TaskSettings};
 use trial_connect::{ConnectDeployment, WorkerSettings};
-use trial_connector::Validation;
+use trial_connector::{Validation, has_placeholder, is_harmless};
 use trial_node::Span;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
@@ -174,14 +174,19 @@ fn usable(
     let unread = Vec::from_iter(validation.left_out(&config).into_iter().map(str::to_owned));
     let is_ours = |name: &str| replaced.contains(&name) || name.ends_with(REGISTRY_SETTING);
 
+    let given = config.clone();
+    let decides = |name: &String| !is_harmless(name, &given);
+    let unimplemented = config.extract_if(.., |name, _| unread.contains(name) && decides(name));
+    let unimplemented = Vec::from_iter(unimplemented.map(|(name, _)| name));
     let idle =
         config.extract_if(.., |name, _| unread.contains(name) || !(is_ours(name) || may_be_copied(name)));
     let idle = Vec::from_iter(idle.map(|(name, _)| name));
     let unresolved = config.extract_if(.., |_, value| has_placeholder(value));
     let unresolved = Vec::from_iter(unresolved.map(|(name, _)| name));
-    not_obeyed.extend(unresolved.iter().cloned());
+    not_obeyed.extend(unresolved.iter().filter(|name| decides(name)).chain(&unimplemented).cloned());
 
     for (why, names) in [
+        ("not implemented, so the original may behave differently", unimplemented),
         ("logins, addresses and other settings that have no effect here", idle),
         ("a placeholder stands for their values, so their defaults apply", unresolved),
     ] {
@@ -190,11 +195,6 @@ fn usable(
         );
     }
     config
-}
-
-/// Tells a config provider's `${file:path:key}` from a connector's own `${topic}`.
-fn has_placeholder(value: &str) -> bool {
-    value.split("${").skip(1).any(|rest| rest.split('}').next().is_some_and(|inside| inside.contains(':')))
 }
 
 /// Reads the scenario so far, and returns what its workers give their tasks.

@@ -6,9 +6,9 @@ use trial_sorted::{SortedMap, SortedSet};
 use super::{assert_has, outline};
 
 const KAFKAS: &str = include_str!("../../../../kafka/metadata/src/config/schema.tsv");
-/// The configs that become the scenario's nodes and disks.
+/// The configs that become the scenario's nodes and disks, and one that no variable can spell.
 const LAYOUT: &str = "broker.id broker.rack controller.quorum.bootstrap.servers controller.quorum.voters log.dir \
-    log.dirs node.id process.roles zookeeper.connect";
+    log.dirs node.id process.roles zookeeper.connect zookeeper.clientCnxnSocket";
 
 const STRIMZI: &str = "apiVersion: kafka.strimzi.io/v1\nmetadata: { name: a }\n";
 const CONFLUENT: &str = "apiVersion: platform.confluent.io/v1beta1\nmetadata: { name: a }\n";
@@ -45,7 +45,7 @@ impl Known {
 
         let words = imported.split([' ', ',', '\n']);
         let words = SortedSet::from_iter(
-            words.map(|it| variable(it.trim_start_matches("KAFKA_").trim_start_matches("CFG_"))),
+            words.map(|it| variable(it.strip_prefix("KAFKA_").unwrap_or(it).trim_start_matches("CFG_"))),
         );
         let missing = Vec::from_iter(self.0.keys().filter(|name| !words.contains(&variable(name))));
         assert!(missing.is_empty(), "dropped in silence: {missing:?}\nfrom {text:.200}");
