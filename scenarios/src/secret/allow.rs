@@ -57,9 +57,11 @@ impl AllowList {
     /// Returns the same names, each with the part of its value that `reader` acts on.
     pub fn table(&self, reader: Reader, config: &Properties) -> Properties {
         let keep = |is_read: &dyn Fn(&str, &str) -> bool| {
-            let kept = |name: &str, value: &str| match is_harmless(name, value) || is_read(name, value) {
-                true => self.used_part(name, value),
-                false => HIDDEN.to_owned(),
+            let kept = |name: &str, value: &str| {
+                let stays = is_harmless(name, value)
+                    || is_read(name, value)
+                    || readers::reservation(reader, config, name, value);
+                if stays { self.used_part(name, value) } else { HIDDEN.to_owned() }
             };
             config.iter().map(|(name, value)| (name.clone(), kept(name, value))).collect()
         };

@@ -10,7 +10,8 @@ use trial_metadata::config::ConfigScope;
 use trial_mirror::{ConfigUse, config_use};
 use trial_node::{Behavior, KafkaVersion};
 
-use super::HIDDEN;
+use super::{HIDDEN, Reader};
+use crate::server_properties::decides_delivery;
 
 /// Answers for brokers, topics, groups and subscriptions, in any version of Kafka: a saved scenario may be run in another.
 pub(super) fn server(name: &str, value: &str) -> bool {
@@ -73,6 +74,29 @@ pub(super) fn mirror(config: &Properties) -> impl Fn(&str) -> bool + use<> {
             _ => reaches_reader(name),
         }
     }
+}
+
+/// Returns true if a run would get other reservations without this value, as when it is the one that Trial assumes.
+pub(super) fn reservation(reader: Reader, config: &Properties, name: &str, value: &str) -> bool {
+    let is_reserved = |value: &str| {
+        let alone = Properties::from([(name.to_owned(), value.to_owned())]);
+        match reader {
+            Reader::Server => decides_delivery(name, value),
+            // A scenario notes these by name when it is first read.
+            Reader::Client => false,
+            Reader::Query => {
+                trial_query::Settings::from_properties(&alone).is_ok_and(|it| !it.not_obeyed.is_empty())
+            }
+            Reader::Worker | Reader::Connector => {
+                let mut config = config.clone();
+                config.extend(alone);
+                !trial_connector::is_harmless(name, &config)
+            }
+            Reader::Mirror => trial_mirror::is_unobeyed(name, value),
+        }
+    };
+    // A mirror compares this one with the name of its source.
+    (reader == Reader::Mirror && name == "source.cluster.alias") || is_reserved(value) != is_reserved(HIDDEN)
 }
 
 /// Describes a worker that knows only the settings that all connectors have.

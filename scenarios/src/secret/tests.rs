@@ -163,3 +163,16 @@ fn the_catalog_loses_no_value() {
         assert_eq!(masked, scenario.text_as_saved(), "{name}");
     }
 }
+
+#[test]
+fn a_value_that_spares_a_reservation_stays() {
+    for (reader, name, value) in [
+        (Reader::Server, "offsets.commit.required.acks", "-1"),
+        (Reader::Query, "ksql.query.pull.max.qps", "2147483647"),
+        (Reader::Connector, "db.timezone", "UTC"),
+        (Reader::Mirror, "topic.filter.class", "org.apache.kafka.connect.mirror.DefaultTopicFilter"),
+    ] {
+        let kept = [value, "S3CR3T"].map(|value| AllowList::default().value(reader, name, value));
+        assert_eq!(kept, [value, HIDDEN]);
+    }
+}
