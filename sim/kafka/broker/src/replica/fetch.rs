@@ -373,10 +373,16 @@ impl ReplicaManager {
                     if update.log_start_moved {
                         self.after.acknowledged.push(read.tp);
                     }
+
+                    // A follower that has lost power falls behind without any append.
+                    let begins_to_lag = partition.begins_to_lag();
                     if update.high_watermark_moved {
                         let flags = ChangeFlags { high_watermark: true, ..ChangeFlags::default() };
                         self.after.note(partition, &mut self.sessions, flags);
                         self.high_watermark_moved(ctx.now.mono);
+                    }
+                    if begins_to_lag {
+                        self.list_as_lagging(ctx.now.mono, read.tp);
                     }
                 }
             }
