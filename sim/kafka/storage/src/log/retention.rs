@@ -1,6 +1,7 @@
 //! Deletes old segments to enforce time and size retention (`cleanup.policy=delete`).
 
 use trial_node::{Decision, DecisionEffect, Disk, DiskError, Now, Offset};
+use trial_sorted::SortedSet;
 
 use super::UnifiedLog;
 
@@ -41,12 +42,15 @@ impl UnifiedLog {
             self.producers.delete_snapshots_before(disk, &self.folder, first)?;
             disk.sync_folder(&self.folder)?;
             self.names_dirty = false;
+
+            // After a truncation, a base offset can come again. Its files replace the earlier ones, and get a full delay.
+            let renamed = SortedSet::from_iter(files.iter().map(String::as_str));
+            self.retired.retain(|(_, file)| !renamed.contains(file.as_str()));
             let due = now_ms.saturating_add(self.config.file_delete_delay_ms);
-            self.retired.extend(files.into_iter().map(|file| (due, file)));
+            self.retired.extend(files.iter().map(|file| (due, file.clone())));
         }
         while let Some((_, file)) = self.retired.pop_front_if(|(due, _)| *due <= now_ms) {
             match disk.remove(&file) {
-                // If two deleted segments had the same base offset, the later file replaced the earlier one.
                 Ok(()) | Err(DiskError::NotFound { .. }) => {}
                 Err(error) => return Err(error),
             }
