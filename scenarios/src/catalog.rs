@@ -139,6 +139,7 @@ catalog! {
     "kafka-endpoint-hides-status",
     "kafka-latest-reads-all",
     "kafka-filled-hole-stall",
+    "kafka-divergence-deleted",
 }
 
 /// Loads a built-in scenario, or returns `None` if the name is unknown.

@@ -256,6 +256,12 @@ kafka_faults! {
 
     /// A share group stops for good in a partition after its leader has died.
     FilledHoleStall = 52, "filled-hole-stall", legacy: Present, breaks: &[Liveness];
+
+    /// Deleting records while a replica is away can leave it with a transaction that never ends.
+    DivergenceDeleted = 53, "divergence-deleted", legacy: Present, breaks: &[
+        Liveness, UnseenAfterHeal, ExactlyOnce, Conservation,
+        LeaderCompleteness, LogMatching, LastStableOffset, ProducerSequence, TwoValuesAtOneOffset,
+    ];
 }
 
 impl KafkaFault {

@@ -3,8 +3,8 @@
 
 use crate::disk::{Disk, DiskError};
 use crate::history::RecordId;
-use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicIdPartition};
-use trial_wire::TopicName;
+use crate::id::{LeaderEpoch, NodeId, Offset, ProducerEpoch, ProducerId, TopicIdPartition, TopicPartition};
+use trial_wire::{ErrorCode, TopicName};
 
 /// A read-only view of a broker and its controller, if it has one.
 pub trait BrokerView {
@@ -88,6 +88,15 @@ pub trait BrokerView {
     /// Like [`BrokerView::coordinator_entries`], but may leave out the offsets, of which there is one per partition.
     fn coordinator_members(&self, tp: TopicIdPartition, each: &mut dyn FnMut(CoordinatorEntry<'_>)) {
         self.coordinator_entries(tp, each);
+    }
+
+    /// The partition and the error that made the coordinator of `tp` give up a prepared transaction's markers.
+    fn refused_marker(
+        &self,
+        _tp: TopicIdPartition,
+        _transactional_id: &str,
+    ) -> Option<&(TopicPartition, ErrorCode)> {
+        None
     }
 
     /// Returns true if the last `Node::open` or `Node::handle` call changed [`BrokerView::quorum`].

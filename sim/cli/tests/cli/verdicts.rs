@@ -244,6 +244,14 @@ fn a_mended_clock_spares_group_offsets() {
 }
 
 #[test]
+fn a_transaction_that_stays_prepared_names_its_refused_marker() {
+    let record = run(include_str!("../../../../scenarios/regressions/transactions-lose-all-power.toml"));
+    let mut evidence = record.violations.iter().flat_map(|violation| &violation.evidence);
+    let stuck = evidence.find(|line| line.contains("is in state PrepareCommit")).unwrap();
+    assert!(stuck.contains("refused its marker with InvalidProducerEpoch"), "{stuck}");
+}
+
+#[test]
 fn the_catalog_expects_every_known_fault() {
     for fault in KafkaFault::ALL {
         let scenario =

@@ -117,6 +117,10 @@ impl Causes {
         cause.first_loss = None;
     }
 
+    pub(crate) fn is_active(&self, kind: CauseKind, tp: &TopicPartition) -> bool {
+        self.seen.get(&(kind, Some(tp.clone()))).is_some_and(|cause| !cause.cured)
+    }
+
     pub(crate) fn cure(&mut self, kind: CauseKind) {
         self.seen.entry((kind, None)).and_modify(|cause| cause.cured = true);
     }

@@ -6,7 +6,10 @@
 //! expect its records to exist.
 
 use trial_node::view::{BatchView, BrokerView, LogRecordView};
-use trial_node::{Disk, DiskError, NodeId, Now, Offset, ProducerId, Time, TopicIdPartition, TopicPartition};
+use trial_node::{
+    CauseKind, Disk, DiskError, KafkaFault, NodeId, Now, Offset, ProducerId, Span, Time, TopicIdPartition,
+    TopicPartition,
+};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_storage::{LogOpen, UnifiedLog};
 use trial_wire::{ControlType, Uuid};
@@ -219,7 +222,7 @@ fn justification(
 
 /// Checks a replica's new log start offset and, if it is justified, marks the earlier records as removable.
 pub(crate) fn log_start_moved(
-    (at, is_skewed): (Time, bool),
+    (at, is_skewed, clock_lead): (Time, bool, Option<Span>),
     (load, broker, began_with_data): (&DeclaredLoad, &dyn BrokerView, bool),
     removable: &mut RemovableRecords,
     change: &Change<'_>,
@@ -241,7 +244,25 @@ pub(crate) fn log_start_moved(
 
     let wall_ms = load.wall_start_ms.saturating_add_unsigned(at.since(Time::ZERO).as_millis());
     let tolerance_ms = if is_skewed { CLOCK_TOLERANCE_MS } else { SAME_CLOCK_TOLERANCE_MS };
-    match justification(cleanup, removable, change, (wall_ms, tolerance_ms)) {
+    let verdict = justification(cleanup, removable, change, (wall_ms, tolerance_ms));
+
+    // A broker reports its wrong clock only once, and only if it has seen a right one.
+    let clock_ahead = CauseKind::Kafka(KafkaFault::ClockAhead);
+    if let Some(lead) =
+        clock_lead.filter(|_| verdict.is_err() && !out.causes.is_active(clock_ahead, change.name))
+    {
+        let own_ms = wall_ms.saturating_add_unsigned(lead.as_millis());
+        if justification(cleanup, removable, change, (own_ms, tolerance_ms)).is_ok() {
+            let what = format!(
+                "records expired on broker {}, whose clock is {} ahead",
+                change.broker,
+                lead.in_words()
+            );
+            out.causes.add(at, clock_ahead, Some(change.name), what);
+        }
+    }
+
+    match verdict {
         Ok(setting) => {
             out.forgotten.deleted(change, removable.below, &setting);
             removable.below = to;

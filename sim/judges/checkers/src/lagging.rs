@@ -87,8 +87,10 @@ impl Lagging {
             }
 
             let Some(slot) = model.slot(id) else { continue };
-            for (member, end) in
-                replica.isr.iter().filter_map(|it| Some((it, model.falls_short(slot, *it, wait.end)?)))
+            for (member, end) in replica
+                .isr
+                .iter()
+                .filter_map(|it| Some((it, model.falls_short(slot, *it, wait.end, wait.leader_epoch)?)))
             {
                 let tp = TopicPartition { topic: replica.topic.clone(), partition: id.partition };
                 let what = format!(

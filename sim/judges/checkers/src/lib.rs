@@ -73,7 +73,7 @@ pub use allowed::Allowed;
 pub use cause::Cause;
 pub use contracts::needs_probe;
 pub use exchange::Occasion;
-pub use liveness::{ClusterState, pending};
+pub use liveness::{ClusterState, GroupSize, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
 pub use lost::LostRange;
 pub use misplaced::Misplaced;
@@ -253,6 +253,8 @@ pub struct Checkers {
     rebuilt_state: bool,
     /// True once a fault has set a wall clock wrong.
     skewed: bool,
+    /// The brokers whose wall clocks a fault has set ahead, and by how much.
+    clock_leads: SortedMap<NodeId, Span>,
     /// True once a fault has destroyed flushed data.
     damaged: bool,
     deletion: bool,
@@ -319,6 +321,7 @@ impl Checkers {
             above_high_watermark: wanted(client::above_high_watermark::INFO.property),
             rebuilt_state: wanted(rebuilt_state::INFO.property),
             skewed: false,
+            clock_leads: SortedMap::new(),
             damaged: false,
             deletion: wanted(deletion::INFO.property),
             liveness: wanted(liveness::INFO.property),
@@ -530,6 +533,16 @@ impl Checkers {
     /// Returns true if a fault has destroyed a partition's files, and no replica has a record left.
     pub fn is_destroyed(&self, tp: &TopicPartition) -> bool {
         self.model.is_destroyed(tp)
+    }
+
+    /// Returns true if a broker's replica holds a batch in place of a committed one that has been deleted.
+    pub fn has_diverged(&self, node: NodeId, tp: &TopicPartition) -> bool {
+        self.model.has_diverged(node, tp)
+    }
+
+    /// Sets how far each broker's wall clock is ahead.
+    pub fn broker_clocks_lead(&mut self, by: SortedMap<NodeId, Span>) {
+        self.clock_leads = by;
     }
 
     /// Records that a wall clock was set wrong, which can expire any producer.

@@ -2,7 +2,7 @@
 
 use trial_coordinator::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
-use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicPartition};
+use trial_node::{LeaderEpoch, NodeId, Offset, Pending, Symptom, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
 
 use crate::cause::Scope;
@@ -41,6 +41,17 @@ pub struct ClusterState<'a> {
     pub metadata_due: Offset,
     /// Lagging consumers, with the partition and a description of the position and log end.
     pub behind: Vec<(u32, TopicPartition, String)>,
+    /// The groups whose members also produce, as those members see them.
+    pub writing_groups: SortedMap<String, GroupSize>,
+}
+
+/// The size of a consumer group.
+#[derive(Clone, Copy, Default)]
+pub struct GroupSize {
+    /// The number of members.
+    pub members: usize,
+    /// The number of partitions that they own.
+    pub partitions: usize,
 }
 
 impl ClusterState<'_> {
@@ -92,7 +103,7 @@ pub fn pending(state: &ClusterState<'_>) -> Vec<Pending> {
     });
 
     for broker in &state.brokers {
-        pending_at(*broker, &mut pending);
+        pending_at(state, *broker, &mut pending);
         pending.extend(stale_metadata(state, *broker, newest.quorum().epoch));
     }
 
@@ -183,7 +194,7 @@ fn ids(ids: &[NodeId]) -> String {
 }
 
 /// Lists one broker's open transactions, rebalances and unloaded coordinators.
-fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<Pending>) {
+fn pending_at(state: &ClusterState<'_>, broker: &dyn BrokerView, pending: &mut Vec<Pending>) {
     let id = broker.node_id();
     broker.hosted(&mut |p, replica| {
         let name = || format!("{}-{}", p.topic.as_str(), p.id.partition);
@@ -206,18 +217,54 @@ fn pending_at(broker: &dyn BrokerView, pending: &mut Vec<Pending>) {
             let summary = format!("broker {id} leads {} and has not loaded its coordinator", name());
             pending.push(Pending::new(Symptom::CoordinatorNotLoaded, summary));
         }
-        broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(&entry)));
+        broker.coordinator_entries(p.id, &mut |entry| pending.extend(unfinished(broker, p.id, &entry)));
+        pending.extend(assignments_under_way(state, broker, p.id));
     });
 }
 
-fn unfinished(entry: &CoordinatorEntry<'_>) -> Option<Pending> {
+/// Under KIP-848, a group is stable once its coordinator has sent the last assignment. A member that has yet to receive
+/// it is behind in no partition, but may still have records to write.
+fn assignments_under_way(
+    state: &ClusterState<'_>,
+    broker: &dyn BrokerView,
+    tp: TopicIdPartition,
+) -> Vec<Pending> {
+    let mut pending = Vec::new();
+    for (name, held) in &state.writing_groups {
+        let mut assigned = GroupSize::default();
+        broker.coordinator_members(tp, &mut |entry| match entry {
+            CoordinatorEntry::Group { group, members, rebalancing: false, .. } if group == name => {
+                assigned.members = members;
+            }
+            CoordinatorEntry::Owned { group, .. } if group == name => assigned.partitions += 1,
+            _ => {}
+        });
+
+        if assigned.members == held.members && assigned.partitions > held.partitions {
+            let summary = format!("group {name} has a member that has not taken up its partitions");
+            pending.push(Pending::new(Symptom::GroupRebalancing, summary));
+        }
+    }
+    pending
+}
+
+fn unfinished(
+    broker: &dyn BrokerView,
+    tp: TopicIdPartition,
+    entry: &CoordinatorEntry<'_>,
+) -> Option<Pending> {
     use TransactionState::{CompleteAbort, CompleteCommit, Dead, Empty};
 
     match entry {
         CoordinatorEntry::Transaction { state: Empty | CompleteCommit | CompleteAbort | Dead, .. } => None,
         CoordinatorEntry::Transaction { transactional_id, state, .. } => {
             let summary = format!("the transaction of {transactional_id} is in state {state:?}");
-            Some(Pending::new(Symptom::TransactionOpenAtCoordinator, summary))
+            let reason = broker.refused_marker(tp, transactional_id).map(|(partition, error)| {
+                format!(
+                    "{partition} refused its marker with {error:?}, and the coordinator does not try again"
+                )
+            });
+            Some(Pending { reason, ..Pending::new(Symptom::TransactionOpenAtCoordinator, summary) })
         }
         CoordinatorEntry::Group { group, rebalancing: true, epoch, .. } => {
             let summary = format!("group {group} is rebalancing after epoch {epoch}");

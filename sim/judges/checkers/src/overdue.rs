@@ -1,10 +1,12 @@
 //! Checks that retention and compaction do their work. No client would notice before the disk is full.
 //!
-//! A leader is looked at less often than it runs those tasks. Work that was due at one look must be done by the next.
+//! A leader is looked at less often than it runs those tasks. Work that was due at one look must be done by the next,
+//! unless its configs have changed in between.
 
 use trial_node::view::{BrokerView, ReplicaView};
 use trial_node::{Disk, LeaderEpoch, NodeId, Offset, Span, Time, TopicIdPartition};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::TopicName;
 
 use crate::log_files::segment_bases;
 use crate::model::{Batches, ClusterModel};
@@ -32,6 +34,26 @@ struct Looks {
     next: Time,
     /// The time at which each task was first seen due.
     due_since: SortedMap<(TopicIdPartition, LeaderEpoch, Task), Time>,
+    /// The configs of the partitions with such a task.
+    configs: SortedMap<TopicIdPartition, Configs>,
+}
+
+/// The configs that make a task due.
+#[derive(Clone, PartialEq, Eq)]
+struct Configs {
+    cleanup: Cleanup,
+    compacts_at_once: bool,
+    interval: Span,
+}
+
+impl Configs {
+    fn of(broker: &dyn BrokerView, topic: &TopicName) -> Configs {
+        Configs {
+            cleanup: Cleanup::of(broker, topic),
+            compacts_at_once: settings::compacts_at_once(broker, topic),
+            interval: settings::cleanup_interval(broker),
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -61,6 +83,7 @@ impl Overdue {
         looks.next = at + interval;
 
         let earlier = std::mem::take(&mut looks.due_since);
+        looks.configs.clear();
         broker.hosted(&mut |partition, replica| {
             let id = partition.id;
             let Some(folder) = broker.log_folder(id).filter(|_| replica.leader) else { return };
@@ -82,6 +105,7 @@ impl Overdue {
                 let since = earlier.get(&key).copied().unwrap_or(at);
                 if at.since(since) < interval + delay {
                     looks.due_since.insert(key, since);
+                    looks.configs.insert(id, Configs::of(broker, replica.topic));
                     continue;
                 }
 
@@ -92,6 +116,14 @@ impl Overdue {
                 );
             }
         });
+    }
+
+    /// Forgets the tasks whose configs have changed. They may change back before the next look.
+    pub(crate) fn follow_configs(&mut self, broker: &dyn BrokerView) {
+        let Some(Looks { due_since, configs, .. }) = self.0.get_mut(&broker.node_id()) else { return };
+        configs
+            .retain(|id, then| broker.replica(*id).is_some_and(|it| Configs::of(broker, it.topic) == *then));
+        due_since.retain(|(id, ..), _| configs.contains_key(id));
     }
 
     pub(crate) fn down(&mut self, node: NodeId) {

@@ -8,7 +8,7 @@ use trial_node::view::BrokerView;
 use trial_wire::TopicName;
 
 /// A topic's retention and compaction settings.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cleanup {
     pub(crate) compact: bool,
     pub(crate) delete: bool,

@@ -26,6 +26,7 @@ impl Checkers {
     ) -> Result<(), DiskError> {
         if broker.quorum_changed() {
             self.learn_metadata(at, broker);
+            self.overdue.follow_configs(broker);
         }
         if !self.unread_keys.is_empty() {
             self.read_earlier_keys(broker, disk)?;
@@ -226,7 +227,7 @@ impl Checkers {
         {
             self.findings.of(deletion::INFO.property);
             deletion::log_start_moved(
-                (at, self.skewed),
+                (at, self.skewed, self.clock_leads.get(&change.broker).copied()),
                 (load, broker, self.model.began_with_data),
                 removable,
                 &change,

@@ -7,9 +7,9 @@ use trial_node::view::{
     AbortedTransactionView, BatchView, BrokerView, CoordinatorEntry, CoordinatorView, LogRecordView,
     MetadataView, OpenTransactionView, PartitionView, QuorumView, ReplicaView,
 };
-use trial_node::{Disk, DiskError, NodeId, Offset, TopicIdPartition};
+use trial_node::{Disk, DiskError, NodeId, Offset, TopicIdPartition, TopicPartition};
 use trial_storage::UnifiedLog;
-use trial_wire::TopicName;
+use trial_wire::{ErrorCode, TopicName};
 
 use crate::Broker;
 
@@ -151,6 +151,14 @@ impl BrokerView for Broker {
         each: &mut dyn FnMut(BatchView),
     ) -> Result<(), DiskError> {
         self.quorum.raft.log().unified().batches(disk, from, each)
+    }
+
+    fn refused_marker(
+        &self,
+        tp: TopicIdPartition,
+        transactional_id: &str,
+    ) -> Option<&(TopicPartition, ErrorCode)> {
+        self.coordinators.transactions.loaded(tp)?.refused_marker(transactional_id)
     }
 
     fn metadata(&self) -> MetadataView {

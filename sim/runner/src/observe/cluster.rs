@@ -338,7 +338,7 @@ impl ClusterWatch {
     }
 
     fn trace(&mut self, row: &HostRow, at: Time, host: HostId, event: &TraceEvent) {
-        if self.is_false_alarm(host, event) {
+        if self.is_false_alarm(row, host, event) {
             return;
         }
         self.checkers.traced(at, row.server().map_or(NodeId::NONE, |server| server.node), event);
@@ -372,7 +372,7 @@ impl ClusterWatch {
     }
 
     /// Returns true if a broker reports a fault of Kafka that the run, which knows more, can rule out.
-    fn is_false_alarm(&self, host: HostId, event: &TraceEvent) -> bool {
+    fn is_false_alarm(&self, row: &HostRow, host: HostId, event: &TraceEvent) -> bool {
         let TraceEvent::KafkaFault { fault, tp, .. } = event else { return false };
         match fault {
             // A broker only sees that two clocks disagree, not which of them is wrong.
@@ -385,6 +385,10 @@ impl ClusterWatch {
             }
             // Nor does a new leader know whether an earlier one had chosen a start offset.
             KafkaFault::LatestNotStored => tp.as_ref().is_some_and(|tp| !self.checkers.has_share_start(tp)),
+            // Nor does a follower know whether its leader had the same records.
+            KafkaFault::DivergenceDeleted => {
+                tp.as_ref().zip(row.server()).is_some_and(|(tp, it)| !self.checkers.has_diverged(it.node, tp))
+            }
             _ => false,
         }
     }

@@ -3,7 +3,7 @@
 use trial_faults::{Fault, FaultAction, FaultEntry, Leadership, Moment, ResolveError, ResolvedFault};
 use trial_node::{KafkaFault, Span, Time};
 use trial_reports::FaultSpan;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{ClusterId, FaultError, HostId};
 
 use super::{Active, AnyRun, RunError};
@@ -104,7 +104,7 @@ impl AnyRun {
         }
         if !is_instant {
             self.active.push(Active { moment, fault, span, injected });
-            self.watch.cluster_ids().for_each(|cluster| self.report_slow_clocks(cluster));
+            self.watch.cluster_ids().for_each(|cluster| self.report_clocks(cluster));
         }
         Ok(())
     }
@@ -136,21 +136,31 @@ impl AnyRun {
         }
     }
 
-    /// Tells a cluster's checkers how far its slowest broker's clock is behind now.
-    fn report_slow_clocks(&mut self, cluster: ClusterId) {
-        let is_broker = |name: &String| {
-            let row = self.world.find(name).map(|host| &self.watch.hosts[host]);
-            row.is_some_and(|row| row.cluster == cluster && row.server().is_some_and(|it| it.is_broker))
+    /// Tells a cluster's checkers how far its brokers' clocks are off now.
+    fn report_clocks(&mut self, cluster: ClusterId) {
+        let broker = |name: &String| {
+            let row = &self.watch.hosts[self.world.find(name)?];
+            row.server().filter(|it| row.cluster == cluster && it.is_broker).map(|it| it.node)
         };
-        let lags = self.active.iter().filter_map(|active| match &active.fault {
-            Fault::ClockSkew { on, offset: offset @ ..0, .. } if on.names().iter().any(is_broker) => {
-                Some(Span(offset.unsigned_abs()))
-            }
-            _ => None,
-        });
 
-        let lag = lags.max().unwrap_or(Span::ZERO);
-        self.watch.of_mut(cluster).checkers.broker_clock_lags(lag);
+        let mut lag = Span::ZERO;
+        let mut leads = SortedMap::new();
+        for active in &self.active {
+            let Fault::ClockSkew { on, offset, .. } = &active.fault else { continue };
+            let by = Span(offset.unsigned_abs());
+            for node in on.names().iter().filter_map(broker) {
+                if *offset < 0 {
+                    lag = lag.max(by);
+                } else {
+                    let lead = leads.entry(node).or_insert(Span::ZERO);
+                    lead.0 = lead.0.saturating_add(by.0);
+                }
+            }
+        }
+
+        let checkers = &mut self.watch.of_mut(cluster).checkers;
+        checkers.broker_clock_lags(lag);
+        checkers.broker_clocks_lead(leads);
     }
 
     /// Heals the fault that `moment` injected.
@@ -169,7 +179,7 @@ impl AnyRun {
     /// Heals the active fault at `index`.
     pub fn heal_active(&mut self, index: usize) -> Result<(), RunError> {
         let Active { moment, fault, span, injected } = self.active.remove(index);
-        self.watch.cluster_ids().for_each(|cluster| self.report_slow_clocks(cluster));
+        self.watch.cluster_ids().for_each(|cluster| self.report_clocks(cluster));
         let now = self.world.now();
         for recorder in self.watch.recorders() {
             recorder.healed(now, span);

@@ -186,6 +186,12 @@ impl ClusterView<'_> {
                 unfinished.push(Pending::new(Symptom::ConsumerRejoining, summary).remarking(consumer.holdup));
             }
 
+            if let Some(group) = consumer.group.as_ref().filter(|_| !client.producers.is_empty()) {
+                let held = state.writing_groups.entry(group.to_string()).or_default();
+                held.members += 1;
+                held.partitions += consumer.partitions.len();
+            }
+
             for p in consumer.partitions.iter().filter(|p| !checkers.is_deleted(&p.tp.topic)) {
                 // The consumer's own end offset is stale if it has stopped fetching.
                 let end = ends.get(&p.tp).map(|ends| ends.high_watermark).max(p.end_offset);

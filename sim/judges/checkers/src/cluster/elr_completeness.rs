@@ -25,7 +25,8 @@ impl ClusterProperty for ElrCompleteness {
     fn changed(&mut self, at: Time, model: &ClusterModel, change: &Change<'_>, out: &mut Findings) {
         let Some(claimed) = change.claimed() else { return };
         for member in model.decided_elr(change.slot, change.now.head.leader_epoch) {
-            if let Some(end) = model.falls_short(change.slot, *member, claimed) {
+            if let Some(end) = model.falls_short(change.slot, *member, claimed, change.now.head.leader_epoch)
+            {
                 let held = format!("broker {member} is eligible to lead and its log ends at {end}");
                 out.report_in(Scope::Replicas(change.name), at, vec![change.claim(), held]);
             }

@@ -19,7 +19,7 @@ pub(crate) fn check(at: Time, model: &ClusterModel, admission: Admission, out: &
     let Admission { slot, replica, leader_epoch } = admission;
     let Some((tp, committed)) = model.intact(slot) else { return };
     let needs = committed.end_as_of(leader_epoch);
-    if let Some(end) = model.falls_short(slot, replica, needs).filter(|_| needs.0 > 0) {
+    if let Some(end) = model.falls_short(slot, replica, needs, leader_epoch).filter(|_| needs.0 > 0) {
         let what = format!(
             "broker {replica} joined the ISR of {tp} in epoch {leader_epoch}; its log ends at {end}, and records \
              are committed up to offset {needs}"
@@ -42,7 +42,7 @@ pub(crate) fn check_joining(
     };
 
     let needs = leader.high_watermark;
-    if let Some(end) = model.falls_short(slot, joining, needs).filter(|_| needs.0 > 0) {
+    if let Some(end) = model.falls_short(slot, joining, needs, leader.leader_epoch).filter(|_| needs.0 > 0) {
         let what = format!(
             "broker {joining} was proposed for the ISR of {tp} in epoch {}; its log ends at {end}, and the \
              leader's high watermark is {needs}",
@@ -66,7 +66,7 @@ pub(crate) fn check_proposal(
     // The request may be a retry from before this epoch's latest commits.
     let needs = committed.end_as_of(LeaderEpoch(epoch.0 - 1));
     for replica in members.filter(|member| needs.0 > 0 && !isr.contains(member)) {
-        if let Some(end) = model.falls_short(slot, replica, needs) {
+        if let Some(end) = model.falls_short(slot, replica, needs, epoch) {
             let what = format!(
                 "broker {replica} was proposed for the ISR of {tp} in epoch {epoch}; its log ends at {end}, and \
                  records are committed up to offset {needs}"

@@ -28,7 +28,7 @@ impl ClusterProperty for IsrCompleteness {
         let decided = model.decided_isr(change.slot, now.head.leader_epoch);
         let not_confirmed = decided.iter().filter(|member| !now.isr.contains(member));
         for member in now.isr.iter().chain(not_confirmed).filter(|member| **member != change.broker) {
-            if let Some(end) = model.falls_short(change.slot, *member, claimed) {
+            if let Some(end) = model.falls_short(change.slot, *member, claimed, now.head.leader_epoch) {
                 let ids = |members: &[NodeId]| members.iter().map(|id| id.0).collect::<Vec<_>>();
                 let held = format!(
                     "broker {member} is in the ISR (confirmed {:?}, decided {:?}) and its log ends at {end}",

@@ -61,6 +61,8 @@ pub(crate) struct Replica {
     pub(crate) head: ReplicaState,
     pub(crate) isr: Vec<NodeId>,
     pub(crate) batches: Batches,
+    /// The furthest that a log of this partition had reached when the broker gave it up.
+    before_removal: Option<Offset>,
     /// True once the replica is in [`ClusterModel::written`].
     is_written: bool,
 }
@@ -393,6 +395,7 @@ impl ClusterModel {
             // leader may not have seen the deletion and may still count on it.
             let partition = self.slots.get(&tp).map(|slot| &mut self.partitions[slot.0 as usize]);
             if let Some(replica) = partition.and_then(|partition| partition.replicas.get_mut(node)) {
+                replica.before_removal = replica.before_removal.max(Some(replica.head.log_end_offset));
                 replica.head = ReplicaState { leader: false, up: false, ..replica.head };
                 replica.batches = Batches::default();
             }
@@ -418,7 +421,10 @@ impl ClusterModel {
             || view.log_end_offset < before.log_end_offset
         {
             broker.batches(disk, tp, view.log_start_offset, &mut |b| appended.push(b))?;
-            replica.batches.replace(view.log_start_offset, *compacted, appended)
+            // A log that starts over at its own end loses no offset, but all that it knew of producers.
+            let start = view.log_start_offset;
+            let started_over = before.up && before.log_start_offset < start && start == before.log_end_offset;
+            replica.batches.replace(start, *compacted, appended).or(started_over.then_some(start))
         } else {
             if view.log_end_offset > before.log_end_offset {
                 broker.batches(disk, tp, before.log_end_offset, &mut |b| appended.push(b))?;
@@ -601,6 +607,20 @@ impl ClusterModel {
         })
     }
 
+    /// Returns true if a broker's replica differs from the committed log at an offset that some replica has deleted.
+    pub(crate) fn has_diverged(&self, node: NodeId, tp: &TopicPartition) -> bool {
+        let Some(slot) = self.named.get(tp) else { return false };
+        let Partition { replicas, committed, .. } = &self.partitions[slot.0 as usize];
+
+        let deleted_to = replicas.0.iter().map(|(_, it)| it.head.earliest_offset).max().unwrap_or_default();
+        let mut own =
+            replicas.get(node).into_iter().flat_map(|it| it.batches.range(Offset::ZERO, deleted_to));
+        own.any(|own| {
+            let mut there = committed.batches.range(own.base_offset, own.last_offset + 1);
+            there.any(|batch| batch.leader_epoch != own.leader_epoch)
+        })
+    }
+
     /// Adopts the ISRs in a broker's metadata and returns the followers that joined one. Returns `None` unless
     /// the metadata is the newest seen so far and has changed.
     pub(crate) fn learn<'a>(&mut self, broker: &'a dyn BrokerView) -> Option<Learned<'a>> {
@@ -731,11 +751,20 @@ impl ClusterModel {
 
     /// Returns a replica's log end, formatted for a message, if it lacks records below `claimed`. Records
     /// lost in a power failure are excused: the controller only finds out when the broker re-registers.
-    pub(crate) fn falls_short(&self, slot: Slot, member: NodeId, claimed: Offset) -> Option<String> {
-        let Some(held) = self.replicas(slot).get(member).map(|replica| replica.head) else {
+    ///
+    /// The leader of `epoch` may also count on a log that was moved off the broker and back in later epochs.
+    pub(crate) fn falls_short(
+        &self,
+        slot: Slot,
+        member: NodeId,
+        claimed: Offset,
+        epoch: LeaderEpoch,
+    ) -> Option<String> {
+        let Some(Replica { head: held, before_removal, .. }) = self.replicas(slot).get(member) else {
             return (!self.began_with_data).then(|| "nothing".to_owned());
         };
-        let holds = Some(held.log_end_offset).max(held.before_power_loss) >= Some(claimed);
+        let removed = before_removal.filter(|_| epoch < held.leader_epoch);
+        let holds = Some(held.log_end_offset).max(held.before_power_loss).max(removed) >= Some(claimed);
         (!holds).then(|| held.log_end_offset.to_string())
     }
 

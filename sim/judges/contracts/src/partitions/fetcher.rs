@@ -2,7 +2,7 @@
 
 use trial_broker::replica::inspect::{FetchPhase, FetcherStatus};
 use trial_metadata::ConfigResource;
-use trial_node::{ConnId, Effect, Message, NodeId, Offset, TopicIdPartition};
+use trial_node::{ConnId, Effect, KafkaFault, Message, NodeId, Offset, TopicIdPartition};
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::{FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse};
 use trial_wire::{ErrorCode, RequestKind, ResponseKind};
@@ -99,7 +99,12 @@ impl Fetchers {
                 let epoch = data.diverging_epoch.epoch;
                 let own_end =
                     (epoch >= 0).then(|| scene.end_of_epoch(replica, epoch)).flatten().map(|(_, end)| end);
-                let mut due = following::after_fetch(replica, data, own_end, retry_at);
+                let starts_over = !scene.config.behavior.has(KafkaFault::DivergenceDeleted)
+                    && data.log_start_offset == replica.end.0
+                    && replica.high_watermark < replica.end
+                    && (0..replica.leader_epoch.0).contains(&Position::of(scene, replica).last_fetched_epoch);
+                let start = if starts_over { replica.end } else { replica.start };
+                let mut due = following::after_fetch(replica, start, data, own_end, retry_at);
                 let bytes = data.records.as_ref().map_or(0, |records| records.len());
                 // A response may be corrupt, or too large for a segment.
                 if bytes > 0 && (scene.damaged || bytes > 1 << 20) {

@@ -38,8 +38,10 @@ impl LogDue {
 }
 
 /// Applies a Fetch response. `own_epoch_end` is where the follower's log ends the diverging epoch, if there is one.
+/// `start` is the start of the log to which records are appended.
 pub(super) fn after_fetch(
     replica: &Replica,
+    start: Offset,
     data: &PartitionData,
     own_epoch_end: Option<Offset>,
     retry_at: Time,
@@ -50,7 +52,7 @@ pub(super) fn after_fetch(
         Some(ErrorCode::OffsetOutOfRange) => untouched(FetchPhase::OutOfRange(LATEST)),
         Some(ErrorCode::FencedLeaderEpoch) => untouched(FetchPhase::Stopped),
         Some(_) => untouched(FetchPhase::Delayed(retry_at)),
-        None if diverging.epoch < 0 => appended(replica, data, retry_at),
+        None if diverging.epoch < 0 => appended(replica, start, data, retry_at),
         None if diverging.end_offset < 0 => untouched(FetchPhase::Delayed(retry_at)),
         None => {
             let to = Offset(diverging.end_offset).min(own_epoch_end.unwrap_or(replica.end));
@@ -65,12 +67,11 @@ pub(super) fn after_fetch(
     }
 }
 
-fn appended(replica: &Replica, data: &PartitionData, retry_at: Time) -> Due {
+fn appended(replica: &Replica, mut start: Offset, data: &PartitionData, retry_at: Time) -> Due {
     let batches = headers(data.records.as_deref().unwrap_or_default());
-    let mut start = replica.start;
     match batches.first().map(|first| Offset(first.base_offset)).filter(|base| *base < replica.end) {
         // An empty log that starts within a batch goes back for all of it (KAFKA-6975).
-        Some(base) if replica.start == replica.end => start = base,
+        Some(base) if start == replica.end => start = base,
         Some(_) => {
             return Due { phase: Some(FetchPhase::Delayed(retry_at)), log: LogDue::unchanged(replica) };
         }

@@ -178,7 +178,9 @@ fn a_lagging_member_must_go_and_holds_the_high_watermark_until_then() {
 fn a_follower_truncates_to_the_earlier_end_of_the_common_epoch() {
     let mut data = PartitionData::default();
     (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) = (1, 16);
-    let log = |own_end| following::after_fetch(&leader(), &data, Some(Offset(own_end)), second(1)).log;
+    let log = |own_end| {
+        following::after_fetch(&leader(), leader().start, &data, Some(Offset(own_end)), second(1)).log
+    };
     assert_eq!([log(14), log(18)], [14, 16].map(|to| LogDue::TruncatedTo(Offset(to))));
 
     let failed = following::after_lookup(&leader(), lookups::LATEST, None, second(1));

@@ -457,6 +457,10 @@ impl ReplicaManager {
             None if data.diverging_epoch.epoch >= 0 => {
                 let epoch = LeaderEpoch(data.diverging_epoch.epoch);
                 self.truncate_diverged(ctx, tp, epoch, Offset(data.diverging_epoch.end_offset));
+                let leader_start = Offset(data.log_start_offset);
+                if self.partitions.get(&tp).is_some_and(|it| has_unverifiable_tail(it, leader_start)) {
+                    self.settle_unverifiable_tail(ctx, tp);
+                }
                 self.reposition(leader, tp);
                 if self.fetchers.get(&leader).is_some_and(|fetcher| fetcher.partitions[slot].is_sent()) {
                     // Truncation changed nothing, so an immediate retry would loop.
@@ -520,6 +524,11 @@ impl ReplicaManager {
             self.truncate(ctx, tp, Offset(data.log_start_offset));
             return Ok(self.partitions.get(&tp).map(|partition| Position::of(&partition.log)));
         }
+        if has_unverifiable_tail(partition, Offset(data.log_start_offset)) {
+            let is_usable = self.settle_unverifiable_tail(ctx, tp);
+            let Some(settled) = self.partitions.get_mut(&tp).filter(|_| is_usable) else { return Ok(None) };
+            partition = settled;
+        }
         if let Some(base_offset) = batch_around_start(&partition.log, &records) {
             self.truncate(ctx, tp, base_offset);
             let Some(truncated) = self.partitions.get_mut(&tp) else { return Ok(None) };
@@ -574,6 +583,42 @@ impl ReplicaManager {
         }
 
         Ok(Some(position))
+    }
+
+    /// Kafka keeps records that the leader can no longer compare with its own, and the producer state that follows
+    /// from them. Returns false if the log is no longer usable.
+    fn settle_unverifiable_tail(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition) -> bool {
+        let Some(partition) = self.partitions.get(&tp) else { return false };
+        let end = partition.log.log_end_offset();
+        if !self.config.behavior.has(KafkaFault::DivergenceDeleted) {
+            return self.start_over(ctx, tp, end);
+        }
+
+        let name = TopicPartition { topic: partition.topic.clone(), partition: tp.partition };
+        let what = format!(
+            "broker {} keeps records of {name} that its leader never had, because the leader has deleted all before offset {end}",
+            self.node_id
+        );
+        self.after.trace(KafkaFault::DivergenceDeleted.met(Some(name), what));
+        true
+    }
+
+    /// Empties a log, so that it starts at `offset`. Returns false if its disk has failed.
+    fn start_over(&mut self, ctx: &mut ReplicaContext<'_>, tp: TopicIdPartition, offset: Offset) -> bool {
+        let Some(partition) = self.partitions.get_mut(&tp) else { return false };
+        let end = partition.log.log_end_offset();
+        let high_watermark = partition.log.high_watermark();
+        let directory = partition.directory;
+        let recovery_point = partition.log.recovery_point();
+        if let Err(error) = partition.log.truncate_fully_and_start_at(ctx.disk, offset) {
+            self.after.directory_failed(directory, error);
+            return false;
+        }
+
+        let now = partition.log.recovery_point();
+        self.directories[directory].checkpoints.recovery_point_moved(recovery_point, now);
+        self.truncated(ctx.now.mono, tp, end, high_watermark);
+        true
     }
 
     /// Truncates a diverged log (KIP-279). `epoch` is the latest epoch the two logs may share, and ends at
@@ -688,16 +733,8 @@ impl ReplicaManager {
         if timestamp == LATEST {
             // An unclean election left the leader with a shorter log than ours.
             self.truncate(ctx, tp, offset);
-        } else if offset > end {
-            let high_watermark = partition.log.high_watermark();
-            let directory = partition.directory;
-            let recovery_point = partition.log.recovery_point();
-            if let Err(error) = partition.log.truncate_fully_and_start_at(ctx.disk, offset) {
-                return self.after.directory_failed(directory, error);
-            }
-            let now = partition.log.recovery_point();
-            self.directories[directory].checkpoints.recovery_point_moved(recovery_point, now);
-            self.truncated(ctx.now.mono, tp, end, high_watermark);
+        } else if offset > end && !self.start_over(ctx, tp, offset) {
+            return;
         }
 
         if let Some(fetcher) = self.fetchers.get_mut(&leader) {
@@ -722,6 +759,15 @@ impl ReplicaManager {
             self.after.fetchers.push(leader);
         }
     }
+}
+
+/// Returns true if a follower's last records are from an earlier leader and not known to be committed, and the leader has
+/// deleted their offsets. Its epochs then start with its log, and no longer show where the two logs part.
+fn has_unverifiable_tail(partition: &super::Partition, leader_start: Offset) -> bool {
+    let log = &partition.log;
+    leader_start == log.log_end_offset()
+        && log.high_watermark() < leader_start
+        && log.latest_epoch().is_some_and(|epoch| epoch < partition.leader_epoch)
 }
 
 /// Returns the base offset of the first fetched batch, if the log is empty and starts in the middle of it.

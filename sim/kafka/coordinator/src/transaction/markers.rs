@@ -41,6 +41,8 @@ pub(super) struct Markers {
     sent: SortedMap<SendId, InFlightMarkers>,
     /// Brokers with a request in flight.
     busy: SortedSet<NodeId>,
+    /// The transactional ids whose markers were given up, for observers.
+    refused: SortedMap<StrBytes, (TopicPartition, ErrorCode)>,
 }
 
 #[derive(Clone, Debug)]
@@ -76,8 +78,9 @@ enum MarkerResult {
     Retry,
     /// An error for which Kafka's coordinator has no remedy.
     Unexpected(ErrorCode),
-    /// Another coordinator has taken over and will write the markers.
-    Replaced,
+    /// Another coordinator has taken over and will write the markers. Kafka assumes that even if this one is current, and
+    /// has lost the end of its log. The transaction then stays prepared for good.
+    Replaced(ErrorCode),
 }
 
 fn outcome(code: Option<i16>) -> MarkerResult {
@@ -86,8 +89,8 @@ fn outcome(code: Option<i16>) -> MarkerResult {
     match ErrorCode::try_from_code(code) {
         None if code == 0 => MarkerResult::Marked,
         Some(ErrorCode::UnsupportedForMessageFormat | ErrorCode::UnsupportedVersion) => MarkerResult::Marked,
-        Some(ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced) => {
-            MarkerResult::Replaced
+        Some(error @ (ErrorCode::InvalidProducerEpoch | ErrorCode::TransactionCoordinatorFenced)) => {
+            MarkerResult::Replaced(error)
         }
         None
         | Some(
@@ -103,6 +106,11 @@ fn outcome(code: Option<i16>) -> MarkerResult {
 }
 
 impl TransactionCoordinator {
+    /// The partition and the error that made the coordinator give up a transaction's markers.
+    pub fn refused_marker(&self, transactional_id: &str) -> Option<&(TopicPartition, ErrorCode)> {
+        self.markers.refused.get(transactional_id.as_bytes())
+    }
+
     /// Queues a transaction's markers once its prepare record has committed.
     pub(super) fn start_markers(&mut self, env: &mut CoordinatorContext<'_>, id: &StrBytes) {
         let entry = self.entry(id);
@@ -215,7 +223,7 @@ impl TransactionCoordinator {
 
         for SentMarker { id, producer_id, partitions } in markers {
             let mut retry = Vec::new();
-            let mut is_replaced = false;
+            let mut refusal = None;
             for tp in partitions {
                 let code = error_code(&results, producer_id, &tp);
                 match outcome(code) {
@@ -239,12 +247,13 @@ impl TransactionCoordinator {
                             .push_back(CoordinatorOutput::Trace(KafkaFault::MarkerDropped.met(None, what)));
                     }
                     MarkerResult::Retry | MarkerResult::Unexpected(_) => retry.push((id.clone(), tp)),
-                    MarkerResult::Replaced => is_replaced = true,
+                    MarkerResult::Replaced(error) => refusal = Some((tp, error)),
                 }
             }
 
-            if is_replaced {
+            if let Some(refusal) = refusal {
                 self.markers.cancel(&id);
+                self.markers.refused.insert(id, refusal);
             } else if retry.is_empty() {
                 self.complete_if_marked(env, &id);
             } else {
