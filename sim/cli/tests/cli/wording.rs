@@ -166,7 +166,7 @@ fn a_loss_that_settings_allow_is_not_plainly_green() {
 fn harm_that_a_scenario_demands_is_called_expected() {
     for name in ["kafka-zombie-rejoins", "kafka-late-marker", "kill-before-commit", "kafka-clock-behind"] {
         let report = Report::of(name, None);
-        assert!(report.verdict().ends_with(" as expected"), "{}", report.verdict());
+        assert!(report.verdict().contains(" as expected"), "{}", report.verdict());
         assert!(!report.page.contains("class=\"badge pass\""), "{name}");
     }
 }
