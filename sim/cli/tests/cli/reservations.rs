@@ -84,6 +84,18 @@ fn working_hosts(scenario: &Scenario) -> SortedMap<&'static str, Vec<String>> {
     kinds
 }
 
+/// Shortens a load that has no schedule of its own.
+fn load_end_ms(scenario: &Scenario) -> u64 {
+    let is_even = scenario.workloads.iter().map(|it| it.get_ref()).all(|workload| {
+        let lifetime = workload.lifetime();
+        lifetime.start.is_none() && lifetime.stop.is_none() && workload.rate_changes().is_empty()
+    });
+    match is_even && scenario.admin.is_empty() && scenario.services.is_empty() {
+        true => scenario.warmup.as_millis() + 6_000,
+        false => scenario.duration.as_millis(),
+    }
+}
+
 #[test]
 fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
     let folder = folder("reservations-catalog");
@@ -96,8 +108,11 @@ fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
             // Without the scenario's own faults and expectations, only this fault can spoil the pass.
             let mut table: toml::Table = file.parse().unwrap();
             table.retain(|key, _| !["expect", "nemesis"].contains(&key));
-            let at = (scenario.warmup.as_millis() + scenario.duration.as_millis()) / 2;
-            let changes = format!("settle = '5s'\nfault = [{{ at = '{at}ms', power_off = {hosts:?} }}]");
+            let end = load_end_ms(&scenario);
+            let at = (scenario.warmup.as_millis() + end) / 2;
+            let changes = format!(
+                "duration = '{end}ms'\nsettle = '2s'\nfault = [{{ at = '{at}ms', power_off = {hosts:?} }}]"
+            );
             table.extend(changes.parse::<toml::Table>().unwrap());
             fs::write(folder.join("s.toml"), table.to_string()).unwrap();
 

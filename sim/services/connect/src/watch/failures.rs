@@ -42,6 +42,8 @@ pub struct LastingFailure {
 #[derive(Clone, Debug)]
 pub(super) struct LastFailure {
     pub error: String,
+    /// True until the connector or task has started again.
+    pub stands: bool,
     at: Time,
     host: String,
     record: Option<(TopicPartition, Offset)>,
@@ -56,6 +58,7 @@ impl LastFailure {
 
         LastFailure {
             error: shortened(error.lines().next().unwrap_or_default(), ERROR_CHARS_MAX),
+            stands: true,
             at,
             host: herder.config().host.clone(),
             record: failure.and_then(|failure| failure.record.clone()),
@@ -88,7 +91,7 @@ impl LastFailure {
 }
 
 impl WorkersWatch {
-    /// Lists the connectors and tasks that are FAILED now.
+    /// Lists the connectors and tasks that are FAILED now, or were when the last worker went.
     pub fn failures(&self, run: &dyn RunView) -> Vec<LastingFailure> {
         let herders = self.herders(run, false);
         let is_failed = |job: &Job| {
@@ -96,7 +99,7 @@ impl WorkersWatch {
         };
         self.failures
             .iter()
-            .filter(|(job, _)| is_failed(job))
+            .filter(|(job, failure)| if herders.is_empty() { failure.stands } else { is_failed(job) })
             .map(|(job, failure)| failure.lasting(job))
             .collect()
     }

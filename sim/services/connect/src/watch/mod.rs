@@ -145,6 +145,10 @@ impl WorkersWatch {
                     connector.failures += 1;
                     connector.last_error = Some(failure.error.clone());
                     self.failures.insert(job.clone(), failure);
+                } else if let (State::Running | State::Paused, Some(failure)) =
+                    (state, self.failures.get_mut(job))
+                {
+                    failure.stands = false;
                 }
                 if let Job::Task(_) = job {
                     self.place(at, host, herder, job, *state);

@@ -89,6 +89,10 @@ struct RegistryDeployment {
 }
 
 impl Deployment for RegistryDeployment {
+    fn peers(&self) -> Vec<Vec<String>> {
+        vec![self.entry.instance_hosts().collect()]
+    }
+
     fn inventory(&self) -> Inventory {
         let hosts = self.entry.instance_hosts().chain(self.entry.client_hosts());
         Inventory {
