@@ -103,6 +103,8 @@ impl AllowList {
             parts::login(value, &is_user)
         } else if spelled.contains("sasl") && spelled.ends_with("username") && !is_user(value) {
             HIDDEN.to_owned()
+        } else if name == "query" {
+            super::sql::without_comments(value)
         } else if ["url", "uri", "servers", "hostname"].iter().any(|ending| spelled.ends_with(ending))
             || (value.contains(['?', '@']) && !name.ends_with(".id"))
         {
@@ -118,7 +120,9 @@ impl AllowList {
 pub(super) fn is_harmless(name: &str, value: &str) -> bool {
     let is_measure =
         [".ms", ".bytes"].iter().any(|unit| name.ends_with(unit)) && value.parse::<i64>().is_ok();
-    let is_reference = value.starts_with("${") && find::is_placeholder(value);
+    // In Spring's `${NAME:default}`, the second part is the value itself.
+    let has_default = value.matches(':').count() == 1 && !value.starts_with("${env:");
+    let is_reference = value.starts_with("${") && !has_default && find::is_placeholder(value);
     is_measure
         || is_reference
         || ["", "true", "false", "null"].iter().any(|it| value.eq_ignore_ascii_case(it))

@@ -80,7 +80,7 @@ impl AllowList {
 }
 
 /// Keeps the lines and columns of all that remains, which messages give.
-fn without_comments(script: &str) -> String {
+pub(super) fn without_comments(script: &str) -> String {
     let blanked = TOKEN.replace_all(script, |token: &Captures<'_>| match &token[0] {
         line if line.starts_with("--") => String::new(),
         block if block.starts_with("/*") && block.ends_with("*/") => block.replace(|c| c != '\n', " "),

@@ -1,8 +1,8 @@
 //! Finds the parts of a scenario that a run did not try or could not judge.
 
-use trial_node::Property;
-use trial_reports::Reservation;
+use trial_node::{Property, Time};
 use trial_reports::ReservationKind::{FaultMissed, NotJudged};
+use trial_reports::{Reservation, TimelineEvent};
 
 use crate::run::AnyRun;
 use crate::view::ClusterView;
@@ -27,6 +27,20 @@ impl ClusterView<'_> {
         let unjudged = self.unjudged_for_loss().unwrap_or_else(|| self.unjudged());
         reservations.extend(unjudged.into_iter().map(|what| NotJudged.because(what)));
         reservations
+    }
+
+    /// Lists the written admin steps that failed. A nemesis may make them fail, and a scenario may expect that.
+    pub(crate) fn failed_admin_steps(&self, events: &[TimelineEvent]) -> Vec<Reservation> {
+        let scenario = &self.watch.scenario;
+        if scenario.nemesis.is_some() || scenario.expect.reached.iter().any(|kind| kind == "client-error") {
+            return Vec::new();
+        }
+        let failed = events.iter().filter(|event| event.admin_failure.is_some());
+        failed
+            .map(|event| {
+                FaultMissed.because(format!("an admin step failed at {}", Time(event.at_ns).in_words()))
+            })
+            .collect()
     }
 
     /// Returns `None` unless the cluster is lost. To lose one of several is the point of a failover, so then only

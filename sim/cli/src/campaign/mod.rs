@@ -69,7 +69,11 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
     ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
     let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
-    results.strict.judge(campaign.summary().passed(), reservations)
+    let passed = results.strict.judge(campaign.summary().passed(), reservations);
+    if let Err(refusal) = &passed {
+        campaign.refuse_pass(&refusal.to_string())?;
+    }
+    passed
 }
 
 fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {

@@ -48,6 +48,28 @@ fn a_fault_that_never_struck_is_in_every_output() {
 }
 
 #[test]
+fn a_connector_that_an_import_left_out_stops_a_strict_campaign() {
+    let folder = folder("reservations-import");
+    let connector =
+        r#"{"name": "lake", "config": {"connector.class": "org.example.LakeSink", "topics": "t"}}"#;
+    fs::write(folder.join("c.json"), connector).unwrap();
+    let trial = |line: &str| trial_in(&folder).args(line.split(' ')).output().unwrap();
+
+    let imported = text(&trial("import c.json").stdout);
+    let left_out = imported.lines().find(|line| line.starts_with("not_obeyed")).unwrap();
+    let nemesis = "nemesis = { kinds = ['clock_skew'], vary = [] }";
+    fs::write(folder.join("s.toml"), format!("{}{left_out}\n{nemesis}", PLAIN.replace("4s", "20s"))).unwrap();
+
+    let output = trial("campaign s.toml --seeds 1 --strict --junit j.xml");
+    assert!(
+        text(&output.stdout).starts_with("s: pass (1 run, 0 failed), with reservations in 1 run"),
+        "{output:?}"
+    );
+    assert!(output.status.code() == Some(2) && text(&output.stderr).contains("connector lake"));
+    assert!(fs::read_to_string(folder.join("j.xml")).unwrap().contains("<error"));
+}
+
+#[test]
 fn a_real_cluster_that_skips_a_fault_gives_no_plain_pass() {
     let folder = folder("reservations-skipped");
     let cluster = Cluster::serve(&folder, &[]);

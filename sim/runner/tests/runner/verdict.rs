@@ -156,3 +156,12 @@ fn a_known_difference_counts_only_beside_an_expectation_that_it_can_change() {
     assert_eq!(expecting("rows_include = [{ id = 'c1', kinds = 1 }]"), [ReservationKind::KnownDifference]);
     assert_eq!(expecting("late_max = 0"), []);
 }
+
+#[test]
+fn a_mirror_without_topics_and_a_refused_admin_step_are_reservations() {
+    let mirror = |topics| reserved(&run(TWO, &format!("{MIRROR}config = {{ topics = '{topics}' }}")));
+    assert_eq!((mirror("odrers"), mirror("orders")), (vec![ReservationKind::NotJudged], vec![]));
+
+    let reset = "[[admin]]\nat = '10s'\nreset_offsets = [{ group = 'one', to = 'earliest' }]";
+    assert_eq!(reserved(&run(ONE, &format!("{GROUPS}{reset}"))), [ReservationKind::FaultMissed]);
+}

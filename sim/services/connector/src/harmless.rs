@@ -27,8 +27,10 @@ const FORMS: &str = "decimal.handling.mode binary.handling.mode hstore.handling.
     bigint.unsigned.handling.mode include.unknown.datatypes numeric.* *.adjustment.mode *quote.* \
     validate.non.null truncate.enabled";
 
-/// A distributed worker of Kafka's ignores these too. `JsonConverter` is alone in reading `schemas.enable`.
-const IDLE: &str = "internal.key.converter* internal.value.converter* *.converter.schemas.enable";
+/// A distributed worker of Kafka's ignores these too, such as the keys that people use for comments.
+/// `JsonConverter` is alone in reading `schemas.enable`.
+const IDLE: &str = "internal.key.converter* internal.value.converter* *.converter.schemas.enable _* //* #* \
+    comment* database.server.name";
 
 /// Trial always acts as these values say.
 const GIVEN: &str = "db.timezone=UTC use.time.zone=UTC database.time_zone=UTC *.connectionTimeZone=UTC \

@@ -99,6 +99,15 @@ impl JunitFile {
         replace(&self.path, &mut |out| self.document.write(None, out))
     }
 
+    /// Adds a case to a finished file. A stream has had its only document.
+    pub(crate) fn amend(&mut self, case: &JunitCase) -> io::Result<()> {
+        if is_stream(&self.path) {
+            return Ok(());
+        }
+        self.add(case, None)?;
+        self.finish()
+    }
+
     /// Empties the file of an earlier command, which works even on a full disk.
     fn disown_earlier(&mut self) {
         if !std::mem::replace(&mut self.is_own, true) && !is_stream(&self.path) {

@@ -126,6 +126,7 @@ fn convert(
 
     // Connectors bring a load of their own, whose topics other records would spoil.
     let mut notes = Vec::new();
+    let connectors = connect.labels();
     if !connect.names().is_empty() {
         let idle = ImportOptions { no_load: true, ..options.clone() };
         let mut with_connect = outline(cluster.clone(), &idle, &mut left_out)?;
@@ -136,7 +137,9 @@ fn convert(
     }
 
     cluster.notes.append(&mut notes);
-    checked(outline(cluster, options, &mut left_out)?.finish(&left_out))
+    let mut without_connect = outline(cluster, options, &mut left_out)?;
+    without_connect.not_obeyed.extend(connectors);
+    checked(without_connect.finish(&left_out))
 }
 
 fn checked(imported: Imported) -> Result<Imported, ImportError> {

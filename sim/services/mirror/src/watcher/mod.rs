@@ -67,12 +67,18 @@ impl MirrorWatcher {
         (waiting > 0).then(|| Pending::new(Symptom::ServiceBehind, summary))
     }
 
-    fn reservations(&self, flow: &Flow, waiting: u64, run: &dyn RunView) -> Vec<Reservation> {
+    fn reservations(&self, watch: &FlowWatch, waiting: u64, run: &dyn RunView) -> Vec<Reservation> {
+        let flow = &watch.flow;
         let mut list = Vec::new();
         if flow.changes_records {
             list.push(
                 NotJudged
                     .because(format!("{flow} was not judged: its transforms or converters change records")),
+            );
+        } else if watch.pairs.is_empty() && flow.settings.is_enabled && !run.has_outside_clients() {
+            list.push(
+                NotJudged
+                    .because(format!("{flow} had no topic to copy; see its `topics` and `topics.exclude`")),
             );
         }
 
@@ -248,7 +254,7 @@ impl Watcher for MirrorWatcher {
             findings.expectations.extend(expected.flat_map(|it| it.judge(&record, changes_records)));
             findings.mishandled.extend(watch.duplicates(record.total.duplicates));
             findings.remarks.extend(watch.remarks(run.cluster(&record.from).as_deref()));
-            findings.reservations.extend(self.reservations(&watch.flow, record.total.waiting, run));
+            findings.reservations.extend(self.reservations(watch, record.total.waiting, run));
             records.push(record);
         }
 

@@ -321,6 +321,16 @@ impl Campaign {
         )
     }
 
+    /// Adds an error to the JUnit files of a campaign that has ended, but whose pass the caller does not accept.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub fn refuse_pass(&mut self, why: &str) -> Result<(), CampaignError> {
+        let case =
+            trial_reports::JunitCase::aborted("reservations".to_owned(), &self.summary.scenario, "", why);
+        self.each_junit(&|file| file.amend(&case))
+    }
+
     /// Notes that runs are missing, so that the campaign cannot pass.
     fn add_gap(&mut self, gap: String) -> Result<(), CampaignError> {
         let case = trial_reports::JunitCase::aborted(gap.clone(), &self.summary.scenario, "", &gap);

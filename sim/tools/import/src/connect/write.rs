@@ -30,8 +30,21 @@ const RENAMED_IN_DEBEZIUM: [(&str, &str); 5] = [
 const REGISTRY_SETTING: &str = "schema.registry.url";
 const REGISTRY_URL: &str = "http://registry:8081";
 
+impl ConnectSetup {
+    /// Names the connectors as `not_obeyed` does if they are left out.
+    pub(crate) fn labels(&self) -> Vec<String> {
+        self.connectors.iter().map(|connector| label(connector.name())).collect()
+    }
+}
+
+fn label(connector: &str) -> String {
+    format!("connector {connector}")
+}
+
 /// Adds what can run, and returns false if that is no connector. `notes` gets what was assumed or left out.
 pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec<String>) -> bool {
+    // Each connector counts as left out until it has been added.
+    outline.not_obeyed.extend(setup.labels());
     let (workers, mut connectors) = one_cluster(setup, notes);
     let mut databases = Databases::default();
     let read_topics =
@@ -157,6 +170,7 @@ fn add_connector(
         notes.push(format!("left out the connector {name}: {why}"));
         return None;
     }
+    outline.not_obeyed.remove(&label(&name));
     notes.append(&mut own_notes);
     outline.not_obeyed.extend(not_obeyed);
     Some(config)

@@ -58,6 +58,8 @@ pub(super) fn usable(mut given: Configs, Mirroring { notes, not_obeyed, .. }: &m
         if let Some(value) = given.remove(old) {
             given.entry(new.to_owned()).or_insert(value);
             notes.push(format!("took {old} as {new}; MirrorMaker 4 ignores the old name"));
+            // The file does not say which release reads it.
+            not_obeyed.insert(old.to_owned());
         }
     }
 
