@@ -24,10 +24,11 @@ pub(super) fn shirks(before: &RunRecord, after: &RunRecord) -> bool {
     let unscheduled = before.scheduled_records.saturating_sub(after.scheduled_records);
     let unasked = unscheduled + dropped.map(|pipeline| pipeline.outputs).sum::<u64>();
     let unwritten = acked(before).saturating_sub(acked(after));
+    let unwritten_percent = steepest_drop(before, after);
 
     let does_less = clusters(before).into_iter().zip(clusters(after)).any(|((name, was), (_, is))| {
-        let pair =
-            ClusterPair { before: was, after: is, unasked, unoffered: unwritten + surplus(before, name) };
+        let surplus = surplus(before, name);
+        let pair = ClusterPair { before: was, after: is, unasked, unwritten, unwritten_percent, surplus };
         pair.writes_less() || pair.reads_less() || pair.serves_less()
     });
     does_less || starts_late(before, after)
@@ -49,8 +50,12 @@ struct ClusterPair<'a> {
     after: &'a RunRecord,
     /// The records of the workloads that the change takes out on purpose.
     unasked: u64,
-    /// The records that readers got only without the change.
-    unoffered: u64,
+    /// The records that were acknowledged only without the change.
+    unwritten: u64,
+    /// Their largest share in any topic, so that a small drop in a large topic excuses no reader of a small one.
+    unwritten_percent: u64,
+    /// The duplicates and aborted records that readers may have got without the change.
+    surplus: u64,
 }
 
 impl ClusterPair<'_> {
@@ -112,8 +117,21 @@ impl ClusterPair<'_> {
     }
 
     fn is_short(&self, was: u64, is: u64) -> bool {
-        is * 100 < was.saturating_sub(self.unoffered) * READ_PERCENT
+        let unoffered = self.unwritten.min((was * self.unwritten_percent).div_ceil(100)) + self.surplus;
+        is * 100 < was.saturating_sub(unoffered) * READ_PERCENT
     }
+}
+
+/// Returns the largest share of its records, in percent, that the run or one of its topics no longer gets.
+fn steepest_drop(before: &RunRecord, after: &RunRecord) -> u64 {
+    let percent = |was: u64, is: u64| (was.saturating_sub(is) * 100).div_ceil(was.max(1));
+    let mut steepest = percent(acked(before), acked(after));
+    for ((_, was), (_, is)) in clusters(before).into_iter().zip(clusters(after)) {
+        for (topic, records) in &was.acked_by_topic {
+            steepest = steepest.max(percent(*records, is.acked_by_topic.get(topic).copied().unwrap_or(0)));
+        }
+    }
+    steepest
 }
 
 fn clusters(run: &RunRecord) -> Vec<(&str, &RunRecord)> {
@@ -215,6 +233,13 @@ mod tests {
             run.groups[0].read_records = 0;
         });
         assert!(!shirks(&run(|_| ()), &without_small));
+
+        let stops_beside_a_dip = run(|run| {
+            run.acked_by_topic.insert("large".to_owned(), 900);
+            run.acked_records = 1_000;
+            run.groups[0].read_records = 0;
+        });
+        assert!(shirks(&run(|_| ()), &stops_beside_a_dip));
 
         let reads_half = run(|run| run.groups[0].read_records = 50);
         let here = run(|run| serve(run, Work::Surplus { cluster: Some("A".to_owned()), count: 50 }));
