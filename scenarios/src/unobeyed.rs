@@ -1,10 +1,26 @@
 //! Finds the ignored settings of clients and brokers that could have changed what a scenario delivers.
 
+use trial_node::Span;
+use trial_node::config::Value;
 use trial_service::ScenarioView;
-use trial_sorted::SortedSet;
+use trial_sorted::{SortedMap, SortedSet};
+use trial_text::folded;
+use trial_workloads::Workload;
 
 use crate::Scenario;
 use crate::server_properties::decides_delivery;
+use crate::tables::cluster::number;
+
+pub(crate) const STORE: &str = "enable.auto.offset.store";
+/// Stands in `not_obeyed` for a consumer that is librdkafka's. Few of them spell out [`STORE`].
+pub(crate) const BACKGROUND_COMMIT: &str = "librdkafka's auto commit";
+
+/// Returns true for the common properties of a consumer that Java does not have.
+pub(crate) fn is_only_librdkafkas(name: &str) -> bool {
+    let starts = "auto.commit.enable enable.partition.eof fetch.error. fetch.message. fetch.wait. \
+        metadata.broker.list queued. sasl.mechanisms socket.keepalive. socket.timeout. statistics.";
+    starts.split(' ').any(|start| folded(name).starts_with(&folded(start)))
+}
 
 impl Scenario {
     /// Returns a sentence for each.
@@ -14,9 +30,25 @@ impl Scenario {
         let of_brokers = of_brokers.filter(|(name, value)| decides_delivery(name, &value.text()));
 
         let names = SortedSet::from_iter(of_brokers.map(|(name, _)| name).chain(&self.not_obeyed));
-        names
+        let named = names
             .into_iter()
-            .filter_map(|name| Some(format!("{name} was not obeyed: {}", self.consequence(name)?)))
+            .filter_map(|name| Some(format!("{name} was not obeyed: {}", self.consequence(name)?)));
+
+        let overruns = self.slow_committers().any(|(each, config)| {
+            let limit = Span::from_millis(number(config, "max.poll.interval.ms").unwrap_or(300_000));
+            each > limit && config.get(STORE).is_some_and(|it| it.text() == "true")
+        });
+        named.chain(overruns.then(|| format!("{STORE} was obeyed only until max.poll.interval.ms ran out; a record then counts as processed")))
+    }
+
+    /// Lists the consumers that commit automatically and take time for a record, with that time and their configs.
+    fn slow_committers(&self) -> impl Iterator<Item = (Span, &SortedMap<String, Value>)> {
+        self.enabled_workloads().filter(|it| matches!(it, Workload::Consume(_))).filter_map(|workload| {
+            let config = workload.consumer().filter(|it| it.group.is_some())?.config;
+            let commits = config.get("enable.auto.commit").is_none_or(|it| it.text() == "true");
+            let each = workload.processing_time();
+            (commits && each > Span::ZERO).then_some((each, config))
+        })
     }
 
     /// Says how a run differs without a setting, unless the scenario has nothing that it would act on.
@@ -30,7 +62,10 @@ impl Scenario {
             "auto.register.schemas" => {
                 (!self.schema_registry().is_empty()).then_some("Trial's producers register their schemas")
             }
-            "enable.auto.offset.store" => Some("only a consume workload commits in the background"),
+            BACKGROUND_COMMIT => self.slow_committers().any(|(_, config)| !config.contains_key(STORE)).then_some(
+                "it can commit a record that is not yet processed; set enable.auto.offset.store to simulate that",
+            ),
+            STORE => Some("only a consume workload commits in the background"),
             "interceptor.classes" => Some("an interceptor can change or drop records"),
             "partitioner" => {
                 // One hash is as good as another until two writers must agree on the partition of a key.

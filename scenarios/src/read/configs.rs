@@ -11,6 +11,7 @@ use trial_text::{folded, properties};
 use super::findings::Findings;
 use super::tree::{Content, Node};
 use crate::secret::{HIDDEN, pem_blocks};
+use crate::unobeyed::{BACKGROUND_COMMIT, STORE, is_only_librdkafkas};
 
 /// Undoes TOML's reading of `linger.ms = 5` as a table `linger` with an entry `ms`.
 pub(super) fn join_dotted_keys(table: &mut Node) {
@@ -118,6 +119,9 @@ pub(super) fn client(kind: ClientKind, config: &mut Node, findings: &mut Finding
     findings.ignored.extend(ignored.into_iter().map(|index| entry(index).key.clone()));
     let deciding = given.iter().filter_map(|(name, value)| unobeyed(kind, name, value));
     findings.not_obeyed.extend(deciding.map(str::to_owned));
+    if kind == ClientKind::Consumer && given.iter().any(|(name, _)| is_only_librdkafkas(name)) {
+        findings.not_obeyed.insert(BACKGROUND_COMMIT.to_owned());
+    }
     for (index, why) in refused {
         findings.problems.push((entry(index).at, format!("config {}: {why}", entry(index).key)));
     }
@@ -127,7 +131,6 @@ pub(super) fn client(kind: ClientKind, config: &mut Node, findings: &mut Finding
 
 /// Rewrites the properties of a consumer whose application decides itself when to commit.
 pub(super) fn committing_consumer(config: &mut Node, findings: &mut Findings) {
-    const STORE: &str = "enable.auto.offset.store";
     client(ClientKind::Consumer, config, findings);
 
     let is = |name, value| config.child(name).and_then(Node::text).is_some_and(|text| text == value);

@@ -11,7 +11,8 @@ const LOGINS: &str = "*.user *.username *password *ssl.* database.ssl* *sasl.* *
 
 const PLACES: &str = "*bootstrap.servers *.schema.registry.url *listeners* rest.* access.control.* response.http.* \
     client.* plugin.* database.port database.dbname database.server.id* database.protocol database.jdbc.driver \
-    dialect.name publication.name schema.history.internal* database.history*";
+    dialect.name publication.name schema.history.internal.* database.history* \
+    schema.history.internal=io.debezium.storage.kafka.history.KafkaSchemaHistory";
 
 const MONITORING: &str =
     "metric* custom.metric.tags log4j.* openlineage.* topic.tracking.* trim.sensitive.log";
