@@ -67,7 +67,7 @@ impl ClusterView<'_> {
 
     fn unjudged(&self) -> Vec<String> {
         let scenario = &self.watch.scenario;
-        let mut unjudged = Vec::from_iter(self.absent_readers().into_iter().map(|readers| readers.absence));
+        let mut unjudged = self.absent_clients();
         unjudged.extend(self.absent_services());
         unjudged
             .iter_mut()

@@ -1,6 +1,6 @@
 //! Runs a scenario: setup, load, faults, drain, audit and verdict.
 
-mod absent_readers;
+mod absent_clients;
 mod aimed;
 mod audit;
 mod branch;

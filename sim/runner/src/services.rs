@@ -132,6 +132,10 @@ impl RunView for ServiceView<'_> {
         self.cluster.log_ends()
     }
 
+    fn record_ends(&self) -> SortedMap<TopicPartition, Offset> {
+        self.cluster.record_ends()
+    }
+
     fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset> {
         self.cluster.committed_offsets()
     }

@@ -145,7 +145,7 @@ fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
             // The short `settle` alone could make a run red, so the verdict has to name a host.
             let is_named =
                 record.reservations.iter().any(|it| hosts.iter().any(|host| it.what.contains(host)));
-            let must_fail = ["query", "rest", "connect"].contains(&kind) && !name.starts_with("kafka-");
+            let must_fail = ["query", "rest", "connect"].contains(&kind);
             if !is_named || (must_fail && record.verdict == Verdict::Pass) {
                 plain.push(format!("{name} without {kind}: {:?}", record.verdict));
             }

@@ -687,6 +687,17 @@ impl Checkers {
         !self.history.awaits_reading()
     }
 
+    /// Returns the offset after the last committed record that must stay, for each partition that clients wrote to.
+    pub fn record_ends(&self) -> SortedMap<TopicPartition, Offset> {
+        self.history.record_ends()
+    }
+
+    /// Returns the furthest position that a consumer's group, or else the consumer, has reached by reading.
+    pub fn read_to(&self, consumer: u32, tp: &TopicPartition) -> Option<Offset> {
+        let mut positions = self.history.readers.furthest_of(consumer);
+        positions.find(|(slot, _)| self.history.partition(*slot).0 == tp).map(|(_, offset)| offset)
+    }
+
     /// Counts the acknowledged records missing from fully audited partitions, regardless of `acks`.
     pub fn lost_records(&self) -> u64 {
         self.history.lost().count() as u64

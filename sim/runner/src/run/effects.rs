@@ -1,6 +1,7 @@
 //! Finds the written faults that were injected, but met nothing to act on.
 
 use trial_faults::{DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
+use trial_node::Time;
 use trial_node::view::BrokerView;
 use trial_sorted::SortedSet;
 use trial_world::{HostId, Role};
@@ -96,6 +97,11 @@ impl AnyRun {
             Fault::Pause(_) => hosts
                 .all(|host| self.world.node(host).is_none() && !self.world.is_outside(host))
                 .then_some("no process was running"),
+            Fault::Kill(_) => {
+                let until =
+                    self.plan.entries[entry].lasts.map_or(Time::MAX, |lasts| self.world.now() + lasts);
+                hosts.all(|host| self.is_held_down(host, until)).then_some("another fault kept it down")
+            }
             Fault::ClockSkew { .. } => hosts
                 .all(|host| self.ignores_clock(host))
                 .then_some("nothing there reads the host's simulated clock"),
@@ -109,6 +115,12 @@ impl AnyRun {
             }
             _ => None,
         }
+    }
+
+    fn is_held_down(&self, host: HostId, until: Time) -> bool {
+        let mut stops =
+            self.active.iter().filter(|it| matches!(it.fault, Fault::Kill(_) | Fault::PowerOff(_)));
+        stops.any(|it| self.spans[it.span].to_ns >= until.0 && self.targets(&it.fault).contains(&host))
     }
 
     /// Returns true for the hosts of real processes, and for the object store.

@@ -45,6 +45,26 @@ CREATE TABLE kinds AS SELECT id, COUNT_DISTINCT(n * 0) AS kinds FROM orders GROU
 "#;
 const GROUPS: &str = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\ngroup = 'one'\n\
                       [[workload]]\nkind = 'consume'\ntopic = 'orders'\ngroup = 'two'\n";
+const READER: &str = "[[workload]]\nkind = 'consume'\ntopic = 'orders'\n";
+const PIPELINE: &str = r#"
+[connect]
+workers = 1
+config = { "offset.flush.interval.ms" = 1000 }
+[[table]]
+name = "rows"
+key = "id"
+inserts = "5/s"
+[[table]]
+name = "db-rows"
+key = "id"
+database = "warehouse"
+[[connector]]
+name = "poll"
+config = { "connector.class" = "io.confluent.connect.jdbc.JdbcSourceConnector", "connection.url" = "jdbc:postgresql://database/shop", mode = "incrementing", "incrementing.column.name" = "id", "topic.prefix" = "db-" }
+[[connector]]
+name = "copy"
+config = { "connector.class" = "io.confluent.connect.jdbc.JdbcSinkConnector", "connection.url" = "jdbc:postgresql://warehouse/shop", topics = "db-rows", "connection.attempts" = 100 }
+"#;
 
 fn read(clusters: &str, rest: &str) -> Scenario {
     Scenario::from_toml("v.toml", &format!("{clusters}{LOAD}{rest}")).unwrap()
@@ -127,12 +147,26 @@ fn a_failed_mirror_is_red_even_under_a_lasting_fault() {
 
 #[test]
 fn work_that_nobody_is_left_to_do_is_red() {
+    let tiered =
+        ONE.replace("config = {", "config = { 'remote.log.manager.task.interval.ms' = 500,").replace(
+            "factor = 1 }]",
+            "factor = 1, config = { 'remote.storage.enable' = true, 'segment.ms' = 500 } }]",
+        );
     for (clusters, service, fault, evidence) in [
         (TWO, MIRROR, "kill = 'b-mirror-a-0'", "has not copied"),
         (TWO, MIRROR, "pause = 'b-mirror-a-0'", "has not copied"),
         (ONE, PROXY, "partition = { around = 'rest-0' }", "have not read orders-0"),
         (ONE, QUERY, "kill = 'q-0'", "has no active task for orders-0"),
-        (ONE, GROUPS, "kill = 'consume-1'", "group two has not committed the end of orders-0"),
+        (ONE, GROUPS, "kill = 'consume-1'", "group two has not finished orders-0"),
+        (ONE, &format!("{GROUPS}{READER}"), "kill = 'consume-2'", "a consumer has not finished"),
+        (
+            ONE,
+            &format!("{GROUPS}{READER}group = 'two'\nstop = '7s'\n"),
+            "kill = 'consume-1'",
+            "group two has not",
+        ),
+        (&tiered, "", "kill = 'object-store'", "the object store is behind"),
+        (ONE, PIPELINE, "kill = 'warehouse'", "the connector copy has not committed"),
     ] {
         let record = run(clusters, &format!("{service}[[fault]]\nat = '10s'\n{fault}"));
         let found = record.violations.iter().any(|it| it.evidence[0].contains(evidence));
@@ -164,4 +198,31 @@ fn a_mirror_without_topics_and_a_refused_admin_step_are_reservations() {
 
     let reset = "[[admin]]\nat = '10s'\nreset_offsets = [{ group = 'one', to = 'earliest' }]";
     assert_eq!(reserved(&run(ONE, &format!("{GROUPS}{reset}"))), [ReservationKind::FaultMissed]);
+}
+
+#[test]
+fn a_dead_group_is_red_only_for_records_that_it_has_not_read() {
+    let killed_at = |at| run(ONE, &format!("{GROUPS}[[fault]]\nat = '{at}'\nkill = 'consume-1'")).verdict;
+    // The last record is sent at 11.8 s.
+    assert_eq!((killed_at("11700ms"), killed_at("11950ms")), (Verdict::Fail, Verdict::Pass));
+}
+
+#[test]
+fn a_load_that_ends_early_and_a_second_kill_are_reservations() {
+    let kill = |at| format!("[[fault]]\nat = '{at}'\nkill = 'produce-0'\n");
+    let record = run(ONE, &(kill("7s") + &kill("8s")));
+    assert_eq!(reserved(&record), [ReservationKind::FaultMissed, ReservationKind::NotJudged]);
+}
+
+#[test]
+fn commits_of_librdkafka_that_are_not_simulated_are_a_reservation() {
+    for (config, count) in [
+        ("'fetch.max.wait.ms' = 100", 0),
+        ("'fetch.wait.max.ms' = 100", 1),
+        ("'fetch.wait.max.ms' = 100, 'enable.auto.offset.store' = true", 0),
+        ("'max.poll.interval.ms' = 1000, 'enable.auto.offset.store' = true", 1),
+    ] {
+        let rest = format!("{READER}group = 'g'\nprocessing_time = '2s'\nconfig = {{ {config} }}");
+        assert_eq!(read(ONE, &rest).reservations().len(), count, "{config}");
+    }
 }

@@ -98,6 +98,8 @@ pub trait RunView {
     fn healthy_clients(&self) -> Vec<(&str, &ClientNode)>;
     /// The ends of every partition that has a running leader.
     fn log_ends(&self) -> SortedMap<TopicPartition, LogEnds>;
+    /// The same without the markers and aborted records at the end. It visits every record of the run.
+    fn record_ends(&self) -> SortedMap<TopicPartition, Offset>;
     /// The offsets that groups have committed, according to the running coordinators.
     fn committed_offsets(&self) -> SortedMap<(String, TopicPartition), Offset>;
     /// Another cluster, or this one, by its name in any letter case. Its processes are those of the same service.
@@ -153,14 +155,6 @@ pub struct LogEnds {
     pub high_watermark: Offset,
     /// The end of all records.
     pub log_end_offset: Offset,
-}
-
-impl LogEnds {
-    /// Returns true if a group that has committed `offset` has more to read than one entry, which could be the
-    /// marker of a transaction.
-    pub fn has_records_from(&self, offset: Offset) -> bool {
-        offset.0 + 1 < self.last_stable_offset.0
-    }
 }
 
 /// A violation of one of [`Manifest::properties`](crate::Manifest::properties).

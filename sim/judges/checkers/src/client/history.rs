@@ -475,6 +475,19 @@ impl History {
         self.consumed.retain(|_, consumers| consumers.iter().any(|consumer| !lost.contains(consumer)));
     }
 
+    pub(crate) fn record_ends(&self) -> SortedMap<TopicPartition, Offset> {
+        let mut ends = vec![None; self.names.len()];
+        for (_, sent) in self.all_sent() {
+            let Some((slot, offset)) = sent.acked() else { continue };
+            let end = ends[slot as usize].get_or_insert(Offset::ZERO);
+            let is_committed = self.transaction_of(sent).is_none_or(Transaction::is_committed);
+            if is_committed && !self.partitions[slot as usize].removable.has(offset) {
+                *end = (*end).max(offset + 1);
+            }
+        }
+        self.names.iter().zip(ends).filter_map(|(name, end)| Some((name.clone(), end?))).collect()
+    }
+
     /// Returns true if consumers still have to read a record that is guaranteed to be readable.
     pub(crate) fn awaits_reading(&self) -> bool {
         let unread = |s: &SentRecord| s.read().is_none() && self.is_promised(s);

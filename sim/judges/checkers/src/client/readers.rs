@@ -88,6 +88,13 @@ impl Readers {
         }
     }
 
+    /// Lists the furthest position of a consumer's reader in each partition slot.
+    pub(crate) fn furthest_of(&self, consumer: u32) -> impl Iterator<Item = (u32, Offset)> {
+        let reader = self.index.get(&consumer);
+        let own = self.progress.iter().filter(move |((index, _), _)| Some(index) == reader);
+        own.map(|((_, slot), progress)| (*slot, progress.furthest))
+    }
+
     /// Classifies a consumer's move from `from` to `to`.
     pub(crate) fn reset(
         &mut self,

@@ -73,9 +73,7 @@ impl Watcher for QueryWatcher {
         let instances = healthy_instances(run);
         let under_way =
             self.queries.applications().filter_map(|it| pending::of_application(it, &instances, &ends));
-        under_way
-            .chain(self.queries.entries().filter_map(|query| pending::abandoned(query, run, &ends)))
-            .collect()
+        under_way.chain(self.queries.entries().filter_map(|query| pending::abandoned(query, run))).collect()
     }
 
     /// Compares the results with their input. Most of that needs a run that has drained.

@@ -28,16 +28,17 @@ pub(super) fn of_application(
 }
 
 /// Names an input that waits for a query whose instances are all out of service.
-pub(super) fn abandoned(query: &QueryEntry, run: &dyn RunView, ends: &Ends) -> Option<Pending> {
+pub(super) fn abandoned(query: &QueryEntry, run: &dyn RunView) -> Option<Pending> {
     run.absence(&Vec::from_iter(query.servers())).filter(|_| query.stop.is_none())?;
 
+    let ends = run.record_ends();
     let committed = run.committed_offsets();
     query.program.applications.iter().find_map(|application| {
         let id = application.plan.application_id();
         let sources = sources(application);
         let (unread, _) = ends.iter().find(|(tp, end)| {
             let offset = committed.get(&(id.to_owned(), (*tp).clone())).copied().unwrap_or(Offset::ZERO);
-            sources.contains(tp.topic.as_str()) && end.has_records_from(offset)
+            sources.contains(tp.topic.as_str()) && offset < **end
         })?;
         Some(Pending::new(Symptom::ServiceUnassigned, format!("query {id} has no active task for {unread}")))
     })
