@@ -535,9 +535,12 @@ impl Checkers {
         self.model.is_destroyed(tp)
     }
 
-    /// Returns true if a broker's replica holds a batch in place of a committed one that has been deleted.
+    /// Returns true if a broker's replica holds a batch in place of a committed one that has been deleted. A
+    /// partition that has lost committed records does not count, since that loss is the cause.
     pub fn has_diverged(&self, node: NodeId, tp: &TopicPartition) -> bool {
-        self.model.has_diverged(node, tp)
+        let losses = [CauseKind::PowerLoss, CauseKind::UncleanElection, CauseKind::DisksDestroyed];
+        let has_lost = losses.into_iter().any(|kind| self.findings.causes.is_active(kind, tp));
+        !has_lost && self.model.has_diverged(node, tp)
     }
 
     /// Sets how far each broker's wall clock is ahead.
