@@ -177,7 +177,7 @@ impl Scenario {
 
         for kind in &expect.reached {
             if !TraceEvent::KINDS.contains(&kind.as_str()) {
-                let meant = match nearest(kind, TraceEvent::KINDS) {
+                let meant = match nearest(kind, TraceEvent::KINDS.iter().copied()) {
                     None => format!("; expected one of {}", TraceEvent::KINDS.join(", ")),
                     near => meant(near),
                 };

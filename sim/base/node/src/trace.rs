@@ -1,5 +1,6 @@
 //! Trace events, which appear in the report's timeline and in the lines leading up to a violation.
 
+mod kind;
 mod share;
 
 use std::fmt;
@@ -344,62 +345,6 @@ pub enum TraceEvent {
 }
 
 impl TraceEvent {
-    /// The event's name, as used in a scenario's `expect.reached`.
-    pub fn kind(&self) -> &'static str {
-        match self {
-            TraceEvent::BrokerStarted => "broker-started",
-            TraceEvent::BrokerUnfenced => "broker-unfenced",
-            TraceEvent::BrokerFenced => "broker-fenced",
-            TraceEvent::ShutdownStarted => "shutdown-started",
-            TraceEvent::QuorumElectionStarted { .. } => "quorum-election-started",
-            TraceEvent::QuorumLeaderElected { .. } => "quorum-leader-elected",
-            TraceEvent::QuorumLeaderFollowed { .. } => "quorum-leader-followed",
-            TraceEvent::QuorumLeaderResigned { .. } => "quorum-leader-resigned",
-            TraceEvent::ControllerActivated { .. } => "controller-activated",
-            TraceEvent::ControllerFencedBroker { .. } => "controller-fenced-broker",
-            TraceEvent::ControllerUnfencedBroker { .. } => "controller-unfenced-broker",
-            TraceEvent::LeaderElected { unclean: false, .. } => "leader-elected",
-            TraceEvent::LeaderElected { unclean: true, .. } => "unclean-leader-elected",
-            TraceEvent::PartitionLeader { .. } => "partition-leader",
-            TraceEvent::PartitionFollower { .. } => "partition-follower",
-            TraceEvent::IsrShrunk { .. } => "isr-shrunk",
-            TraceEvent::IsrExpanded { .. } => "isr-expanded",
-            TraceEvent::ReassignmentStarted { .. } => "reassignment-started",
-            TraceEvent::ReassignmentCompleted { .. } => "reassignment-completed",
-            TraceEvent::ReassignmentCancelled { .. } => "reassignment-cancelled",
-            TraceEvent::ReadReplicaChosen { .. } => "read-replica-chosen",
-            TraceEvent::LogTruncated { .. } => "log-truncated",
-            TraceEvent::LogStartAdvanced { .. } => "log-start-advanced",
-            TraceEvent::SegmentUploaded { .. } => "segment-uploaded",
-            TraceEvent::UploadFailed { .. } => "upload-failed",
-            TraceEvent::LocalStartAdvanced { .. } => "local-start-advanced",
-            TraceEvent::RemoteSegmentDeleted { .. } => "remote-segment-deleted",
-            TraceEvent::FollowerStartedFromStore { .. } => "follower-started-from-store",
-            TraceEvent::LogCompacted { .. } => "log-compacted",
-            TraceEvent::LogUncleanable { .. } => "log-uncleanable",
-            TraceEvent::CoordinatorLoaded { .. } => "coordinator-loaded",
-            TraceEvent::GroupRebalanced { .. } => "group-rebalanced",
-            TraceEvent::GroupUpgraded { .. } => "group-upgraded",
-            TraceEvent::GroupDowngraded { .. } => "group-downgraded",
-            TraceEvent::Share(event) => event.kind(),
-            TraceEvent::TransactionTimedOut { .. } => "transaction-timed-out",
-            TraceEvent::ProducerFenced { .. } => "producer-fenced",
-            TraceEvent::TopicCreated { .. } => "topic-created",
-            TraceEvent::TopicDeleted { .. } => "topic-deleted",
-            TraceEvent::Recovered { .. } => "recovered",
-            TraceEvent::LogDirOffline { .. } => "log-dir-offline",
-            TraceEvent::ClientThrottled { .. } => "client-throttled",
-            TraceEvent::KafkaFault { .. } => "kafka-fault",
-            TraceEvent::TasksAssigned { .. } => "tasks-assigned",
-            TraceEvent::TaskRestored { .. } => "task-restored",
-            TraceEvent::TasksLost { .. } => "tasks-lost",
-            TraceEvent::ClientError { .. }
-            | TraceEvent::RequestTimedOut { .. }
-            | TraceEvent::AdminStepFailed { .. }
-            | TraceEvent::ProducerReplaced { .. } => "client-error",
-        }
-    }
-
     /// The affected partition, for events about leadership, replicas or logs.
     pub fn of_partition(&self) -> Option<&TopicPartition> {
         match self {
@@ -439,64 +384,6 @@ impl TraceEvent {
             _ => None,
         }
     }
-
-    /// All event names, used for suggestions in error messages.
-    pub const KINDS: [&'static str; 54] = [
-        "broker-started",
-        "broker-unfenced",
-        "broker-fenced",
-        "shutdown-started",
-        "quorum-election-started",
-        "quorum-leader-elected",
-        "quorum-leader-followed",
-        "quorum-leader-resigned",
-        "controller-activated",
-        "controller-fenced-broker",
-        "controller-unfenced-broker",
-        "leader-elected",
-        "unclean-leader-elected",
-        "partition-leader",
-        "partition-follower",
-        "isr-shrunk",
-        "isr-expanded",
-        "reassignment-started",
-        "reassignment-completed",
-        "reassignment-cancelled",
-        "read-replica-chosen",
-        "log-truncated",
-        "log-start-advanced",
-        "segment-uploaded",
-        "upload-failed",
-        "local-start-advanced",
-        "remote-segment-deleted",
-        "follower-started-from-store",
-        "log-compacted",
-        "log-uncleanable",
-        "coordinator-loaded",
-        "group-rebalanced",
-        "group-upgraded",
-        "group-downgraded",
-        "share-partition-loaded",
-        "share-load-failed",
-        "share-locks-expired",
-        "share-records-exhausted",
-        "share-write-failed",
-        "share-records-skipped",
-        "dead-letters-written",
-        "dead-letters-lost",
-        "transaction-timed-out",
-        "producer-fenced",
-        "topic-created",
-        "topic-deleted",
-        "recovered",
-        "log-dir-offline",
-        "client-throttled",
-        "kafka-fault",
-        "tasks-assigned",
-        "task-restored",
-        "tasks-lost",
-        "client-error",
-    ];
 }
 
 fn node_list(f: &mut fmt::Formatter<'_>, nodes: &[NodeId]) -> fmt::Result {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use trial_node::view::{BrokerView, CoordinatorEntry, PartitionView, TransactionState};
 use trial_node::{Effect, LeaderEpoch, NodeId, Offset, Time, TopicIdPartition, TraceEvent};
-use trial_sorted::{Sort, SortedMap};
+use trial_sorted::SortedMap;
 use trial_world::{HostId, StepFacts};
 
 /// Indexes into [`points`], each with the time at which a run first reached it.
@@ -91,23 +91,6 @@ const TRANSACTION: Machine = Machine {
     ],
 };
 
-/// The kinds of events that came after journals were released, oldest first. Journals number the points, so these go last.
-const LATER_KINDS: &[&str] = &[
-    "segment-uploaded",
-    "upload-failed",
-    "local-start-advanced",
-    "remote-segment-deleted",
-    "follower-started-from-store",
-    "share-partition-loaded",
-    "share-load-failed",
-    "share-locks-expired",
-    "share-records-exhausted",
-    "share-write-failed",
-    "share-records-skipped",
-    "dead-letters-written",
-    "dead-letters-lost",
-];
-
 /// Lists everything that coverage counts, area by area.
 pub fn points() -> Vec<Point> {
     let mut points = Vec::new();
@@ -119,9 +102,7 @@ pub fn points() -> Vec<Point> {
             points.extend(successors.iter().map(|to| Point { area, from: Some(state), to }));
         }
     }
-    let mut kinds = TraceEvent::KINDS;
-    kinds.stable_sort_by_key(|kind| LATER_KINDS.iter().position(|later| later == kind));
-    points.extend(kinds.map(|to| Point { area: EVENT, from: None, to }));
+    points.extend(TraceEvent::KINDS.iter().map(|to| Point { area: EVENT, from: None, to }));
     points
 }
 

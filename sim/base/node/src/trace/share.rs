@@ -84,21 +84,6 @@ pub enum ShareChange {
     },
 }
 
-impl ShareEvent {
-    pub(super) fn kind(&self) -> &'static str {
-        match self.change {
-            ShareChange::Loaded { .. } => "share-partition-loaded",
-            ShareChange::LoadFailed { .. } => "share-load-failed",
-            ShareChange::LocksExpired { .. } => "share-locks-expired",
-            ShareChange::Exhausted { .. } => "share-records-exhausted",
-            ShareChange::WriteFailed { .. } => "share-write-failed",
-            ShareChange::Skipped { .. } => "share-records-skipped",
-            ShareChange::DeadLettersWritten { .. } => "dead-letters-written",
-            ShareChange::DeadLettersLost { .. } => "dead-letters-lost",
-        }
-    }
-}
-
 impl fmt::Display for ShareEvent {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.group.as_str(), self.tp)?;
