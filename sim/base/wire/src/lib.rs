@@ -19,6 +19,7 @@ mod fields;
 pub mod frame;
 pub mod http;
 mod kafka_version;
+pub mod list_offsets;
 pub mod message;
 pub mod older;
 pub mod primitive;

@@ -2,6 +2,7 @@
 
 use trial_node::{Now, Offset, Span, TopicPartition};
 use trial_sorted::SortedMap;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
@@ -13,10 +14,6 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 use super::call::Destination;
 use super::{Admin, AdminCall, CallError, CallId};
 use crate::errors;
-
-/// Special ListOffsets timestamps.
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 
 /// A request to move a group's committed offsets.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -3,6 +3,7 @@
 
 use trial_node::{Io, LeaderEpoch, NodeId, Now, Offset};
 use trial_sorted::SortedMap;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_for_leader_epoch_request::{OffsetForLeaderPartition, OffsetForLeaderTopic};
 use trial_wire::messages::{
@@ -17,10 +18,6 @@ use crate::network::Outgoing;
 use super::config::ResetPolicy;
 use super::partition::{FetchPosition, FetchState};
 use super::{Consumer, ConsumerEvent, PendingRequest};
-
-/// Special ListOffsets timestamps.
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
 
 /// A partition in a pending ListOffsets or OffsetForLeaderEpoch request.
 #[derive(Clone, Copy, Debug)]

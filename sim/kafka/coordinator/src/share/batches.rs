@@ -9,7 +9,8 @@ pub struct StateBatch {
     pub first_offset: i64,
     /// The last record's offset.
     pub last_offset: i64,
-    /// 0 available, 2 acknowledged, 3 archiving, 4 archived.
+    /// 0 available, 2 acknowledged, 3 archiving, 4 archived. It is no enum, because the coordinator stores
+    /// any byte that it is sent; the partition leader interprets it.
     pub delivery_state: i8,
     /// The number of deliveries so far.
     pub delivery_count: i16,

@@ -4,6 +4,7 @@ use trial_client::admin::{AdminCall, OffsetCall};
 use trial_client::consumer::Consumer;
 use trial_node::{Decision, DecisionEffect, Io, Now, Offset, TraceEvent};
 use trial_streams::TopicId;
+use trial_wire::list_offsets::LATEST;
 use trial_wire::{ErrorCode, ResponseKind};
 
 use super::{Instance, Interruption};
@@ -11,10 +12,6 @@ use crate::commit_metadata::CommitMetadata;
 use crate::journal::Entry;
 use crate::task::{LocalTask, TaskStage};
 use crate::{TaskId, TaskRole, topics};
-
-/// The ListOffsets timestamp for the high watermark. Restoring only to the last stable offset would miss
-/// committed records behind a zombie's open transaction (KAFKA-10167).
-const LATEST: i64 = -1;
 
 fn last_commit(consumer: &Consumer, local: &LocalTask) -> Option<CommitMetadata> {
     local.inputs().iter().find_map(|input| CommitMetadata::parse(consumer.commit_metadata(input.index)))

@@ -2,6 +2,7 @@
 
 use trial_node::{TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
+use trial_wire::list_offsets::LATEST;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::{
     BrokerId, DeleteShareGroupStateRequest, InitializeShareGroupStateRequest, ListOffsetsRequest,
@@ -20,7 +21,6 @@ use crate::{ClusterMetadata, CoordinatorCallId, CoordinatorOutput, CoordinatorRe
 
 /// The version of ListOffsets, and its timestamp for the high watermark.
 const LIST_OFFSETS_VERSION: i16 = 7;
-const LATEST: i64 = -1;
 
 /// A client's request, and the calls that it causes.
 #[derive(Clone, Debug)]
