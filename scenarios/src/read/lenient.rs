@@ -3,8 +3,10 @@
 //! The type being read decides: a number may be in quotes where a number is wanted, one item stands for a list,
 //! and names match in any case. Serde stops at the first error, so the node at fault is reported and rejected,
 //! and the caller reads again.
+//!
+//! Serde's methods are compiled once for each type that is read, so they leave their work to plain functions.
 
-use serde::de::value::{MapAccessDeserializer, MapDeserializer, StrDeserializer};
+use serde::de::value::{MapAccessDeserializer, StrDeserializer};
 use serde::de::{self, DeserializeSeed, Deserializer, Error as _, IntoDeserializer, Visitor};
 use serde_spanned::de::{SpannedDeserializer, is_spanned};
 use toml::Value;
@@ -52,6 +54,65 @@ impl Reader<'_> {
             self.node.content = Content::Scalar(value);
         }
         self
+    }
+
+    /// Prepares the node to be read as the struct `name`. `made` holds a field that the file does not spell out.
+    fn fields<'a, 'de>(
+        &'a mut self,
+        name: &'static str,
+        known: &'static [&'static str],
+        made: &'a mut Option<Node>,
+    ) -> Result<Fields<'a, 'de>, ReadError> {
+        if is_spanned(name) {
+            let at = self.node.at;
+            let value = Reader { node: self.node, findings: self.findings };
+            return Ok(Fields::Spanned(SpannedDeserializer::new(value, at..at)));
+        }
+        if matches!(name, "NamedFile" | "SchemaFile") {
+            files::take_in(self.node, &self.findings.folder)?;
+            if name == "SchemaFile" {
+                references::take_in(self.node, &self.findings.folder)?;
+            }
+            if let Some(text) = self.node.text() {
+                *made = Some(Node::of_text("text", self.node.at, &text));
+                return Ok(Fields::Table(Children::new(made.as_mut_slice(), self.findings)));
+            }
+        }
+        let Content::Table(entries) = &mut self.node.content else {
+            return Err(ReadError::custom("expected a table"));
+        };
+
+        if client_set::is_part_of(name, known) {
+            // Serde's `flatten` would hide the fields' names and types from this reader, so it nests them itself.
+            fields::standardize(name, &client_set::keys_beside(known), entries, self.findings);
+            client_set::nest(entries);
+            return Ok(Fields::Table(Children::new(entries, self.findings)));
+        }
+
+        // Services read their own keys afterwards.
+        let (skipped, after) = self.findings.keys_of_services(name);
+        let (before, rest) =
+            known.split_at(known.iter().position(|field| *field == after).map_or(0, |at| at + 1));
+        fields::standardize(name, &[before, &skipped, rest].concat(), entries, self.findings);
+        Ok(Fields::Table(Children { skipped, ..Children::new(entries, self.findings) }))
+    }
+
+    /// Undoes the nesting that [`Reader::fields`] adds to a workload.
+    fn unnest(self, name: &str, known: &[&str]) {
+        if let Content::Table(entries) = &mut self.node.content
+            && client_set::is_part_of(name, known)
+        {
+            client_set::flatten(entries);
+        }
+    }
+
+    /// Returns the items of a list. Any other value stands for a list of one.
+    fn items(&mut self) -> Children<'_> {
+        if !matches!(self.node.content, Content::List(_)) {
+            self.node.content = Content::List(vec![self.node.clone()]);
+        }
+        let Content::List(items) = &mut self.node.content else { unreachable!("it was just made a list") };
+        Children::new(items, self.findings)
     }
 }
 
@@ -118,51 +179,19 @@ impl<'de> Deserializer<'de> for Reader<'_> {
         visitor.visit_newtype_struct(self)
     }
 
-    fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, ReadError> {
-        if !matches!(self.node.content, Content::List(_)) {
-            self.node.content = Content::List(vec![self.node.clone()]);
-        }
-        self.deserialize_any(visitor)
+    fn deserialize_seq<V: Visitor<'de>>(mut self, visitor: V) -> Result<V::Value, ReadError> {
+        visitor.visit_seq(self.items())
     }
 
     fn deserialize_struct<V: Visitor<'de>>(
-        self,
+        mut self,
         name: &'static str,
         known: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value, ReadError> {
-        if is_spanned(name) {
-            let at = self.node.at;
-            return visitor.visit_map(SpannedDeserializer::new(self, at..at));
-        }
-        if matches!(name, "NamedFile" | "SchemaFile") {
-            files::take_in(self.node, &self.findings.folder)?;
-            if name == "SchemaFile" {
-                references::take_in(self.node, &self.findings.folder)?;
-            }
-            if let Some(text) = self.node.text() {
-                return visitor.visit_map(MapDeserializer::new([("text", text)].into_iter()));
-            }
-        }
-        let Content::Table(entries) = &mut self.node.content else {
-            return Err(ReadError::custom("expected a table"));
-        };
-
-        if client_set::is_part_of(name, known) {
-            // Serde's `flatten` would hide the fields' names and types from this reader, so it nests them itself.
-            fields::standardize(name, &client_set::keys_beside(known), entries, self.findings);
-            client_set::nest(entries);
-            let workload = visitor.visit_map(Children::new(entries, self.findings));
-            client_set::flatten(entries);
-            return workload;
-        }
-
-        // Services read their own keys afterwards.
-        let (skipped, after) = self.findings.keys_of_services(name);
-        let (before, rest) =
-            known.split_at(known.iter().position(|field| *field == after).map_or(0, |at| at + 1));
-        fields::standardize(name, &[before, &skipped, rest].concat(), entries, self.findings);
-        visitor.visit_map(Children { skipped, ..Children::new(entries, self.findings) })
+        let value = visitor.visit_map(self.fields(name, known, &mut None)?);
+        self.unnest(name, known);
+        value
     }
 
     fn deserialize_enum<V: Visitor<'de>>(
@@ -235,6 +264,32 @@ impl IntoDeserializer<'_, ReadError> for Reader<'_> {
     }
 }
 
+/// The fields of a struct. This is one type because serde compiles a struct's reader again for each `MapAccess`.
+enum Fields<'a, 'de> {
+    Table(Children<'a>),
+    Spanned(SpannedDeserializer<'de, Reader<'a>, ReadError>),
+}
+
+impl<'de> de::MapAccess<'de> for Fields<'_, 'de> {
+    type Error = ReadError;
+
+    fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
+        match self {
+            Fields::Table(entries) => entries.next_key_seed(seed),
+            Fields::Spanned(parts) => parts.next_key_seed(seed),
+        }
+    }
+
+    // Shared by all fields of one type.
+    #[inline(never)]
+    fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, ReadError> {
+        match self {
+            Fields::Table(entries) => entries.next_value_seed(seed),
+            Fields::Spanned(parts) => parts.next_value_seed(seed),
+        }
+    }
+}
+
 /// The items of a list or the entries of a table, without the rejected ones.
 struct Children<'a> {
     rest: std::slice::IterMut<'a, Node>,
@@ -249,11 +304,14 @@ impl<'a> Children<'a> {
         Children { rest: nodes.iter_mut(), current: None, skipped: Vec::new(), findings }
     }
 
-    fn read<'de, S: DeserializeSeed<'de>>(
-        &mut self,
-        node: &mut Node,
-        seed: S,
-    ) -> Result<S::Value, ReadError> {
+    /// Moves to the next child, and returns its key.
+    fn advance(&mut self) -> Option<&str> {
+        self.current = self.rest.find(|node| !node.rejected && !self.skipped.contains(&node.key.as_str()));
+        self.current.as_ref().map(|node| node.key.as_str())
+    }
+
+    fn read<'de, S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, ReadError> {
+        let node = self.current.take().expect("serde asks for a key before its value");
         seed.deserialize(Reader { node, findings: self.findings })
             .map_err(|error| self.findings.blame(node, error))
     }
@@ -263,7 +321,7 @@ impl<'de> de::SeqAccess<'de> for Children<'_> {
     type Error = ReadError;
 
     fn next_element_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
-        self.rest.find(|node| !node.rejected).map(|node| self.read(node, seed)).transpose()
+        Ok(if self.advance().is_some() { Some(self.read(seed)?) } else { None })
     }
 }
 
@@ -271,12 +329,11 @@ impl<'de> de::MapAccess<'de> for Children<'_> {
     type Error = ReadError;
 
     fn next_key_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<Option<S::Value>, ReadError> {
-        self.current = self.rest.find(|node| !node.rejected && !self.skipped.contains(&node.key.as_str()));
-        self.current.as_ref().map(|node| seed.deserialize(StrDeserializer::new(&node.key))).transpose()
+        let Some(key) = self.advance() else { return Ok(None) };
+        Ok(Some(seed.deserialize(StrDeserializer::new(key))?))
     }
 
     fn next_value_seed<S: DeserializeSeed<'de>>(&mut self, seed: S) -> Result<S::Value, ReadError> {
-        let node = self.current.take().expect("serde asks for a key before its value");
-        self.read(node, seed)
+        self.read(seed)
     }
 }
