@@ -4,6 +4,8 @@
 //! folder as `report.html` (self-contained), `record.json`, `series.csv`, `latency.csv`, `timeline.csv` and
 //! `fault-plan.toml`. The same record always produces the same bytes, because this crate never reads a clock
 //! or the environment.
+//!
+//! The types of `trial-records` are exported again, so that a tool needs only this crate.
 
 pub mod app;
 mod bench;
@@ -13,11 +15,9 @@ pub mod layout;
 pub mod live;
 mod run;
 mod spreadsheet;
-mod typed;
 pub mod words;
 
 pub use bench::*;
 pub use file::{ReportError, put};
 pub use run::*;
-pub use typed::{Subject, TypedFacts, ViolationFacts};
-pub use words::spreadsheet_text;
+pub use trial_records::*;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use trial_reports::layout::{Block, Column, Grid, PAGE_END, Section, Table, esc, strip, unbroken};
+use trial_reports::layout::{Block, Column, Grid, PAGE_END, Section, Table, ToHtml, esc, strip, unbroken};
 use trial_reports::{ReportError, head, latency_chart, put, settings_section};
 use trial_text::format::{count, precise_span};
 

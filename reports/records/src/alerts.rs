@@ -1,7 +1,5 @@
 //! The part of a run's record that says which alerts would have fired.
 
-pub(crate) mod page;
-
 use serde::{Deserialize, Serialize};
 use trial_sorted::Sort;
 
@@ -123,7 +121,8 @@ impl AlertRecord {
 }
 
 impl Firing {
-    fn describe(&self) -> String {
+    /// Says when it fired, after which fault, and when it cleared.
+    pub fn describe(&self) -> String {
         let cause = match self.fault.zip(self.after_fault_ns) {
             Some((fault, delay)) => format!("{} after fault F{}", clock(delay), fault + 1),
             None => "true without a fault".to_owned(),
@@ -135,7 +134,7 @@ impl Firing {
 }
 
 /// Formats a time to the second: `45 s`, `3 min 5 s`.
-pub(crate) fn clock(ns: u64) -> String {
+pub fn clock(ns: u64) -> String {
     let seconds = ns.saturating_add(500_000_000) / 1_000_000_000;
     match (seconds / 60, seconds % 60) {
         (0, seconds) => format!("{seconds} s"),

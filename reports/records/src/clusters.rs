@@ -1,10 +1,9 @@
-//! The clusters of a run that has several, and the traffic between regions: the data, its text and its HTML.
+//! The clusters of a run that has several, and the traffic between regions.
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
-use trial_text::format::{bytes, count, listed, moment, span};
+use trial_text::format::{bytes, listed, moment};
 
-use crate::layout::{Block, Column, Section, Summary, Table};
 use crate::{Presentation, RunRecord};
 
 /// One of several clusters.
@@ -37,7 +36,7 @@ pub struct LinkTraffic {
 
 impl ClusterRecord {
     /// Gives the verdict and the place: `pass, in east; lost at 60 s`.
-    pub(crate) fn in_words(&self) -> String {
+    pub fn in_words(&self) -> String {
         let mut words = self.record.verdict_in_words().to_owned();
         if !self.regions.is_empty() {
             words += &format!(", in {}", listed(&self.regions, usize::MAX));
@@ -51,7 +50,7 @@ impl ClusterRecord {
 
 impl LinkTraffic {
     /// Lists each cluster's share, unless one has it all.
-    fn shares(&self) -> Option<String> {
+    pub fn shares(&self) -> Option<String> {
         let shares =
             self.bytes_by_cluster.iter().map(|(name, sent)| format!("{} from cluster {name}", bytes(*sent)));
         (self.bytes_by_cluster.len() > 1).then(|| Vec::from_iter(shares).join(", "))
@@ -60,59 +59,14 @@ impl LinkTraffic {
 
 impl RunRecord {
     /// Counts the violations that are about this cluster alone.
-    fn own_violations(&self) -> u64 {
+    pub fn own_violations(&self) -> u64 {
         let own = self.violation_counts.iter().filter(|it| !self.between_clusters.contains(&it.property));
         own.map(|it| it.count).sum()
     }
 
     /// Lists the presentations of the services of all clusters, each with the record of its cluster.
-    pub(crate) fn all_presentations(&self) -> impl Iterator<Item = (&dyn Presentation, &RunRecord)> {
+    pub fn all_presentations(&self) -> impl Iterator<Item = (&dyn Presentation, &RunRecord)> {
         let records = [self].into_iter().chain(self.clusters.iter().map(|cluster| &cluster.record));
         records.flat_map(|record| record.services.presentations().map(move |service| (service, record)))
     }
-}
-
-/// Adds a line for each direction between regions.
-pub(crate) fn summarize_links(out: &mut Summary, record: &RunRecord) {
-    for link in &record.links {
-        let shares = link.shares().map_or(String::new(), |shares| format!(" ({shares})"));
-        out.line("link", format!("{} to {}: {}{shares}", link.from, link.to, bytes(link.bytes)));
-    }
-}
-
-/// Renders the clusters side by side, and the links.
-pub(crate) fn section(record: &RunRecord) -> Section {
-    let mut blocks = Vec::new();
-    if !record.clusters.is_empty() {
-        blocks.push(cluster_table(&record.clusters));
-    }
-
-    if !record.links.is_empty() {
-        let columns = [Column::names("link"), Column::figures("sent"), Column::words("of which")];
-        let mut table = Table::numbers(columns);
-        for link in &record.links {
-            let shares = link.shares().unwrap_or_default();
-            table.push([format!("{} → {}", link.from, link.to), bytes(link.bytes), shares]);
-        }
-        blocks.push(Block::Table(table));
-    }
-    Section::new("clusters", if record.clusters.is_empty() { "Regions" } else { "Clusters" }, blocks)
-}
-
-fn cluster_table(clusters: &[ClusterRecord]) -> Block {
-    let figures =
-        ["acknowledged", "read", "violations", "produce p99", "longest outage"].map(Column::figures);
-    let mut table =
-        Table::numbers([Column::names("cluster"), Column::words("verdict")].into_iter().chain(figures));
-    for cluster in clusters {
-        let record = &cluster.record;
-        let produce = &record.latency_ns.produce;
-        let p99 = (produce.count > 0).then_some(produce.p99);
-        let outage = record.longest_outage().map(|outage| outage.length_ns(record.simulated_ns));
-
-        let counts = [record.acked_records, record.read_records, record.own_violations()].map(count);
-        let times = [p99, outage].map(|ns| ns.map_or("–".to_owned(), span));
-        table.push([cluster.name.clone(), cluster.in_words()].into_iter().chain(counts).chain(times));
-    }
-    Block::Table(table)
 }

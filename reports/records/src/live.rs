@@ -1,21 +1,6 @@
-//! The live page of `trial serve`, which the web page shows too.
-//!
-//! [`PAGE`], [`STYLE`] and [`SCRIPT`] never change. The script fetches [`Live::to_html`] every second and sends
-//! the orders that its buttons carry. All text is escaped here; the script builds no markup.
-
-mod cluster;
-mod health;
-mod network;
-mod view;
+//! The state of a running cluster, for the live page.
 
 use crate::RunRecord;
-
-/// The page's frame.
-pub const PAGE: &str = include_str!("page.html");
-/// The report's style sheet, extended for the page.
-pub const STYLE: &str = concat!(include_str!("../layout/style.css"), include_str!("live.css"));
-/// The page's script.
-pub const SCRIPT: &str = include_str!("live.js");
 
 /// The served clusters at one moment.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +25,18 @@ pub struct Live {
     pub violations: Vec<String>,
     /// The time at which the scenario's producers stop, if it has any.
     pub load_ends_ns: Option<u64>,
+}
+
+impl Live {
+    /// Lists the servers of each cluster.
+    pub fn clusters(&self) -> impl Iterator<Item = &[LiveNode]> {
+        self.nodes.chunk_by(|one, next| one.cluster == next.cluster)
+    }
+
+    /// Returns true if the node with this index cannot serve.
+    pub fn is_gone(&self, node: usize) -> bool {
+        self.nodes[node].state != NodeState::Running
+    }
 }
 
 /// A broker or controller.

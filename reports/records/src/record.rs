@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 use trial_sorted::SortedMap;
+use trial_text::format::counted;
 
 use crate::{Alerts, Anomaly, BrokerError, Fencing, GroupFigures, Leaderless, Outage};
 
@@ -264,6 +265,13 @@ pub struct GuestRecord {
     pub skipped: Vec<String>,
     /// Resources that could not be cleaned up, with the reason.
     pub left_behind: Vec<String>,
+}
+
+impl GuestRecord {
+    /// Describes the cluster: `Kafka 4.1 at broker:9092, 3 brokers`.
+    pub fn cluster(&self) -> String {
+        format!("{} at {}, {}", self.software, self.bootstrap, counted(u64::from(self.brokers), "broker"))
+    }
 }
 
 /// Transaction outcomes, as seen by clients.

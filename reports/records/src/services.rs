@@ -6,9 +6,8 @@ use std::sync::Arc;
 use serde::de::{DeserializeOwned, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::draw::TimeAxis;
+use crate::Work;
 use crate::layout::{Section, Summary};
-use crate::{RunRecord, Work};
 
 /// Shows a service's figures to people.
 pub trait Presentation: fmt::Debug + Send + Sync {
@@ -16,7 +15,7 @@ pub trait Presentation: fmt::Debug + Send + Sync {
     fn lead(&self, _summary: &mut Summary) {}
 
     /// Like [`Presentation::sections`], for the top of the page.
-    fn lead_sections(&self, _run: &RunRecord, _time: TimeAxis) -> Vec<Section> {
+    fn lead_sections(&self) -> Vec<Section> {
         Vec::new()
     }
 
@@ -28,8 +27,8 @@ pub trait Presentation: fmt::Debug + Send + Sync {
         Vec::new()
     }
 
-    /// Returns sections for the report's page. Charts over the `run` share its `time` axis.
-    fn sections(&self, _run: &RunRecord, _time: TimeAxis) -> Vec<Section> {
+    /// Returns sections for the report's page.
+    fn sections(&self) -> Vec<Section> {
         Vec::new()
     }
 }
@@ -104,7 +103,8 @@ impl ServiceRecords {
         }
     }
 
-    pub(crate) fn presentations(&self) -> impl Iterator<Item = &dyn Presentation> {
+    /// Lists the presentations, which a record that was read from JSON lacks.
+    pub fn presentations(&self) -> impl Iterator<Item = &dyn Presentation> {
         self.0.iter().filter_map(|record| record.presentation.as_deref())
     }
 }
@@ -207,6 +207,7 @@ impl<'de> Visitor<'de> for Fields {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::RunRecord;
 
     impl Presentation for ResultRow {
         fn summarize(&self, _: &mut Summary) {}

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use crate::outline::sections;
 use crate::summary::key_figures;
 use crate::{SizeRecord, to_strimzi};
-use trial_reports::layout::{PAGE_END, esc, page_start, tiles, unbroken};
+use trial_reports::layout::{PAGE_END, ToHtml, esc, page_start, tiles, unbroken};
 use trial_reports::{ReportError, put};
 
 /// The file with the node pools, which only some answers have.

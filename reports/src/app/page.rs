@@ -4,7 +4,7 @@ use trial_text::format::{count, seconds, span};
 
 use super::{HarmRecord, RECORD_FILE, TestRecord, TestVerdict, TryOutcome, TryRecord};
 use crate::layout::{
-    Block, Cell, Column, PAGE_END, Section, Table, Text, blocks_to_html, esc, page_start, strip,
+    Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, esc, page_start, strip,
 };
 
 /// The most tries on a page. The JSON file holds all.

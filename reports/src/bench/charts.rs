@@ -7,7 +7,7 @@ use super::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, RunStat
 use crate::draw::axis::{LEFT, RIGHT, TimeAxis, ValueAxis, WIDTH};
 use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::draw::labels::{legend, log_label, nines};
-use crate::layout::{Block, Text, esc, shortened};
+use crate::layout::{Block, Text, ToHtml, esc, scrolling, shortened};
 use trial_sorted::Sort;
 use trial_text::format::count;
 
@@ -177,7 +177,7 @@ pub(crate) fn quantile_curves(curves: &[QuantileCurve]) -> String {
 
     let heading = title("Latency by percentile", "each step to the right is ten times as rare; logarithmic");
     let chart = by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &lines);
-    heading.to_html() + &legend(&names) + &Block::scrolling(&chart).to_html()
+    heading.to_html() + &legend(&names) + &scrolling(&chart).to_html()
 }
 
 /// Charts a workload's throughput and latency across runs, with the varied setting on the x axis.
@@ -334,5 +334,5 @@ fn drawn(
         }
     }
 
-    Block::html(legend(&key) + &Block::scrolling(&along_time(what, time, &[], y, label, &curves)).to_html())
+    Block::html(legend(&key) + &scrolling(&along_time(what, time, &[], y, label, &curves)).to_html())
 }

@@ -6,7 +6,8 @@ use super::figures::{
 use super::{BenchRecord, BenchRun, BenchSetting, LoadResult, RunState, Windows};
 use super::{charts, rates};
 use crate::layout::{
-    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, esc, page_start, unbroken,
+    self, Block, Cell, Column, PAGE_END, Row, Section, Table, Text, Tile, ToHtml, esc, page_start, scrolling,
+    unbroken,
 };
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, precise_span, seconds};
@@ -163,7 +164,7 @@ fn sweeps(record: &BenchRecord) -> Vec<Block> {
         }
         let chart =
             rates::latency_by_rate(record, workload).unwrap_or_else(|| charts::sweep(record, workload));
-        blocks.push(Block::scrolling(&chart));
+        blocks.push(scrolling(&chart));
     }
     blocks
 }

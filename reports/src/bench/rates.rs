@@ -7,6 +7,7 @@ use super::{BenchRecord, LoadResult, RunState};
 use crate::draw::axis::ValueAxis;
 use crate::draw::chart::{Curve, CurveStyle, Ink, by_percentile};
 use crate::draw::labels::{legend, log_label};
+use crate::layout::ToHtml;
 
 /// Half the width of the mark on a measured point, as a share of the axis.
 const MARK: f64 = 0.004;

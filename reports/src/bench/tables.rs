@@ -2,7 +2,8 @@
 
 use super::figures::total;
 use super::{BenchRecord, Histogram};
-use crate::spreadsheet::{spreadsheet_text, table};
+use crate::spreadsheet::table;
+use crate::spreadsheet_text;
 
 /// The exported percentiles, in millionths, with their column name suffixes.
 const PERCENTILES: [(u32, &str); 5] = [

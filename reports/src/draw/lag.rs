@@ -6,19 +6,31 @@ use super::POINTS_MAX;
 use super::axis::{TimeAxis, ValueAxis};
 use super::chart::{Curve, CurveStyle, Ink, along_time};
 use super::labels::legend;
-use crate::RunRecord;
-use crate::layout::esc;
+use crate::FaultSpan;
+use crate::layout::{Block, LagChart, esc, scrolling};
 
-const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
-/// The most curves in a chart: each ink, solid and dashed.
-pub const LAG_CURVES_MAX: usize = 2 * INKS.len();
+/// Each ink draws a solid and a dashed curve.
+const INKS: [Ink; LagChart::CURVES_MAX / 2] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];
 
-/// Draws up to [`LAG_CURVES_MAX`] named series of `(ns, lag)`, with their legend.
-pub fn lag_chart(
+/// Draws a service's chart over the faults of its run.
+pub(crate) fn over(chart: &LagChart, faults: &[FaultSpan], time: TimeAxis) -> Block {
+    let series = Vec::from_iter(chart.curves.iter().map(|(name, lag)| (name.as_str(), lag.as_slice())));
+    let highest = chart.curves.iter().flat_map(|(_, lag)| lag).map(|(_, lag)| *lag).max();
+    scrolling(&lag_chart(&chart.title, &series, highest.unwrap_or(0), faults, time))
+}
+
+/// Draws a chart on a time axis of its own.
+pub(crate) fn alone(chart: &LagChart) -> Block {
+    let end_ns = chart.curves.iter().filter_map(|(_, lag)| lag.last()).map(|(at_ns, _)| *at_ns).max();
+    over(chart, &[], TimeAxis::new(end_ns.unwrap_or(0)))
+}
+
+/// Draws up to [`LagChart::CURVES_MAX`] named series of `(ns, lag)`, with their legend.
+pub(crate) fn lag_chart(
     what: &str,
     series: &[(&str, &[(u64, u64)])],
     lag_max: u64,
-    record: &RunRecord,
+    faults: &[FaultSpan],
     time: TimeAxis,
 ) -> String {
     let styles =
@@ -35,7 +47,7 @@ pub fn lag_chart(
         })
         .collect();
     let y = ValueAxis::linear(lag_max.max(4) as f64);
-    legend(&keys) + &along_time(what, time, &record.timeline.faults, &y, &|lag| rate(*lag), &curves)
+    legend(&keys) + &along_time(what, time, faults, &y, &|lag| rate(*lag), &curves)
 }
 
 /// Returns the corners of a step curve. In a long series, several samples share a step at their peak.

@@ -5,12 +5,13 @@ pub mod chart;
 pub(crate) mod fault_bands;
 mod glyph;
 pub mod labels;
-mod lag;
+pub(crate) mod lag;
 pub(crate) mod lanes;
 pub(crate) mod timeline;
+pub(crate) mod topology;
 
 pub use axis::TimeAxis;
-pub use lag::{LAG_CURVES_MAX, lag_chart};
+pub(crate) use lag::lag_chart;
 
 /// Longer series are downsampled so that no interval is narrower than a pixel.
 pub(crate) const POINTS_MAX: usize = 1_000;

@@ -1,8 +1,9 @@
 //! Draws each sub-topology as a graph in which records flow downwards.
 
-use trial_reports::layout::{esc, shortened};
+use crate::layout::{Topology, TopologyNode, esc, shortened};
 
-use super::{QueryRecord, TopologyNode};
+/// The styles that a page with such a graph needs.
+pub(crate) const STYLE: &str = include_str!("topology.css");
 
 const BOX_WIDTH: usize = 290;
 const BOX_HEIGHT: usize = 36;
@@ -24,10 +25,10 @@ impl Place {
     }
 }
 
-pub(super) fn draw(query: &QueryRecord) -> String {
-    let prefix = format!("{}-", query.application_id);
-    let figures = query.topology.iter().enumerate().map(|(index, nodes)| figure(index, nodes, &prefix));
-    format!("<div class=\"topology\">\n{}</div>\n", String::from_iter(figures))
+pub(crate) fn draw(topology: &Topology) -> String {
+    let prefix = format!("{}-", topology.application_id);
+    let figures = topology.parts.iter().enumerate().map(|(index, nodes)| figure(index, nodes, &prefix));
+    format!("<div class=\"topology\">\n{}</div>", String::from_iter(figures))
 }
 
 fn figure(index: usize, nodes: &[TopologyNode], prefix: &str) -> String {

@@ -33,14 +33,6 @@ impl fmt::Display for Escaped<'_> {
     }
 }
 
-/// Truncates text to `max` characters, ending with an ellipsis if it was cut.
-pub fn shortened(text: &str, max: usize) -> String {
-    if text.chars().count() <= max {
-        return text.to_owned();
-    }
-    text.chars().take(max.saturating_sub(1)).chain(['…']).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -52,11 +44,5 @@ mod tests {
             esc("<a href=\"x\">'&\u{0}\n").to_string(),
             "&lt;a href=&quot;x&quot;&gt;&#39;&amp;\u{fffd}\n"
         );
-    }
-
-    #[test]
-    fn truncation_adds_an_ellipsis() {
-        assert_eq!(shortened("orders", 6), "orders");
-        assert_eq!(shortened("öräers", 4), "örä…");
     }
 }

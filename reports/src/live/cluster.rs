@@ -5,9 +5,10 @@ use std::cmp::Reverse;
 use serde_json::{Value, json};
 use trial_sorted::Sort;
 
+use super::health::health;
 use super::{Live, LiveNode, LivePartition, NodeState};
+use crate::clock;
 use crate::layout::esc;
-use crate::run::alerts::clock;
 use trial_text::format::{count, counted};
 
 /// The most rows in a table. Beyond that, the worst are shown.
@@ -98,7 +99,7 @@ fn buttons(live: &Live, node: &LiveNode) -> String {
 pub(super) fn partitions(live: &Live) -> String {
     let mut shown: Vec<_> = live.partitions.iter().collect();
     if shown.len() > ROWS_MAX {
-        shown.stable_sort_by_key(|partition| Reverse(live.health(partition)));
+        shown.stable_sort_by_key(|partition| Reverse(health(live, partition)));
     }
     let rows = shown.into_iter().map(|partition| partition_row(live, partition));
     let head = r#"<th class="text">partition</th><th class="text">on brokers</th><th class="text">state</th><th class="wide">records</th>"#;
@@ -124,7 +125,7 @@ fn partition_row(live: &Live, partition: &LivePartition) -> String {
     };
     let mut replicas = partition.replicas.clone();
     replicas.stable_sort();
-    let (class, label) = live.health(partition).label();
+    let (class, label) = health(live, partition).label();
     format!(
         r#"<tr><th class="text">{}</th><td class="text">{}</td><td class="text"><span class="tag {class}">{label}</span></td><td class="wide">{}</td></tr>"#,
         esc(&partition.name),

@@ -1,6 +1,6 @@
 //! Judges partitions and the whole cluster, in words for people who are new to Kafka.
 
-use super::{Live, LiveNode, LivePartition, NodeState};
+use super::{Live, LivePartition};
 use trial_text::format::counted;
 
 /// The condition of a partition, from best to worst.
@@ -49,54 +49,42 @@ impl Health {
     }
 }
 
-impl Live {
-    /// Lists the servers of each cluster.
-    pub(super) fn clusters(&self) -> impl Iterator<Item = &[LiveNode]> {
-        self.nodes.chunk_by(|one, next| one.cluster == next.cluster)
+pub(super) fn health(live: &Live, partition: &LivePartition) -> Health {
+    match partition.leader {
+        None => Health::Offline,
+        Some(leader) if live.is_gone(leader) => Health::LeaderGone,
+        _ if partition.isr.len() < partition.min_isr => Health::BelowMinIsr,
+        _ if partition.isr.iter().any(|node| live.is_gone(*node)) => Health::FollowerGone,
+        _ if partition.isr.len() < partition.replicas.len() => Health::UnderReplicated,
+        _ => Health::Healthy,
     }
+}
 
-    pub(super) fn is_gone(&self, node: usize) -> bool {
-        self.nodes[node].state != NodeState::Running
+/// Returns the CSS class, headline and explanation of the cluster's worst problem.
+pub(super) fn status(live: &Live) -> (&'static str, String, &'static str) {
+    let headless = live.clusters().find(|nodes| !nodes.iter().any(|node| node.is_controller));
+    if headless.is_some() || live.nodes.is_empty() {
+        let name = headless.and_then(|nodes| nodes[0].cluster.as_ref());
+        let place = name.map_or(String::new(), |name| format!(" in cluster {}", crate::layout::esc(name)));
+        let meaning = "No leader or ISR can change until a majority of the controllers can talk to each other and elect one.";
+        return ("bad", format!("There is no active controller{place}."), meaning);
     }
-
-    pub(super) fn health(&self, partition: &LivePartition) -> Health {
-        match partition.leader {
-            None => Health::Offline,
-            Some(leader) if self.is_gone(leader) => Health::LeaderGone,
-            _ if partition.isr.len() < partition.min_isr => Health::BelowMinIsr,
-            _ if partition.isr.iter().any(|node| self.is_gone(*node)) => Health::FollowerGone,
-            _ if partition.isr.len() < partition.replicas.len() => Health::UnderReplicated,
-            _ => Health::Healthy,
+    let healths = || live.partitions.iter().map(|partition| health(live, partition));
+    match healths().max().unwrap_or(Health::Healthy) {
+        Health::Healthy if live.faults.is_empty() => {
+            ("good", "The cluster is healthy.".to_owned(), Health::Healthy.meaning())
         }
-    }
-
-    /// Returns the CSS class, headline and explanation of the cluster's worst problem.
-    pub(super) fn status(&self) -> (&'static str, String, &'static str) {
-        let headless = self.clusters().find(|nodes| !nodes.iter().any(|node| node.is_controller));
-        if headless.is_some() || self.nodes.is_empty() {
-            let name = headless.and_then(|nodes| nodes[0].cluster.as_ref());
-            let place =
-                name.map_or(String::new(), |name| format!(" in cluster {}", crate::layout::esc(name)));
-            let meaning = "No leader or ISR can change until a majority of the controllers can talk to each other and elect one.";
-            return ("bad", format!("There is no active controller{place}."), meaning);
-        }
-        let healths = || self.partitions.iter().map(|partition| self.health(partition));
-        match healths().max().unwrap_or(Health::Healthy) {
-            Health::Healthy if self.faults.is_empty() => {
-                ("good", "The cluster is healthy.".to_owned(), Health::Healthy.meaning())
-            }
-            Health::Healthy => (
-                "warn",
-                "A fault is active.".to_owned(),
-                "So far, no partition has lost its leader or a member of its ISR.",
-            ),
-            worst => {
-                let (class, label) = worst.label();
-                let affected = healths().filter(|health| *health == worst).count();
-                let all = counted(self.partitions.len() as u64, "partition");
-                let verb = if affected == 1 { "is" } else { "are" };
-                (class, format!("{affected} of {all} {verb} {label}."), worst.meaning())
-            }
+        Health::Healthy => (
+            "warn",
+            "A fault is active.".to_owned(),
+            "So far, no partition has lost its leader or a member of its ISR.",
+        ),
+        worst => {
+            let (class, label) = worst.label();
+            let affected = healths().filter(|health| *health == worst).count();
+            let all = counted(live.partitions.len() as u64, "partition");
+            let verb = if affected == 1 { "is" } else { "are" };
+            (class, format!("{affected} of {all} {verb} {label}."), worst.meaning())
         }
     }
 }
@@ -104,7 +92,7 @@ impl Live {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::live::LiveNode;
+    use crate::live::{LiveNode, NodeState};
 
     #[test]
     fn a_partition_gets_its_worst_condition() {
@@ -127,7 +115,7 @@ mod tests {
                 min_isr: 2,
                 ..LivePartition::default()
             };
-            assert_eq!(live.health(&partition), expected);
+            assert_eq!(health(&live, &partition), expected);
         }
     }
 }

@@ -2,11 +2,10 @@
 
 use trial_sorted::SortedMap;
 
-use super::AlertRecord;
-use crate::RunRecord;
 use crate::draw::axis::{LEFT, TimeAxis};
 use crate::draw::{fault_bands, lanes, timeline};
 use crate::layout::{Block, Section, blocks_to_html, esc, shortened};
+use crate::{AlertRecord, RunRecord};
 
 const LANES_MAX: usize = 50;
 const FIRINGS_MAX: usize = 10;

@@ -3,7 +3,7 @@
 use trial_text::format::{count, counted, moment};
 
 use super::overview::command;
-use crate::layout::{Block, Section, Text, blocks_to_html, esc, shortened};
+use crate::layout::{Block, Section, Text, ToHtml, blocks_to_html, esc, shortened};
 use crate::{RunRecord, Verdict, ViolationGroup};
 
 /// The most cards of violations.

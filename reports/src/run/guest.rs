@@ -1,15 +1,7 @@
 //! Renders the report section for a run against an external cluster.
 
+use crate::RunRecord;
 use crate::layout::{Block, Section, Text};
-use crate::{GuestRecord, RunRecord};
-use trial_text::format::counted;
-
-impl GuestRecord {
-    /// Describes the cluster: `Kafka 4.1 at broker:9092, 3 brokers`.
-    pub fn cluster(&self) -> String {
-        format!("{} at {}, {}", self.software, self.bootstrap, counted(u64::from(self.brokers), "broker"))
-    }
-}
 
 /// Renders the cluster's description and lists anything that the run skipped or left behind.
 pub(crate) fn section(record: &RunRecord) -> Section {

@@ -3,8 +3,8 @@
 use trial_sorted::SortedMap;
 use trial_text::format::counted;
 
-use crate::draw::{LAG_CURVES_MAX, TimeAxis, fault_bands, lag_chart, lanes, timeline};
-use crate::layout::{Block, Text, esc, shortened};
+use crate::draw::{TimeAxis, fault_bands, lag_chart, lanes, timeline};
+use crate::layout::{Block, LagChart, Text, esc, shortened};
 use crate::{Outage, OutageKind, RunRecord};
 
 /// The most lanes for groups, and the most for everything else.
@@ -126,7 +126,7 @@ fn label(words: &str, x: &mut f64, right: f64, y: f64) -> String {
 
 /// Charts the lag of the groups that fell furthest behind.
 pub(crate) fn lag(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
-    let groups = record.worst_groups(LAG_CURVES_MAX);
+    let groups = record.worst_groups(LagChart::CURVES_MAX);
     if groups.is_empty() {
         return Vec::new();
     }
@@ -134,7 +134,7 @@ pub(crate) fn lag(record: &RunRecord, time: TimeAxis) -> Vec<Block> {
     let series: Vec<_> = groups.iter().map(|group| (group.name.as_str(), group.lag.as_slice())).collect();
     let mut blocks = vec![
         Block::heading(Text::from("Consumer lag").aside("records acknowledged and not yet read")),
-        Block::html(lag_chart("Consumer lag", &series, groups[0].lag_max, record, time)),
+        Block::html(lag_chart("Consumer lag", &series, groups[0].lag_max, &record.timeline.faults, time)),
     ];
     blocks.extend(Block::left_out(record.groups.len(), groups.len(), "record.json"));
     blocks

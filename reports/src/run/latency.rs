@@ -4,7 +4,7 @@ use crate::draw::POINTS_MAX;
 use crate::draw::axis::{TimeAxis, ValueAxis};
 use crate::draw::chart::{Curve, CurveStyle, Ink, along_time, by_percentile};
 use crate::draw::labels::{legend, log_label, nines};
-use crate::layout::{Block, Column, Section, Table, Text};
+use crate::layout::{Block, Column, Section, Table, Text, scrolling};
 use crate::{Distribution, RunRecord};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, rate, span};
@@ -186,7 +186,7 @@ fn percentile_chart(latencies: &[Measured<'_>]) -> Vec<Block> {
         present.iter().map(|it| quantile_curve(it.distribution, it.ink, x.high)).collect();
     let names: Vec<_> = present.iter().map(|it| (it.ink, CurveStyle::Line(2), it.name)).collect();
     let chart = by_percentile("Latency by percentile", &x, &x_label, &y, &log_label, &curves);
-    vec![Block::html(legend(&names)), Block::scrolling(&chart)]
+    vec![Block::html(legend(&names)), scrolling(&chart)]
 }
 
 fn percentile_table(latencies: &[Measured<'_>]) -> Block {

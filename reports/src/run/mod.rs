@@ -1,54 +1,26 @@
-//! The record of a run, and its forms: page, summary, JSON, CSV, JUnit and histories.
+//! The forms of a run's record: page, summary, JSON, CSV, JUnit and histories.
 
-pub(crate) mod alerts;
+mod alerts;
 mod clusters;
 mod findings;
 mod guest;
 mod history;
-mod impact;
 pub(crate) mod impact_lanes;
 mod impact_sections;
-mod impact_words;
 mod junit;
 pub(crate) mod latency;
 mod overview;
 pub(crate) mod page;
-mod proof;
-mod proof_words;
-mod record;
-mod reservation;
-mod servers;
-mod services;
 mod share_groups;
 mod summary;
 mod tables;
-mod trouble;
-mod verdict;
-mod violations;
-mod whole;
 mod why;
-mod work;
 mod write;
 
-pub use alerts::{AlertRecord, Alerts, Firing};
-pub use clusters::{ClusterRecord, LinkTraffic};
 pub use history::{history_edn, history_ndjson};
-pub use impact::*;
-pub use impact_words::RecordCount;
 pub(crate) use junit::CaseResult;
 pub use junit::{CaseFailure, Junit, JunitCase};
 pub use page::to_html;
-pub use proof::*;
-pub use record::*;
-pub use reservation::{Reservation, ReservationKind};
-pub use servers::{ProducerIds, Restarts};
-pub use services::{Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
-pub use share_groups::ShareGroupRecord;
 pub use summary::{failure_summary, run_summary};
 pub use tables::{latency_csv, series_csv, timeline_csv};
-pub use trouble::*;
-pub use verdict::Caveat;
-pub use violations::ViolationGroup;
-pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame};
-pub use work::Work;
 pub use write::{to_json, write};

@@ -4,8 +4,10 @@ use trial_text::format::{bytes, count, counted, moment, seconds_fine, span};
 
 use super::overview::{self, command};
 use super::{alerts, clusters, findings, guest, impact_lanes, impact_sections, latency, why};
-use crate::draw::{TimeAxis, timeline};
-use crate::layout::{Block, Column, PAGE_END, Section, Table, Text, blocks_to_html, page_start, shortened};
+use crate::draw::{TimeAxis, lag, timeline, topology};
+use crate::layout::{
+    Block, Column, PAGE_END, Section, Table, Text, ToHtml, blocks_to_html, page_start, scrolling, shortened,
+};
 use crate::{
     ClusterRecord, OffsetCommits, OutsideTraffic, OutsideTransactions, PipelineRecord, RunRecord,
     Transactions,
@@ -20,13 +22,9 @@ const CHECKPOINTS_MAX: usize = 500;
 /// Renders a run's HTML report.
 pub fn to_html(record: &RunRecord) -> String {
     let time = TimeAxis::new(record.simulated_ns);
-    let title = format!("{}, seed {}: {}", record.scenario, record.seed, overview::verdict(record));
-    let mut out = page_start(&title, "");
-    out += &overview::header(record);
-
     let mut sections = Vec::new();
     for (service, own) in record.all_presentations() {
-        sections.extend(service.lead_sections(own, time));
+        sections.extend(with_charts(service.lead_sections(), own, time));
     }
     sections.extend([
         over_time(record, time),
@@ -45,7 +43,7 @@ pub fn to_html(record: &RunRecord) -> String {
     if record.clusters.is_empty() {
         sections.extend(work(record, time));
         sections.extend([
-            alerts::page::section(record),
+            alerts::section(record),
             impact_sections::outages(record, time),
             impact_sections::groups(record),
             faults(record),
@@ -53,11 +51,15 @@ pub fn to_html(record: &RunRecord) -> String {
             compression(record),
         ]);
     } else {
-        sections.extend([alerts::page::section(record), faults(record)]);
+        sections.extend([alerts::section(record), faults(record)]);
         add_clusters(&mut sections, record, time);
     }
     sections.push(details(record));
 
+    let title = format!("{}, seed {}: {}", record.scenario, record.seed, overview::verdict(record));
+    let has_topology = sections.iter().flat_map(|it| &it.blocks).any(|it| matches!(it, Block::Topology(_)));
+    let mut out = page_start(&title, if has_topology { topology::STYLE } else { "" });
+    out += &overview::header(record);
     out.extend(sections.iter().map(Section::to_html));
     out + &footer(record) + PAGE_END
 }
@@ -73,7 +75,17 @@ fn work(record: &RunRecord, time: TimeAxis) -> Vec<Section> {
         why::slider(record),
     ];
     for service in record.services.presentations() {
-        sections.extend(service.sections(record, time));
+        sections.extend(with_charts(service.sections(), record, time));
+    }
+    sections
+}
+
+/// Draws the charts of a service on the time axis of its run.
+fn with_charts(mut sections: Vec<Section>, record: &RunRecord, time: TimeAxis) -> Vec<Section> {
+    for block in sections.iter_mut().flat_map(|section| &mut section.blocks) {
+        if let Block::Lag(chart) = block {
+            *block = lag::over(chart, &record.timeline.faults, time);
+        }
     }
     sections
 }
@@ -104,18 +116,14 @@ fn over_time(record: &RunRecord, time: TimeAxis) -> Section {
         charts.push(Block::html(timeline::draw(&record.timeline, &record.violations, time)));
         charts.push(Block::html(timeline::legend(&record.timeline, &record.violations)));
     }
-    charts.extend(alerts::page::lanes(record, time));
+    charts.extend(alerts::lanes(record, time));
     charts.extend(impact_lanes::draw(record, time));
 
     let hints = "<span class=\"on-desktop\">hover over a shape for details</span>\
                  <span class=\"on-phone\">swipe sideways to see the whole run</span>";
     let axis = Text::from(format!("{} time; ", record.kind_of_time())).and(Text::drawn(hints.to_owned(), ""));
     // The charts scroll together, so that their axes stay lined up.
-    Section::new(
-        "time",
-        Text::from("What happened").aside(axis),
-        vec![Block::scrolling(&blocks_to_html(&charts))],
-    )
+    Section::new("time", Text::from("What happened").aside(axis), vec![scrolling(&blocks_to_html(&charts))])
 }
 
 /// Charts throughput, lag and latency on the timeline's axis.
@@ -125,7 +133,7 @@ fn load(record: &RunRecord, time: TimeAxis) -> Section {
     charts.extend(latency::along(record, time));
 
     let title = Text::from("Load and latency").aside("faults are orange");
-    Section::new("load", title, vec![Block::scrolling(&blocks_to_html(&charts))])
+    Section::new("load", title, vec![scrolling(&blocks_to_html(&charts))])
 }
 
 /// Renders the traffic of external clients.

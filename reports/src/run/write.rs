@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{RunRecord, latency_csv, series_csv, timeline_csv, to_html};
+use super::{latency_csv, series_csv, timeline_csv, to_html};
+use crate::RunRecord;
 use crate::file::{ReportError, put};
 
 /// Writes a run report to an existing folder and returns the path of the HTML page.

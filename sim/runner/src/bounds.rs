@@ -1,7 +1,7 @@
 //! Judges the upper bounds in `[expect]` against the figures in a run's record.
 
 use trial_node::Span;
-use trial_reports::{Expectation, RunRecord, Subject, Unavailability};
+use trial_records::{Expectation, RunRecord, Subject, Unavailability};
 use trial_scenarios::Expect;
 use trial_text::format::{counted, precise_span, span};
 

@@ -1,6 +1,6 @@
 //! Judges the parts of `[expect]` that need the judges' state, and demands that a run has done some work.
 
-use trial_reports::{Expectation, LostRecords, Outage, RunRecord, Subject};
+use trial_records::{Expectation, LostRecords, Outage, RunRecord, Subject};
 use trial_scenarios::{Expect, ExpectedPipeline};
 use trial_text::format::{self, counted, span};
 

@@ -1,6 +1,6 @@
 //! Runs scenarios on any engine, checks them and records the results.
 //!
-//! - [`Run`] runs a scenario with one seed and produces a [`trial_reports::RunRecord`]. External clients can
+//! - [`Run`] runs a scenario with one seed and produces a [`trial_records::RunRecord`]. External clients can
 //!   take part, and further clusters can share its world.
 //! - [`Beginnings`] keeps copies of runs, from which others with the same beginning go on.
 //! - [`DataDir`] keeps a served cluster's data between sessions.

@@ -1,7 +1,7 @@
 //! The parts of a proof that do not depend on who repeats the runs: worker processes, or a web page.
 
 use trial_explain::Repetition;
-use trial_reports::{RunEdit, RunRecord};
+use trial_records::{RunEdit, RunRecord};
 
 use crate::Forks;
 use crate::spec::{Changes, RunSpec};

@@ -4,7 +4,7 @@ use trial_faults::FaultPlan;
 use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
 use trial_node::{DiskError, Offset, Time};
-use trial_reports::{
+use trial_records::{
     ClusterRecord, CompressionFigures, Expectation, ExpectedHarm, FaultSpan, LostRecords, PipelineRecord,
     ProducerIds, Restarts, RunRecord, SCHEMA, Subject, Verdict, ViolationCount, ViolationFacts,
     ViolationRecord,
@@ -343,7 +343,7 @@ pub fn json_line(record: &RunRecord) -> String {
 
 #[cfg(test)]
 mod tests {
-    use trial_reports::{RunRecord, Verdict};
+    use trial_records::{RunRecord, Verdict};
 
     use crate::{Run, RunOptions};
     use trial_scenarios::Scenario;

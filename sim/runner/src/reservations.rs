@@ -1,8 +1,8 @@
 //! Finds the parts of a scenario that a run did not try or could not judge.
 
 use trial_node::{Property, Time};
-use trial_reports::ReservationKind::{FaultMissed, NotJudged};
-use trial_reports::{Reservation, TimelineEvent};
+use trial_records::ReservationKind::{FaultMissed, NotJudged};
+use trial_records::{Reservation, TimelineEvent};
 
 use crate::run::AnyRun;
 use crate::view::ClusterView;

@@ -25,7 +25,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_monitoring::alerts::{self, AlertError};
 use trial_monitoring::prometheus::{Monitor, Monitoring, Samples};
 use trial_node::{ClientEvent, ConnId, Span, Time};
-use trial_reports::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
+use trial_records::{FaultSpan, GuestRecord, LinkTraffic, Reservation, RunRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::corpus::CorpusError;
 use trial_sorted::{Sort, SortedMap, SortedSet};

@@ -1,27 +1,20 @@
-//! Lays out a report as HTML and as text.
+//! The content of a report as [`Section`]s of [`Block`]s, and its form for a terminal.
 //!
-//! A report builds [`Section`]s of [`Block`]s and does not write tags or pad columns itself. Strings become [`Text`],
-//! which escapes them, so only a [`Block::Drawing`] takes markup; its author calls [`esc`]. The labelled lines that a
+//! Their author writes no tags and pads no columns, so a page and a terminal show the same. The labelled lines that a
 //! command prints at its end are a [`Summary`].
 
 mod columns;
-mod escape;
-mod html;
-mod page;
+mod figure;
 mod plain;
 mod summary;
 mod table;
 mod text;
 
 pub use columns::{Grid, aligned, column_widths};
-pub(crate) use escape::NOT_IN_XML;
-pub use escape::{Escaped, esc, shortened};
-pub use html::blocks_to_html;
-pub use page::{PAGE_END, Tile, page_start, strip, tiles};
+pub use figure::{LagChart, Topology, TopologyNode};
 pub use summary::Summary;
 pub use table::{Cell, Column, Row, Table};
-pub use text::Text;
-pub use text::unbroken;
+pub use text::{Phrase, Text, shortened, unbroken};
 use trial_text::format::count;
 
 /// A part of a report, with a title.
@@ -76,7 +69,11 @@ pub enum Block {
         /// The content.
         blocks: Vec<Block>,
     },
-    /// A chart, or anything else that needs markup of its own.
+    /// Lag over time, which only a page shows.
+    Lag(LagChart),
+    /// The steps of a stream application, which only a page shows.
+    Topology(Topology),
+    /// A part that `trial-reports` has rendered already. Services use the other blocks.
     Drawing {
         /// The markup, in which users' text must be escaped already.
         html: String,
@@ -126,11 +123,6 @@ impl Block {
         Block::Drawing { html, text: String::new() }
     }
 
-    /// Like [`Block::html`], for a drawing that scrolls sideways on a narrow page.
-    pub fn scrolling(html: &str) -> Block {
-        Block::html(format!("<div class=\"scroll\">\n{html}</div>\n"))
-    }
-
     /// Makes the note under a table that was cut to `max` rows, which points to the file with all of them.
     pub fn left_out(rows: usize, max: usize, file: &str) -> Option<Block> {
         if rows <= max {
@@ -139,83 +131,5 @@ impl Block {
         let shown = count(max as u64);
         let all = count(rows as u64);
         Some(Block::note(format!("Showing the first {shown}; all {all} are in {file}.")))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Returns a section with `name` in every place that takes a user's text.
-    fn sample(name: &str) -> Section {
-        let mut table = Table::numbers([Column::names(name), Column::figures("lag")]);
-        table.push([Text::from(name), "7".into()]);
-        table.push([Text::code("b"), "1,200".into()]);
-
-        let blocks = vec![
-            Block::heading(Text::from(name).aside(name)),
-            Block::paragraph(Text::from("topic ").and(Text::code(name))),
-            Block::list([name]),
-            Block::Table(table),
-            Block::html("<svg/>\n".to_owned()),
-            Block::folded(name, vec![Block::Code(format!("{name}\nend"))]),
-        ];
-        Section::new("lag", name, blocks)
-    }
-
-    #[test]
-    fn html_escapes_every_string() {
-        expect_test::expect![[r#"
-            <section id="lag">
-            <h2>&lt;a&gt;</h2>
-            <h3>&lt;a&gt; <small>&lt;a&gt;</small></h3>
-            <p>topic <code>&lt;a&gt;</code></p>
-            <ul>
-            <li>&lt;a&gt;</li>
-            </ul>
-            <div class="scroll">
-            <table class="numbers">
-            <thead><tr><th class="text">&lt;a&gt;</th><th>lag</th></tr></thead>
-            <tbody>
-            <tr><th>&lt;a&gt;</th><td>7</td></tr>
-            <tr><th><code>b</code></th><td>1,200</td></tr>
-            </tbody>
-            </table>
-            </div>
-            <svg/>
-            <details><summary>&lt;a&gt;</summary>
-            <pre>&lt;a&gt;
-            end</pre></details>
-            </section>
-        "#]]
-        .assert_eq(&sample("<a>").to_html());
-    }
-
-    #[test]
-    fn text_has_the_same_content_without_markup() {
-        expect_test::expect![[r#"
-            <a>
-              <a> (<a>)
-
-              topic <a>
-
-              - <a>
-
-              <a>    lag
-              <a>      7
-              b    1,200
-
-              <a>
-              <a>
-              end
-        "#]]
-        .assert_eq(&sample("<a>").to_text());
-    }
-
-    #[test]
-    fn a_section_without_blocks_is_not_shown() {
-        let section = Section::new("lag", "Lag", Vec::new());
-        assert_eq!(section.to_html(), "");
-        assert_eq!(section.to_text(), "");
     }
 }

@@ -1,55 +1,70 @@
-//! Words with light markup, kept both as HTML and as plain text.
+//! Words with light styling.
 
-use super::esc;
-
-/// The words of a heading, paragraph, item or cell. A string converts into it and is escaped on the way.
+/// The words of a heading, paragraph, item or cell. Any string converts into it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Text {
-    pub(super) html: String,
+    phrases: Vec<Phrase>,
     pub(super) plain: String,
+}
+
+/// A part of a [`Text`] that has one style on a page.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Phrase {
+    /// Ordinary words.
+    Words(String),
+    /// A name or command.
+    Code(String),
+    /// Stressed words.
+    Stressed(String),
+    /// Words in bold.
+    Bold(String),
+    /// A remark in small print.
+    Aside(Text),
+    /// A part that a page takes without escaping it.
+    Verbatim(String),
 }
 
 impl Text {
     /// Takes words of our own, whose apostrophes need no escaping. They must not contain `<` or `&`.
     pub fn literal(words: &'static str) -> Text {
         debug_assert!(!words.contains(['<', '&']), "markup in {words:?}");
-        Text { html: words.to_owned(), plain: words.to_owned() }
+        Text::drawn(words.to_owned(), words)
     }
 
     /// Takes words in which a page keeps each number on one line with its unit.
     pub fn unbroken(words: &str) -> Text {
-        Text { html: esc(&unbroken(words)).to_string(), plain: words.to_owned() }
+        Text::new(Phrase::Words(unbroken(words)), words)
     }
 
     /// Takes a name or command, for a fixed-width font.
     pub fn code(words: &str) -> Text {
-        Text::tagged("code", words)
+        Text::new(Phrase::Code(words.to_owned()), words)
     }
 
     /// Takes words to stress.
     pub fn stressed(words: &str) -> Text {
-        Text::tagged("em", words)
+        Text::new(Phrase::Stressed(words.to_owned()), words)
     }
 
     /// Takes words to print in bold.
     pub fn bold(words: &str) -> Text {
-        Text::tagged("b", words)
+        Text::new(Phrase::Bold(words.to_owned()), words)
     }
 
     /// Takes markup, in which users' text is escaped already, and the words that stand for it in a terminal.
     pub fn drawn(html: String, plain: &str) -> Text {
-        Text { html, plain: plain.to_owned() }
+        Text::new(Phrase::Verbatim(html), plain)
     }
 
-    fn tagged(tag: &str, words: &str) -> Text {
-        Text::drawn(format!("<{tag}>{}</{tag}>", esc(words)), words)
+    fn new(phrase: Phrase, plain: &str) -> Text {
+        Text { phrases: vec![phrase], plain: plain.to_owned() }
     }
 
     /// Appends `more`.
     #[must_use]
     pub fn and(mut self, more: impl Into<Text>) -> Text {
-        let more = more.into();
-        self.html += &more.html;
+        let mut more = more.into();
+        self.phrases.append(&mut more.phrases);
         self.plain += &more.plain;
         self
     }
@@ -58,15 +73,20 @@ impl Text {
     #[must_use]
     pub fn aside(mut self, remark: impl Into<Text>) -> Text {
         let remark = remark.into();
-        self.html += &format!(" <small>{}</small>", remark.html);
         self.plain += &format!(" ({})", remark.plain);
+        self.phrases.push(Phrase::Aside(remark));
         self
+    }
+
+    /// Returns its parts.
+    pub fn phrases(&self) -> &[Phrase] {
+        &self.phrases
     }
 }
 
 impl From<String> for Text {
     fn from(words: String) -> Text {
-        Text { html: esc(&words).to_string(), plain: words }
+        Text { phrases: vec![Phrase::Words(words.clone())], plain: words }
     }
 }
 
@@ -80,6 +100,14 @@ impl From<&str> for Text {
     fn from(words: &str) -> Text {
         words.to_owned().into()
     }
+}
+
+/// Truncates text to `max` characters, ending with an ellipsis if it was cut.
+pub fn shortened(text: &str, max: usize) -> String {
+    if text.chars().count() <= max {
+        return text.to_owned();
+    }
+    text.chars().take(max.saturating_sub(1)).chain(['…']).collect()
 }
 
 /// Keeps numbers and their units on one line.
@@ -102,6 +130,12 @@ pub fn unbroken(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn truncation_adds_an_ellipsis() {
+        assert_eq!(shortened("orders", 6), "orders");
+        assert_eq!(shortened("öräers", 4), "örä…");
+    }
 
     #[test]
     fn numbers_stay_with_their_units() {

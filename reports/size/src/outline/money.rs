@@ -1,6 +1,6 @@
 //! The answer's bill, and those of managed services.
 
-use trial_reports::layout::{Block, esc};
+use trial_reports::layout::{Block, ToHtml, esc};
 use trial_sorted::Sort;
 use trial_text::format::{listed, precise_span};
 

@@ -6,7 +6,7 @@ use crate::bench::charts::quantile_curves;
 use crate::bench::figures::{NONE, OVERLOADED_MARK, OVERLOADED_NOTE};
 use crate::bench::page::{head, notes};
 use crate::draw::chart::{CurveStyle, Ink};
-use crate::layout::{Block, Cell, Column, PAGE_END, Section, Table, Text, esc, unbroken};
+use crate::layout::{Block, Cell, Column, PAGE_END, Section, Table, Text, ToHtml, esc, unbroken};
 
 /// Colours of the first four sides; further sides appear only in tables.
 const INKS: [Ink; 4] = [Ink::First, Ink::Second, Ink::Third, Ink::Base];

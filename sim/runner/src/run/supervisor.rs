@@ -1,7 +1,7 @@
 //! Starts servers again that have exited by themselves, as systemd or Kubernetes would.
 
 use trial_node::{HaltReason, Pending, Span, Symptom, Time};
-use trial_reports::Restarts;
+use trial_records::Restarts;
 use trial_scenarios::Supervisor;
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};

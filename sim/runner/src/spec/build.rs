@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use trial_reports::RunRecord;
+use trial_records::RunRecord;
 
 /// One build of Trial.
 #[derive(Clone, Debug, PartialEq, Eq)]

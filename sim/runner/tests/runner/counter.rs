@@ -8,7 +8,7 @@ use trial_node::{
     Span, Symptom, Time,
 };
 use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, ServiceRecord, Subject, draw::TimeAxis};
+use trial_reports::{Expectation, Presentation, ServiceRecord, Subject};
 use trial_service::{
     CauseScope, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
     ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
@@ -251,7 +251,7 @@ impl Presentation for CounterRecord {
         summary.line("counters", format!("{} answers", self.answered));
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         let text = format!("The counters gave {} answers.", self.answered);
         vec![Section::new("counters", "Counters", vec![Block::paragraph(text)])]
     }

@@ -2,9 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::{Span, Time};
-use trial_reports::draw::{TimeAxis, lag_chart};
-use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord, Work};
+use trial_records::layout::{Block, Column, LagChart, Section, Summary, Table};
+use trial_records::{Presentation, Work};
 use trial_text::format::{count, counted, span};
 
 /// The most points of a series. A longer run gets coarser ones.
@@ -156,13 +155,12 @@ impl MirrorRecord {
         )
     }
 
-    fn blocks(&self, run: &RunRecord, time: TimeAxis) -> Vec<Block> {
+    fn blocks(&self) -> Vec<Block> {
         let (unit, unit_ns) =
             if self.total.lag_max_ns < 20_000_000_000 { ("ms", 1_000_000) } else { ("s", 1_000_000_000) };
         let chart = |title: &str, value: &dyn Fn(&LagPoint) -> u64| {
             let series = Vec::from_iter(self.lag.iter().map(|point| (point.at_ns, value(point))));
-            let highest = series.iter().map(|(_, value)| *value).max().unwrap_or(0);
-            Block::scrolling(&lag_chart(title, &[(title, &series)], highest, run, time))
+            Block::Lag(LagChart { title: title.to_owned(), curves: vec![(title.to_owned(), series)] })
         };
 
         let mut blocks = vec![
@@ -214,12 +212,8 @@ impl Presentation for MirrorRecords {
         summary.each("mirror", self.0.iter().map(MirrorRecord::in_words));
     }
 
-    fn sections(&self, run: &RunRecord, time: TimeAxis) -> Vec<Section> {
-        vec![Section::new(
-            "mirrors",
-            "Mirroring",
-            self.0.iter().flat_map(|flow| flow.blocks(run, time)).collect(),
-        )]
+    fn sections(&self) -> Vec<Section> {
+        vec![Section::new("mirrors", "Mirroring", self.0.iter().flat_map(MirrorRecord::blocks).collect())]
     }
 }
 

@@ -1,7 +1,7 @@
 //! Lays out results as a table, as lines of JSON or as CSV.
 
-use trial_reports::layout::column_widths;
-use trial_reports::words::spreadsheet_text;
+use trial_records::layout::column_widths;
+use trial_records::spreadsheet_text;
 use trial_sorted::SortedSet;
 use trial_sql::Listing;
 use trial_streams::{RowColumn, Type, Value};

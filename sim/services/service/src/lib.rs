@@ -23,8 +23,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 pub use toml::Spanned;
 use trial_node::{Property, PropertyInfo};
-pub use trial_reports::{Reservation, ReservationKind};
-use trial_reports::{ResultSet, ServiceRecord};
+pub use trial_records::{Reservation, ReservationKind};
+use trial_records::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};

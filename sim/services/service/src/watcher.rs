@@ -3,7 +3,7 @@
 use dyn_clone::DynClone;
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Offset, Pending, Property, Time, TopicPartition};
-use trial_reports::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
+use trial_records::{Account, Expectation, Mishandled, Reservation, ServiceRecord};
 use trial_sorted::SortedMap;
 use trial_text::format::listed;
 use trial_workloads::ClientNode;

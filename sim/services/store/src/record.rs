@@ -1,8 +1,8 @@
 //! The figures of an object store, and the expectations about them.
 
 use serde::{Deserialize, Serialize};
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Expectation, Presentation, Subject, Work};
 use trial_text::format::{bytes, counted};
 
 use crate::table::ExpectedStore;
@@ -80,7 +80,7 @@ impl Presentation for StoreRecord {
         summary.line("its requests", self.of_requests());
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         let paragraphs =
             [format!("{}.", self.of_segments()), format!("Its requests: {}.", self.of_requests())];
         vec![Section::new("object-store", "Object store", paragraphs.map(Block::paragraph).into())]

@@ -11,7 +11,7 @@ use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, Pending, Property, Symptom, Time, TopicIdPartition,
     TopicPartition,
 };
-use trial_reports::ServiceRecord;
+use trial_records::ServiceRecord;
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_sorted::SortedMap;
 use trial_wire::{Batches, Uuid};

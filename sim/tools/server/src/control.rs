@@ -21,6 +21,7 @@ use hyper::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
+use trial_reports::layout::ToHtml;
 use trial_reports::live;
 
 use crate::command::{ControlCommand, FaultId};

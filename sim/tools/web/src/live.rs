@@ -6,6 +6,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use trial_monitoring::prometheus::Monitoring;
 use trial_node::Span;
 use trial_prompt::{OutputFormat, PromptOptions, SqlSession, Terminal};
+use trial_reports::layout::ToHtml;
 use trial_runner::{Detail, LIVE_SAMPLING, Run, RunOptions};
 use trial_scenarios::footprint::Footprint;
 use trial_shell::Simulated;

@@ -7,7 +7,7 @@
 
 use std::rc::Rc;
 
-use trial_reports::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
+use trial_records::{CauseRole, CutShort, RunEdit, RunRecord, SuspectKind};
 use trial_sorted::Sort;
 
 use super::harm::{Effect, Harm};

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use trial_reports::{CauseRole, Cure, CutShort, RunEdit, RunRecord, SuspectKind};
+use trial_records::{CauseRole, Cure, CutShort, RunEdit, RunRecord, SuspectKind};
 use trial_sorted::Sort;
 
 use super::causes::Investigation;

@@ -2,7 +2,7 @@
 
 use trial_node::kafka_fault::LOSS;
 use trial_node::{Property, Symptom};
-use trial_reports::{Chain, Expectation, Outage, OutageKind, RunRecord, Subject, Trouble, ViolationRecord};
+use trial_records::{Chain, Expectation, Outage, OutageKind, RunRecord, Subject, Trouble, ViolationRecord};
 use trial_text::format::{counted, span};
 
 use super::work::shirks;

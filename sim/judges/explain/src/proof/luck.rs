@@ -5,7 +5,7 @@
 
 use std::rc::Rc;
 
-use trial_reports::{CutShort, RunEdit, RunRecord};
+use trial_records::{CutShort, RunEdit, RunRecord};
 
 use super::harm::{Effect, Harm};
 use super::lab::{Lab, World};

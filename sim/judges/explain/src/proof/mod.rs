@@ -25,7 +25,7 @@ mod tests;
 mod verdict;
 mod work;
 
-use trial_reports::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
+use trial_records::{Chain, CutShort, Explanation, ProofEffort, RunRecord, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_sorted::Sort;
 

@@ -1,6 +1,6 @@
 //! Proposes the grace periods of queries as suspects. They are part of a query's text, so no setting speaks for them.
 
-use trial_reports::{RunEdit, SuspectKind};
+use trial_records::{RunEdit, SuspectKind};
 use trial_scenarios::Scenario;
 use trial_scenarios::write::tables;
 

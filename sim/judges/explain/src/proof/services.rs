@@ -1,6 +1,6 @@
 //! Proposes the settings that a scenario's services suspect.
 
-use trial_reports::{Chain, RunEdit, SuspectKind};
+use trial_records::{Chain, RunEdit, SuspectKind};
 use trial_scenarios::Scenario;
 
 use super::suspect::{Change, Standing, Suspect};

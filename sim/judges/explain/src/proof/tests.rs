@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::DecisionEffect;
-use trial_reports::{
+use trial_records::{
     Blame, CauseRole, DecidedSetting, FaultSpan, FaultWeight, Proof, RunEdit, Timeline, Trouble,
 };
 
@@ -243,7 +243,7 @@ fn a_proof_that_is_cut_short_keeps_what_it_has() {
 #[test]
 fn a_service_that_lags_is_not_the_harm_of_a_cluster_without_a_leader() {
     use trial_node::{Pending, Property, Symptom};
-    use trial_reports::{ViolationFacts, ViolationRecord};
+    use trial_records::{ViolationFacts, ViolationRecord};
 
     let stuck = |symptom| {
         let violation = ViolationRecord {

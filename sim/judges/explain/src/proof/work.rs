@@ -4,7 +4,7 @@
 //! Each topic, group, pipeline and part of a service is compared in its own cluster, because a sum would hide one that
 //! stops.
 
-use trial_reports::{GroupFigures, Mishandling, RunRecord, ShareGroupRecord, Work};
+use trial_records::{GroupFigures, Mishandling, RunRecord, ShareGroupRecord, Work};
 
 use super::harm::duplicated;
 
@@ -162,8 +162,8 @@ fn surplus(run: &RunRecord, name: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use trial_reports::layout::Summary;
-    use trial_reports::{ClusterRecord, PipelineRecord, Presentation, ServiceRecord};
+    use trial_records::layout::Summary;
+    use trial_records::{ClusterRecord, PipelineRecord, Presentation, ServiceRecord};
 
     use super::*;
 

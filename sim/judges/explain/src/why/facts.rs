@@ -1,7 +1,7 @@
 //! Looks things up in a recording.
 
 use trial_node::{Offset, Span, Time};
-use trial_reports::RunRecord;
+use trial_records::RunRecord;
 
 use crate::{
     Append, Assignment, Attempt, Event, Fact, HostIndex, Log, PartitionIndex, RecordRange, Recording, Roster,

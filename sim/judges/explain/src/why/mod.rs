@@ -30,7 +30,7 @@ mod transaction;
 mod violation;
 
 use trial_node::{Span, Time};
-use trial_reports::{Chain, Expectation, Explanation, FaultWeight, Mishandling, RunRecord, Subject, Trouble};
+use trial_records::{Chain, Expectation, Explanation, FaultWeight, Mishandling, RunRecord, Subject, Trouble};
 use trial_sorted::{SortedMap, SortedSet};
 
 use crate::describe::when;

@@ -2,7 +2,7 @@
 
 use trial_faults::{Fault, FaultPlan, Hosts, Leadership, Links, ResolvedFault};
 use trial_node::{Span, Time, TopicPartition};
-use trial_reports::Timeline;
+use trial_records::Timeline;
 use trial_sorted::SortedMap;
 use trial_world::HostId;
 

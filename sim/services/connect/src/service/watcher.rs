@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use trial_node::{Pending, Span, Time, TopicPartition};
-use trial_reports::{
+use trial_records::{
     Expectation, Mishandled, Mishandling, Reservation, ReservationKind, ServiceRecord, Subject,
     SuspectSetting,
 };

@@ -1,7 +1,7 @@
 //! Tells how a connector's task came to run on no worker.
 
 use trial_node::Time;
-use trial_reports::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
 use trial_service::RunView;
 
 use super::WorkersWatch;

@@ -1,8 +1,8 @@
 //! Reports the connectors and tasks that have failed and stayed down.
 
 use trial_node::{Offset, Property, PropertyInfo, ServiceProperty, Time, TopicPartition};
-use trial_reports::layout::shortened;
-use trial_reports::{Account, ChainStep, ClientPeriod};
+use trial_records::layout::shortened;
+use trial_records::{Account, ChainStep, ClientPeriod};
 use trial_service::{CauseScope, RunView, ServiceViolation};
 
 use super::WorkersWatch;

@@ -1,9 +1,8 @@
 //! The workers' part of a run's report.
 
 use serde::{Deserialize, Serialize};
-use trial_reports::draw::TimeAxis;
-use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord, Work};
+use trial_records::layout::{Block, Column, Section, Summary, Table};
+use trial_records::{Presentation, Work};
 use trial_text::format::{count, counted, span};
 
 /// The figures of a group of workers. Times are in ns of simulated time.
@@ -110,7 +109,7 @@ impl Presentation for ConnectRecord {
         );
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         vec![Section::new("connect", "Kafka Connect", self.blocks())]
     }
 }

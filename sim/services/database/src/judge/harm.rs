@@ -1,7 +1,7 @@
 //! Puts a violation into words, with the events that led to it.
 
 use trial_node::{Property, Time};
-use trial_reports::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
 use trial_service::{CauseScope, ServiceSuspect, ServiceViolation};
 use trial_sorted::Sort;
 use trial_text::format::counted;

@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
-use trial_reports::{Account, ReservationKind, ServiceRecord};
+use trial_records::{Account, ReservationKind, ServiceRecord};
 use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 
 pub use self::expect::ExpectedRows;

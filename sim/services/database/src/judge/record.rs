@@ -1,8 +1,8 @@
 //! The figures of tables and of the connectors that use them.
 
 use serde::{Deserialize, Serialize};
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Presentation, RunRecord, Work, draw::TimeAxis};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Presentation, Work};
 use trial_text::format::{count, counted};
 
 /// The figures of a scenario's tables: first the tables, then the sources, then each sink with its copies.
@@ -167,7 +167,7 @@ impl Presentation for TablesRecord {
         }
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         let lines = self.0.iter().map(Figures::in_words).map(|(label, text)| format!("{label} {text}"));
         let note = "These figures come from the database's log and the brokers' logs. A change is unseen if the \
                     connector's mode cannot see it. An extra row was deleted at the source.";

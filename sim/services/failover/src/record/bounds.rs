@@ -1,6 +1,6 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
-use trial_reports::{Expectation, Mishandled, Mishandling, ServiceRecord, Subject};
+use trial_records::{Expectation, Mishandled, Mishandling, ServiceRecord, Subject};
 use trial_service::Cost;
 use trial_text::format::{counted, span};
 

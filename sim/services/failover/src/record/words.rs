@@ -1,8 +1,7 @@
 //! Puts the figures into the first lines of the summary, and on top of the report's page.
 
-use trial_reports::draw::TimeAxis;
-use trial_reports::layout::{Block, Column, Section, Summary, Table};
-use trial_reports::{Presentation, RunRecord, Work};
+use trial_records::layout::{Block, Column, Section, Summary, Table};
+use trial_records::{Presentation, Work};
 use trial_sorted::Sort;
 use trial_text::format::{count, counted, moment, span};
 
@@ -190,7 +189,7 @@ impl Presentation for FailoverRecord {
 
     fn summarize(&self, _: &mut Summary) {}
 
-    fn lead_sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn lead_sections(&self) -> Vec<Section> {
         let mut blocks = Vec::new();
         for step in &self.0 {
             blocks.push(Block::heading(format!("Failover {}", step.headline())));

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{ClientEvent, Disk, DiskError, Property, Span, Time};
-use trial_reports::{Account, ClientPeriod, Expectation, Mishandled, ServiceRecord, Subject, SuspectSetting};
+use trial_records::{Account, ClientPeriod, Expectation, Mishandled, ServiceRecord, Subject, SuspectSetting};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceViolation, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time, TopicPartition};
 use trial_prompt::{COMMAND_TOPIC, Command};
 use trial_query::InstanceState;
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Presentation, ReservationKind, RunRecord, ServiceRecord, Work, draw::TimeAxis};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Presentation, ReservationKind, ServiceRecord, Work};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
@@ -159,7 +159,7 @@ impl Presentation for KsqlRecord {
         summary.line("ksql", self.in_words());
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         vec![Section::new("ksql", "ksqlDB's API", vec![Block::paragraph(format!("{}.", self.in_words()))])]
     }
 }

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use trial_node::Span;
 use trial_node::config::Value;
-use trial_reports::{Expectation, Subject};
+use trial_records::{Expectation, Subject};
 use trial_sorted::SortedMap;
 use trial_text::format::{counted, span};
 use trial_text::quantity;

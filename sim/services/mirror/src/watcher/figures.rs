@@ -1,6 +1,6 @@
 //! A flow's part of a run's results.
 
-use trial_reports::{Mishandled, Mishandling, SuspectSetting};
+use trial_records::{Mishandled, Mishandling, SuspectSetting};
 use trial_service::RunView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::listed;

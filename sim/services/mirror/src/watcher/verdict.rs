@@ -1,7 +1,7 @@
 //! Turns a flow's ledgers into violations, each with the way in which it came about.
 
 use trial_node::{Offset, Property, Time};
-use trial_reports::{Account, ChainStep, ClientPeriod, SuspectSetting};
+use trial_records::{Account, ChainStep, ClientPeriod, SuspectSetting};
 use trial_service::{CauseScope, ServiceViolation};
 use trial_sorted::Sort;
 use trial_text::format::counted;

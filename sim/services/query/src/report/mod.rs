@@ -1,12 +1,11 @@
 //! The figures of a scenario's persistent queries.
 
 mod page;
-mod topology;
 
 use serde::{Deserialize, Serialize};
-use trial_reports::draw::TimeAxis;
-use trial_reports::layout::{Section, Summary};
-use trial_reports::{Presentation, ResultSet, RunRecord, Work};
+pub use trial_records::layout::TopologyNode;
+use trial_records::layout::{Section, Summary};
+use trial_records::{Presentation, ResultSet, Work};
 use trial_text::format::{bytes, count, counted, span};
 
 /// All persistent queries of a run.
@@ -56,23 +55,6 @@ pub struct PullRecord {
     pub answered: u64,
     /// The longest time without an answer, counted from the first.
     pub longest_gap_ns: u64,
-}
-
-/// A source, processor or sink.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct TopologyNode {
-    /// The name that Kafka Streams would give it.
-    pub name: String,
-    /// The topic of a source or sink.
-    pub topic: Option<String>,
-    /// The store that it writes.
-    pub store: Option<String>,
-    /// The clauses that it carries out.
-    pub notes: Vec<String>,
-    /// The nodes that get its records.
-    pub children: Vec<String>,
-    /// The node whose store it reads.
-    pub reads: Option<String>,
 }
 
 /// One sub-topology on one partition.
@@ -135,8 +117,8 @@ impl Presentation for QueryRecords {
         }
     }
 
-    fn sections(&self, run: &RunRecord, time: TimeAxis) -> Vec<Section> {
-        vec![page::section(&self.0, run, time)]
+    fn sections(&self) -> Vec<Section> {
+        vec![page::section(&self.0)]
     }
 }
 

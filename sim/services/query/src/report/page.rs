@@ -2,37 +2,39 @@
 
 use std::cmp::Reverse;
 
-use trial_reports::draw::{LAG_CURVES_MAX, TimeAxis, lag_chart};
-use trial_reports::layout::{Block, Cell, Column, Section, Table, Text, shortened};
-use trial_reports::{ResultSet, RunRecord};
+use trial_records::ResultSet;
+use trial_records::layout::{Block, Cell, Column, LagChart, Section, Table, Text, Topology, shortened};
 use trial_sorted::Sort;
 use trial_text::format::{bytes, count, counted, moment, span};
 
-use super::{QueryRecord, TaskRecord, topology};
+use super::{QueryRecord, TaskRecord};
 
+const LAG_TITLE: &str = "Lag per task";
 const TASKS_MAX: usize = 48;
 const CELL_CHARS_MAX: usize = 300;
 
-pub(super) fn section(queries: &[QueryRecord], run: &RunRecord, time: TimeAxis) -> Section {
-    let mut blocks = vec![
-        Block::html(format!("<style>\n{}</style>\n", include_str!("style.css"))),
-        Block::paragraph(
-            "Each query is a Kafka Streams application, with one task per sub-topology and partition. In the \
+pub(super) fn section(queries: &[QueryRecord]) -> Section {
+    let mut blocks = vec![Block::paragraph(
+        "Each query is a Kafka Streams application, with one task per sub-topology and partition. In the \
              drawings, topics are round, steps with a store are green, and a dashed line is a lookup.",
-        ),
-    ];
-    blocks.extend(queries.iter().flat_map(|query| entry(query, run, time)));
+    )];
+    blocks.extend(queries.iter().flat_map(entry));
     Section::new("queries", "Queries", blocks)
 }
 
-fn entry(query: &QueryRecord, run: &RunRecord, time: TimeAxis) -> Vec<Block> {
+fn entry(query: &QueryRecord) -> Vec<Block> {
+    let about_lag = format!("offsets not yet processed; at most the worst {} tasks", LagChart::CURVES_MAX);
     let mut blocks = vec![
         Block::heading(Text::from(query.title()).aside(query.guarantee.as_str())),
         Block::Code(query.sql.clone()),
         Block::paragraph(format!("{}.", query.records_in_words())),
         Block::paragraph(format!("{}.", query.tasks_in_words())),
-        Block::html(topology::draw(query)),
-        lag(&query.tasks, run, time),
+        Block::Topology(Topology {
+            application_id: query.application_id.clone(),
+            parts: query.topology.clone(),
+        }),
+        Block::Subheading(Text::from(LAG_TITLE).aside(about_lag)),
+        lag(&query.tasks),
         Block::Table(task_table(&query.tasks)),
     ];
     blocks.extend(Block::left_out(query.tasks.len(), TASKS_MAX, "record.json"));
@@ -40,17 +42,11 @@ fn entry(query: &QueryRecord, run: &RunRecord, time: TimeAxis) -> Vec<Block> {
     blocks
 }
 
-fn lag(tasks: &[TaskRecord], run: &RunRecord, time: TimeAxis) -> Block {
+fn lag(tasks: &[TaskRecord]) -> Block {
     let mut tasks = Vec::from_iter(tasks);
     tasks.stable_sort_by_key(|task| Reverse(task.lag_max()));
-    let worst = tasks.iter().take(LAG_CURVES_MAX).map(|task| (task.id.as_str(), task.lag.as_slice()));
-    let highest = tasks.first().map_or(0, |task| task.lag_max());
-
-    Block::html(format!(
-        "<h4>Lag per task <small>offsets not yet processed; at most the worst {LAG_CURVES_MAX} tasks</small></h4>\n\
-         <div class=\"scroll\">\n{}</div>\n",
-        lag_chart("Lag per task", &Vec::from_iter(worst), highest, run, time)
-    ))
+    let worst = tasks.iter().take(LagChart::CURVES_MAX).map(|task| (task.id.clone(), task.lag.clone()));
+    Block::Lag(LagChart { title: LAG_TITLE.to_owned(), curves: worst.collect() })
 }
 
 fn task_table(tasks: &[TaskRecord]) -> Table {

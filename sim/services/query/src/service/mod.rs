@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use toml::Table;
 use trial_node::Endpoint;
-use trial_reports::{ResultSet, ServiceRecord};
+use trial_records::{ResultSet, ServiceRecord};
 use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ReservationKind, ScenarioTopic,
     ScenarioView, Service, ServiceHost, Spanned, WatchOptions, Watcher,

@@ -1,7 +1,7 @@
 //! Judges `rows` and `rows_include` of `expect.queries`.
 
-use trial_reports::Expectation;
-use trial_reports::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_records::Expectation;
+use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
 use trial_sorted::SortedMap;
 use trial_sql::{Row, Source, SourceKind, unmatched};
 use trial_text::format::counted;

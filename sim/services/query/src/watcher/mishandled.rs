@@ -1,7 +1,7 @@
 //! Reports the records that queries dropped, failed on or made too many of, with what may be to blame.
 
 use trial_node::Time;
-use trial_reports::{ClientPeriod, Mishandled, Mishandling, Subject, SuspectInput, SuspectSetting};
+use trial_records::{ClientPeriod, Mishandled, Mishandling, Subject, SuspectInput, SuspectSetting};
 use trial_streams::Value;
 use trial_text::format::{counted, span};
 

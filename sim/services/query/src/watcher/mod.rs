@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
-use trial_reports::ServiceRecord;
+use trial_records::ServiceRecord;
 use trial_service::{
     CauseScope, Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions,
     Watcher,

@@ -1,9 +1,9 @@
 //! Judges `expect.queries`, and notes what the queries skipped, repeated and answered.
 
 use trial_client::consumer::ResetPolicy;
-use trial_reports::Mishandling::{Dropped, Failed, Late, Surplus};
-use trial_reports::ReservationKind::{KnownDifference, NotJudged};
-use trial_reports::{Expectation, Reservation, Subject};
+use trial_records::Mishandling::{Dropped, Failed, Late, Surplus};
+use trial_records::ReservationKind::{KnownDifference, NotJudged};
+use trial_records::{Expectation, Reservation, Subject};
 use trial_service::RunView;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_sql::PullQuery;

@@ -1,6 +1,6 @@
 //! Reduces a query's input and output to hashes that can be compared between runs.
 
-use trial_reports::{ResultRow, ResultSet};
+use trial_records::{ResultRow, ResultSet};
 use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_sql::{Source, SourceKind, key_text, value_text};
 use trial_streams::{Plan, Subject};

@@ -1,7 +1,7 @@
 //! Names the settings that can account for a query's unmet expectation.
 
 use trial_client::consumer::ResetPolicy;
-use trial_reports::Expectation;
+use trial_records::Expectation;
 
 use crate::Settings;
 use crate::audit::Outcome;

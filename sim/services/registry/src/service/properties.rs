@@ -1,7 +1,7 @@
 //! The properties of a registry, and the settings that can break them.
 
 use trial_node::{Property, PropertyInfo, ServiceProperty, Time, TopicPartition};
-use trial_reports::{Account, ChainStep, SuspectSetting};
+use trial_records::{Account, ChainStep, SuspectSetting};
 use trial_service::{CauseScope, Remedy, ServiceSuspect, ServiceViolation};
 
 use super::table::RegistryTable;

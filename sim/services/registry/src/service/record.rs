@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use trial_node::Time;
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Expectation, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRegistry;
@@ -127,7 +127,7 @@ impl Presentation for RegistryRecord {
         summary.each("registry", self.in_words());
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         vec![Section::new("registry", "Schema registry", vec![Block::list(self.in_words())])]
     }
 }

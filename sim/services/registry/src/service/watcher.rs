@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_formats::SchemaId;
 use trial_node::{Pending, Span, Symptom, Time, TopicPartition};
-use trial_reports::{Account, ServiceRecord};
+use trial_records::{Account, ServiceRecord};
 use trial_service::{Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_workloads::{AwaitedSchema, ClientNode};
 

@@ -1,8 +1,8 @@
 //! The figures of a proxy and its clients, and the expectations about them.
 
 use serde::{Deserialize, Serialize};
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, RunRecord, Subject, Work, draw::TimeAxis};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Expectation, Presentation, Subject, Work};
 use trial_text::format::{count, counted};
 
 use super::table::ExpectedRest;
@@ -91,7 +91,7 @@ impl Presentation for RestRecord {
         }
     }
 
-    fn sections(&self, _: &RunRecord, _: TimeAxis) -> Vec<Section> {
+    fn sections(&self) -> Vec<Section> {
         let clients = self.of_clients().map(|clients| format!("Its clients: {clients}."));
         let paragraphs = [format!("{}.", self.of_proxy())].into_iter().chain(clients);
         vec![Section::new("rest", "REST proxy", paragraphs.map(Block::paragraph).collect())]

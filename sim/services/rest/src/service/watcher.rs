@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time};
-use trial_reports::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
+use trial_records::{Account, ChainStep, ClientPeriod, ServiceRecord, SuspectSetting};
 use trial_service::{
     CauseScope, Deployment, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher,
 };

@@ -1,0 +1,45 @@
+//! The findings of a run, as data.
+//!
+//! Services, judges and the runner fill in a [`RunRecord`]; `docs/reference/formats.md` describes its JSON form. A service
+//! describes its part of a report with the blocks of [`layout`]. HTML and charts belong to `trial-reports`, which nothing
+//! that takes part in a run imports.
+
+mod alerts;
+mod clusters;
+mod impact;
+mod impact_words;
+pub mod layout;
+pub mod live;
+mod proof;
+mod proof_words;
+mod record;
+mod reservation;
+mod servers;
+mod services;
+mod share_groups;
+mod spreadsheet;
+mod trouble;
+mod typed;
+mod verdict;
+mod violations;
+mod whole;
+mod why;
+mod work;
+
+pub use alerts::{AlertRecord, Alerts, Firing, clock};
+pub use clusters::{ClusterRecord, LinkTraffic};
+pub use impact::*;
+pub use impact_words::RecordCount;
+pub use proof::*;
+pub use record::*;
+pub use reservation::{Reservation, ReservationKind};
+pub use servers::{ProducerIds, Restarts};
+pub use services::{Presentation, ResultRow, ResultSet, ServiceRecord, ServiceRecords};
+pub use share_groups::ShareGroupRecord;
+pub use spreadsheet::spreadsheet_text;
+pub use trouble::*;
+pub use typed::{Subject, TypedFacts, ViolationFacts};
+pub use verdict::Caveat;
+pub use violations::ViolationGroup;
+pub use why::{Chain, ChainStep, Explanation, FaultWeight, Frame};
+pub use work::Work;

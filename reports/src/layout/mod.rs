@@ -1,0 +1,92 @@
+//! Lays out a report as HTML.
+//!
+//! The [`Text`] in a [`Section`] is escaped here. Only a [`Block::Drawing`] and [`Text::drawn`] take markup; their author
+//! calls [`esc`].
+
+mod escape;
+mod html;
+mod page;
+
+pub(crate) use escape::NOT_IN_XML;
+pub use escape::{Escaped, esc};
+pub use html::{ToHtml, blocks_to_html, scrolling};
+pub use page::{PAGE_END, Tile, page_start, strip, tiles};
+pub use trial_records::layout::*;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns a section with `name` in every place that takes a user's text.
+    fn sample(name: &str) -> Section {
+        let mut table = Table::numbers([Column::names(name), Column::figures("lag")]);
+        table.push([Text::from(name), "7".into()]);
+        table.push([Text::code("b"), "1,200".into()]);
+
+        let blocks = vec![
+            Block::heading(Text::from(name).aside(name)),
+            Block::paragraph(Text::from("topic ").and(Text::code(name))),
+            Block::list([name]),
+            Block::Table(table),
+            Block::html("<svg/>\n".to_owned()),
+            Block::folded(name, vec![Block::Code(format!("{name}\nend"))]),
+        ];
+        Section::new("lag", name, blocks)
+    }
+
+    #[test]
+    fn html_escapes_every_string() {
+        expect_test::expect![[r#"
+            <section id="lag">
+            <h2>&lt;a&gt;</h2>
+            <h3>&lt;a&gt; <small>&lt;a&gt;</small></h3>
+            <p>topic <code>&lt;a&gt;</code></p>
+            <ul>
+            <li>&lt;a&gt;</li>
+            </ul>
+            <div class="scroll">
+            <table class="numbers">
+            <thead><tr><th class="text">&lt;a&gt;</th><th>lag</th></tr></thead>
+            <tbody>
+            <tr><th>&lt;a&gt;</th><td>7</td></tr>
+            <tr><th><code>b</code></th><td>1,200</td></tr>
+            </tbody>
+            </table>
+            </div>
+            <svg/>
+            <details><summary>&lt;a&gt;</summary>
+            <pre>&lt;a&gt;
+            end</pre></details>
+            </section>
+        "#]]
+        .assert_eq(&sample("<a>").to_html());
+    }
+
+    #[test]
+    fn text_has_the_same_content_without_markup() {
+        expect_test::expect![[r#"
+            <a>
+              <a> (<a>)
+
+              topic <a>
+
+              - <a>
+
+              <a>    lag
+              <a>      7
+              b    1,200
+
+              <a>
+              <a>
+              end
+        "#]]
+        .assert_eq(&sample("<a>").to_text());
+    }
+
+    #[test]
+    fn a_section_without_blocks_is_not_shown() {
+        let section = Section::new("lag", "Lag", Vec::new());
+        assert_eq!(section.to_html(), "");
+        assert_eq!(section.to_text(), "");
+    }
+}
