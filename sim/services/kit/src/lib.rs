@@ -1,1 +1,3 @@
 //! The parts that services share.
+
+pub mod wait;
