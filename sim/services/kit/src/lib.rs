@@ -1,3 +1,5 @@
 //! The parts that services share.
 
+pub mod http;
+pub mod log;
 pub mod wait;

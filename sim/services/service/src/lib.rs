@@ -11,7 +11,6 @@
 
 mod deployment;
 mod exporter;
-pub mod http;
 mod member;
 mod process;
 mod scenario;

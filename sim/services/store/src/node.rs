@@ -7,10 +7,10 @@
 //! | `DELETE /KEY` | removes the object, if it exists |
 
 use bytes::Bytes;
+use trial_kit::http::Target;
 use trial_node::{
     ConnId, Disk, DiskError, FileId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time, path_in,
 };
-use trial_service::http::Target;
 use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 

@@ -1,56 +1,65 @@
-//! Writes records to a worker's topics, plainly or in transactions.
+//! Writes records to a service's topics, plainly or in transactions.
 
 use std::collections::VecDeque;
 
-use trial_client::network::{NetworkConfig, TopicSlot};
-use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, ProducerTransactionState, SendError};
-use trial_node::{ConnId, Input, Io, Now, OpenError, Span, Time};
+use trial_client::network::{Holdup, TopicSlot};
+use trial_client::producer::{Producer, ProducerRecord, ProducerTransactionState, SendError};
+use trial_node::{ConnId, Input, Io, Now, Offset, Time};
 use trial_sorted::SortedMap;
-use trial_wire::{ErrorCode, StrBytes, TopicName};
+use trial_wire::{ErrorCode, TopicName};
 
-use super::Entry;
-use crate::WorkerConfig;
+use super::Partitions;
+
+/// A record to write.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The key, by which the topic is compacted.
+    pub key: String,
+    /// The value, or `None` for a tombstone.
+    pub value: Option<String>,
+}
+
+impl Entry {
+    /// Makes a record that sets `key`.
+    pub fn new(key: String, value: impl ToString) -> Entry {
+        Entry { key, value: Some(value.to_string()) }
+    }
+
+    /// Makes a record that deletes `key`.
+    pub fn tombstone(key: String) -> Entry {
+        Entry { key, value: None }
+    }
+}
 
 /// Names a write of one or more records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct WriteId(pub u64);
+pub struct WriteId(pub u64);
 
-pub(crate) type WriteResult = (WriteId, Result<(), ErrorCode>);
+/// The end of a write, with the offset of the record that was acknowledged last, or [`Offset::UNKNOWN`].
+pub type WriteResult = (WriteId, Result<Offset, ErrorCode>);
 
 /// A producer that takes records at any time, and reports on each write as a whole.
 #[derive(Clone, Debug)]
-pub(crate) struct Writer {
+pub struct LogWriter {
     producer: Producer,
+    partitions: Partitions,
     unsent: VecDeque<(WriteId, TopicSlot, Entry)>,
-    /// The number of unacknowledged records of each write.
-    open: SortedMap<WriteId, usize>,
+    open: SortedMap<WriteId, OpenWrite>,
 }
 
-impl Writer {
-    /// Makes a writer that retries for ever, one request at a time, so that records keep their order.
-    pub fn plain(worker: &WorkerConfig) -> Result<Writer, OpenError> {
-        let delivery_timeout = Span::from_millis(i32::MAX as u64);
-        Writer::new(
-            worker,
-            ProducerConfig { idempotence: false, delivery_timeout, ..ProducerConfig::default() },
-        )
-    }
+#[derive(Clone, Debug)]
+struct OpenWrite {
+    unacknowledged: usize,
+    last_offset: Offset,
+}
 
-    /// Makes a writer that fences all earlier producers with this id.
-    pub fn transactional(worker: &WorkerConfig, id: String) -> Result<Writer, OpenError> {
-        let transactional_id = Some(StrBytes::from_string(id));
-        let mut writer =
-            Writer::new(worker, ProducerConfig { transactional_id, ..ProducerConfig::default() })?;
-        writer.producer.init_transactions();
-        Ok(writer)
-    }
-
-    fn new(worker: &WorkerConfig, config: ProducerConfig) -> Result<Writer, OpenError> {
-        let network = NetworkConfig { max_in_flight: 1, ..worker.network()? };
-        let config = ProducerConfig { network, linger: Span::ZERO, ..config };
-        let bootstrap = worker.tasks.environment.cluster.bootstrap.clone();
-        let producer = Producer::new(config, worker.client_id("writer"), bootstrap)?;
-        Ok(Writer { producer, unsent: VecDeque::new(), open: SortedMap::new() })
+impl LogWriter {
+    /// Makes a writer. A transactional producer first fences all earlier producers with its id.
+    pub fn new(mut producer: Producer, partitions: Partitions) -> LogWriter {
+        if producer.transaction_state().is_some() {
+            producer.init_transactions();
+        }
+        LogWriter { producer, partitions, unsent: VecDeque::new(), open: SortedMap::new() }
     }
 
     /// Returns true once a transactional writer has fenced its predecessors, unless it is in a transaction.
@@ -69,20 +78,34 @@ impl Writer {
         }
     }
 
+    pub(super) fn holdup(&self) -> Holdup {
+        self.producer.holdup()
+    }
+
+    /// Returns true if all writes have ended.
     pub fn is_idle(&self) -> bool {
         self.open.is_empty()
     }
 
+    /// Starts a write. No other open write may have this `id`.
     pub fn write(&mut self, id: WriteId, topic: &TopicName, entries: Vec<Entry>) {
         let topic = self.producer.topic(topic);
-        self.open.insert(id, entries.len());
+        self.open.insert(id, OpenWrite { unacknowledged: entries.len(), last_offset: Offset::UNKNOWN });
         self.unsent.extend(entries.into_iter().map(|entry| (id, topic, entry)));
     }
 
+    /// Ends a write without a result. Records that the producer has taken may still arrive.
+    pub(super) fn withdraw(&mut self, id: WriteId) {
+        self.unsent.retain(|(other, ..)| *other != id);
+        self.open.remove(&id);
+    }
+
+    /// Returns true if `conn` belongs to this writer.
     pub fn owns(&self, conn: ConnId) -> bool {
         self.producer.owns(conn)
     }
 
+    /// Takes an input of its own connections.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         self.producer.handle(now, input, io);
     }
@@ -107,10 +130,12 @@ impl Writer {
         if let Some(error) = self.failure() {
             self.fail_all(error, results);
         } else if state.is_none() || self.is_ready() {
-            results.extend(self.open.extract_if(.., |_, left| *left == 0).map(|(id, _)| (id, Ok(()))));
+            let done = self.open.extract_if(.., |_, write| write.unacknowledged == 0);
+            results.extend(done.map(|(id, write)| (id, Ok(write.last_offset))));
         }
     }
 
+    /// Returns the time at which [`LogWriter::poll`] must next be called.
     pub fn poll_timeout(&self) -> Option<Time> {
         self.producer.poll_timeout()
     }
@@ -127,7 +152,7 @@ impl Writer {
                 timestamp: now.wall_ms,
                 key: Some(entry.key.as_bytes()),
                 value: entry.value.as_ref().map(String::as_bytes),
-                partition: None,
+                partition: (self.partitions == Partitions::First).then_some(0),
                 headers: &[],
                 token: id.0,
             };
@@ -145,9 +170,12 @@ impl Writer {
 
     fn count_deliveries(&mut self, results: &mut Vec<WriteResult>) {
         for report in self.producer.deliveries() {
-            for id in report.tokens.iter().map(WriteId) {
+            for (place, id) in report.tokens.iter().map(WriteId).enumerate() {
                 match (report.outcome, self.open.get_mut(&id)) {
-                    (Ok(_), Some(left)) => *left -= 1,
+                    (Ok(base), Some(write)) => {
+                        write.unacknowledged -= 1;
+                        write.last_offset = if base == Offset::UNKNOWN { base } else { base + place as i64 };
+                    }
                     (Err(failure), Some(_)) => {
                         self.open.remove(&id);
                         results.push((id, Err(failure.error)));

@@ -2,10 +2,10 @@
 
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
+use trial_kit::http::{Target, without_byte_order_mark};
 use trial_node::{ConnId, Endpoint};
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_scenarios::{HttpService, Scenario};
-use trial_service::http::{Target, without_byte_order_mark};
 use trial_service::stream::{comes_in_pieces, goes_on};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::http::{HttpRequest, Method};
