@@ -1,7 +1,7 @@
 //! A request, taken apart.
 
 use serde::de::DeserializeOwned;
-use trial_service::http::{Target, without_byte_order_mark};
+use trial_kit::http::{Target, without_byte_order_mark};
 use trial_wire::http::HttpRequest;
 
 use super::ApiError;
@@ -14,11 +14,9 @@ pub(super) const ANY_CONTEXT: &str = ":*:";
 /// A request, and the state from which to answer it.
 pub(super) struct Call<'a> {
     pub state: &'a State,
-    /// The path of its route.
-    pub pattern: &'static str,
     /// The context of a path that starts with `/contexts/NAME`, or else the default one.
     pub context: String,
-    target: Target,
+    pub target: Target,
     body: &'a [u8],
 }
 
@@ -43,16 +41,12 @@ impl<'a> Call<'a> {
             target.segments.drain(..2);
         }
 
-        Call { state, pattern: "", context, target, body: &request.body }
-    }
-
-    pub fn fits(&self, pattern: &str) -> bool {
-        self.target.fits(pattern)
+        Call { state, context, target, body: &request.body }
     }
 
     /// Returns the segment in the place of `placeholder`, if the route has that.
     pub fn segment(&self, placeholder: &str) -> Option<&str> {
-        self.target.segment(self.pattern, placeholder)
+        self.target.segment(placeholder)
     }
 
     pub fn parameters(&self, name: &'static str) -> impl Iterator<Item = &str> {

@@ -1,7 +1,11 @@
 //! The errors of the API, with Confluent's codes.
 
 use serde::Serialize;
+use trial_client::errors;
 use trial_formats::SchemaError;
+use trial_kit::http::RouteError;
+use trial_kit::log::LogError;
+use trial_wire::ErrorCode;
 use trial_wire::http::StatusCode;
 
 use super::Outcome;
@@ -146,5 +150,24 @@ impl From<ApiError> for Outcome {
         let status = StatusCode::from_u16(if error_code > 999 { error_code / 100 } else { error_code });
         let body = ErrorBody { error_code, message: error.to_string() };
         Outcome::text(status.expect("a code starts with a status"), json(&body))
+    }
+}
+
+impl From<RouteError> for ApiError {
+    fn from(error: RouteError) -> ApiError {
+        match error {
+            RouteError::NotFound => ApiError::NoRoute,
+            RouteError::WrongMethod => ApiError::WrongMethod,
+        }
+    }
+}
+
+impl From<LogError> for ApiError {
+    fn from(error: LogError) -> ApiError {
+        match error {
+            LogError::Failed(ErrorCode::MessageTooLarge) => ApiError::TooLarge,
+            LogError::Failed(error) => ApiError::Store(errors::name(error)),
+            LogError::TimedOut => ApiError::Timeout,
+        }
     }
 }

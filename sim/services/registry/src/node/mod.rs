@@ -5,12 +5,12 @@
 
 mod election;
 mod repairs;
-mod store;
 mod writes;
 
 use trial_client::network::NetworkConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
+use trial_kit::log::{LogConfig, TopicLog};
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time,
 };
@@ -19,10 +19,13 @@ use trial_wire::StrBytes;
 use trial_workloads::conn_of;
 
 pub(crate) use self::election::{Election, Leader};
-pub(crate) use self::store::Store;
-use self::writes::Writes;
+use self::repairs::Repairs;
+use self::writes::{Writes, entry};
+use crate::TOPIC;
 use crate::api::{self, ApiError, Outcome, Registration};
+use crate::record::Record;
 use crate::settings::Level;
+use crate::state::State;
 
 /// The time that a stopping instance waits to leave its group.
 const LEAVE_MAX: Span = Span::from_secs(5);
@@ -69,11 +72,14 @@ pub(crate) enum Event {
 #[derive(Clone)]
 pub(crate) struct Instance {
     pub host: String,
-    pub store: Store,
+    /// Changes only by replaying the log.
+    pub state: State,
+    pub log: TopicLog,
     pub election: Election,
     /// The events of the last step.
     pub events: Vec<Event>,
     writes: Writes,
+    repairs: Repairs,
     halt_at: Option<Time>,
 }
 
@@ -81,8 +87,16 @@ impl Node for Instance {
     type Config = InstanceConfig;
 
     fn open(config: InstanceConfig, _: &mut Io<'_>, now: Now) -> Result<Instance, OpenError> {
+        let log = LogConfig {
+            creates_topic: config.replication_factor.is_some(),
+            timeout: config.store_timeout,
+            end_marker: Some(entry(&Record::Noop)),
+            ..LogConfig::compacted(TOPIC, config.replication_factor.unwrap_or(-1))
+        };
         Ok(Instance {
-            store: Store::new(&config)?,
+            state: State::new(config.level),
+            log: TopicLog::new(log, &config.host, &config.bootstrap, config.network()?)?,
+            repairs: Repairs::default(),
             election: Election::new(&config)?,
             events: Vec::new(),
             writes: Writes::new(now.mono),
@@ -97,17 +111,21 @@ impl Node for Instance {
         self.take(now, input, io);
 
         // As in Confluent's registry, an instance joins only once it has read the topic.
-        if self.store.is_loaded() {
+        if self.log.is_loaded() {
             self.election.poll(now, io);
         }
         if self.is_leader() && !was_leader {
-            self.store.doubt();
+            self.writes.is_in_doubt = true;
             self.events.push(Event::BecameLeader);
         }
 
-        self.store.read(now, io);
+        self.log.replay(now, io, &mut |record| {
+            if let Some(record) = record.key.and_then(|key| Record::decode(key, record.value)) {
+                self.repairs.replay(&mut self.state, record);
+            }
+        });
         self.advance_writes(now, io);
-        self.store.poll(now, io);
+        self.log.poll(now, io);
 
         if self.halt_at.is_some_and(|at| at <= now.mono || self.election.member.has_left()) {
             io.halt(HaltReason::Shutdown);
@@ -115,8 +133,8 @@ impl Node for Instance {
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        let election = self.election.member.poll_timeout().filter(|_| self.store.is_loaded());
-        timeout::first([self.store.poll_timeout(), election, self.writes.poll_timeout(), self.halt_at])
+        let election = self.election.member.poll_timeout().filter(|_| self.log.is_loaded());
+        timeout::first([self.log.poll_timeout(), election, self.writes.poll_timeout(), self.halt_at])
     }
 }
 
@@ -132,8 +150,8 @@ impl Instance {
                 self.election.leave();
             }
             (_, Input::HttpRequest { conn, request }) => {
-                let is_in_turn = self.store.is_loaded() && !self.writes.has_request_of(conn);
-                match is_in_turn.then(|| api::answer(&self.store.state, &request)).flatten() {
+                let is_in_turn = self.log.is_loaded() && !self.writes.has_request_of(conn);
+                match is_in_turn.then(|| api::answer(&self.state, &request)).flatten() {
                     Some(outcome) => self.respond(conn, outcome, io),
                     None if self.writes.is_full() && !self.writes.has_request_of(conn) => {
                         self.respond(conn, ApiError::Busy.into(), io);
@@ -143,11 +161,14 @@ impl Instance {
             }
             // A Kafka client has the wrong port.
             (_, Input::Request { conn, .. }) => io.close(conn),
-            (Some(conn), input) if self.store.owns(conn) => self.store.handle(now, conn, input, io),
+            (Some(conn), input) if self.log.owns(conn) => self.log.handle(now, input, io),
             (Some(conn), input) if self.election.member.owns(conn) => {
                 self.election.member.handle(now, input, io)
             }
-            (_, input) => self.follow_forwarding(input, io),
+            (Some(conn), input) if self.writes.is_forwarding_on(conn) => {
+                self.follow_forwarding(now, input, io)
+            }
+            _ => {}
         }
     }
 

@@ -1,7 +1,10 @@
 //! The queue of requests that an instance cannot answer at once. It has one in progress, as under Confluent's lock.
 
 use std::collections::VecDeque;
+use std::task::Poll;
 
+use trial_kit::http::Exchange;
+use trial_kit::log::{Entry, Ticket};
 use trial_node::{ConnId, Endpoint, Input, Io, Now, Span, Time};
 use trial_wire::http::HttpRequest;
 
@@ -21,6 +24,8 @@ pub(super) struct Writes {
     /// The first is in progress.
     queue: VecDeque<(ConnId, HttpRequest)>,
     stage: Stage,
+    /// True if the topic may have records that the state lacks, by an earlier leader or a failed write.
+    pub is_in_doubt: bool,
     /// `None` once the start is over.
     patient_until: Option<Time>,
 }
@@ -28,21 +33,25 @@ pub(super) struct Writes {
 #[derive(Clone, Debug)]
 enum Stage {
     Idle,
-    /// The store makes sure that it has read everything, before the first request is decided.
-    CatchingUp,
-    Writing(Box<Outcome>),
-    /// The store undoes records that were dropped. No request waits for the result.
-    Repairing,
+    /// The log makes sure that it has read everything, before the first request is decided.
+    CatchingUp(Ticket),
+    Writing(Ticket, Box<Outcome>),
+    /// The log undoes records that were dropped. No request waits for the result.
+    Repairing(Ticket),
     Forwarding {
-        conn: ConnId,
+        exchange: Box<Exchange>,
         to: Endpoint,
-        deadline: Time,
     },
 }
 
 impl Writes {
     pub fn new(now: Time) -> Writes {
-        Writes { queue: VecDeque::new(), stage: Stage::Idle, patient_until: Some(now + START_TIMEOUT) }
+        Writes {
+            queue: VecDeque::new(),
+            stage: Stage::Idle,
+            is_in_doubt: true,
+            patient_until: Some(now + START_TIMEOUT),
+        }
     }
 
     pub fn push(&mut self, conn: ConnId, request: HttpRequest) {
@@ -58,9 +67,13 @@ impl Writes {
         self.queue.iter().any(|(waiting, _)| *waiting == conn)
     }
 
+    pub fn is_forwarding_on(&self, conn: ConnId) -> bool {
+        matches!(&self.stage, Stage::Forwarding { exchange, .. } if exchange.conn == conn)
+    }
+
     pub fn poll_timeout(&self) -> Option<Time> {
-        match self.stage {
-            Stage::Forwarding { deadline, .. } => Some(deadline),
+        match &self.stage {
+            Stage::Forwarding { exchange, .. } => Some(exchange.deadline),
             _ => self.patient_until,
         }
     }
@@ -72,7 +85,7 @@ impl Instance {
         let has_started = self.election.has_elected;
         self.writes.patient_until.take_if(|until| has_started || *until <= now.mono);
         if !self.is_leader() {
-            self.store.repairs.clear();
+            self.repairs.clear();
         }
 
         while self.advance_write(now, io) {}
@@ -80,21 +93,23 @@ impl Instance {
 
     /// Returns false if it has to wait.
     fn advance_write(&mut self, now: Now, io: &mut Io<'_>) -> bool {
-        match self.writes.stage {
+        let ticket = match &self.writes.stage {
             Stage::Idle => return self.begin(now, io),
-            Stage::Forwarding { deadline, .. } if deadline > now.mono => return false,
-            Stage::Forwarding { conn, .. } => {
-                io.close(conn);
-                self.fail_forwarding(io);
-                return true;
+            Stage::Forwarding { .. } => {
+                self.follow_forwarding(now, Input::Timeout, io);
+                return matches!(self.writes.stage, Stage::Idle);
             }
-            Stage::CatchingUp | Stage::Writing(_) | Stage::Repairing => {}
-        }
+            Stage::CatchingUp(ticket) | Stage::Writing(ticket, _) | Stage::Repairing(ticket) => *ticket,
+        };
+        let Poll::Ready(written) = self.log.outcome(ticket) else { return false };
 
-        let Some(written) = self.store.advance(now, io) else { return false };
+        self.writes.is_in_doubt |= written.is_err();
         match (std::mem::replace(&mut self.writes.stage, Stage::Idle), written) {
-            (Stage::Writing(outcome), Ok(())) => self.finish(*outcome, io),
-            (Stage::Writing(_) | Stage::CatchingUp, Err(error)) => self.finish(error.into(), io),
+            (Stage::CatchingUp(_), Ok(())) => self.writes.is_in_doubt = false,
+            (Stage::Writing(_, outcome), Ok(())) => self.finish(*outcome, io),
+            (Stage::Writing(..) | Stage::CatchingUp(_), Err(error)) => {
+                self.finish(ApiError::from(error).into(), io)
+            }
             _ => {}
         }
         true
@@ -102,16 +117,15 @@ impl Instance {
 
     /// Starts on the first request. Returns false if there is none, or it has to wait.
     fn begin(&mut self, now: Now, io: &mut Io<'_>) -> bool {
-        let repairs = self.store.repairs.take(&self.store.state);
+        let repairs = self.repairs.take(&self.state);
         if !repairs.is_empty() {
-            self.store.write(now, repairs);
-            self.writes.stage = Stage::Repairing;
+            self.writes.stage = Stage::Repairing(self.write(now, &repairs, io));
             return true;
         }
 
         let Some((_, request)) = self.writes.queue.front() else { return false };
-        if self.store.is_loaded()
-            && let Some(outcome) = api::answer(&self.store.state, request)
+        if self.log.is_loaded()
+            && let Some(outcome) = api::answer(&self.state, request)
         {
             self.finish(outcome, io);
             return true;
@@ -121,28 +135,31 @@ impl Instance {
             Leader::Unknown if self.writes.patient_until.is_some() => return false,
             Leader::Unknown => self.finish(ApiError::NoLeader.into(), io),
             Leader::Other(to) => {
-                let conn = io.connect(to.clone());
-                self.writes.stage =
-                    Stage::Forwarding { conn, to: to.clone(), deadline: now.mono + FORWARD_TIMEOUT };
+                let exchange = Exchange::start(to.clone(), request.clone(), now.mono + FORWARD_TIMEOUT, io);
+                self.writes.stage = Stage::Forwarding { exchange: Box::new(exchange), to: to.clone() };
             }
-            Leader::This if self.store.is_in_doubt() => {
-                self.store.write(now, vec![Record::Noop]);
-                self.writes.stage = Stage::CatchingUp;
+            Leader::This if self.writes.is_in_doubt => {
+                self.writes.stage = Stage::CatchingUp(self.write(now, &[Record::Noop], io));
             }
             Leader::This => {
-                let mut outcome = api::decide(&self.store.state, request);
+                let outcome = api::decide(&self.state, request);
                 self.note_released(&outcome.records);
-                self.store.write(now, std::mem::take(&mut outcome.records));
-                self.writes.stage = Stage::Writing(Box::new(outcome));
+                self.writes.stage = Stage::Writing(self.write(now, &outcome.records, io), Box::new(outcome));
             }
         }
         true
     }
 
+    fn write(&mut self, now: Now, records: &[Record], io: &mut Io<'_>) -> Ticket {
+        let ticket = self.log.write(records.iter().map(entry).collect());
+        self.log.advance(now, io);
+        ticket
+    }
+
     fn note_released(&mut self, records: &[Record]) {
         for record in records {
             if let Record::Schema(key, new) = record
-                && let Some(old) = self.store.state.version(key)
+                && let Some(old) = self.state.version(key)
                 && new.as_ref().is_none_or(|new| new.id != old.id)
             {
                 self.events.push(Event::Released(Registration {
@@ -154,24 +171,13 @@ impl Instance {
         }
     }
 
-    /// Handles an input if it belongs to the connection to the leader.
-    pub(super) fn follow_forwarding(&mut self, input: Input, io: &mut Io<'_>) {
-        let Stage::Forwarding { conn: own, .. } = self.writes.stage else { return };
-        match input {
-            Input::Connected { conn } if conn == own => io.http_request(conn, self.writes.queue[0].1.clone()),
-            Input::HttpResponse { conn, response } if conn == own => {
-                io.close(conn);
-                let client = self.next_in_queue();
-                io.http_respond(client, *response);
-            }
-            Input::Closed { conn, .. } if conn == own => self.fail_forwarding(io),
-            _ => {}
-        }
-    }
-
-    fn fail_forwarding(&mut self, io: &mut Io<'_>) {
-        if let Stage::Forwarding { to, .. } = &self.writes.stage {
-            self.finish(ApiError::Forwarding(to.to_string()).into(), io);
+    /// Takes an input of the connection to the leader, or a timeout.
+    pub(super) fn follow_forwarding(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
+        let Stage::Forwarding { exchange, to } = &mut self.writes.stage else { return };
+        let Some(result) = exchange.handle(now.mono, input, io) else { return };
+        match result.map_err(|_| ApiError::Forwarding(to.to_string())) {
+            Ok(response) => io.http_respond(self.next_in_queue(), response),
+            Err(error) => self.finish(error.into(), io),
         }
     }
 
@@ -185,4 +191,9 @@ impl Instance {
         self.writes.stage = Stage::Idle;
         self.writes.queue.pop_front().expect("a request is in progress").0
     }
+}
+
+pub(super) fn entry(record: &Record) -> Entry {
+    let (key, value) = record.encode();
+    Entry { key, value }
 }

@@ -71,7 +71,7 @@ impl Promises {
             latest.rival = Some((instance.host.clone(), at));
         }
 
-        let state = &instance.store.state;
+        let state = &instance.state;
         let stored = state.version(&registration.key).filter(|stored| stored.guid == registration.guid);
         let new = Promise {
             registration: registration.clone(),
@@ -105,7 +105,7 @@ impl Promises {
     pub fn lost(&self, instance: &Instance) -> Option<Finding> {
         let is_lost = |promise: &&Promise| {
             let Registration { key, id, guid } = &promise.registration;
-            instance.store.state.version(key).is_none_or(|found| found.id != *id || found.guid != *guid)
+            instance.state.version(key).is_none_or(|found| found.id != *id || found.guid != *guid)
         };
         let lost = Vec::from_iter(self.all().filter(is_lost));
         let first = lost.iter().min_by_key(|promise| promise.at)?;

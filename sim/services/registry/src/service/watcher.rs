@@ -91,15 +91,15 @@ impl Watcher for RegistryWatcher {
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
         let end = run.log_ends().get(&TopicPartition::new(TOPIC, 0)).map(|ends| ends.high_watermark);
-        let instances = healthy_instances(run).filter_map(|Instance { host, store, election, .. }| {
-            if !store.is_loaded() {
+        let instances = healthy_instances(run).filter_map(|Instance { host, log, election, .. }| {
+            if !log.is_loaded() {
                 let summary = format!("{host} is still loading {TOPIC}");
-                Some(Pending::new(Symptom::ServiceStarting, summary).remarking(store.holdup()))
+                Some(Pending::new(Symptom::ServiceStarting, summary).remarking(log.holdup()))
             } else if !election.member.is_stable() {
                 let summary = format!("{host} is still electing a leader");
                 Some(Pending::new(Symptom::ServiceRebalancing, summary).remarking(election.member.holdup()))
             } else {
-                (store.position() < end)
+                (log.position() < end)
                     .then(|| Pending::new(Symptom::ServiceBehind, format!("{host} is behind in {TOPIC}")))
             }
         });
@@ -158,7 +158,7 @@ fn healthy_instances(run: &dyn RunView) -> impl Iterator<Item = &Instance> {
 }
 
 fn has(instance: &Instance, id: u32) -> bool {
-    instance.store.state.with_id(DEFAULT_CONTEXT, id.cast_signed()).is_some()
+    instance.state.with_id(DEFAULT_CONTEXT, id.cast_signed()).is_some()
 }
 
 /// Lists the schemas that consumers are asking for, each with the consumer's host.
