@@ -3,6 +3,7 @@
 use trial_client::admin::Admin;
 use trial_client::consumer::Consumer;
 use trial_client::producer::Producer;
+use trial_client::properties::{ClientKind, unobeyed};
 use trial_connector::{Cluster, ConnectError, Environment, Properties, Settings, TaskId};
 
 use super::config::Setup;
@@ -34,8 +35,9 @@ impl ClientProperties {
     pub fn read(settings: &mut Settings<'_>, infix: &str) -> ClientProperties {
         let mut of = |client: &str| {
             let own = settings.all_within(&format!("{client}.{infix}"));
-            let mut interceptors = own.get("interceptor.classes").into_iter().flat_map(|it| it.split(','));
-            if interceptors.any(|class| !class.trim().is_empty() && !class.contains(".monitoring.")) {
+            // The rule for interceptors is the same for every kind of client.
+            let classes = own.get("interceptor.classes");
+            if classes.and_then(|it| unobeyed(ClientKind::Producer, "interceptor.classes", it)).is_some() {
                 settings.caveat(
                     &format!("{client}.{infix}interceptor.classes"),
                     "is ignored, but an interceptor can change or drop records",
