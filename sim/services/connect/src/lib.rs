@@ -5,7 +5,6 @@
 
 mod api;
 mod config;
-mod exchange;
 mod files;
 mod generator;
 mod group;

@@ -3,7 +3,7 @@
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use trial_connector::{Properties, TaskId};
-use trial_service::http::{self, Target, without_byte_order_mark};
+use trial_kit::http::{self, Target, without_byte_order_mark};
 use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode, header};
 
 use super::ApiError;
@@ -27,17 +27,15 @@ pub(super) type Sequel = fn(&Call, &Herder, Reply) -> Outcome;
 pub(super) struct Call {
     pub http: HttpRequest,
     pub target: Target,
-    /// The path of its route, in which `{name}` takes any segment.
-    pub pattern: &'static str,
 }
 
 impl Call {
     pub fn new(http: HttpRequest) -> Call {
-        Call { target: Target::new(&http.target), http, pattern: "" }
+        Call { target: Target::new(&http.target), http }
     }
 
     pub fn method(&self) -> &Method {
-        if self.http.method == Method::HEAD { &Method::GET } else { &self.http.method }
+        http::head_as_get(&self.http.method)
     }
 
     pub fn is_health_check(&self) -> bool {
@@ -46,12 +44,12 @@ impl Call {
 
     /// Returns the connector or plugin of the path.
     pub fn name(&self) -> &str {
-        self.target.segment(self.pattern, "{name}").unwrap_or_default()
+        self.target.segment("{name}").unwrap_or_default()
     }
 
     /// Returns the task of the path. As in Java's server, a word in place of its number is a wrong path.
     pub fn task(&self) -> Result<TaskId, ApiError> {
-        let task = self.target.segment(self.pattern, "{task}").and_then(|text| text.parse().ok());
+        let task = self.target.segment("{task}").and_then(|text| text.parse().ok());
         Ok(TaskId { connector: self.name().to_owned(), task: task.ok_or(ApiError::NoRoute)? })
     }
 

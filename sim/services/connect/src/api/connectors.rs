@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 use trial_connector::{ConnectorType, Properties};
-use trial_service::http::encode;
+use trial_kit::http::encode;
 use trial_wire::http::{StatusCode, header};
 
 use super::call::{Action, Call, Outcome, json_response, ok, patched};

@@ -1,10 +1,10 @@
 //! The API's errors, with Kafka's statuses.
 
 use serde_json::json;
+use trial_kit::http::{ExchangeError, RouteError};
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use super::call::json_response;
-use crate::exchange::ExchangeError;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum ApiError {
@@ -50,5 +50,14 @@ impl From<ApiError> for HttpResponse {
             ApiError::Busy => StatusCode::SERVICE_UNAVAILABLE,
         };
         json_response(status, &json!({ "error_code": status.as_u16(), "message": error.to_string() }))
+    }
+}
+
+impl From<RouteError> for ApiError {
+    fn from(error: RouteError) -> ApiError {
+        match error {
+            RouteError::NotFound => ApiError::NoRoute,
+            RouteError::WrongMethod => ApiError::WrongMethod,
+        }
     }
 }

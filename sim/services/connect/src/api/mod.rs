@@ -14,6 +14,7 @@ mod status;
 
 use std::collections::VecDeque;
 
+use trial_kit::http::Exchange;
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_wire::http::{HttpRequest, HttpResponse, Method};
 use trial_workloads::conn_of;
@@ -21,7 +22,6 @@ use trial_workloads::conn_of;
 use self::call::{Action, Call, Outcome, Sequel};
 use self::error::ApiError;
 use self::peers::LeaderCalls;
-use crate::exchange::Exchange;
 use crate::{Herder, HerderError, Reply, Ticket};
 
 /// The release of Kafka whose API this is. It is also the version of every plugin.

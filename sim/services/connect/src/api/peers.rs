@@ -1,14 +1,13 @@
 //! The traffic between workers: forwarded requests, task configs and fencing.
 
 use serde_json::{Value, json};
+use trial_kit::http::{Exchange, ExchangeError, encode};
 use trial_node::{Endpoint, Input, Io, Now, Time};
-use trial_service::http::encode;
 use trial_wire::http::{HeaderName, HeaderValue, HttpRequest, HttpResponse, Method};
 use trial_workloads::conn_of;
 
 use super::call::{Call, Outcome, carry_out};
 use super::{ApiError, TIMEOUT};
-use crate::exchange::{Exchange, ExchangeError};
 use crate::{Herder, LeaderCall, Request, Ticket};
 
 /// The field with which Kafka's workers sign their calls (KIP-507). No real client can send it, because the server's

@@ -1,7 +1,9 @@
 //! The routes, and the state that a worker must be in to handle each.
 
-use trial_wire::http::Method;
+use trial_kit::http::{Route, head_as_get};
+use trial_kit::routes;
 
+use self::Needs::{Lead, Nothing, Start, Turn};
 use super::call::{Action, Call, Outcome, accept, carry_out};
 use super::{ApiError, connectors, offsets, peers, plugins, status};
 use crate::store::TargetState;
@@ -24,59 +26,49 @@ enum Needs {
     Lead,
 }
 
-/// A method, a path in which `{name}` takes any segment, and the code behind them.
-struct Route(Method, &'static str, Needs, Handler);
+static ROUTES: &[Route<(Needs, Handler)>] = routes! {
+    GET "" => (Start, status::root),
+    GET "health" => (Turn, status::healthy),
 
-macro_rules! routes {
-    ($($method:ident $path:literal $needs:ident => $handler:expr,)*) => {
-        &[$(Route(Method::$method, $path, Needs::$needs, $handler),)*]
-    };
-}
+    GET "connectors" => (Start, connectors::list),
+    POST "connectors" => (Nothing, connectors::create),
+    GET "connectors/{name}" => (Turn, connectors::get),
+    DELETE "connectors/{name}" => (Nothing, |call, _| carry_out(Request::Delete(call.name().to_owned()))),
+    GET "connectors/{name}/config" => (Turn, connectors::config),
+    PUT "connectors/{name}/config" => (Nothing, connectors::put_config),
+    PATCH "connectors/{name}/config" => (Lead, connectors::patch_config),
+    GET "connectors/{name}/tasks" => (Turn, connectors::tasks),
 
-static ROUTES: &[Route] = routes! {
-    GET "" Start => status::root,
-    GET "health" Turn => status::healthy,
+    GET "connectors/{name}/status" => (Start, status::of_connector),
+    PUT "connectors/{name}/pause" => (Nothing, |call, _| accept(target_state(call, TargetState::Paused))),
+    PUT "connectors/{name}/resume" => (Nothing, |call, _| accept(target_state(call, TargetState::Started))),
+    PUT "connectors/{name}/stop" => (Nothing, |call, _| carry_out(target_state(call, TargetState::Stopped))),
+    POST "connectors/{name}/restart" => (Nothing, status::restart),
+    GET "connectors/{name}/tasks/{task}/status" => (Start, status::of_task),
+    POST "connectors/{name}/tasks/{task}/restart" => (Nothing, |call, _| carry_out(Request::RestartTask(call.task()?))),
+    GET "connectors/{name}/topics" => (Start, status::topics),
+    PUT "connectors/{name}/topics/reset" => (Nothing, status::reset_topics),
 
-    GET "connectors" Start => connectors::list,
-    POST "connectors" Nothing => connectors::create,
-    GET "connectors/{name}" Turn => connectors::get,
-    DELETE "connectors/{name}" Nothing => |call, _| carry_out(Request::Delete(call.name().to_owned())),
-    GET "connectors/{name}/config" Turn => connectors::config,
-    PUT "connectors/{name}/config" Nothing => connectors::put_config,
-    PATCH "connectors/{name}/config" Lead => connectors::patch_config,
-    GET "connectors/{name}/tasks" Turn => connectors::tasks,
+    GET "connectors/{name}/offsets" => (Nothing, offsets::get),
+    PATCH "connectors/{name}/offsets" => (Lead, offsets::alter),
+    DELETE "connectors/{name}/offsets" => (Nothing, offsets::reset),
 
-    GET "connectors/{name}/status" Start => status::of_connector,
-    PUT "connectors/{name}/pause" Nothing => |call, _| accept(target_state(call, TargetState::Paused)),
-    PUT "connectors/{name}/resume" Nothing => |call, _| accept(target_state(call, TargetState::Started)),
-    PUT "connectors/{name}/stop" Nothing => |call, _| carry_out(target_state(call, TargetState::Stopped)),
-    POST "connectors/{name}/restart" Nothing => status::restart,
-    GET "connectors/{name}/tasks/{task}/status" Start => status::of_task,
-    POST "connectors/{name}/tasks/{task}/restart" Nothing => |call, _| carry_out(Request::RestartTask(call.task()?)),
-    GET "connectors/{name}/topics" Start => status::topics,
-    PUT "connectors/{name}/topics/reset" Nothing => status::reset_topics,
+    GET "connector-plugins" => (Nothing, plugins::list),
+    GET "connector-plugins/{name}/config" => (Nothing, plugins::definitions),
+    PUT "connector-plugins/{name}/config/validate" => (Nothing, plugins::validate),
 
-    GET "connectors/{name}/offsets" Nothing => offsets::get,
-    PATCH "connectors/{name}/offsets" Lead => offsets::alter,
-    DELETE "connectors/{name}/offsets" Nothing => offsets::reset,
-
-    GET "connector-plugins" Nothing => plugins::list,
-    GET "connector-plugins/{name}/config" Nothing => plugins::definitions,
-    PUT "connector-plugins/{name}/config/validate" Nothing => plugins::validate,
-
-    POST "connectors/{name}/tasks" Nothing => peers::put_task_configs,
-    PUT "connectors/{name}/fence" Nothing => peers::fence,
+    POST "connectors/{name}/tasks" => (Nothing, peers::put_task_configs),
+    PUT "connectors/{name}/fence" => (Nothing, peers::fence),
 };
 
 /// Takes the first step of a request, and tells it its route.
 pub(super) fn begin(call: &mut Call, herder: &Herder) -> Outcome {
-    let Route(_, pattern, needs, handler) = route(call)?;
-    call.pattern = pattern;
+    let (needs, handler) = call.target.route(head_as_get(&call.http.method), ROUTES)?;
     check_length(call.name())?;
 
     match needs {
-        Needs::Nothing => handler(call, herder),
-        Needs::Start if herder.is_ready() => handler(call, herder),
+        Nothing => handler(call, herder),
+        Start if herder.is_ready() => handler(call, herder),
         _ => Ok(Action::Submit(Request::Ping, |call, herder, _| resume(call, herder))),
     }
 }
@@ -89,17 +81,11 @@ pub(super) fn check_length(name: &str) -> Result<(), ApiError> {
 }
 
 fn resume(call: &Call, herder: &Herder) -> Outcome {
-    let Route(_, _, needs, handler) = route(call)?;
+    let (needs, handler) = call.target.clone().route(call.method(), ROUTES)?;
     match herder.leader_url() {
-        Some(url) if *needs == Needs::Lead && !herder.is_leader() => Ok(Action::Forward(url.to_owned())),
+        Some(url) if *needs == Lead && !herder.is_leader() => Ok(Action::Forward(url.to_owned())),
         _ => handler(call, herder),
     }
-}
-
-fn route(call: &Call) -> Result<&'static Route, ApiError> {
-    let mut routes = ROUTES.iter().filter(|Route(_, pattern, ..)| call.target.fits(pattern)).peekable();
-    routes.peek().ok_or(ApiError::NoRoute)?;
-    routes.find(|Route(method, ..)| method == call.method()).ok_or(ApiError::WrongMethod)
 }
 
 fn target_state(call: &Call, state: TargetState) -> Request {

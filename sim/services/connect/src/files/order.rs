@@ -7,11 +7,11 @@ use bytes::Bytes;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use trial_connector::ConnectError;
+use trial_kit::http::Exchange;
 use trial_node::{Input, Io, Now, Span};
 use trial_wire::http::{HttpRequest, Method};
 
 use super::File;
-use crate::exchange::Exchange;
 
 /// The most bytes of one read.
 pub const READ_MAX: usize = 256 << 10;

@@ -1,11 +1,12 @@
 //! Decides what each request writes, and which worker has to carry it out.
 
 use trial_connector::{ConnectorType, Properties, TaskId};
+use trial_kit::log::Entry;
 use trial_node::{Io, Now};
 
 use super::operations::{Outcome, Progress, Wait};
 use super::{Herder, HerderError, Reply, Request};
-use crate::store::{Entry, Job, Log, RestartScope, StoredConnector, TargetState, Writer};
+use crate::store::{Job, Log, RestartScope, StoredConnector, TargetState, entry, fencing_writer};
 use crate::task;
 
 pub(super) const NOT_FOUND: &str = "Connector {} not found";
@@ -27,12 +28,12 @@ impl Herder {
             Request::RestartTask(id) => self.restart_here(&Job::Task(id.clone())),
             Request::SetTargetState(name, state @ (TargetState::Started | TargetState::Paused)) => {
                 self.stored(name, "Unknown connector {}")?;
-                let write = self.stores.write(Log::Configs, vec![Entry::target_state(name, *state)]);
+                let write = self.stores.write(Log::Configs, vec![entry::target_state(name, *state)]);
                 Ok(Wait::Write(Log::Configs, write, Some(Reply::Done)))
             }
             Request::ResetTopics(name) => {
                 let topics = self.statuses().topics.get(name).into_iter().flatten();
-                let entries = topics.map(|topic| Entry::forgotten_topic(topic, name)).collect();
+                let entries = topics.map(|topic| entry::forgotten_topic(topic, name)).collect();
                 Ok(Wait::Write(Log::Statuses, self.stores.write(Log::Statuses, entries), Some(Reply::Done)))
             }
 
@@ -51,22 +52,22 @@ impl Herder {
                 if exists && !allow_replace {
                     return Err(HerderError::Conflict(format!("Connector {name} already exists")));
                 }
-                let state = initial_state.map(|state| Entry::target_state(name, state));
-                let entries = state.into_iter().chain([Entry::connector(name, config)]).collect();
+                let state = initial_state.map(|state| entry::target_state(name, state));
+                let entries = state.into_iter().chain([entry::connector(name, config)]).collect();
                 Ok(self.store(entries, Some(if exists { Reply::Done } else { Reply::Created })))
             }
             Request::Delete(name) => {
                 self.stored(name, NOT_FOUND)?;
-                Ok(self.store(Entry::deleted_connector(name), Some(Reply::Done)))
+                Ok(self.store(entry::deleted_connector(name), Some(Reply::Done)))
             }
             Request::SetTargetState(name, TargetState::Stopped) => {
                 self.stored(name, "Unknown connector {}")?;
                 let entries =
-                    [Entry::tasks(name, &[]), vec![Entry::target_state(name, TargetState::Stopped)]];
+                    [entry::tasks(name, &[]), vec![entry::target_state(name, TargetState::Stopped)]];
                 Ok(self.store(entries.concat(), Some(Reply::Done)))
             }
             Request::PutSessionKey(key) => {
-                Ok(self.store(vec![Entry::session_key(key, now.wall_ms)], Some(Reply::Done)))
+                Ok(self.store(vec![entry::session_key(key, now.wall_ms)], Some(Reply::Done)))
             }
             Request::Restart(name, scope) => self.request_restart(name, *scope),
             Request::PutTaskConfigs(name, configs) => self.put_task_configs(name, configs),
@@ -113,7 +114,7 @@ impl Herder {
                 .filter(|task| covers(Job::Task(TaskId { connector: name.to_owned(), task: *task })))
                 .collect(),
         };
-        Ok(self.store(vec![Entry::restart(name, scope)], Some(reply)))
+        Ok(self.store(vec![entry::restart(name, scope)], Some(reply)))
     }
 
     fn put_task_configs(&mut self, name: &str, configs: &[Properties]) -> Outcome {
@@ -124,7 +125,7 @@ impl Herder {
             let what = format!("Cannot submit non-empty set of task configs for stopped connector {name}");
             return Err(HerderError::BadRequest(what));
         }
-        Ok(self.store(Entry::tasks(name, configs), Some(Reply::Done)))
+        Ok(self.store(entry::tasks(name, configs), Some(Reply::Done)))
     }
 
     /// Returns the next wait of a round of fencing, or `None` once the connector needs none.
@@ -140,7 +141,7 @@ impl Herder {
         // A single task fences a single predecessor by itself, since both have the same id.
         let (earlier, count) = (self.configs().fenced_count(name).unwrap_or(0), stored.tasks.len());
         if earlier == 0 || (earlier, count) == (1, 1) || progress.fenced == Some(stored.tasks_offset) {
-            return Ok(Some(self.store(vec![Entry::fenced_count(name, count)], None)));
+            return Ok(Some(self.store(vec![entry::fenced_count(name, count)], None)));
         }
 
         progress.fenced = Some(stored.tasks_offset);
@@ -150,7 +151,7 @@ impl Herder {
                 &self.config.settings.group,
                 &TaskId { connector: name.to_owned(), task },
             );
-            Writer::transactional(&self.config, id).map_err(|error| HerderError::Internal(error.to_string()))
+            fencing_writer(&self.config, id).map_err(|error| HerderError::Internal(error.to_string()))
         });
         Ok(Some(Wait::Fencing(fencers.collect::<Result<_, _>>()?)))
     }

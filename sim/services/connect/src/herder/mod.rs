@@ -35,7 +35,7 @@ use self::tasks::TaskSlot;
 use crate::WorkerConfig;
 use crate::group::{self, Membership, Rebalance};
 use crate::store::{
-    ConfigState, Entry, Job, Log, Notice, OffsetState, RestartScope, State, Status, StatusState, Stores,
+    ConfigState, Job, Log, Notice, OffsetState, RestartScope, State, Status, StatusState, Stores, entry,
 };
 use crate::task::Task;
 
@@ -252,10 +252,10 @@ impl Herder {
         }
         self.follow_shutdown(now, io);
         self.trace(io);
-        self.stores.send(now, io);
+        let stores = self.stores.send(now, io);
 
         let member = self.member.poll_timeout().filter(|_| is_member);
-        self.wake_at = timeout::first([self.wake_at, self.stores.poll_timeout(), member]);
+        self.wake_at = timeout::first([self.wake_at, stores, member]);
     }
 
     /// Returns true if `at` has come, and otherwise asks for a step then. It holds until the next [`Herder::advance`].
@@ -308,7 +308,7 @@ impl Herder {
         let is_overtaken = matches!(state, State::Unassigned | State::Failed)
             && self.statuses().of(job).is_some_and(is_later);
         if !is_overtaken && self.configs().has(job) {
-            self.stores.write(Log::Statuses, vec![Entry::status(job, Some(&status))]);
+            self.stores.write(Log::Statuses, vec![entry::status(job, Some(&status))]);
         }
     }
 }

@@ -1,7 +1,10 @@
 //! Reads, changes and resets a connector's offsets (KIP-875).
 
-use trial_client::admin::{AdminCall, OffsetCall, RawCall, Recipient};
+use std::task::Poll;
+
+use trial_client::admin::{AdminCall, OffsetCall, Recipient};
 use trial_connector::{ConnectorType, SourceOffset, SourcePartition};
+use trial_kit::wait;
 use trial_node::{Now, Offset, TopicPartition};
 use trial_sorted::Sort;
 use trial_wire::messages::offset_delete_request::{OffsetDeleteRequestPartition, OffsetDeleteRequestTopic};
@@ -11,30 +14,33 @@ use trial_wire::{ErrorCode, RequestKind, ResponseKind, StrBytes};
 use super::handlers::NOT_FOUND;
 use super::operations::{Outcome, Progress, Wait, failed};
 use super::{ConnectorOffsets, Herder, HerderError, Reply};
-use crate::store::{Entry, Log, TargetState};
+use crate::store::{Log, TargetState, entry};
 use crate::task;
 
 type SinkChanges = [(TopicPartition, Option<Offset>)];
 
 impl Herder {
     pub(super) fn read_offsets(&mut self, name: &str, progress: &mut Progress, now: Now) -> Outcome {
-        let offsets = match (self.sink_group(name)?, progress.responses.first()) {
-            (None, _) if !std::mem::replace(&mut progress.has_read_offsets, true) => {
+        let offsets = match self.sink_group(name)? {
+            None if !std::mem::replace(&mut progress.has_read_offsets, true) => {
                 return Ok(Wait::Read(self.stores.read_to_end(Log::Offsets), None));
             }
-            (None, _) => {
+            None => {
                 let offsets = self.offsets().of(name).into_iter();
                 ConnectorOffsets::Source(
                     offsets.map(|(partition, offset)| (partition, Some(offset))).collect(),
                 )
             }
-            (Some(group), None) => {
-                return Ok(Wait::Call(self.stores.call(now, AdminCall::Offsets(OffsetCall::Fetch(group)))));
-            }
-            (Some(_), Some(response)) => {
-                refusal(response)
-                    .map_or(Ok(()), |error| Err(failed("list the offsets of the consumer group", error)))?;
-                ConnectorOffsets::Sink(committed(response))
+            Some(group) => {
+                let Poll::Ready(answer) = self.stores.kafka.ask(now, &mut progress.calls).committed(&group)
+                else {
+                    return Ok(Wait::Calls);
+                };
+                let committed = answer.map_err(|error| match error.code() {
+                    Some(code) => failed("list the offsets of the consumer group", code),
+                    None => HerderError::Internal(error.to_string()),
+                })?;
+                ConnectorOffsets::Sink(committed.into_iter().map(|(tp, it)| (tp, Some(it.offset))).collect())
             }
         };
         Ok(Wait::Done(Reply::Offsets(offsets)))
@@ -95,10 +101,10 @@ impl Herder {
         let entries = match changes {
             Some(changes) => changes
                 .iter()
-                .map(|(partition, offset)| Entry::offset(name, partition, offset.as_ref()))
+                .map(|(partition, offset)| entry::offset(name, partition, offset.as_ref()))
                 .collect(),
             None => {
-                self.offsets().of(name).keys().map(|partition| Entry::offset(name, partition, None)).collect()
+                self.offsets().of(name).keys().map(|partition| entry::offset(name, partition, None)).collect()
             }
         };
         Ok(Wait::Write(Log::Offsets, self.stores.write(Log::Offsets, entries), Some(Reply::Done)))
@@ -108,30 +114,30 @@ impl Herder {
         &mut self,
         group: StrBytes,
         changes: Option<&SinkChanges>,
-        progress: &Progress,
+        progress: &mut Progress,
         now: Now,
     ) -> Outcome {
-        match progress.responses.last().and_then(refusal) {
-            None | Some(ErrorCode::GroupIdNotFound) => {}
-            Some(
-                ErrorCode::UnknownMemberId | ErrorCode::GroupSubscribedToTopic | ErrorCode::NonEmptyGroup,
-            ) => {
-                let what = "Failed to modify the offsets because the connector's tasks have not stopped yet; try again";
-                return Err(HerderError::Internal(what.to_owned()));
+        let mut ask = self.stores.kafka.ask(now, &mut progress.calls);
+        for call in sink_calls(&group, changes) {
+            let Poll::Ready(answer) = ask.call(&call) else { return Ok(Wait::Calls) };
+            match refusal(answer.map_err(|error| HerderError::Internal(error.to_string()))?) {
+                None | Some(ErrorCode::GroupIdNotFound) => {}
+                Some(
+                    ErrorCode::UnknownMemberId | ErrorCode::GroupSubscribedToTopic | ErrorCode::NonEmptyGroup,
+                ) => {
+                    let what = "Failed to modify the offsets because the connector's tasks have not stopped yet; try again";
+                    return Err(HerderError::Internal(what.to_owned()));
+                }
+                Some(error) => return Err(failed("modify the offsets of the consumer group", error)),
             }
-            Some(error) => return Err(failed("modify the offsets of the consumer group", error)),
         }
-
-        let next = sink_calls(&group, changes).into_iter().nth(progress.responses.len());
-        Ok(next.map_or(Wait::Done(Reply::Done), |call| Wait::Call(self.stores.call(now, call))))
+        Ok(Wait::Done(Reply::Done))
     }
 }
 
 fn sink_calls(group: &StrBytes, changes: Option<&SinkChanges>) -> Vec<AdminCall> {
     let id = GroupId(group.clone());
-    let raw = |request: RequestKind| {
-        AdminCall::Raw(Box::new(RawCall { to: Recipient::CoordinatorOf(group.clone()), request }))
-    };
+    let raw = |request: RequestKind| wait::raw(Recipient::CoordinatorOf(group.clone()), request);
     let Some(changes) = changes else {
         return vec![raw(DeleteGroupsRequest::default().with_groups_names(vec![id]).into())];
     };
@@ -150,22 +156,9 @@ fn sink_calls(group: &StrBytes, changes: Option<&SinkChanges>) -> Vec<AdminCall>
     commit.into_iter().chain(removals).collect()
 }
 
-fn committed(response: &ResponseKind) -> Vec<(TopicPartition, Option<Offset>)> {
-    let ResponseKind::OffsetFetch(fetched) = response else { return Vec::new() };
-    let mut offsets = Vec::new();
-    for topic in fetched.groups.iter().flat_map(|group| &group.topics) {
-        for partition in topic.partitions.iter().filter(|partition| partition.committed_offset >= 0) {
-            let tp = TopicPartition { topic: topic.name.clone(), partition: partition.partition_index };
-            offsets.push((tp, Some(Offset(partition.committed_offset))));
-        }
-    }
-    offsets
-}
-
 /// Returns the first error in a response about a group's offsets.
 fn refusal(response: &ResponseKind) -> Option<ErrorCode> {
     let codes: Vec<i16> = match response {
-        ResponseKind::OffsetFetch(it) => it.groups.iter().map(|group| group.error_code).collect(),
         ResponseKind::DeleteGroups(it) => it.results.iter().map(|group| group.error_code).collect(),
         ResponseKind::OffsetCommit(it) => {
             it.topics.iter().flat_map(|it| &it.partitions).map(|it| it.error_code).collect()

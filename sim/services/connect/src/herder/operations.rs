@@ -3,13 +3,14 @@
 //! A handler that has to wait returns a [`Wait`], and runs again from its top once that is over. Requests begin in
 //! their order, and those that change something run one at a time.
 
-use trial_client::admin::CallId;
 use trial_client::errors;
+use trial_kit::log::{LogWriter, ReadId, WriteId};
+use trial_kit::wait::Calls;
 use trial_node::{Io, Now, Span, Time};
-use trial_wire::{ErrorCode, ResponseKind};
+use trial_wire::ErrorCode;
 
 use super::{Herder, HerderError, Reply, Request, Ticket};
-use crate::store::{Log, ReadId, WriteId, Writer};
+use crate::store::Log;
 
 /// The time that a request may take once it has begun.
 const OPERATION_MAX: Span = Span::from_secs(30);
@@ -39,8 +40,7 @@ pub(super) struct Progress {
     pub has_read_offsets: bool,
     /// The generation of task configs whose predecessors it has fenced.
     pub fenced: Option<i64>,
-    /// The responses to its calls to Kafka.
-    pub responses: Vec<ResponseKind>,
+    pub calls: Calls,
 }
 
 /// The next thing that an operation does.
@@ -54,8 +54,9 @@ pub(super) enum Wait {
     Write(Log, WriteId, Option<Reply>),
     /// The leader's claim on the config topic.
     Claim,
-    Fencing(Vec<Writer>),
-    Call(CallId),
+    Fencing(Vec<LogWriter>),
+    /// The answers to its admin calls.
+    Calls,
 }
 
 pub(super) type Outcome = Result<Wait, HerderError>;
@@ -69,7 +70,7 @@ impl Operation {
         self.deadline.is_some()
     }
 
-    pub fn fencers(&mut self) -> &mut [Writer] {
+    pub fn fencers(&mut self) -> &mut [LogWriter] {
         if let Some(Wait::Fencing(fencers)) = &mut self.wait { fencers } else { &mut [] }
     }
 
@@ -130,16 +131,11 @@ impl Herder {
                     result.map_err(|error| failed("write to Kafka", error))?;
                     Some(Wait::Read(self.stores.read_to_end(*log), reply.take()))
                 }
-                Some(Wait::Claim) if let Some(error) = self.stores.claim().and_then(Writer::failure) => {
+                Some(Wait::Claim) if let Some(error) = self.stores.claim().and_then(LogWriter::failure) => {
                     return Err(failed("claim the config topic", error));
                 }
-                Some(Wait::Claim) if self.stores.claim().is_none_or(Writer::is_ready) => None,
-                Some(Wait::Call(call)) if let Some(answer) = self.stores.answer(*call) => {
-                    let response =
-                        answer.clone().map_err(|error| HerderError::Internal(error.to_string()))?;
-                    operation.progress.responses.push(response);
-                    None
-                }
+                Some(Wait::Claim) if self.stores.claim().is_none_or(LogWriter::is_ready) => None,
+                Some(Wait::Calls) if !operation.progress.calls.are_open(&self.stores.kafka) => None,
                 Some(Wait::Fencing(fencers)) => {
                     if !self.poll_fencers(fencers, now, io)? {
                         break;
@@ -161,7 +157,7 @@ impl Herder {
     /// Returns true, and closes them, once all have their new epoch.
     fn poll_fencers(
         &mut self,
-        fencers: &mut Vec<Writer>,
+        fencers: &mut Vec<LogWriter>,
         now: Now,
         io: &mut Io<'_>,
     ) -> Result<bool, HerderError> {

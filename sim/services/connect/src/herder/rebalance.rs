@@ -1,11 +1,12 @@
 //! Decides when a worker joins again, and when it may act on its assignment.
 
 use trial_client::network::Holdup;
+use trial_kit::log::{Entry, LogWriter};
 use trial_node::{Io, Now, Span};
 
 use super::{Herder, HerderEvent};
 use crate::ExactlyOnce;
-use crate::store::{Entry, Job, Log, Writer};
+use crate::store::{Job, Log, entry, fencing_writer};
 
 /// The pause before a worker joins again after a rebalance that assigned nothing.
 const MISMATCH_BACKOFF: Span = Span::from_millis(300);
@@ -95,9 +96,9 @@ impl Herder {
         }
         if self.stores.claim().is_none_or(|claim| claim.failure().is_some()) {
             let id = format!("connect-cluster-{}", self.config.settings.group);
-            self.stores.set_claim(Writer::transactional(&self.config, id).ok(), io);
+            self.stores.set_claim(fencing_writer(&self.config, id).ok(), io);
         }
-        self.stores.claim().is_some_and(Writer::is_ready)
+        self.stores.claim().is_some_and(LogWriter::is_ready)
     }
 
     fn remove_stale_statuses(&mut self) {
@@ -105,12 +106,12 @@ impl Herder {
         let connectors = statuses.connectors.keys().cloned().map(Job::Connector);
         let jobs = connectors.chain(statuses.tasks.keys().cloned().map(Job::Task));
         let mut stale: Vec<Entry> =
-            jobs.filter(|job| !configs.has(job)).map(|job| Entry::status(&job, None)).collect();
+            jobs.filter(|job| !configs.has(job)).map(|job| entry::status(&job, None)).collect();
 
         for (name, topics) in
             statuses.topics.iter().filter(|(name, _)| !configs.connectors.contains_key(*name))
         {
-            stale.extend(topics.iter().map(|topic| Entry::forgotten_topic(topic, name)));
+            stale.extend(topics.iter().map(|topic| entry::forgotten_topic(topic, name)));
         }
         self.stores.write(Log::Statuses, stale);
     }

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use trial_connector::{ConnectorType, TaskId};
+use trial_kit::log::{ReadId, WriteId};
 use trial_node::{Input, Io, Now, Time};
 
 use super::{Counts, Herder, HerderEvent};
 use crate::ExactlyOnce;
-use crate::store::{Entry, Job, Log, ReadId, State, TargetState, WriteId};
+use crate::store::{Job, Log, State, TargetState, entry};
 use crate::task::{Task, TaskEvent, TaskState};
 
 /// An assigned task, or one that is stopping.
@@ -159,7 +160,7 @@ impl Herder {
                 TaskEvent::WriteOffsets(offsets) => {
                     let entries = offsets
                         .iter()
-                        .map(|(partition, offset)| Entry::offset(name, partition, Some(offset)));
+                        .map(|(partition, offset)| entry::offset(name, partition, Some(offset)));
                     slot.write = Some(self.stores.write(Log::Offsets, entries.collect()));
                 }
                 TaskEvent::TopicUsed(topic) => {
@@ -171,7 +172,7 @@ impl Herder {
                     if self.config.settings.tracks_topics && !is_known {
                         self.stores.write(
                             Log::Statuses,
-                            vec![Entry::used_topic(&topic, slot.task.id(), now.wall_ms)],
+                            vec![entry::used_topic(&topic, slot.task.id(), now.wall_ms)],
                         );
                     }
                 }

@@ -1,13 +1,11 @@
-//! The records of the config topic, and the state that they add up to.
+//! Replays the config topic.
 
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 use trial_connector::{Properties, TaskId};
 use trial_sorted::SortedMap;
 
-use super::{Entry, Job, State, task_id};
+use super::{Job, State, task_id};
 
 /// The state that a connector has been told to be in.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -194,43 +192,4 @@ impl ConfigState {
 fn properties(value: &Value) -> Option<Properties> {
     let given = value["properties"].as_object()?;
     Some(given.iter().filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))).collect())
-}
-
-impl Entry {
-    pub(crate) fn connector(name: &str, config: &Properties) -> Entry {
-        Entry::new(format!("connector-{name}"), json!({ "properties": config }))
-    }
-
-    pub(crate) fn deleted_connector(name: &str) -> Vec<Entry> {
-        vec![Entry::tombstone(format!("connector-{name}")), Entry::tombstone(format!("target-state-{name}"))]
-    }
-
-    /// Workers before Kafka 3.5 read only `state`, and know no STOPPED.
-    pub(crate) fn target_state(name: &str, state: TargetState) -> Entry {
-        let older = if state == TargetState::Stopped { TargetState::Paused } else { state };
-        Entry::new(format!("target-state-{name}"), json!({ "state": older, "state.v2": state }))
-    }
-
-    /// Returns a record for each task, and the one that commits them.
-    pub(crate) fn tasks(name: &str, configs: &[Properties]) -> Vec<Entry> {
-        let tasks = configs.iter().enumerate();
-        let tasks = tasks
-            .map(|(task, config)| Entry::new(format!("task-{name}-{task}"), json!({ "properties": config })));
-        tasks.chain([Entry::new(format!("commit-{name}"), json!({ "tasks": configs.len() }))]).collect()
-    }
-
-    pub(crate) fn fenced_count(name: &str, count: usize) -> Entry {
-        Entry::new(format!("tasks-fencing-{name}"), json!({ "task-count": count }))
-    }
-
-    pub(crate) fn restart(name: &str, scope: RestartScope) -> Entry {
-        let value = json!({ "include-tasks": scope.include_tasks, "only-failed": scope.only_failed });
-        Entry::new(format!("restart-connector-{name}"), value)
-    }
-
-    pub(crate) fn session_key(key: &[u8], now_ms: i64) -> Entry {
-        let key = BASE64.encode(key);
-        let value = format!(r#"{{"key":"{key}","algorithm":"HmacSHA256","creation-timestamp":{now_ms}}}"#);
-        Entry::new("session-key".to_owned(), value)
-    }
 }

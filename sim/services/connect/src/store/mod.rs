@@ -3,52 +3,38 @@
 //! Architecture invariant: the three states change only by replaying their topics.
 
 mod configs;
+pub(crate) mod entry;
 mod offsets;
-mod reader;
-mod setup;
 mod statuses;
 #[cfg(test)]
 mod tests;
-mod writer;
 
-use trial_client::admin::{Admin, AdminCall, AdminConfig, CallError, CallId};
-use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent, ResetPolicy};
-use trial_client::network::Holdup;
+use std::task::{Poll, ready};
+
+use trial_client::admin::{Admin, AdminConfig, NewTopic};
+use trial_client::consumer::{Consumer, ConsumerConfig, ResetPolicy};
+use trial_client::network::{Holdup, NetworkConfig};
+use trial_client::producer::{Producer, ProducerConfig};
 use trial_client::timeout;
 use trial_connector::TaskId;
+use trial_kit::log::{
+    Entry, LogReader, LogWriter, Partitions, ReadId, WriteId, WriteResult, insist_on_topics,
+};
+use trial_kit::wait::{Calls, Kafka};
 use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Span, Time};
-use trial_wire::{ErrorCode, ResponseKind};
+use trial_wire::ErrorCode;
 use trial_workloads::topic_name;
 
 pub(crate) use self::configs::Notice;
 pub use self::configs::{ConfigState, RestartScope, StoredConnector, TargetState};
 pub use self::offsets::OffsetState;
-use self::reader::TopicReader;
-use self::setup::Setup;
 pub use self::statuses::{Job, State, Status, StatusState};
-use self::writer::WriteResult;
-pub(crate) use self::writer::{WriteId, Writer};
 use crate::{ExactlyOnce, WorkerConfig};
 
 /// A fetch returns as soon as there is a record, so a long wait only saves requests.
 const FETCH_WAIT: Span = Span::from_secs(2);
-
-/// A record of one of the topics.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
-    key: String,
-    value: Option<String>,
-}
-
-impl Entry {
-    fn new(key: String, value: impl ToString) -> Entry {
-        Entry { key, value: Some(value.to_string()) }
-    }
-
-    fn tombstone(key: String) -> Entry {
-        Entry { key, value: None }
-    }
-}
+/// The pause after a failed call of the start.
+const RETRY: Span = Span::from_millis(500);
 
 /// Parses `CONNECTOR-TASK`.
 fn task_id(text: &str) -> Option<TaskId> {
@@ -64,13 +50,11 @@ pub(crate) enum Log {
     Statuses,
 }
 
-/// Names a read to the end of a topic.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct ReadId(Log, u64);
+const LOGS: [Log; 3] = [Log::Configs, Log::Offsets, Log::Statuses];
 
 /// A worker's clients for its topics, and what they have read.
 ///
-/// A step calls [`Stores::receive`] first and [`Stores::send`] last. Results of writes and calls can be looked up
+/// A step calls [`Stores::receive`] first and [`Stores::send`] last. Results of writes can be looked up
 /// only in between.
 #[derive(Clone, Debug)]
 pub(crate) struct Stores {
@@ -78,19 +62,23 @@ pub(crate) struct Stores {
     pub offsets: OffsetState,
     pub statuses: StatusState,
     pub notices: Vec<Notice>,
-    setup: Setup,
-    admin: Admin,
-    consumer: Consumer,
-    /// By [`Log`]. Empty until the topics exist.
-    readers: Vec<TopicReader>,
+    pub kafka: Kafka,
+    phase: Phase,
+    /// Has the topics in the order of [`Log`].
+    reader: LogReader,
     /// The reads that have to finish before the states are of use.
     loading: Vec<ReadId>,
-    writer: Writer,
+    writer: LogWriter,
     /// The leader's writer for the config topic, if that takes transactions.
-    claim: Option<Writer>,
+    claim: Option<LogWriter>,
     last_write: u64,
     written: Vec<WriteResult>,
-    answers: Vec<(CallId, Result<ResponseKind, CallError>)>,
+}
+
+#[derive(Clone, Debug)]
+enum Phase {
+    Creating { calls: Calls, refusal: Option<String> },
+    Reading { cluster_id: String },
 }
 
 impl Stores {
@@ -103,6 +91,12 @@ impl Stores {
             read_committed: worker.settings.exactly_once != ExactlyOnce::Disabled,
             ..ConsumerConfig::default()
         };
+        let consumer = Consumer::new(reading, worker.client_id("reader"), bootstrap())?;
+        let topics = Vec::from_iter(worker.settings.topics.iter().map(|topic| topic_name(&topic.name)));
+
+        let forever = Span::from_millis(i32::MAX as u64);
+        let writing =
+            ProducerConfig { idempotence: false, delivery_timeout: forever, ..ProducerConfig::default() };
         let calling = AdminConfig { network: worker.network()?, api_timeout: Span::from_secs(60), via: None };
 
         Ok(Stores {
@@ -110,31 +104,31 @@ impl Stores {
             offsets: OffsetState::default(),
             statuses: StatusState::default(),
             notices: Vec::new(),
-            setup: Setup::new(&worker.settings.topics),
-            admin: Admin::new(calling, worker.client_id("admin"), bootstrap())?,
-            consumer: Consumer::new(reading, worker.client_id("reader"), bootstrap())?,
-            readers: Vec::new(),
+            kafka: Kafka::new(Admin::new(calling, worker.client_id("admin"), bootstrap())?),
+            phase: Phase::Creating { calls: Calls::default(), refusal: None },
+            reader: LogReader::new(consumer, &topics, Partitions::All),
             loading: Vec::new(),
-            writer: Writer::plain(worker)?,
+            writer: writer(worker, writing)?,
             claim: None,
             last_write: 0,
             written: Vec::new(),
-            answers: Vec::new(),
         })
     }
 
     /// Returns true once it has read what the topics held when it started.
     pub fn is_loaded(&self) -> bool {
-        !self.readers.is_empty() && self.loading.is_empty()
+        matches!(self.phase, Phase::Reading { .. }) && self.loading.is_empty()
     }
 
     pub fn cluster_id(&self) -> Option<&str> {
-        self.setup.cluster_id.as_deref()
+        if let Phase::Reading { cluster_id } = &self.phase { Some(cluster_id) } else { None }
     }
 
     /// Returns the reason why its topics are not created, and the reason why they are not read.
     pub fn holdup(&self) -> (Option<&str>, Holdup) {
-        (self.setup.refusal.as_deref(), self.consumer.holdup())
+        let refusal =
+            if let Phase::Creating { refusal, .. } = &self.phase { refusal.as_deref() } else { None };
+        (refusal, self.reader.holdup())
     }
 
     /// Returns true if all writes have ended.
@@ -143,17 +137,17 @@ impl Stores {
     }
 
     pub fn read_to_end(&mut self, log: Log) -> ReadId {
-        ReadId(log, self.readers[log as usize].read_to_end())
+        self.reader.read_to_end(log as usize)
     }
 
-    pub fn has_read(&self, ReadId(log, number): ReadId) -> bool {
-        self.readers[log as usize].finished >= number
+    pub fn has_read(&self, read: ReadId) -> bool {
+        self.reader.has_read(read)
     }
 
     /// Starts a write that any worker may make.
     pub fn write(&mut self, log: Log, entries: Vec<Entry>) -> WriteId {
         self.last_write += 1;
-        self.writer.write(WriteId(self.last_write), &self.readers[log as usize].topic, entries);
+        self.writer.write(WriteId(self.last_write), self.reader.name(log as usize), entries);
         WriteId(self.last_write)
     }
 
@@ -161,28 +155,20 @@ impl Stores {
     pub fn write_as_leader(&mut self, entries: Vec<Entry>) -> WriteId {
         let Some(claim) = &mut self.claim else { return self.write(Log::Configs, entries) };
         self.last_write += 1;
-        claim.write(WriteId(self.last_write), &self.readers[Log::Configs as usize].topic, entries);
+        claim.write(WriteId(self.last_write), self.reader.name(Log::Configs as usize), entries);
         WriteId(self.last_write)
     }
 
     pub fn write_result(&self, id: WriteId) -> Option<Result<(), ErrorCode>> {
-        self.written.iter().find(|(other, _)| *other == id).map(|(_, result)| *result)
+        self.written.iter().find(|(other, _)| *other == id).map(|(_, result)| result.map(drop))
     }
 
-    pub fn call(&mut self, now: Now, call: AdminCall) -> CallId {
-        self.admin.call(now, call)
-    }
-
-    pub fn answer(&self, id: CallId) -> Option<&Result<ResponseKind, CallError>> {
-        self.answers.iter().find(|(other, _)| *other == id).map(|(_, answer)| answer)
-    }
-
-    pub fn claim(&self) -> Option<&Writer> {
+    pub fn claim(&self) -> Option<&LogWriter> {
         self.claim.as_ref()
     }
 
     /// Replaces the leader's writer.
-    pub fn set_claim(&mut self, claim: Option<Writer>, io: &mut Io<'_>) {
+    pub fn set_claim(&mut self, claim: Option<LogWriter>, io: &mut Io<'_>) {
         if let Some(earlier) = std::mem::replace(&mut self.claim, claim) {
             earlier.close(io, &mut self.written);
         }
@@ -190,87 +176,75 @@ impl Stores {
 
     /// Handles an input if the connection is one of its own, and otherwise returns it.
     pub fn offer(&mut self, now: Now, conn: ConnId, input: Input, io: &mut Io<'_>) -> Option<Input> {
-        if self.consumer.owns(conn) {
-            self.consumer.handle(now, input, io);
-        } else if self.admin.owns(conn) {
-            self.admin.handle(now, input, io);
+        if self.reader.owns(conn) {
+            self.reader.handle(now, input, io);
         } else if let Some(writer) = self.claim.iter_mut().chain([&mut self.writer]).find(|it| it.owns(conn))
         {
             writer.handle(now, input, io);
         } else {
-            return Some(input);
+            return self.kafka.offer(now, input, io);
         }
         None
     }
 
     /// Replays what has been fetched, and collects results.
     pub fn receive(&mut self, now: Now, worker: &WorkerConfig, io: &mut Io<'_>) {
-        self.poll_admin(now, io);
-        if self.readers.is_empty() {
-            if !self.setup.is_done() {
-                return;
-            }
-            let topics = worker.settings.topics.iter();
-            self.readers =
-                topics.map(|it| TopicReader::new(topic_name(&it.name), &mut self.consumer)).collect();
-            self.loading =
-                [Log::Configs, Log::Offsets, Log::Statuses].map(|log| self.read_to_end(log)).into();
+        self.kafka.poll(now, io);
+        if self.create_topics(now, worker).is_pending() {
+            return;
         }
 
         self.poll_writers(now, io);
-        self.consumer.wake(now, io);
-        self.reload_if_truncated();
+        self.reader.take_ends(now, &mut self.kafka);
+        self.reader.handle(now, Input::Timeout, io);
+
+        // Workers compare their offsets in the config topic, so one that has read records that are now lost starts over.
+        if self.reader.rewind_if_truncated(Log::Configs as usize, Offset(self.configs.offset)) {
+            self.configs = ConfigState::default();
+            self.loading.push(self.reader.read_to_end(Log::Configs as usize));
+        }
         self.replay(now);
-
-        for reader in &mut self.readers {
-            reader.check(&self.consumer);
-        }
-        let readers = &self.readers;
-        self.loading.retain(|ReadId(log, number)| readers[*log as usize].finished < *number);
+        self.loading.retain(|read| !self.reader.has_read(*read));
     }
 
-    /// Sends the requests that are due.
-    pub fn send(&mut self, now: Now, io: &mut Io<'_>) {
+    /// Sends the requests that are due, and returns the time at which it next needs a step.
+    pub fn send(&mut self, now: Now, io: &mut Io<'_>) -> Option<Time> {
         self.written.clear();
-        self.answers.clear();
+        self.reader.look_up_ends(now, &mut self.kafka);
+        let has_answers = self.kafka.poll(now, io);
+        let kafka = if has_answers { Some(Time::ZERO) } else { self.kafka.poll_timeout() };
+        if let Phase::Creating { calls, .. } = &self.phase {
+            return timeout::first([kafka, calls.poll_timeout()]);
+        }
 
-        self.setup.poll(now, &mut self.admin);
-        for reader in &mut self.readers {
-            reader.poll(now, &mut self.consumer, &mut self.admin);
-        }
-        self.poll_admin(now, io);
-        if !self.readers.is_empty() {
-            self.poll_writers(now, io);
-            self.consumer.poll(now, io);
-        }
+        self.poll_writers(now, io);
+        self.reader.poll(now, io);
+
+        let results = (!self.written.is_empty()).then_some(Time::ZERO);
+        let claim = self.claim.as_ref().and_then(LogWriter::poll_timeout);
+        timeout::first([kafka, results, claim, self.reader.poll_timeout(), self.writer.poll_timeout()])
     }
 
-    pub fn poll_timeout(&self) -> Option<Time> {
-        let has_results = !self.written.is_empty() || !self.answers.is_empty();
-        let start = timeout::first([
-            self.admin.poll_timeout(),
-            self.setup.poll_timeout(),
-            has_results.then_some(Time::ZERO),
-        ]);
-        if self.readers.is_empty() {
-            return start;
-        }
+    /// Creates the topics, looks up the cluster's id, and begins to load.
+    fn create_topics(&mut self, now: Now, worker: &WorkerConfig) -> Poll<()> {
+        let Phase::Creating { calls, refusal } = &mut self.phase else { return Poll::Ready(()) };
+        let missing =
+            worker.settings.topics.iter().filter(|topic| !topic.is_declared).map(|topic| NewTopic {
+                name: topic_name(&topic.name),
+                partitions: topic.partitions,
+                replication_factor: topic.replication_factor,
+                assignments: Vec::new(),
+                configs: topic.configs.clone(),
+            });
 
-        let reads = self.readers.iter().filter_map(TopicReader::poll_timeout).min();
-        let claim = self.claim.as_ref().and_then(Writer::poll_timeout);
-        timeout::first([start, reads, claim, self.consumer.poll_timeout(), self.writer.poll_timeout()])
-    }
+        let mut ask = self.kafka.ask(now, calls);
+        ready!(insist_on_topics(&mut ask, &Vec::from_iter(missing), RETRY, refusal));
+        let cluster_id =
+            ready!(ask.insist(RETRY, |ask| ask.cluster().map_ok(|it| it.cluster_id.to_string())));
 
-    fn poll_admin(&mut self, now: Now, io: &mut Io<'_>) {
-        self.admin.poll(now, io);
-        for (call, answer) in self.admin.answers() {
-            let response = answer.as_ref().ok();
-            if !self.setup.take_answer(now, call, response)
-                && !self.readers.iter_mut().any(|reader| reader.take_answer(call, response))
-            {
-                self.answers.push((call, answer));
-            }
-        }
+        self.phase = Phase::Reading { cluster_id };
+        self.loading = LOGS.map(|log| self.read_to_end(log)).into();
+        Poll::Ready(())
     }
 
     fn poll_writers(&mut self, now: Now, io: &mut Io<'_>) {
@@ -279,35 +253,32 @@ impl Stores {
         }
     }
 
-    /// Workers compare their offsets in the config topic, so one that has read records that are now lost starts over.
-    fn reload_if_truncated(&mut self) {
-        let Some(&own) = self.readers[Log::Configs as usize].indexes.first() else { return };
-        let read = Offset(self.configs.offset);
-        let is_truncation = |event: &ConsumerEvent| matches!(event, ConsumerEvent::PositionReset { index, from, to } if *index == own && to < from && *to < read);
-
-        if self.consumer.events().filter(is_truncation).count() > 0 {
-            self.consumer.seek_to_beginning(own);
-            self.configs = ConfigState::default();
-            let read = self.read_to_end(Log::Configs);
-            self.loading.push(read);
-        }
-    }
-
     fn replay(&mut self, now: Now) {
-        let Stores { consumer, readers, configs, offsets, statuses, notices, loading, .. } = self;
-        let is_in = |log: Log, index: usize| readers[log as usize].indexes.contains(&index);
-
-        while 0 < consumer.take(now, &mut |index, record| {
+        let is_loaded = self.is_loaded();
+        self.reader.replay(now, &mut |topic, record| {
             let key = record.key.and_then(|key| str::from_utf8(key).ok()).unwrap_or_default();
-            if is_in(Log::Configs, index) {
-                // Restarts from before this worker's start are not for it.
-                let notice = configs.replay(record.offset, key, record.value);
-                notices.extend(notice.filter(|it| loading.is_empty() || matches!(it, Notice::Deleted(_))));
-            } else if is_in(Log::Statuses, index) {
-                statuses.replay(key, record.value);
-            } else {
-                offsets.replay(key, record.value);
+            match LOGS[topic] {
+                Log::Configs => {
+                    // Restarts from before this worker's start are not for it.
+                    let notice = self.configs.replay(record.offset, key, record.value);
+                    self.notices.extend(notice.filter(|it| is_loaded || matches!(it, Notice::Deleted(_))));
+                }
+                Log::Offsets => self.offsets.replay(key, record.value),
+                Log::Statuses => _ = self.statuses.replay(key, record.value),
             }
-        }) {}
+        });
     }
+}
+
+/// Makes a writer that fences all earlier producers with this transactional id.
+pub(crate) fn fencing_writer(worker: &WorkerConfig, id: String) -> Result<LogWriter, OpenError> {
+    writer(worker, ProducerConfig { transactional_id: Some(id.into()), ..ProducerConfig::default() })
+}
+
+/// Makes a writer that sends one request at a time, so that records keep their order.
+fn writer(worker: &WorkerConfig, config: ProducerConfig) -> Result<LogWriter, OpenError> {
+    let network = NetworkConfig { max_in_flight: 1, ..worker.network()? };
+    let config = ProducerConfig { network, linger: Span::ZERO, ..config };
+    let bootstrap = worker.tasks.environment.cluster.bootstrap.clone();
+    Ok(LogWriter::new(Producer::new(config, worker.client_id("writer"), bootstrap)?, Partitions::All))
 }

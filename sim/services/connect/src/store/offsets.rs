@@ -1,10 +1,8 @@
-//! The records of the offsets topic, and the state that they add up to.
+//! Replays the offsets topic.
 
 use serde_json::Value;
 use trial_connector::{SourceOffset, SourceOffsets, SourcePartition};
 use trial_sorted::SortedMap;
-
-use super::Entry;
 
 /// The offsets topic, as far as one worker has read it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -30,15 +28,5 @@ impl OffsetState {
             (Some(value), None) => drop(self.records.insert(key.to_owned(), value.to_vec())),
             (None, _) => drop(self.records.remove(key)),
         }
-    }
-}
-
-impl Entry {
-    pub(crate) fn offset(
-        connector: &str,
-        partition: &SourcePartition,
-        offset: Option<&SourceOffset>,
-    ) -> Entry {
-        Entry { key: partition.key(connector), value: offset.map(SourceOffset::to_string) }
     }
 }

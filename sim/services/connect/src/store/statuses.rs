@@ -1,11 +1,10 @@
-//! The records of the status topic, and the state that they add up to.
+//! Replays the status topic.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use trial_connector::TaskId;
 use trial_sorted::{SortedMap, SortedSet};
 
-use super::{Entry, task_id};
+use super::task_id;
 
 /// The state that a worker reports for a connector or task.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -147,28 +146,5 @@ impl StatusState {
         if topics.is_empty() {
             self.topics.remove(connector);
         }
-    }
-}
-
-impl Entry {
-    pub(crate) fn status(job: &Job, status: Option<&Status>) -> Entry {
-        let key = match job {
-            Job::Connector(name) => format!("status-connector-{name}"),
-            Job::Task(id) => format!("status-task-{id}"),
-        };
-        Entry { key, value: status.and_then(|status| serde_json::to_string(status).ok()) }
-    }
-
-    pub(crate) fn used_topic(topic: &str, id: &TaskId, now_ms: i64) -> Entry {
-        let [name, connector] = [topic, &id.connector].map(Value::from);
-        let task = id.task;
-        let value = format!(
-            r#"{{"topic":{{"name":{name},"connector":{connector},"task":{task},"discoverTimestamp":{now_ms}}}}}"#
-        );
-        Entry { value: Some(value), ..Entry::forgotten_topic(topic, &id.connector) }
-    }
-
-    pub(crate) fn forgotten_topic(topic: &str, connector: &str) -> Entry {
-        Entry::tombstone(format!("status-topic-{topic}:connector-{connector}"))
     }
 }

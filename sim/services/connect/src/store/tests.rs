@@ -23,15 +23,15 @@ fn status(state: State, worker: &str, generation: i32) -> Status {
 fn records_have_kafkas_keys_and_values() {
     let id = TaskId { connector: "a-b".to_owned(), task: 0 };
     let partition = SourcePartition::new(&json!({ "file": "f" }));
-    let entries = Entry::tasks("a-b", &[config("t")]).into_iter().chain([
-        Entry::connector("a-b", &config("c")),
-        Entry::target_state("a-b", TargetState::Stopped),
-        Entry::fenced_count("a-b", 1),
-        Entry::restart("a-b", RestartScope { include_tasks: true, only_failed: false }),
-        Entry::session_key(b"key", 7),
-        Entry::status(&Job::Task(id.clone()), Some(&status(State::Running, "w:8083", 2))),
-        Entry::used_topic("t", &id, 7),
-        Entry::offset("a-b", &partition, Some(&SourceOffset::Number("position", 5))),
+    let entries = entry::tasks("a-b", &[config("t")]).into_iter().chain([
+        entry::connector("a-b", &config("c")),
+        entry::target_state("a-b", TargetState::Stopped),
+        entry::fenced_count("a-b", 1),
+        entry::restart("a-b", RestartScope { include_tasks: true, only_failed: false }),
+        entry::session_key(b"key", 7),
+        entry::status(&Job::Task(id.clone()), Some(&status(State::Running, "w:8083", 2))),
+        entry::used_topic("t", &id, 7),
+        entry::offset("a-b", &partition, Some(&SourceOffset::Number("position", 5))),
     ]);
 
     let lines: Vec<_> = entries.map(|entry| format!("{} {}", entry.key, entry.value.unwrap())).collect();
@@ -52,9 +52,9 @@ fn records_have_kafkas_keys_and_values() {
 
 #[test]
 fn task_configs_count_from_a_commit_of_all_of_them() {
-    let connector = Entry::connector("a-b", &config("c"));
+    let connector = entry::connector("a-b", &config("c"));
     let [first, second, commit] =
-        <[Entry; 3]>::try_from(Entry::tasks("a-b", &[config("0"), config("1")])).unwrap();
+        <[Entry; 3]>::try_from(entry::tasks("a-b", &[config("0"), config("1")])).unwrap();
     let tasks = |entries: &[&Entry]| replayed(entries.iter().copied().cloned()).connectors["a-b"].tasks.len();
 
     assert_eq!(tasks(&[&connector, &first, &second, &commit]), 2);
@@ -65,8 +65,8 @@ fn task_configs_count_from_a_commit_of_all_of_them() {
 
 #[test]
 fn only_a_change_of_the_jobs_takes_a_rebalance() {
-    let created = [vec![Entry::connector("c", &config("old"))], Entry::tasks("c", &[config("t")])].concat();
-    let later = [Entry::connector("c", &config("new")), Entry::target_state("c", TargetState::Paused)];
+    let created = [vec![entry::connector("c", &config("old"))], entry::tasks("c", &[config("t")])].concat();
+    let later = [entry::connector("c", &config("new")), entry::target_state("c", TargetState::Paused)];
     let state = replayed(created.iter().chain(&later).cloned());
 
     assert_eq!((state.work_offset, state.offset, state.target_state("c")), (3, 5, TargetState::Paused));
@@ -77,12 +77,12 @@ fn only_a_change_of_the_jobs_takes_a_rebalance() {
 #[test]
 fn a_deleted_connectors_zombies_are_still_counted() {
     let life =
-        [vec![Entry::connector("c", &config("c"))], Entry::tasks("c", &[config("0"), config("1")])].concat();
+        [vec![entry::connector("c", &config("c"))], entry::tasks("c", &[config("0"), config("1")])].concat();
     assert!(replayed(life.clone()).connectors["c"].awaits_fencing);
-    let fenced = [life, vec![Entry::fenced_count("c", 2)]].concat();
+    let fenced = [life, vec![entry::fenced_count("c", 2)]].concat();
     assert!(!replayed(fenced.clone()).connectors["c"].awaits_fencing);
 
-    let state = replayed([fenced, Entry::deleted_connector("c")].concat());
+    let state = replayed([fenced, entry::deleted_connector("c")].concat());
     assert_eq!((state.connectors.len(), state.fenced_count("c")), (0, Some(2)));
 }
 
@@ -99,7 +99,7 @@ fn records_that_make_no_sense_change_nothing() {
         "session-key",
     ];
     let values = ["", "{", "[]", "7", r#"{"tasks":-1,"properties":3,"state":"ON","key":"!"}"#];
-    let sound = replayed([Entry::connector("c", &config("c"))]);
+    let sound = replayed([entry::connector("c", &config("c"))]);
 
     for (key, value) in keys.into_iter().flat_map(|key| values.map(|value| (key, value))) {
         let mut state = sound.clone();
@@ -113,7 +113,7 @@ fn a_late_unassigned_does_not_hide_the_next_owner() {
     let job = Job::Task(TaskId { connector: "c".to_owned(), task: 0 });
     let last = |reports: [Status; 2]| {
         let mut state = StatusState::default();
-        for entry in reports.map(|report| Entry::status(&job, Some(&report))) {
+        for entry in reports.map(|report| entry::status(&job, Some(&report))) {
             state.replay(&entry.key, entry.value.as_ref().map(String::as_bytes));
         }
         state.of(&job).unwrap().state

@@ -1,14 +1,15 @@
 //! Creates the topics that a task misses, and lists those that exist.
 
+use std::task::Poll;
+
 use trial_client::NewTopic;
-use trial_client::admin::{Admin, AdminCall, CallId, RawCall, Recipient};
+use trial_client::admin::Admin;
 use trial_client::network::{Metadata, TopicSlot};
 use trial_connector::{ConnectError, Pattern, Settings};
+use trial_kit::wait::{Calls, Kafka, KafkaError};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_sorted::SortedMap;
-use trial_wire::messages::MetadataRequest;
-use trial_wire::messages::metadata_request::MetadataRequestTopic;
-use trial_wire::{ErrorCode, RequestKind, ResponseKind, TopicName};
+use trial_wire::{ErrorCode, TopicName};
 
 /// The time between two attempts to create the same topic.
 const ATTEMPT_INTERVAL: Span = Span::from_secs(1);
@@ -98,21 +99,29 @@ pub(super) fn is_missing(metadata: &Metadata, slot: TopicSlot) -> bool {
 /// A task's admin client. It connects only once it has a call to make.
 #[derive(Clone, Debug)]
 pub(super) struct TopicAdmin {
-    admin: Admin,
+    kafka: Kafka,
     is_used: bool,
-    creating: SortedMap<CallId, TopicName>,
+    creating: Vec<Creation>,
     /// The earliest time for another attempt at each topic.
     next_attempts: SortedMap<TopicName, Time>,
-    listing: Option<CallId>,
+    listing: Option<Calls>,
     listed: Option<Vec<TopicName>>,
     error: Option<ConnectError>,
+}
+
+#[derive(Clone, Debug)]
+struct Creation {
+    name: TopicName,
+    /// `None` leaves the creation to a broker.
+    topic: Option<NewTopic>,
+    calls: Calls,
 }
 
 impl TopicAdmin {
     pub fn new(admin: Admin) -> TopicAdmin {
         let (creating, next_attempts) = Default::default();
         TopicAdmin {
-            admin,
+            kafka: Kafka::new(admin),
             is_used: false,
             creating,
             next_attempts,
@@ -124,31 +133,27 @@ impl TopicAdmin {
 
     /// Creates `topic`, unless an attempt is under way or has just been made.
     pub fn create(&mut self, now: Now, topic: NewTopic) {
-        self.attempt(now, topic.name.clone(), AdminCall::CreateTopics(vec![topic]));
+        self.attempt(now, topic.name.clone(), Some(topic));
     }
 
     /// Lets a broker create a topic under `auto.create.topics.enable`, as the requests of Java's clients do.
     pub fn auto_create(&mut self, now: Now, name: &TopicName) {
-        let topics = vec![MetadataRequestTopic::default().with_name(Some(name.clone()))];
-        let request =
-            MetadataRequest::default().with_topics(Some(topics)).with_allow_auto_topic_creation(true);
-        let call = RawCall { to: Recipient::AnyBroker, request: RequestKind::Metadata(request) };
-        self.attempt(now, name.clone(), AdminCall::Raw(Box::new(call)));
+        self.attempt(now, name.clone(), None);
     }
 
-    fn attempt(&mut self, now: Now, name: TopicName, call: AdminCall) {
+    fn attempt(&mut self, now: Now, name: TopicName, topic: Option<NewTopic>) {
         self.next_attempts.retain(|_, at| *at > now.mono);
-        if !self.next_attempts.contains_key(&name) && !self.creating.values().any(|other| *other == name) {
-            self.is_used = true;
+        if !self.next_attempts.contains_key(&name) && !self.creating.iter().any(|other| other.name == name) {
             self.next_attempts.insert(name.clone(), now.mono + ATTEMPT_INTERVAL);
-            self.creating.insert(self.admin.call(now, call), name);
+            self.creating.push(Creation { name, topic, calls: Calls::default() });
+            self.ask(now);
         }
     }
 
     /// Asks for the names of all topics but Kafka's own. It asks again until [`TopicAdmin::take_listed`] has them.
     pub fn list(&mut self, now: Now) {
-        self.is_used = true;
-        self.listing.get_or_insert_with(|| self.admin.call(now, AdminCall::ListTopics(None)));
+        self.listing.get_or_insert_default();
+        self.ask(now);
     }
 
     pub fn take_listed(&mut self) -> Option<Vec<TopicName>> {
@@ -161,42 +166,42 @@ impl TopicAdmin {
     }
 
     pub fn owns(&self, conn: ConnId) -> bool {
-        self.is_used && self.admin.owns(conn)
+        self.is_used && self.kafka.owns(conn)
     }
 
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        self.admin.handle(now, input, io);
+        self.kafka.offer(now, input, io);
+        self.ask(now);
         self.poll(now, io);
     }
 
     pub fn poll(&mut self, now: Now, io: &mut Io<'_>) {
-        if !self.is_used {
-            return;
+        while self.is_used && self.kafka.poll(now, io) {
+            self.ask(now);
         }
+    }
 
-        self.admin.poll(now, io);
-        for (id, answer) in self.admin.answers().collect::<Vec<_>>() {
-            let is_listing = self.listing.take_if(|listing| *listing == id).is_some();
-            self.creating.remove(&id);
-            match answer {
-                Ok(ResponseKind::Metadata(response)) if is_listing => {
-                    let topics = response.topics.into_iter().filter(|topic| !topic.is_internal);
-                    self.listed = Some(topics.filter_map(|topic| topic.name).collect());
-                }
-                _ if is_listing => {
-                    self.list(now);
-                    self.admin.poll(now, io);
-                }
-                Ok(ResponseKind::CreateTopics(response)) => {
-                    let is_refusal = |code| code != 0 && code != ErrorCode::TopicAlreadyExists.code();
-                    if let Some(topic) = response.topics.iter().find(|topic| is_refusal(topic.error_code)) {
-                        let why = topic.error_message.as_deref().unwrap_or("the cluster refuses it");
-                        let message = format!("cannot create the topic {}: {why}", &*topic.name.0);
-                        self.error = Some(ConnectError::fatal(message));
-                    }
-                }
-                _ => {}
+    /// Makes the calls that are new, and takes the answers that have come.
+    fn ask(&mut self, now: Now) {
+        self.is_used = true;
+        self.creating.retain_mut(|Creation { name, topic, calls }| {
+            let mut ask = self.kafka.ask(now, calls);
+            let Some(topic) = topic else { return ask.topic(name, true).is_pending() };
+            let answer = ask.create_topics(std::slice::from_ref(topic));
+            if let Poll::Ready(Err(KafkaError::Refused { resource, message, .. })) = &answer {
+                let why = message.as_deref().unwrap_or("the cluster refuses it");
+                self.error = Some(ConnectError::fatal(format!("cannot create the topic {resource}: {why}")));
             }
+            answer.is_pending()
+        });
+
+        while let Some(calls) = &mut self.listing
+            && let Poll::Ready(answer) = self.kafka.ask(now, calls).topics()
+        {
+            self.listing = answer.is_err().then(Calls::default);
+            self.listed = answer.ok().map(|topics| {
+                topics.all.into_iter().filter(|it| !it.is_internal).map(|it| it.name).collect()
+            });
         }
     }
 
@@ -204,10 +209,10 @@ impl TopicAdmin {
         if self.listed.is_some() || self.error.is_some() {
             return Some(Time::ZERO);
         }
-        self.admin.poll_timeout().filter(|_| self.is_used)
+        self.kafka.poll_timeout().filter(|_| self.is_used)
     }
 
     pub fn close(&mut self, io: &mut Io<'_>) {
-        self.admin.close(io);
+        self.kafka.close(io);
     }
 }
