@@ -7,7 +7,8 @@ mod v3;
 
 use serde_json::json;
 use trial_client::admin::AdminCall;
-use trial_wire::http::Method;
+use trial_kit::http::{Route, RouteError, head_as_get};
+use trial_kit::routes;
 
 pub(crate) use self::kafka::creating_metadata;
 use crate::http::{ApiError, Media, Request};
@@ -29,16 +30,7 @@ pub(crate) enum Progress {
     Closing(Removed),
 }
 
-/// A method, a path in which `{name}` takes any segment, and the code behind them.
-struct Route(Method, &'static str, Handler);
-
-macro_rules! routes {
-    ($prefix:literal: $($method:ident $path:literal => $handler:expr,)*) => {
-        &[$(Route(Method::$method, concat!($prefix, $path), $handler),)*]
-    };
-}
-
-static TOPICS: &[Route] = routes! { "":
+static TOPICS: &[Route<Handler>] = routes! {
     GET "" => |call| call.ok(&json!({})),
     POST "" => |call| call.ok(&json!({})),
     GET "brokers" => v2::topics::brokers,
@@ -51,7 +43,7 @@ static TOPICS: &[Route] = routes! { "":
     GET "topics/{topic}/partitions/{partition}/offsets" => v2::topics::offsets,
 };
 
-static CONSUMERS: &[Route] = routes! { "consumers/{group}":
+static CONSUMERS: &[Route<Handler>] = routes! { under "consumers/{group}":
     POST "" => v2::consumers::create,
     DELETE "/instances/{instance}" => v2::consumers::delete,
     GET "/instances/{instance}/subscription" => v2::consumers::subscription,
@@ -67,13 +59,13 @@ static CONSUMERS: &[Route] = routes! { "consumers/{group}":
     POST "/instances/{instance}/positions/end" => v2::offsets::seek_to_end,
 };
 
-static CLUSTERS: &[Route] = routes! { "v3/clusters":
+static CLUSTERS: &[Route<Handler>] = routes! { under "v3/clusters":
     GET "" => v3::brokers::clusters,
     GET "/{cluster}" => v3::brokers::clusters,
 };
 
 // A path with `-` stands before the one that would take it for a name. One handler serves a list and its items.
-static IN_CLUSTER: &[Route] = routes! { "v3/clusters/{cluster}/":
+static IN_CLUSTER: &[Route<Handler>] = routes! { under "v3/clusters/{cluster}/":
     GET "brokers" => v3::brokers::brokers,
     GET "brokers/{broker}" => v3::brokers::brokers,
     GET "brokers/{broker}/partition-replicas" => v3::partitions::replicas_of_broker,
@@ -137,16 +129,16 @@ pub(crate) fn route(request: &mut Request) -> Result<Handler, ApiError> {
         (Media::V3, CLUSTERS),
         (Media::V3, IN_CLUSTER),
     ];
-    let all = tables.into_iter().flat_map(|(media, routes)| routes.iter().map(move |route| (media, route)));
-    let fitting = Vec::from_iter(all.filter(|(_, Route(_, pattern, _))| request.target.fits(pattern)));
-    let found = fitting.iter().find(|(_, Route(method, ..))| method == request.method());
-    let Some((media, Route(_, pattern, handler))) = found else {
-        return Err(if fitting.is_empty() { ApiError::NoRoute } else { ApiError::WrongMethod });
-    };
+    let method = head_as_get(&request.http.method);
+    let found = tables.into_iter().find_map(|(media, routes)| match request.target.route(method, routes) {
+        Ok(handler) => Some(Ok((media, handler))),
+        Err(RouteError::WrongMethod) => Some(Err(ApiError::WrongMethod)),
+        Err(RouteError::NotFound) => None,
+    });
+    let (media, handler) = found.unwrap_or(Err(ApiError::NoRoute))?;
 
     if request.target.segments.iter().any(|segment| segment.len() > NAME_MAX) {
         return Err(ApiError::bad(format!("a name in a path can have at most {NAME_MAX} bytes")));
     }
-    request.pattern = pattern;
     media.check(request).map(|()| *handler)
 }

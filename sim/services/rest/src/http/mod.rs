@@ -5,7 +5,7 @@ mod json;
 mod media;
 mod request;
 
-pub(crate) use trial_service::http::{encode, response};
+pub(crate) use trial_kit::http::{encode, response};
 
 pub(crate) use self::error::ApiError;
 pub(crate) use self::json::{JsonText, Loose};

@@ -3,8 +3,8 @@
 use std::str::FromStr;
 
 use serde::de::DeserializeOwned;
-use trial_service::http::{Target, without_byte_order_mark};
-use trial_wire::http::{HeaderValue, HttpRequest, Method, header};
+use trial_kit::http::{Target, without_byte_order_mark};
+use trial_wire::http::{HeaderValue, HttpRequest, header};
 
 use super::{ApiError, JSON, V2};
 use crate::PORT;
@@ -12,8 +12,6 @@ use crate::PORT;
 #[derive(Clone, Debug)]
 pub(crate) struct Request {
     pub http: HttpRequest,
-    /// The path of its route, in which `{name}` takes any segment.
-    pub pattern: &'static str,
     /// The scheme and host for URLs in the response.
     pub origin: String,
     /// In lower case, without parameters.
@@ -31,7 +29,6 @@ impl Request {
         let media_types = |name| Vec::from_iter(http.headers.get_all(name).into_iter().flat_map(media_types));
 
         Request {
-            pattern: "",
             origin: host.map_or_else(|| format!("http://{own_host}:{PORT}"), |host| format!("http://{host}")),
             content_type: media_types(header::CONTENT_TYPE).pop(),
             accepted: media_types(header::ACCEPT),
@@ -39,10 +36,6 @@ impl Request {
             target: Target::new(&http.target),
             http,
         }
-    }
-
-    pub fn method(&self) -> &Method {
-        if self.http.method == Method::HEAD { &Method::GET } else { &self.http.method }
     }
 
     pub fn is_v3(&self) -> bool {
@@ -61,7 +54,7 @@ impl Request {
 
     /// Returns the segment in the place of `placeholder`, if the route has that.
     pub fn segment(&self, placeholder: &str) -> Option<&str> {
-        self.target.segment(self.pattern, placeholder)
+        self.target.segment(placeholder)
     }
 
     /// Returns a segment that the route is known to have.

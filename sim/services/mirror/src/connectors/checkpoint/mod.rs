@@ -1,7 +1,6 @@
 //! `MirrorCheckpointConnector`: finds the groups that read copied topics, and shares them among its tasks.
 
 mod group_sync;
-mod reader;
 mod store;
 mod task;
 

@@ -9,17 +9,17 @@ use trial_client::timeout;
 use trial_connector::{
     Acknowledged, ConnectError, Machine, MetricSink, SourcePartition, SourceRecord, SourceTask,
 };
+use trial_kit::log::{LogReader, Partitions};
 use trial_node::{ConnId, Input, Io, Now, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_workloads::conn_of;
 
 use super::group_sync::{Checkpoints, GroupSync};
-use super::reader::TopicReader;
 use super::store::SyncStore;
 use super::{ASSIGNED_GROUPS, Committed, committed, fetch_offsets};
 use crate::connectors::scheduler::{Every, Rounds};
 use crate::connectors::statistic::Statistic;
-use crate::connectors::{Class, Clients, close, own_record, topic_name};
+use crate::connectors::{Class, Clients, own_record, topic_name};
 use crate::{Checkpoint, FlowSettings, OffsetSync, Side};
 
 const LATENCY: [&str; 4] = [
@@ -33,10 +33,10 @@ const LATENCY: [&str; 4] = [
 pub(in crate::connectors) struct CheckpointTask {
     groups: Vec<String>,
     /// Reads the earlier checkpoints; `None` once that is over.
-    earlier: Option<TopicReader>,
+    earlier: Option<LogReader>,
     /// True if they could not be read. Old syncs could then move a checkpoint back, so only the last one is loaded.
     lacks_earlier: bool,
-    syncs: TopicReader,
+    syncs: LogReader,
     translator: Translator,
     source: Rounds,
     timer: Option<Every>,
@@ -102,9 +102,13 @@ impl CheckpointTask {
 
         Ok(CheckpointTask {
             groups: clients.list(ASSIGNED_GROUPS),
-            earlier: Some(TopicReader::new(earlier, settings.checkpoints_topic())),
+            earlier: Some(LogReader::new(
+                earlier,
+                &[topic_name(settings.checkpoints_topic())],
+                Partitions::First,
+            )),
             lacks_earlier: false,
-            syncs: TopicReader::new(syncs, settings.offset_syncs_topic()),
+            syncs: LogReader::new(syncs, &[topic_name(settings.offset_syncs_topic())], Partitions::First),
             source: Rounds::new(clients, &[Side::Source], "checkpoint")?,
             timer: None,
             is_fetching: false,
@@ -119,27 +123,29 @@ impl CheckpointTask {
     fn read(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         let translator = &mut self.translator;
         if let Some(earlier) = &mut self.earlier {
-            earlier.read(now, input, io, |key, value| {
+            replay(earlier, now, input, io, &mut |key, value| {
                 if let Some(checkpoint) =
                     Checkpoint::decode(key, value).filter(|it| self.groups.contains(&it.group))
                 {
                     translator.remember(checkpoint);
                 }
             });
-            if let Some(mut earlier) = self.earlier.take_if(|it| it.is_loaded() || it.is_refused) {
-                self.lacks_earlier = earlier.is_refused;
-                close(&mut earlier.consumer, now, io);
+            if let Some(mut earlier) = self.earlier.take_if(|it| it.has_read_backlog() || it.is_refused()) {
+                self.lacks_earlier = earlier.is_refused();
+                earlier.close(now, io);
             }
             return;
         }
 
-        let was_loaded = self.syncs.is_loaded();
-        self.syncs.read(now, input, io, |key, value| {
+        let was_loaded = self.syncs.has_read_backlog();
+        replay(&mut self.syncs, now, input, io, &mut |key, value| {
             if let Some(sync) = OffsetSync::decode(key, value) {
                 translator.store.add(sync, self.lacks_earlier && !was_loaded);
             }
         });
-        if let Some(group_sync) = self.group_sync.as_mut().filter(|_| !was_loaded && self.syncs.is_loaded()) {
+        if let Some(group_sync) =
+            self.group_sync.as_mut().filter(|_| !was_loaded && self.syncs.has_read_backlog())
+        {
             group_sync.timer = Every::after(now.mono, translator.settings.sync_group_offsets);
         }
     }
@@ -148,7 +154,7 @@ impl CheckpointTask {
         let translator = &mut self.translator;
         let timer = self.timer.get_or_insert(Every::after(now.mono, translator.settings.emit_checkpoints));
         self.source.drive(now, io, |answers| {
-            if std::mem::take(&mut self.is_fetching) && self.syncs.is_loaded() {
+            if std::mem::take(&mut self.is_fetching) && self.syncs.has_read_backlog() {
                 for (group, answer) in self.groups.iter().zip(answers) {
                     let new = translator.update(group, committed(answer).unwrap_or_default());
                     self.ready.extend(new.iter().map(|checkpoint| translator.record(checkpoint, now)));
@@ -161,14 +167,28 @@ impl CheckpointTask {
         });
     }
 
-    fn reader(&self) -> &TopicReader {
+    fn reader(&self) -> &LogReader {
         self.earlier.as_ref().unwrap_or(&self.syncs)
     }
 }
 
+/// Gives a reader its step, and passes the key and value of each record to `each`.
+fn replay(
+    reader: &mut LogReader,
+    now: Now,
+    input: Input,
+    io: &mut Io<'_>,
+    each: &mut dyn FnMut(&[u8], &[u8]),
+) {
+    reader.handle(now, input, io);
+    reader
+        .replay(now, &mut |_, record| each(record.key.unwrap_or_default(), record.value.unwrap_or_default()));
+    reader.poll(now, io);
+}
+
 impl Machine for CheckpointTask {
     fn owns(&self, conn: ConnId) -> bool {
-        self.reader().consumer.owns(conn)
+        self.reader().owns(conn)
             || self.source.owns(conn)
             || self.group_sync.as_ref().is_some_and(|it| it.rounds.owns(conn))
     }
@@ -190,7 +210,7 @@ impl Machine for CheckpointTask {
 
     fn poll_timeout(&self) -> Option<Time> {
         timeout::first([
-            self.reader().consumer.poll_timeout(),
+            self.reader().poll_timeout(),
             self.source.poll_timeout(self.timer.and_then(|timer| timer.next)),
             self.group_sync.as_ref().and_then(GroupSync::poll_timeout),
         ])
@@ -216,7 +236,7 @@ impl Machine for CheckpointTask {
 
     fn stop(&mut self, now: Now, io: &mut Io<'_>) {
         for reader in self.earlier.iter_mut().chain([&mut self.syncs]) {
-            close(&mut reader.consumer, now, io);
+            reader.close(now, io);
         }
         self.source.close(io);
         if let Some(group_sync) = &mut self.group_sync {
