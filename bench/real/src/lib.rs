@@ -1,21 +1,27 @@
 //! Puts a benchmark's loads on a real cluster: their needs, their disk space and their topics.
+//!
+//! It is apart from `trial-bench` because none of it runs per record, so it need not be optimized.
+
+#![allow(clippy::disallowed_types, reason = "names on a real cluster need the wall clock")]
+
+mod calibration;
 
 use std::hash::{BuildHasher, RandomState};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use anyhow::{Context, Result, bail, ensure};
 use trial_bench::load::{Load, Properties};
+use trial_bench::session::{BenchSession, SessionError, Timing};
 use trial_metadata::config::{ConfigError, ConfigScope};
 use trial_net::engine::Driver;
 use trial_node::{Behavior, Endpoint, Span};
-use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
+use trial_remote::{
+    CLEANUP_PATIENCE, ClusterError, ConnectError, Leftover, Needs, Remote, RemoteCluster, TopicSpec,
+};
 use trial_reports::{BenchTarget, TargetKind};
 use trial_runner::Member;
 use trial_text::format::{bytes, counted};
 
-use super::args::Bench;
-use crate::out::complain;
-use crate::remote::{self, RemoteArgs};
+type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
 
 /// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
 /// known in advance, and most runs are slower.
@@ -27,6 +33,38 @@ pub struct BenchCluster {
     pub remote: RemoteCluster,
     /// The topic settings that the cluster refused.
     pub notes: Vec<String>,
+    note: fn(&str),
+    warn_of: fn(&[Leftover]),
+}
+
+/// The way in which a benchmark uses the cluster.
+pub struct Usage<'a> {
+    /// An existing topic, in place of the load's own.
+    pub topic: Option<&'a str>,
+    /// True if it needs share groups.
+    pub share_groups: bool,
+    /// True if other machines run other parts of the load.
+    pub is_split: bool,
+}
+
+/// An error that prevents a measurement. Print it with its sources.
+#[derive(Debug, thiserror::Error)]
+pub enum BenchClusterError {
+    /// The cluster cannot be used.
+    #[error(transparent)]
+    Cluster(#[from] ClusterError),
+    /// The load does not fit the cluster.
+    #[error("{0}")]
+    Unfit(String),
+    /// A topic config is misspelt or invalid.
+    #[error("the cluster refuses a topic config")]
+    TopicConfig(#[from] ConfigError),
+    /// The clients could not continue.
+    #[error(transparent)]
+    Session(SessionError),
+    /// The same, after a connection had failed, which is the likely cause.
+    #[error("{0}")]
+    Connection(Box<ConnectError>, #[source] SessionError),
 }
 
 /// Returns a unique prefix for topic and group names.
@@ -36,9 +74,9 @@ pub fn prefix() -> String {
 }
 
 impl BenchCluster {
-    /// Connects to the cluster and fetches its metadata.
-    pub fn connect(args: &RemoteArgs) -> Result<BenchCluster> {
-        Ok(BenchCluster { remote: args.connect()?, notes: Vec::new() })
+    /// Takes over a connection. `note` tells the user of a refused setting, and `warn_of` of what stays behind.
+    pub fn new(remote: RemoteCluster, note: fn(&str), warn_of: fn(&[Leftover])) -> BenchCluster {
+        BenchCluster { remote, notes: Vec::new(), note, warn_of }
     }
 
     /// Describes the cluster for the report.
@@ -62,7 +100,7 @@ impl BenchCluster {
     }
 
     /// The bootstrap servers.
-    pub fn bootstrap(&self) -> Vec<Endpoint> {
+    fn bootstrap(&self) -> Vec<Endpoint> {
         self.remote.address().bootstrap.clone()
     }
 
@@ -76,34 +114,13 @@ impl BenchCluster {
         self.remote.address().security.client_configs()
     }
 
-    /// Creates the loads' topics, unless `--topic` names an existing one.
-    pub fn prepare(&mut self, bench: &Bench, loads: &mut [Load], longest: Span) -> Result<()> {
-        let needs = Needs { share_groups: bench.jobs.queue, ..needs(loads) };
+    /// Creates the loads' topics, unless `usage` names an existing one.
+    pub fn prepare(&mut self, usage: &Usage<'_>, loads: &mut [Load], longest: Span) -> Result<()> {
+        let needs = Needs { share_groups: usage.share_groups, ..needs(loads) };
         self.remote.admin().check_services(&needs)?;
 
-        if let Some(topic) = &bench.topic {
-            let known = &self.remote.info().topics;
-            let Some(found) = known.iter().find(|known| known.name == *topic) else {
-                let near = trial_text::nearest(topic, known.iter().map(|known| known.name.as_str()));
-                let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
-                bail!(
-                    "--topic {topic}: the cluster has no such topic, or you are not authorized to see it{near}"
-                );
-            };
-            let [load] = loads else {
-                bail!("--topic {topic}: cannot be used with a file that defines several loads")
-            };
-            let [described] = &mut load.topics[..] else {
-                bail!("--topic {topic}: cannot be used with a file that defines several topics")
-            };
-
-            described.partitions = found.partitions;
-            described.replication_factor = found.replicas;
-            described.config.clear();
-            // Skip records that predate the benchmark.
-            for group in &mut load.groups {
-                group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
-            }
+        if let Some(topic) = usage.topic {
+            self.adopt_topic(topic, loads)?;
         } else {
             self.check_disk_space(loads, longest)?;
             self.create_topics(loads)?;
@@ -111,16 +128,44 @@ impl BenchCluster {
         self.remote.admin().check_topics(&needs)?;
 
         // The parts of a split load share their groups, so the first to finish must not delete them.
-        if bench.share.is_none() {
+        if !usage.is_split {
             let groups = loads.iter().flat_map(|load| &load.groups);
             self.remote.add_temporary_groups(groups.filter_map(|group| group.id.clone()));
         }
         Ok(())
     }
 
+    /// Makes the only load describe an existing topic.
+    fn adopt_topic(&self, topic: &str, loads: &mut [Load]) -> Result<()> {
+        let unfit = |why: &str| Err(BenchClusterError::Unfit(format!("--topic {topic}: {why}")));
+        let known = &self.remote.info().topics;
+        let Some(found) = known.iter().find(|known| known.name == *topic) else {
+            let near = trial_text::nearest(topic, known.iter().map(|known| known.name.as_str()));
+            let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
+            return unfit(&format!(
+                "the cluster has no such topic, or you are not authorized to see it{near}"
+            ));
+        };
+        let [load] = loads else {
+            return unfit("cannot be used with a file that defines several loads");
+        };
+        let [described] = &mut load.topics[..] else {
+            return unfit("cannot be used with a file that defines several topics");
+        };
+
+        described.partitions = found.partitions;
+        described.replication_factor = found.replicas;
+        described.config.clear();
+        // Skip records that predate the benchmark.
+        for group in &mut load.groups {
+            group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
+        }
+        Ok(())
+    }
+
     /// Creates the loads' topics, which [`BenchCluster::clean`] deletes again. Settings that the cluster
     /// refuses are left to it, and the loads then describe the topics as they are.
-    pub fn create_topics(&mut self, loads: &mut [Load]) -> Result<()> {
+    fn create_topics(&mut self, loads: &mut [Load]) -> Result<()> {
         let mut topics: Vec<TopicSpec> = loads
             .iter()
             .flat_map(|load| &load.topics)
@@ -139,7 +184,7 @@ impl BenchCluster {
             {
                 match ConfigScope::Topic.check(name, value, Behavior::default()) {
                     Ok(_) | Err(ConfigError::Unsupported { .. }) => {}
-                    Err(error) => return Err(error).context("the cluster refuses a topic config"),
+                    Err(error) => return Err(error.into()),
                 }
             }
             topic.replication_factor = created.replication_factor.unsigned_abs().into();
@@ -147,7 +192,7 @@ impl BenchCluster {
         }
 
         for note in notes {
-            complain!("note: {note}");
+            (self.note)(&note);
             self.notes.push(format!("For {note}."));
         }
         Ok(())
@@ -173,27 +218,38 @@ impl BenchCluster {
         let replicas = loads.iter().flat_map(|load| &load.topics);
         let replicas: u64 =
             replicas.map(|topic| u64::from(topic.partitions) * u64::from(topic.replication_factor)).sum();
-        let room = self.remote.free_space().room(replicas);
-        ensure!(
-            room.is_none_or(|room| needed < room),
-            "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
-             --rate or --size",
-            bytes(needed),
-            bytes(room.unwrap_or(0))
-        );
-        Ok(())
+        match self.remote.free_space().room(replicas) {
+            Some(room) if needed >= room => Err(BenchClusterError::Unfit(format!(
+                "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
+                 --rate or --size",
+                bytes(needed),
+                bytes(room)
+            ))),
+            _ => Ok(()),
+        }
     }
 
-    /// Creates the engine that connects clients to the cluster.
-    pub fn engine(&self) -> Result<Driver<Member, Remote>> {
+    /// Connects the clients of `loads`, and lets `work` drive them. `part` is as for [`BenchSession::new`].
+    pub fn measure<T>(
+        &self,
+        loads: &[Load],
+        timing: Timing,
+        part: (u32, u32),
+        work: impl FnOnce(&mut BenchSession<Driver<Member, Remote>>) -> Result<T, SessionError>,
+    ) -> Result<T> {
         // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
         let (engine, _) = self.remote.engine(RandomState::new().hash_one(prefix()))?;
-        Ok(engine)
+        let mut session = BenchSession::new(engine, self.bootstrap(), loads.to_vec(), timing, part);
+
+        work(&mut session).map_err(|error| match session.engine.fabric().take_errors().pop() {
+            Some(cause) => BenchClusterError::Connection(Box::new(cause), error),
+            None => BenchClusterError::Session(error),
+        })
     }
 
     /// Deletes the benchmark's topics and groups, and warns about any left behind.
-    pub fn clean(&mut self) {
-        remote::warn_of(&self.remote.clean_up(CLEANUP_PATIENCE));
+    fn clean(&mut self) {
+        (self.warn_of)(&self.remote.clean_up(CLEANUP_PATIENCE));
     }
 }
 

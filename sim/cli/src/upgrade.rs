@@ -1,32 +1,20 @@
 //! `trial upgrade`: runs a scenario under two versions of Kafka, and shows what changes.
-//!
-//! A default counts as a cause only if a run with its old value shows a difference.
-
-mod defaults;
-mod faults;
-mod limits;
-mod outcome;
-mod seeds;
-mod summary;
 
 use std::num::NonZeroUsize;
+use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::Result;
 use clap::Args;
-use serde::Serialize;
 use trial_campaign::Pool;
 use trial_node::KafkaVersion;
 use trial_runner::RunSpec;
-use trial_runner::spec::Changes;
+use trial_runner::spec::{Changes, ScenarioSource};
+use trial_scenarios::secret::Mask;
 use trial_scenarios::{ProtocolChoice, Setting};
 
 use crate::flags::{self, EffortArgs, Range};
 use crate::input;
-use crate::out::say;
-use defaults::ChangedDefault;
-use faults::FaultChange;
-use outcome::{Difference, Outcome};
-use seeds::SeedRunner;
+use crate::out::{repeat, say};
 
 /// `trial upgrade`.
 #[derive(Debug, Args)]
@@ -67,131 +55,33 @@ pub struct UpgradeArgs {
     json: bool,
 }
 
-/// The result of the command.
-#[derive(Debug, Serialize)]
-struct Upgrade {
-    schema: &'static str,
-    scenario: String,
-    first_seed: u64,
-    last_seed: u64,
-    /// The version under which a nemesis drew the faults of all runs.
-    faults_drawn_under: Option<&'static str>,
-    from: Outcome,
-    to: Outcome,
-    /// The two side by side.
-    figures: Vec<Difference>,
-    /// The known faults that a new cluster can meet only under the first version.
-    faults_that_go: Vec<FaultChange>,
-    faults_that_come: Vec<FaultChange>,
-    defaults: Vec<TriedDefault>,
-    not_modelled: Vec<&'static str>,
-}
-
-/// A default, with the effect of its old value under the second version.
-#[derive(Debug, Serialize)]
-struct TriedDefault {
-    name: &'static str,
-    from: String,
-    to: String,
-    /// The values for `--set` that put the old default back.
-    set: Vec<String>,
-    /// `None` if the second version does not take the old value.
-    differences: Option<Vec<Difference>>,
-}
-
 /// Runs the command. Returns true if every run under the second version passed.
 pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
-    let [old, new] = args.specs()?;
-    let [before, after] = [&old, &new].map(scenario_of);
-    let (before, after) = (before?, after?);
-    let [from, to] = [&before, &after].map(|scenario| scenario.behavior().kafka());
-    ensure!(from != to, "both versions are {to}; name another with --from or --to");
+    let source = input::source_to_change(&args.scenario, args.from, &args.set)?;
+    let mut template = RunSpec::new(source, args.seeds.first);
+    template.changes =
+        Changes { kafka: args.from, nemesis: args.nemesis, set: args.set.clone(), ..Changes::default() };
+    template.variant.group_protocol = args.group_protocol;
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
-    let mut runner = SeedRunner::new(pool, args.seeds, after.mask(), [&before, &after]);
-    let mut run = |spec, kafka| runner.run(spec, kafka, |_, _| Ok(()));
-    // The older version draws the faults, since the newer could draw settings that it lacks.
-    let (under_old, under_new) = if from < to {
-        (run(&old, from)?, run(&new, to)?)
-    } else {
-        let under_new = run(&new, to)?;
-        (run(&old, from)?, under_new)
-    };
-    let is_random = runner.has_random_faults();
+    let upgrade =
+        trial_upgrade::compare(template, args.to, args.seeds.first..=args.seeds.last, pool, command)?;
 
-    let mut defaults = Vec::new();
-    for ChangedDefault { name, from: old_value, to: new_value, set } in defaults::changed(&before, &after) {
-        let put_back = |runner: &SeedRunner, spec: &mut RunSpec| {
-            // A nemesis may have drawn a value of its own, and then this seed does not rely on the default.
-            let before = scenario_of(&runner.spec(&old, from, spec.seed))?;
-            let own =
-                defaults::changed(&before, &scenario_of(spec)?).into_iter().filter(|it| it.name == name);
-            spec.changes.set.extend(own.flat_map(|it| it.set));
-            Ok(())
-        };
-        let is_taken = after.with_settings(&set).is_ok();
-        let outcome = is_taken.then(|| runner.run(&new, to, put_back)).transpose()?;
-        defaults.push(TriedDefault {
-            name,
-            from: old_value,
-            to: new_value,
-            set: set.iter().map(Setting::to_string).collect(),
-            differences: outcome.map(|outcome| under_new.differences(&outcome, is_random)),
-        });
-    }
-
-    let faults_that_go = faults::only_in(&before, to, &under_old);
-    let faults_that_come = faults::only_in(&after, from, &under_new);
-    let unshared = Vec::from_iter(faults_that_go.iter().chain(&faults_that_come).map(|fault| fault.name));
-
-    let upgrade = Upgrade {
-        schema: "trial.upgrade/1",
-        scenario: after.name.clone(),
-        first_seed: args.seeds.first,
-        last_seed: args.seeds.last,
-        faults_drawn_under: is_random.then(|| from.min(to).name()),
-        figures: under_old.beside(&under_new, is_random, &unshared),
-        faults_that_go,
-        faults_that_come,
-        from: under_old,
-        to: under_new,
-        defaults,
-        not_modelled: limits::between(from, to),
-    };
     if args.json {
         say!("{}", serde_json::to_string(&upgrade)?);
     } else {
-        summary::print(&upgrade);
+        say!("{}", upgrade.to_string().trim_end());
     }
-    Ok(upgrade.to.failed_runs == 0)
+    Ok(upgrade.has_passed())
 }
 
-impl UpgradeArgs {
-    /// Describes the first run under each version.
-    fn specs(&self) -> Result<[RunSpec; 2]> {
-        let source = input::source_to_change(&self.scenario, self.from, &self.set)?;
-        let mut template = RunSpec::new(source, self.seeds.first);
-        template.changes = Changes { nemesis: self.nemesis, set: self.set.clone(), ..Changes::default() };
-        template.variant.group_protocol = self.group_protocol;
-        let mut specs = [self.from, Some(self.to)].map(|kafka| RunSpec {
-            changes: Changes { kafka, ..template.changes.clone() },
-            ..template.clone()
-        });
-
-        // An upgrade of the software leaves the consumers' protocol as it is.
-        let [old, new] =
-            [scenario_of(&specs[0])?, scenario_of(&specs[1])?].map(|it| it.variants.group_protocol);
-        let shared = old.into_iter().find(|protocol| new.contains(protocol));
-        for spec in &mut specs {
-            spec.variant.group_protocol = self.group_protocol.or(shared);
+/// Returns the command that repeats a run. No seed would draw its faults again, so they go into a file.
+fn command(mut spec: RunSpec, mask: &Mask) -> String {
+    if let ScenarioSource::Stored { path, text, .. } = &mut spec.source {
+        match repeat::keep_as(text.as_bytes(), Path::new("trial-report"), "drawn", "toml") {
+            Ok(file) => *path = file.display().to_string(),
+            Err(error) => return format!("none, since trial-report cannot take its faults: {error}"),
         }
-        Ok(specs)
     }
-}
-
-fn scenario_of(spec: &RunSpec) -> Result<trial_scenarios::Scenario> {
-    match spec.changes.kafka {
-        Some(kafka) => spec.scenario().with_context(|| format!("under Kafka {kafka}")),
-        None => Ok(spec.scenario()?),
-    }
+    repeat::command(&spec, mask, None)
 }

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use trial_bench::amounts;
+use trial_bench_real::Usage;
 use trial_node::Span;
 use trial_node::config::plain_value;
 use trial_workloads::Rate;
@@ -190,6 +191,11 @@ pub struct Bench {
 }
 
 impl Bench {
+    /// Describes its use of a real cluster.
+    pub fn usage(&self) -> Usage<'_> {
+        Usage { topic: self.topic.as_deref(), share_groups: self.jobs.queue, is_split: self.share.is_some() }
+    }
+
     /// Returns true if the target is an external cluster.
     pub fn is_real(&self) -> bool {
         self.remote.is_given() || (self.rabbitmq.is_some() && !self.jobs.queue)

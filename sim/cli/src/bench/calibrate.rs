@@ -7,28 +7,19 @@ use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use trial_bench::amounts;
 use trial_bench::calibrate::{self, Budget, Calibration, CostProbe, Measurement};
-use trial_bench::load::Properties;
-use trial_bench::session::{BenchSession, ProgressListener};
-use trial_bench::simulated::Setup;
+use trial_bench::session::ProgressListener;
+use trial_bench_real::BenchCluster;
 use trial_node::Span;
-use trial_remote::RemoteCluster;
 use trial_reports::words::{bytes_rate, shell_word};
 use trial_scenarios::Machine;
-use trial_scenarios::machines::Fleet;
-use trial_scenarios::write::ClusterSpec;
-use trial_sorted::SortedSet;
 use trial_text::format::{bytes, precise_span};
 use trial_world::Hardware;
 
 use super::machine::MachineFlags;
 use super::progress::TerminalProgress;
-use super::real::{self, BenchCluster};
 use crate::input;
 use crate::out::say;
 use crate::remote::RemoteArgs;
-
-/// A probe produces as much as fits into half of the free space, within these bounds.
-const PROBE_BYTES: (u64, u64) = (256 << 20, 8 << 30);
 
 /// `trial calibrate`.
 #[derive(Debug, Args)]
@@ -72,12 +63,12 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let fleet = args.hardware.apply(&mut table)?;
     let base = table.catalog()?.machine(&fleet.name)?.clone();
 
-    let mut cluster = BenchCluster::connect(&args.remote)?;
+    let mut cluster = super::real_cluster(&args.remote)?;
     let budget = announce(args, &mut cluster)?;
     if args.dry_run {
         return Ok(true);
     }
-    if let Some(sign) = other_users(&mut cluster.remote).filter(|_| !args.despite_other_users) {
+    if let Some(sign) = cluster.other_users().filter(|_| !args.despite_other_users) {
         bail!(
             "the cluster may have other users ({sign}), so no load was sent; use an idle cluster, or pass --despite-other-users"
         );
@@ -86,13 +77,14 @@ pub fn calibrate(args: &Calibrate) -> Result<bool> {
     let mut progress = TerminalProgress::new(false, true)?;
     let mut measured = [Measurement { bytes_per_s: 0, client_bound: false }; 4];
     for (probe, measurement) in CostProbe::ALL.into_iter().zip(&mut measured) {
-        *measurement = run(probe, &mut cluster, budget, &mut progress)
+        *measurement = cluster
+            .probe(probe, budget, &mut progress)
             .with_context(|| format!("the {} probe", probe.name()))?;
         ensure!(!progress.is_interrupted(), "interrupted; no profile was written");
     }
 
     progress.say("fitting");
-    let calibration = calibrate::fit(&simulation(&cluster.remote, &fleet), measured)?;
+    let calibration = calibrate::fit(&cluster.simulation(&fleet), measured)?;
     progress.done();
 
     let source =
@@ -119,40 +111,10 @@ fn check(args: &Calibrate) -> Result<()> {
     Ok(())
 }
 
-/// Names a sign that someone else uses the cluster.
-fn other_users(cluster: &mut RemoteCluster) -> Option<String> {
-    if let Some(topic) = cluster.info().topics.iter().find(|topic| !topic.internal) {
-        return Some(format!("topic {:?}", topic.name));
-    }
-    match (cluster.admin().groups(), cluster.admin().log_dirs()) {
-        (Ok(groups), Ok(_)) => groups.first().map(|group| format!("group {group:?}")),
-        _ => Some("this login may not describe the cluster".to_owned()),
-    }
-}
-
-/// Returns a simulated cluster of the same shape, on the machines of `fleet`.
-fn simulation(real: &RemoteCluster, fleet: &Fleet) -> Setup {
-    let racks: SortedSet<_> = real.info().brokers.iter().map(|broker| &broker.rack).collect();
-    let cluster = ClusterSpec::new(real.brokers(), Properties::new());
-    Setup {
-        zones: racks.len().min(9) as u32,
-        tls: real.address().security.tls().is_some(),
-        ..Setup::on(cluster, fleet)
-    }
-}
-
 /// Decides how much each probe may write, and says so.
 fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
     let brokers = cluster.brokers();
-    let probes = CostProbe::ALL.len() as u64;
-    // At worst, one broker has a replica of everything.
-    let room = cluster.remote.free_space().room(1).map_or(PROBE_BYTES.1, |room| room / 2 / probes);
-    ensure!(
-        room >= PROBE_BYTES.0,
-        "each broker needs {} of free disk space",
-        bytes(PROBE_BYTES.0 * 2 * probes)
-    );
-    let budget = Budget { time: Span(args.duration.0 / probes), bytes: room.min(PROBE_BYTES.1) };
+    let budget = cluster.budget(args.duration)?;
 
     say!("{}", cluster.name());
     say!(
@@ -164,23 +126,6 @@ fn announce(args: &Calibrate, cluster: &mut BenchCluster) -> Result<Budget> {
         say!("  {:<5} {written:>9}  {}", probe.name(), probe.describe());
     }
     Ok(budget)
-}
-
-fn run(
-    probe: CostProbe,
-    cluster: &mut BenchCluster,
-    budget: Budget,
-    progress: &mut TerminalProgress,
-) -> Result<Measurement> {
-    let mut loads = vec![probe.load(&real::prefix(), cluster.brokers())];
-    loads[0].producer.extend(cluster.login());
-    cluster.create_topics(&mut loads)?;
-    let mut session =
-        BenchSession::new(cluster.engine()?, cluster.bootstrap(), loads, calibrate::TIMING, (0, 1));
-    let measurement = calibrate::measure(&mut session, budget, progress)?;
-    drop(session);
-    cluster.clean();
-    Ok(measurement)
 }
 
 fn summarize(base: &str, before: &Hardware, calibration: &Calibration, check: Measurement) {

@@ -6,7 +6,6 @@ mod machine;
 mod progress;
 mod queue;
 mod rabbitmq;
-mod real;
 mod request;
 mod served;
 mod unheeded;
@@ -17,16 +16,16 @@ use std::time::SystemTime;
 use anyhow::{Context, Result, bail, ensure};
 use trial_bench::plan::BenchPlan;
 use trial_bench::question::{BenchAnswer, BenchQuestion};
-use trial_bench::session::{BenchSession, Timing};
+use trial_bench::session::Timing;
 use trial_bench::simulated::Setup;
 use trial_bench::{band, settings, simulated};
+use trial_bench_real::BenchCluster;
 use trial_node::Span;
 use trial_reports::{BENCH_SCHEMA, BenchRecord, BenchRun, BenchTarget, RunState, TargetKind, words};
 
 use crate::input;
 use crate::out::{complain, say};
 use crate::remote::RemoteArgs;
-use real::BenchCluster;
 use served::Served;
 
 pub use args::{Bench, setting, sweep};
@@ -120,12 +119,16 @@ fn timing(bench: &Bench, plan: &BenchPlan, (interval, measured): (Span, Span)) -
     }
 }
 
+fn real_cluster(remote: &RemoteArgs) -> Result<BenchCluster> {
+    Ok(BenchCluster::new(remote.connect()?, |note| complain!("note: {note}"), crate::remote::warn_of))
+}
+
 /// Connects to a cluster, and fits the plan's names, login and replicas to it.
 fn connect(bench: &Bench, plan: &mut BenchPlan, remote: &RemoteArgs) -> Result<BenchCluster> {
-    let cluster = BenchCluster::connect(remote)?;
+    let cluster = real_cluster(remote)?;
 
     // All parts of a split load use the same consumer groups.
-    let own = real::prefix();
+    let own = trial_bench_real::prefix();
     let prefix = if bench.share.is_some() { "trial-bench" } else { &own };
     plan.rename(prefix, bench.topic.as_deref(), &own);
     let unsupported = plan.connect(&cluster.remote.address().client_configs, &cluster.login())?;
@@ -152,17 +155,16 @@ fn load_real(
     let started = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
     let mut progress = TerminalProgress::new(bench.json, true)?;
     progress.say("creating topics");
-    cluster.prepare(bench, &mut plan.loads, (timing.measured + WARM_UP).times(plan.question.runs()))?;
+    cluster.prepare(
+        &bench.usage(),
+        &mut plan.loads,
+        (timing.measured + WARM_UP).times(plan.question.runs()),
+    )?;
 
     let share = bench.share.map_or((0, 1), |(part, of)| (part - 1, of));
-    let engine = cluster.engine()?;
-    let mut session = BenchSession::new(engine, cluster.bootstrap(), plan.loads.clone(), timing, share);
-    let answer = plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress));
-    let obstacle = session.engine.fabric().take_errors().pop();
-    let answer = match (answer, obstacle) {
-        (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
-        (answer, _) => answer?,
-    };
+    let answer = cluster.measure(&plan.loads, timing, share, |session| {
+        plan.answer(|question| session.ask(question, !bench.no_reuse, &mut progress))
+    })?;
     progress.done();
 
     let target = cluster.target(kind);
@@ -179,8 +181,6 @@ fn load_real(
 
     let mut record = record(bench, plan, target, answer, notes);
     record.started = Some(started);
-    drop(session);
-    cluster.clean();
     Ok(record)
 }
 

@@ -194,15 +194,11 @@ fn on_real(
 ) -> Result<Results> {
     let mut cluster = connect(bench, &mut plan.bench, remote)?;
     progress.say("creating topics");
-    cluster.prepare(bench, &mut plan.bench.loads, plan.work.duration)?;
+    cluster.prepare(&bench.usage(), &mut plan.bench.loads, plan.work.duration)?;
 
-    let loads = plan.bench.loads.clone();
-    let mut session = BenchSession::new(cluster.engine()?, cluster.bootstrap(), loads, timing(plan), (0, 1));
-    let contenders = contend(&mut session, plan, &cluster.target(kind), progress);
-    let contenders = match (contenders, session.engine.fabric().take_errors().pop()) {
-        (Err(error), Some(obstacle)) => return Err(anyhow::Error::from(error).context(obstacle.to_string())),
-        (contenders, _) => contenders?,
-    };
+    let contenders = cluster.measure(&plan.bench.loads, timing(plan), (0, 1), |session| {
+        contend(session, plan, &cluster.target(kind), progress)
+    })?;
     Ok(Results { contenders, notes: std::mem::take(&mut cluster.notes), ..Results::default() })
 }
 

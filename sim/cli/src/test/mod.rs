@@ -1,12 +1,9 @@
 //! `trial test`: reads what to test, lets `trial_app` make the tries, and reports them.
 
 mod args;
-mod name;
 mod plan;
-mod records;
 mod repeat;
 mod results;
-mod secrets;
 
 use std::ffi::OsString;
 use std::path::Path;
@@ -14,14 +11,12 @@ use std::process::ExitCode;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, anyhow, bail};
-use trial_app::{Keeper, Progress, TestPlan};
+use trial_app::{Keeper, Progress, Secrets, TestPlan};
 use trial_reports::app::{TestRecord, TestVerdict};
 use trial_text::format::count;
 
 pub use self::args::{Caller, TestArgs};
-use self::plan::Subject;
 use self::results::{Folder, Suite};
-use self::secrets::Secrets;
 use crate::out::status::Status;
 use crate::out::{complain, say, stale, try_complaint};
 use crate::version::BUILD;
@@ -94,18 +89,19 @@ fn judge(args: &TestArgs, suite: &mut Suite) -> Result<TestRecord> {
     if let Some(folder) = &args.report {
         results::remove_earlier(folder);
     }
-    let subject = Subject::read(args)?;
-    suite.name.clone_from(&subject.name);
+    let subject = plan::subject(args)?;
+    let name = subject.name();
+    suite.name.clone_from(&name);
 
     let program = std::env::current_exe().context("cannot find Trial's own binary")?;
-    let mut plan = subject.plan(args, Keeper::new(program, vec![KEEPER.into()]))?;
-    let folder = Folder::prepare(args, &subject.name)?;
+    let mut plan = plan::plan(&subject, args, Keeper::new(program, vec![KEEPER.into()]))?;
+    let folder = Folder::prepare(args, &name)?;
     plan.sessions = folder.as_ref().map(Folder::sessions);
 
     let secrets = Secrets::of(&plan);
-    let mut record = sweep(&plan, &subject.name, &secrets)?;
+    let mut record = sweep(&plan, &name, &secrets)?;
     secrets.hide_in(&mut record);
-    record.app = subject.name;
+    record.app = name;
     record.commit.clone_from(&BUILD.commit);
     repeat::fill_in(&mut record, args, folder.as_ref().map(Folder::path));
 

@@ -1,17 +1,15 @@
-//! Joins the flags and the scenario into a checked [`TestPlan`].
+//! Reads the scenario of a test, and hands it to the planner with the flags.
 
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
-use trial_app::{App, Comparison, IdSource, InputSource, Keeper, Promise, Selection, Sink, TestPlan};
+use trial_app::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
-use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, HttpService, Scenario, read_schema};
-use trial_workloads::{ProduceEntry, UserSchema};
+use trial_scenarios::{AppEntry, HttpService, Scenario};
 
-use super::{Caller, SEPARATOR_ADVICE, TestArgs, name, records};
+use super::{Caller, SEPARATOR_ADVICE, TestArgs};
 use crate::input;
 use crate::out::complain;
 use crate::version::BUILD;
@@ -19,90 +17,34 @@ use crate::version::BUILD;
 /// The most seeds, since every try is kept for the report.
 const SEEDS_MAX: u64 = 10_000;
 
-const _: () = assert!(AppEntry::RECORDS_MAX == trial_app::RECORDS_MAX);
+/// Reads the scenario, if there is one, and applies the flags.
+pub fn subject(args: &TestArgs) -> Result<Subject> {
+    let (scenario, mut app) = match &args.scenario {
+        Some(named) => read_scenario(args, named).map(|(scenario, written)| (Some(scenario), written))?,
+        None => (bare_variant(args)?, AppEntry::default()),
+    };
 
-/// The application under test.
-pub struct Subject {
-    /// The name that a person would call it.
-    pub name: String,
-    /// Its settings, from the file and the flags.
-    app: AppEntry,
-    scenario: Option<Scenario>,
-    /// The folder of a scenario whose `[[app]]` is used.
-    home: Option<PathBuf>,
+    let home = args.scenario.as_deref().filter(|_| !app.command.is_empty()).and_then(folder_of);
+    for file in [&mut app.input, &mut app.schema, &mut app.key_schema].into_iter().flatten() {
+        *file = home.clone().unwrap_or_default().join(&file);
+    }
+    args.amend(&mut app);
+    check_command(args, &app)?;
+
+    // A command that the user has just typed means the files that the shell would.
+    let is_from_file = args.command.is_empty();
+    let folder = home.as_deref().filter(|_| is_from_file).map(absolute);
+    let subject = Subject { app, scenario, services: services(args), folder, is_from_file };
+    subject.check()?;
+    Ok(subject)
 }
 
-impl Subject {
-    /// Reads the scenario, if there is one, and applies the flags.
-    pub fn read(args: &TestArgs) -> Result<Subject> {
-        let (scenario, written) = match &args.scenario {
-            Some(named) => read_scenario(args, named).map(|(scenario, written)| (Some(scenario), written))?,
-            None => (bare_variant(args)?, AppEntry::default()),
-        };
-        let home = args.scenario.as_deref().filter(|_| !written.command.is_empty()).and_then(folder_of);
-
-        let mut app = written;
-        for file in [&mut app.input, &mut app.schema, &mut app.key_schema].into_iter().flatten() {
-            *file = home.clone().unwrap_or_default().join(&file);
-        }
-        args.amend(&mut app);
-        check(args, &app)?;
-        check_registry(args, &app, scenario.as_ref())?;
-
-        // A command that the user has just typed means the files that the shell would.
-        let home = home.filter(|_| args.command.is_empty());
-        let name = name::of(
-            &Mask::default().words(&app.command),
-            &absolute(home.as_deref().unwrap_or(Path::new("."))),
-        );
-        Ok(Subject { name, app, scenario, home })
-    }
-
-    /// Reads the input and describes the test, which so far keeps no recordings.
-    pub fn plan(&self, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
-        let app = &self.app;
-        let input = match &app.input {
-            Some(file) => InputSource::Given(records::read(file)?),
-            None => InputSource::Generated(app.records.unwrap_or(trial_app::RECORDS)),
-        };
-
-        let key_schema = app.key_schema.as_deref().map(|file| schema(file, None).context("--key-schema"));
-        let value_schema =
-            app.schema.as_deref().map(|file| schema(file, app.message.as_deref()).context("--schema"));
-
-        let mut producers =
-            trial_app::producers(self.scenario.as_ref(), app.input_topic.as_deref().unwrap_or_default());
-        let lent = producers.next().map(ProduceEntry::first_schemas).unwrap_or_default();
-
-        Ok(TestPlan {
-            app: App {
-                command: app.command.clone(),
-                env: app.env.clone().into_iter().collect(),
-                folder: self.home.as_deref().map(absolute),
-                instances: app.instances,
-                reset: app.reset.clone(),
-            },
-            input_topic: app.input_topic.clone(),
-            sink: sink(app),
-            input,
-            key_schema: key_schema.transpose()?.or(lent.key),
-            value_schema: value_schema.transpose()?.or(lent.value),
-            promise: promise(app.promise.unwrap_or_default()),
-            id: id_source(app),
-            comparison: comparison(app.compare.unwrap_or_default()),
-            ordered: app.ordered,
-            resend: app.resend,
-            scenario: self.scenario.clone(),
-            services: services(args),
-            partitions: app.partitions(),
-            selection: selection(args, self.scenario.as_ref())?,
-            jobs: args.jobs,
-            speed: args.speed.unwrap_or(trial_app::SPEED),
-            sessions: None,
-            keeper,
-            build: BUILD.clone(),
-        })
-    }
+/// Reads the input and describes the test, which so far keeps no recordings.
+pub fn plan(subject: &Subject, args: &TestArgs, keeper: Keeper) -> Result<TestPlan> {
+    let selection = selection(args, subject.scenario.as_ref())?;
+    let read = |file: &Path| input::any_text(file).map_err(|error| format!("{error:#}"));
+    let plan = subject.plan(selection, keeper, BUILD.clone(), &read, &|note| complain!("note: {note}"))?;
+    Ok(TestPlan { jobs: args.jobs, speed: args.speed.unwrap_or(plan.speed), ..plan })
 }
 
 /// Returns the scenario, and its application as it was written.
@@ -175,7 +117,7 @@ fn folder_of(named: &str) -> Option<PathBuf> {
     input::piped(file).is_none().then(|| folder.to_owned())
 }
 
-fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
+fn check_command(args: &TestArgs, app: &AppEntry) -> Result<()> {
     match (app.command.first(), &args.scenario) {
         (Some(program), _) => ensure!(!program.trim().is_empty(), "the command is empty; {SEPARATOR_ADVICE}"),
         (None, None) => bail!("there is nothing to test; {SEPARATOR_ADVICE}"),
@@ -184,23 +126,6 @@ fn check(args: &TestArgs, app: &AppEntry) -> Result<()> {
         }
         (None, Some(named)) => bail!("{named} has no [[app]]; remove --allow-apps"),
     }
-
-    let mistakes = app.mistakes(|key| format!("--{}", key.replace('_', "-")));
-    let messages: Vec<String> = mistakes.into_iter().map(|mistake| mistake.what).collect();
-    ensure!(messages.is_empty(), "{}", messages.join("\n       "));
-
-    let has_sink = !app.output_topics.is_empty() || app.result.is_some();
-    let or_in_file = if args.command.is_empty() { " (in [[app]]: `out` or `result`)" } else { "" };
-    ensure!(
-        has_sink,
-        "Trial needs to see the outputs; name their topic with --out, or a command that prints their ids with \
-         --result{or_in_file}"
-    );
-    ensure!(
-        app.instances <= AppEntry::INSTANCES_MAX,
-        "app: `instances` must be from 1 to {}",
-        AppEntry::INSTANCES_MAX
-    );
     Ok(())
 }
 
@@ -212,25 +137,6 @@ fn services(args: &TestArgs) -> Vec<HttpService> {
         (args.connect, HttpService::Connect),
     ];
     flags.into_iter().filter_map(|(is_set, service)| is_set.then_some(service)).collect()
-}
-
-fn check_registry(args: &TestArgs, app: &AppEntry, scenario: Option<&Scenario>) -> Result<()> {
-    let has_schema = app.schema.is_some() || app.key_schema.is_some();
-    let has_registry =
-        args.registry || has_schema || scenario.is_some_and(|it| !it.registry_ports().is_empty());
-
-    // A script may have a variable of that name.
-    let names_it = |text: &String| text.replace("${registry}", "").contains("{registry}");
-    ensure!(
-        has_registry || !app.command.iter().chain(app.env.values()).any(names_it),
-        "the application is to be told {{registry}}, but there is none; add --registry, or [registry] to the scenario"
-    );
-    Ok(())
-}
-
-fn schema(file: &Path, message: Option<&str>) -> Result<UserSchema> {
-    let text = input::any_text(file).with_context(|| format!("{} cannot be read", file.display()))?;
-    read_schema(file, text, message).map_err(anyhow::Error::msg)
 }
 
 fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> {
@@ -250,39 +156,4 @@ fn selection(args: &TestArgs, scenario: Option<&Scenario>) -> Result<Selection> 
         "--seeds repeats a scenario's own faults; name one that has some, or use --seed"
     );
     Ok(Selection { only: args.only.clone(), skip: args.skip.clone(), seed: seeds.first, seeds: more + 1 })
-}
-
-fn sink(app: &AppEntry) -> Sink {
-    let mut topics: Vec<String> = Vec::new();
-    for topic in &app.output_topics {
-        if !topics.contains(topic) {
-            topics.push(topic.clone());
-        }
-    }
-    app.result.clone().map_or(Sink::Topics(topics), Sink::Command)
-}
-
-fn id_source(app: &AppEntry) -> IdSource {
-    match &app.id_header {
-        Some(header) => IdSource::Header(header.clone()),
-        None if app.id_key => IdSource::Key,
-        None => IdSource::Field(app.id.clone().unwrap_or_else(|| "id".to_owned())),
-    }
-}
-
-fn promise(promise: AppPromise) -> Promise {
-    match promise {
-        AppPromise::ExactlyOnce => Promise::ExactlyOnce,
-        AppPromise::AtLeastOnce => Promise::AtLeastOnce,
-        AppPromise::AtMostOnce => Promise::AtMostOnce,
-    }
-}
-
-fn comparison(comparison: AppComparison) -> Comparison {
-    match comparison {
-        AppComparison::Values => Comparison::Values,
-        AppComparison::Ids => Comparison::Ids,
-        AppComparison::Outputs => Comparison::Outputs,
-        AppComparison::Table => Comparison::Table,
-    }
 }

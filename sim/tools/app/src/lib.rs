@@ -1,5 +1,6 @@
 //! Puts a user's own application on trial.
 //!
+//! A [`Subject`] describes the application, and makes the [`TestPlan`].
 //! [`test`] runs it without faults, to learn its requests and its results (`baseline`). From those it chooses the
 //! tries (`tries`), and makes each on a `rig` of its own: a `script` feeds the input and does the harm, `catch_up`
 //! waits for the results, `trial_delivery` judges them, and `diagnosis` looks for the mistake.
@@ -22,8 +23,10 @@ mod plan;
 mod pool;
 mod rig;
 mod script;
+mod secrets;
 mod share_group;
 mod start;
+mod subject;
 mod sweep;
 mod tries;
 mod verdict;
@@ -31,10 +34,11 @@ mod words;
 
 use std::sync::atomic::AtomicBool;
 
-pub use input::producers;
 pub use obstacle::Obstacle;
 pub use plan::{App, InputRecord, InputSource, Selection, Sink, TestPlan};
 pub use rig::DEFAULT_CLUSTER;
+pub use secrets::Secrets;
+pub use subject::{ReadText, Subject};
 pub use trial_delivery::{Comparison, IdSource, Promise};
 pub use trial_process::{Keeper, keep};
 use trial_reports::app::{TestRecord, TryRecord};
@@ -46,7 +50,7 @@ pub const SPEED_MAX: u32 = trial_process::SharedClock::SPEED_MAX;
 /// The default number of generated inputs.
 pub const RECORDS: usize = 120;
 /// The most inputs, since every try sends and records all of them.
-pub const RECORDS_MAX: usize = 20_000;
+pub const RECORDS_MAX: usize = trial_scenarios::AppEntry::RECORDS_MAX;
 
 /// News from a running test.
 #[derive(Debug)]

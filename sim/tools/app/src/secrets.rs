@@ -2,11 +2,12 @@
 
 use std::cmp::Reverse;
 
-use trial_app::{Sink, TestPlan};
 use trial_reports::app::{OutputLine, TestRecord, TryRecord};
 use trial_scenarios::Scenario;
 use trial_scenarios::secret::{HIDDEN, Mask};
 use trial_sorted::{Sort, SortedSet};
+
+use crate::{Sink, TestPlan};
 
 /// A shorter secret is hidden only next to its name, since it may also be a topic, an id or a word.
 const BARE_LENGTH_MIN: usize = 6;

@@ -3,9 +3,8 @@
 //! A nemesis watches the cluster, so it draws other faults once any timing differs. It therefore runs only once for
 //! each seed, and the other runs repeat the scenario that it drew.
 
-use std::path::Path;
+use std::ops::RangeInclusive;
 
-use anyhow::{Result, bail};
 use toml::Table;
 use trial_campaign::{Job, Pool};
 use trial_node::KafkaVersion;
@@ -18,13 +17,13 @@ use trial_scenarios::{RemovedFaults, Scenario};
 use trial_sorted::SortedMap;
 
 use super::outcome::Outcome;
-use crate::flags::Range;
-use crate::out::repeat;
+use super::{RepeatCommand, Result, UpgradeError};
 
 /// Runs each seed on the workers.
 pub(super) struct SeedRunner {
     pool: Pool,
-    seeds: Range,
+    seeds: RangeInclusive<u64>,
+    repeat: RepeatCommand,
     mask: Mask,
     /// The scenario that a nemesis drew, by seed.
     drawn: SortedMap<u64, String>,
@@ -33,9 +32,14 @@ pub(super) struct SeedRunner {
 }
 
 impl SeedRunner {
-    pub fn new(pool: Pool, seeds: Range, mask: Mask, scenarios: [&Scenario; 2]) -> SeedRunner {
+    pub fn new(
+        pool: Pool,
+        seeds: RangeInclusive<u64>,
+        repeat: RepeatCommand,
+        scenarios: [&Scenario; 2],
+    ) -> SeedRunner {
         let files = scenarios.map(|it| (it.behavior().kafka(), it.masked_file(&it.mask())));
-        SeedRunner { pool, seeds, mask, drawn: SortedMap::new(), files }
+        SeedRunner { pool, seeds, repeat, mask: scenarios[1].mask(), drawn: SortedMap::new(), files }
     }
 
     /// Returns true once a nemesis has run.
@@ -69,7 +73,7 @@ impl SeedRunner {
             let mut spec = runner.spec(template, kafka, seed);
             amend(runner, &mut spec).map(|()| spec)
         };
-        let seeds = self.seeds.first..=self.seeds.last;
+        let seeds = self.seeds.clone();
         let mut upcoming = seeds.clone();
         let mut outcome = Outcome::new(kafka);
 
@@ -83,7 +87,9 @@ impl SeedRunner {
 
             let record = match self.pool.answer()? {
                 Ok(completed) => completed.record,
-                Err(breakdown) => bail!("{breakdown}\nrepeat: {}", self.command(spec_of(self, seed)?)),
+                Err(breakdown) => {
+                    return Err(UpgradeError::Run(Box::new(breakdown), self.command(spec_of(self, seed)?)));
+                }
             };
             if record.verdict == Verdict::Fail && outcome.first_failure.is_none() {
                 outcome.first_failure = Some(self.command(spec_of(self, seed)?));
@@ -94,15 +100,8 @@ impl SeedRunner {
         Ok(outcome)
     }
 
-    /// Returns the command that repeats a run. No seed would draw its faults again, so they go into a file.
-    fn command(&self, mut spec: RunSpec) -> String {
-        if let ScenarioSource::Stored { path, text, .. } = &mut spec.source {
-            match repeat::keep_as(text.as_bytes(), Path::new("trial-report"), "drawn", "toml") {
-                Ok(file) => *path = file.display().to_string(),
-                Err(error) => return format!("none, since trial-report cannot take its faults: {error}"),
-            }
-        }
-        repeat::command(&spec, &self.mask, None)
+    fn command(&self, spec: RunSpec) -> String {
+        (self.repeat)(spec, &self.mask)
     }
 }
 

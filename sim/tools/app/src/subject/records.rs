@@ -2,23 +2,35 @@
 
 use std::path::Path;
 
-use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use serde::de::IgnoredAny;
-use trial_app::{InputRecord, RECORDS_MAX};
 use trial_reports::layout::shortened;
 use trial_text::format::{count, counted};
 
-use crate::input;
-use crate::out::complain;
+use super::ReadText;
+use crate::{InputRecord, Obstacle, RECORDS_MAX};
+
+#[derive(Debug, thiserror::Error)]
+enum InputError {
+    #[error("cannot be read: {0}")]
+    Unreadable(String),
+    #[error("is not text; expected one value per line, or a JSON array")]
+    Binary,
+    #[error("is not valid JSON: {0}")]
+    Json(serde_json::Error),
+    #[error("has no records; write one value per line")]
+    Empty,
+    #[error("has more than {} records, and every try sends all of them; use a sample", count(RECORDS_MAX as u64))]
+    TooMany,
+}
 
 /// Returns the records of a file; at least one.
-pub fn read(file: &Path) -> Result<Vec<InputRecord>> {
-    let records = input::any_text(file).context("cannot be read").and_then(|text| parse(&text));
-    let records = records.with_context(|| format!("--input {}", file.display()))?;
+pub fn read(file: &Path, read: ReadText<'_>, note: &dyn Fn(&str)) -> Result<Vec<InputRecord>, Obstacle> {
+    let records = read(file).map_err(InputError::Unreadable).and_then(|text| parse(&text));
+    let records = records.map_err(|error| Obstacle::new(format!("--input {}: {error}", file.display())))?;
 
-    if let Some(note) = note_on_strays(&records) {
-        complain!("note: --input {}: {note}", file.display());
+    if let Some(strays) = note_on_strays(&records) {
+        note(&format!("--input {}: {strays}", file.display()));
     }
     Ok(records)
 }
@@ -34,20 +46,20 @@ fn note_on_strays(records: &[InputRecord]) -> Option<String> {
     Some(format!("Trial will also send {number} of text that is not JSON, starting with: {first}"))
 }
 
-fn parse(text: &str) -> Result<Vec<InputRecord>> {
-    ensure!(!text.contains('\0'), "is not text; expected one value per line, or a JSON array");
+fn parse(text: &str) -> Result<Vec<InputRecord>, InputError> {
+    if text.contains('\0') {
+        return Err(InputError::Binary);
+    }
 
     let records: Vec<InputRecord> = match json_values(text)? {
         Some(values) => values.into_iter().take(RECORDS_MAX + 1).map(json_record).collect(),
         None => filled_lines(text).take(RECORDS_MAX + 1).map(line_record).collect(),
     };
-    ensure!(!records.is_empty(), "has no records; write one value per line");
-    ensure!(
-        records.len() <= RECORDS_MAX,
-        "has more than {} records, and every try sends all of them; use a sample",
-        count(RECORDS_MAX as u64)
-    );
-    Ok(records)
+    match records.len() {
+        0 => Err(InputError::Empty),
+        1..=RECORDS_MAX => Ok(records),
+        _ => Err(InputError::TooMany),
+    }
 }
 
 fn filled_lines(text: &str) -> impl Iterator<Item = &str> {
@@ -56,7 +68,7 @@ fn filled_lines(text: &str) -> impl Iterator<Item = &str> {
 
 /// Returns the items of a JSON array, or the JSON values of a file in which they take several lines each. Returns
 /// `None` for a file with one record per line, which may also be a broken one.
-fn json_values(text: &str) -> Result<Option<Vec<&str>>> {
+fn json_values(text: &str) -> Result<Option<Vec<&str>>, InputError> {
     let mut lines = filled_lines(text).map(str::trim);
     let first = lines.next().unwrap_or_default();
     let has_more = lines.next().is_some();
@@ -69,7 +81,7 @@ fn json_values(text: &str) -> Result<Option<Vec<&str>>> {
             [array] if array.starts_with('[') => items(array),
             _ => values,
         })),
-        Err(error) if opens_document(first) => bail!("is not valid JSON: {error}"),
+        Err(error) if opens_document(first) => Err(InputError::Json(error)),
         Err(_) => Ok(None),
     }
 }

@@ -1,0 +1,72 @@
+//! Runs the probes of a calibration on a real cluster.
+
+use trial_bench::calibrate::{self, Budget, CostProbe, Measurement};
+use trial_bench::load::Properties;
+use trial_bench::session::ProgressListener;
+use trial_bench::simulated::Setup;
+use trial_node::Span;
+use trial_scenarios::machines::Fleet;
+use trial_scenarios::write::ClusterSpec;
+use trial_sorted::SortedSet;
+use trial_text::format::bytes;
+
+use crate::{BenchCluster, BenchClusterError, Result, prefix};
+
+/// A probe produces as much as fits into half of the free space, within these bounds.
+const PROBE_BYTES_MIN: u64 = 256 << 20;
+const PROBE_BYTES_MAX: u64 = 8 << 30;
+
+impl BenchCluster {
+    /// Names a sign that someone else uses the cluster.
+    pub fn other_users(&mut self) -> Option<String> {
+        let cluster = &mut self.remote;
+        if let Some(topic) = cluster.info().topics.iter().find(|topic| !topic.internal) {
+            return Some(format!("topic {:?}", topic.name));
+        }
+        match (cluster.admin().groups(), cluster.admin().log_dirs()) {
+            (Ok(groups), Ok(_)) => groups.first().map(|group| format!("group {group:?}")),
+            _ => Some("this login may not describe the cluster".to_owned()),
+        }
+    }
+
+    /// Returns a simulated cluster of the same shape, on the machines of `fleet`.
+    pub fn simulation(&self, fleet: &Fleet) -> Setup {
+        let racks: SortedSet<_> = self.remote.info().brokers.iter().map(|broker| &broker.rack).collect();
+        let cluster = ClusterSpec::new(self.remote.brokers(), Properties::new());
+        Setup {
+            zones: racks.len().min(9) as u32,
+            tls: self.remote.address().security.tls().is_some(),
+            ..Setup::on(cluster, fleet)
+        }
+    }
+
+    /// Divides `duration` and the free disk space among the probes.
+    pub fn budget(&mut self, duration: Span) -> Result<Budget> {
+        let probes = CostProbe::ALL.len() as u64;
+        // At worst, one broker has a replica of everything.
+        let room = self.remote.free_space().room(1).map_or(PROBE_BYTES_MAX, |room| room / 2 / probes);
+        if room < PROBE_BYTES_MIN {
+            let needed = bytes(PROBE_BYTES_MIN * 2 * probes);
+            return Err(BenchClusterError::Unfit(format!("each broker needs {needed} of free disk space")));
+        }
+        Ok(Budget { time: Span(duration.0 / probes), bytes: room.min(PROBE_BYTES_MAX) })
+    }
+
+    /// Runs one probe on a temporary topic.
+    pub fn probe(
+        &mut self,
+        probe: CostProbe,
+        budget: Budget,
+        progress: &mut dyn ProgressListener,
+    ) -> Result<Measurement> {
+        let mut loads = [probe.load(&prefix(), self.brokers())];
+        loads[0].producer.extend(self.login());
+        self.create_topics(&mut loads)?;
+
+        let measurement = self.measure(&loads, calibrate::TIMING, (0, 1), |session| {
+            calibrate::measure(session, budget, progress)
+        });
+        self.clean();
+        measurement
+    }
+}
