@@ -19,7 +19,7 @@ use crate::run::RunArgs;
 
 /// The flags that only a simulated cluster obeys.
 const SIMULATED_ONLY: [&str; 6] =
-    ["seeds", "engine", "wire", "events", "every_variant", "transaction_version"];
+    ["seeds", "engine", "wire", "events", "every_variant", "transaction-version"];
 
 /// Flags for running against a real cluster.
 #[derive(Debug, Args)]

@@ -6,13 +6,13 @@ use std::time::Instant;
 use anyhow::{Context, Result};
 use clap::Args;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::spec::{Build, Changes};
+use trial_runner::spec::Build;
 use trial_runner::{Capture, Detail, Finished, Preloaded, PreparedRun, RunError, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_server::ServedRun;
 use trial_server::session::{ReplayError, Replayed, SessionEnding, SessionFile};
 
-use crate::flags::{ChangeArgs, ProofArgs, StrictArgs};
+use crate::flags::{ProofArgs, ReplayFlags, strict};
 use crate::out::report::{self, HistoryFile};
 use crate::out::{complain, say, stale};
 use crate::version::BUILD;
@@ -32,7 +32,7 @@ pub struct ReplayArgs {
     /// A session file written by `trial serve --record`.
     pub session: PathBuf,
     #[command(flatten)]
-    pub changes: ChangeArgs,
+    pub options: ReplayFlags,
     #[command(flatten)]
     pub proof: ProofArgs,
     /// Report folder, created if needed. [default: trial-report/SCENARIO-replayed-SEED]
@@ -41,11 +41,9 @@ pub struct ReplayArgs {
     /// Print one JSON object (schema trial.run/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,
-    #[command(flatten)]
-    pub strict: StrictArgs,
     /// Also write the history of the scenario's clients, as JSON lines (.ndjson) or in the format of Jepsen's
     /// Kafka workload (.edn).
-    #[arg(long, value_name = "FILE", conflicts_with_all = ["set", "without_fault"])]
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["set", "without-fault"])]
     pub history: Option<PathBuf>,
 }
 
@@ -55,16 +53,16 @@ pub fn replay(args: &ReplayArgs) -> Result<bool> {
         stale::remove_report(folder, report::RECORD);
     }
     let session = SessionFile::open(&args.session)?;
-    let recorded = session.spec()?;
+    let recorded = RunSpec { strict: args.options.strict, ..session.spec()? };
     let capture = Capture { detail: Detail::Samples, history: args.history.is_some(), ..Capture::default() };
     let prepared = PreparedRun::new(&recorded, Preloaded::default(), capture)
         .with_context(|| args.session.display().to_string())?;
     let spec = rerun::of_session(&args.session, &recorded)?;
-    let spec = rerun::changed(spec, args.changes.added_to(Changes::default()))?;
+    let spec = rerun::changed(spec, args.options.changes.clone())?;
 
     let folder = args.report.clone().or_else(|| {
         let name = input::folder_name(&prepared.scenario.name);
-        let suffix = if args.changes.is_empty() { "" } else { "-changed" };
+        let suffix = if args.options.changes.has_edits() { "-changed" } else { "" };
         (!args.json).then(|| format!("trial-report/{name}-replayed-{}{suffix}", spec.seed).into())
     });
     if let Some(folder) = &folder {
@@ -74,8 +72,8 @@ pub fn replay(args: &ReplayArgs) -> Result<bool> {
     let results = Results { args, spec: &spec, folder: folder.as_deref(), history };
 
     // A changed run has nothing to match.
-    if !args.changes.is_empty() {
-        return args.strict.passed(&results.publish(rerun::run(&spec, Detail::Samples)?)?);
+    if args.options.changes.has_edits() {
+        return strict::passed(args.options.strict, &results.publish(rerun::run(&spec, Detail::Samples)?)?);
     }
     replay_as_recorded(session, prepared, &results)
 }
@@ -98,7 +96,7 @@ fn replay_as_recorded(
             return Ok(false);
         }
         Err(ReplayError::Cluster(RunError::OutOfMemory(_))) => {
-            return results.args.strict.passed(&results.publish(served.run.finish(&mut |_| ())?)?);
+            return strict::passed(results.spec.strict, &results.publish(served.run.finish(&mut |_| ())?)?);
         }
         Err(error) => return Err(error.into()),
     };
@@ -112,14 +110,14 @@ fn replay_as_recorded(
     let difference = match &replayed.ending {
         // The memory budget stopped the session here.
         SessionEnding::Whole(outcome) if (outcome.events, outcome.hash) == at_end => None,
-        _ if record.stopped.is_some() => return results.args.strict.passed(&record),
+        _ if record.stopped.is_some() => return strict::passed(results.spec.strict, &record),
         _ => replayed.difference(&record),
     };
     let Some(difference) = difference else {
         if !results.args.json {
             say!("  replayed      {}", agreement(&replayed));
         }
-        return results.args.strict.passed(&record);
+        return strict::passed(results.spec.strict, &record);
     };
 
     let tell = |label: &str, text: String| {
@@ -129,7 +127,7 @@ fn replay_as_recorded(
     if recorded_by != *BUILD {
         tell("today", verdict_of_today(&replayed, &record));
     }
-    StrictArgs::default().passed(&record).map(|_| false)
+    strict::passed(false, &record).map(|_| false)
 }
 
 /// The places where a replay's results go.
@@ -144,7 +142,7 @@ impl Results<'_> {
     /// Writes the files and prints the record, which it returns.
     fn publish(&self, finished: Finished) -> Result<RunRecord> {
         report::attach(Some(self.spec), self.folder)?;
-        let named = RunSpec { changes: self.args.changes.added_to(Changes::default()), ..self.spec.clone() };
+        let named = RunSpec { changes: self.args.options.changes.clone(), ..self.spec.clone() };
         let proving = crate::proof::Proving {
             stored: self.spec,
             named: &named,

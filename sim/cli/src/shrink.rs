@@ -79,10 +79,7 @@ pub fn shrink(args: &ShrinkArgs) -> Result<bool> {
 fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
     let file = Path::new(&args.scenario);
     if !SessionFile::is_at(file) {
-        let mut spec = args.choices.applied_to(RunSpec::new(
-            input::source(&args.scenario, args.choices.variant.kafka)?,
-            args.seed.unwrap_or(1),
-        ));
+        let mut spec = args.choices.spec(&args.scenario, args.seed.unwrap_or(1))?;
         spec.changes.nemesis = args.nemesis;
         return Ok((spec, Vec::new()));
     }
@@ -90,13 +87,13 @@ fn load(args: &ShrinkArgs) -> Result<(RunSpec, Vec<InputRef>)> {
     ensure!(
         args.seed.is_none()
             && !args.nemesis
-            && args.choices.variant.kafka.is_none()
+            && args.choices.options.changes.kafka.is_none()
             && args.choices.alerts.files.is_empty()
-            && args.choices.variant.variant() == Variant::default(),
+            && args.choices.options.variant == Variant::default(),
         "a session has its own seed, faults, version and variant, and no alerts; remove those flags"
     );
     let session = SessionFile::open(file)?;
-    let spec = RunSpec { changes: args.choices.causes.changes(), ..session.spec()? };
+    let spec = RunSpec { changes: args.choices.options.changes.clone(), ..session.spec()? };
     Ok((spec, list_inputs(session.entries)))
 }
 

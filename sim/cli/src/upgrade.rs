@@ -8,11 +8,10 @@ use clap::Args;
 use trial_campaign::Pool;
 use trial_node::KafkaVersion;
 use trial_runner::RunSpec;
-use trial_runner::spec::{Changes, ScenarioSource};
+use trial_runner::spec::ScenarioSource;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{ProtocolChoice, Setting};
 
-use crate::flags::{self, EffortArgs, Range};
+use crate::flags::{self, EffortArgs, Range, UpgradeFlags};
 use crate::input;
 use crate::out::{repeat, say};
 
@@ -24,7 +23,11 @@ Examples:
   trial upgrade mine.toml                            from the scenario's version to the newest
   trial upgrade mine.toml --nemesis --seeds 1-100    a campaign: random faults in place of the scenario's
 
+Both versions get the same faults and settings.
 Exit codes: 0 every run under the second version passed, 1 one failed, 2 bad input.")]
+#[command(mut_arg("group-protocol", |flag| flag.help(
+    "Run the variant with this consumer group protocol. Defaults to the first that both versions have"
+)))]
 pub struct UpgradeArgs {
     /// The name of a built-in scenario (see `trial list`) or the path to a .toml scenario file.
     scenario: String,
@@ -37,16 +40,8 @@ pub struct UpgradeArgs {
     /// The seeds to run under each version, and again for each default that changes.
     #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, default_value = "1-3")]
     seeds: Range,
-    /// Replace the scenario's faults with random ones, drawn from each seed. Both versions get the same.
-    #[arg(long)]
-    nemesis: bool,
-    /// Run the variant with this consumer group protocol. Defaults to the first that both versions have.
-    #[arg(long, value_parser = flags::group_protocol(), value_name = "PROTOCOL")]
-    group_protocol: Option<ProtocolChoice>,
-    /// Change a Kafka config (acks=1) or a field of the scenario (cluster.nodes=5) under both versions. Can be
-    /// repeated.
-    #[arg(long, value_name = "KEY=VALUE")]
-    set: Vec<Setting>,
+    #[command(flatten)]
+    options: UpgradeFlags,
     /// The number of runs at once. Defaults to the number of cores.
     #[arg(short, long, value_name = "N", value_parser = flags::jobs)]
     jobs: Option<NonZeroUsize>,
@@ -57,11 +52,9 @@ pub struct UpgradeArgs {
 
 /// Runs the command. Returns true if every run under the second version passed.
 pub fn upgrade(args: &UpgradeArgs) -> Result<bool> {
-    let source = input::source_to_change(&args.scenario, args.from, &args.set)?;
-    let mut template = RunSpec::new(source, args.seeds.first);
-    template.changes =
-        Changes { kafka: args.from, nemesis: args.nemesis, set: args.set.clone(), ..Changes::default() };
-    template.variant.group_protocol = args.group_protocol;
+    let source = input::source_to_change(&args.scenario, args.from, &args.options.changes.set)?;
+    let mut template = args.options.applied_to(source, args.seeds.first);
+    template.changes.kafka = args.from;
 
     let pool = Pool::of_workers(args.jobs, EffortArgs::HANG_AFTER)?;
     let upgrade =

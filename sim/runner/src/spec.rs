@@ -12,6 +12,7 @@ mod arguments;
 mod as_text;
 mod build;
 mod changes;
+pub mod options;
 #[cfg(test)]
 mod tests;
 
@@ -50,6 +51,9 @@ pub struct RunSpec {
     pub corpus: Option<PathBuf>,
     /// The recorded session that has the input of external clients.
     pub session: Option<PathBuf>,
+    /// True if a pass with reservations is refused. Only the exit code depends on it.
+    #[serde(default)]
+    pub strict: bool,
 }
 
 /// The place where a scenario's text comes from.
@@ -178,6 +182,13 @@ pub enum SpecError {
     },
 }
 
+/// A spec with an empty scenario, in which [`options`] can be collected before the scenario is read.
+impl Default for RunSpec {
+    fn default() -> RunSpec {
+        RunSpec::new(ScenarioSource::generated(String::new()), 1)
+    }
+}
+
 impl RunSpec {
     /// Describes the default variant of an unchanged scenario in the simulated world.
     pub fn new(source: ScenarioSource, seed: u64) -> RunSpec {
@@ -192,7 +203,14 @@ impl RunSpec {
             alerts: AlertSpec::default(),
             corpus: None,
             session: None,
+            strict: false,
         }
+    }
+
+    /// Returns the run of another scenario and seed with the same options.
+    #[must_use]
+    pub fn applied_to(&self, source: ScenarioSource, seed: u64) -> RunSpec {
+        RunSpec { source, seed, ..self.clone() }
     }
 
     /// Parses the scenario, selects its variant and applies the changes.
@@ -233,6 +251,7 @@ impl RunSpec {
             legacy: scenario.legacy,
             corpus: self.corpus.clone(),
             session: self.session.clone(),
+            strict: self.strict,
             ..RunSpec::new(source, self.seed)
         }
     }

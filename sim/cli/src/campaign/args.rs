@@ -7,7 +7,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use trial_campaign::campaign::Shard;
 
-use crate::flags::{self, EffortArgs, Range, SearchArgs, StrictArgs};
+use crate::flags::{self, EffortArgs, Range, ResultFlags, SearchArgs, SessionFlags};
 use crate::test::{self, Caller, TestArgs};
 
 const DEFAULT_SEEDS: u64 = 100;
@@ -89,7 +89,7 @@ pub struct ResultArgs {
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
     #[command(flatten)]
-    pub strict: StrictArgs,
+    pub options: ResultFlags,
     /// Print one JSON object (schema trial.campaign/1) instead of the summary.
     #[arg(long)]
     pub json: bool,
@@ -113,14 +113,12 @@ impl CampaignArgs {
     /// Describes the test of the application in the scenario `named`. It is always fresh, unguided and not shrunk,
     /// so the flags that ask for that are accepted.
     pub(super) fn as_test(&self, named: &str) -> Result<TestArgs> {
-        let SearchArgs { variant, causes, alerts } = &self.choices;
+        let mut options = SessionFlags::for_app(&self.choices.options)?;
+        options.0.strict = self.results.options.strict;
         test::refuse_flags(&[
             ("--for", self.time.is_some()),
             ("--shard", self.shard.is_some()),
-            ("--mend", !causes.mend.is_empty()),
-            ("--bug", causes.bug.is_some()),
-            ("--allow", !causes.allow.is_empty()),
-            ("--alerts and its options", alerts.is_given()),
+            ("--alerts and its options", self.choices.alerts.is_given()),
             ("--hang-after", self.results.effort.hang_after != EffortArgs::HANG_AFTER),
             ("--shrink-runs", self.results.effort.shrink_runs != EffortArgs::SHRINK_RUNS),
         ])?;
@@ -128,11 +126,10 @@ impl CampaignArgs {
         Ok(TestArgs {
             seeds: Some(self.seed_range()),
             jobs: self.results.effort.jobs,
-            variant: *variant,
+            options,
             report: self.results.report.clone(),
             junit: self.results.junit.clone(),
             json: self.results.json,
-            strict: self.results.strict.strict,
             ..TestArgs::of_scenario(named, Caller::Campaign)
         })
     }

@@ -21,6 +21,7 @@ use trial_text::format::counted;
 
 pub use self::args::CampaignArgs;
 use self::args::{Merge, ResultArgs};
+use crate::flags::strict;
 use crate::input;
 use crate::out::status::Status;
 use crate::out::{complain, say, stale};
@@ -31,7 +32,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     if let Some(named) = args
         .scenario
         .as_deref()
-        .filter(|named| args.allow_apps && input::has_app(named, args.choices.variant.kafka))
+        .filter(|named| args.allow_apps && input::has_app(named, args.choices.options.changes.kafka))
     {
         return crate::test::test_for(args.as_test(named), args.results.junit.as_deref());
     }
@@ -69,7 +70,7 @@ pub fn campaign(args: &CampaignArgs) -> Result<bool> {
     }
     ensure!(!is_stopped, "{}", campaign.summary().gaps.join("; "));
     let reservations = campaign.summary().reservations.iter().map(|it| it.what.as_str());
-    let passed = results.strict.judge(campaign.summary().passed(), reservations);
+    let passed = strict::judge(results.options.strict, campaign.summary().passed(), reservations);
     if let Err(refusal) = &passed {
         campaign.refuse_pass(&refusal.to_string())?;
     }
@@ -84,8 +85,7 @@ fn merge(folders: &[PathBuf], results: &ResultArgs) -> Result<Campaign> {
 fn open(args: &CampaignArgs) -> Result<Campaign> {
     let named = args.scenario.as_deref().unwrap_or_default();
     let seeds = args.seed_range();
-    let spec =
-        args.choices.applied_to(RunSpec::new(input::source(named, args.choices.variant.kafka)?, seeds.first));
+    let spec = args.choices.spec(named, seeds.first)?;
     let scenario = spec.scenario()?;
     if let Some(note) = input::duration::note_if_long(&scenario, &spec.engine) {
         complain!("note: {named}: {note}");

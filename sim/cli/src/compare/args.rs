@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 use trial_reports::Condition;
 
-use crate::flags::{self, ChangeArgs};
+use crate::flags::{self, EditFlags};
 
 /// `trial compare`.
 #[derive(Debug, Args)]
@@ -45,5 +45,5 @@ pub struct CompareArgs {
     #[arg(long, value_name = "N", value_parser = flags::seed)]
     pub seed: Vec<u64>,
     #[command(flatten)]
-    pub changes: ChangeArgs,
+    pub options: EditFlags,
 }

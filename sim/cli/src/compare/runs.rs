@@ -6,16 +6,19 @@ use anyhow::{Result, bail, ensure};
 use trial_campaign::command::shell_words;
 use trial_explain::Parting;
 use trial_reports::Side;
+use trial_runner::spec::options::EDITS;
 use trial_scenarios::secret::Mask;
 
 use super::CompareArgs;
-use crate::flags::{ChangeArgs, PastRunArgs};
+use crate::flags::{EditFlags, PastRunArgs, PastRunFlags};
 use crate::input::past_run::{PastRun, is_session, report_folder};
 use crate::input::recipe;
 
 /// Returns true if the arguments name runs that have no report yet.
 pub fn needs_running(args: &CompareArgs) -> bool {
-    !args.changes.is_empty() || !args.seed.is_empty() || args.reports.iter().any(|path| is_runnable(path))
+    args.options.changes.has_edits()
+        || !args.seed.is_empty()
+        || args.reports.iter().any(|path| is_runnable(path))
 }
 
 /// Returns true if the arguments are two reports whose runs can be repeated.
@@ -32,32 +35,32 @@ fn is_runnable(path: &Path) -> bool {
 
 /// Records both runs. Returns their figures and their first difference. Changes apply to the second run.
 pub fn runs(args: &CompareArgs) -> Result<(Vec<Side>, Parting)> {
-    let CompareArgs { reports, changes, seed, .. } = args;
+    let CompareArgs { reports, options, seed, .. } = args;
     ensure!(seed.len() <= 2, "--seed: give one seed for both runs, or one for each");
     let (first, second) = match &reports[..] {
         [first, second] => (first, second),
-        [only] if !changes.is_empty() || seed.len() == 2 => (only, only),
+        [only] if options.changes.has_edits() || seed.len() == 2 => (only, only),
         _ => bail!("give two runs, or one with --set, --without-fault or two seeds"),
     };
 
-    let load = |path: &Path, seed: Option<&u64>, changes: &ChangeArgs| {
+    let load = |path: &Path, seed: Option<&u64>, edits: &EditFlags| {
         let run = path.display().to_string();
         let source = PastRunArgs {
             run: Some(run.clone()),
             seed: seed.copied(),
-            changes: changes.clone(),
+            options: PastRunFlags(edits.0.clone()),
             ..PastRunArgs::default()
         };
         let found = PastRun::find(&source)?;
         let name = format!(
             "{run}{}{}",
             seed.map(|it| format!(" --seed {it}")).unwrap_or_default(),
-            shell_words(&found.named.edit_arguments(&Mask::default()))
+            shell_words(&found.named.flags(EDITS, &Mask::default()))
         );
         found.load().map(|(recording, record)| (name, recording, record))
     };
-    let changed = load(second, seed.last(), changes)?;
-    let runs = [load(first, seed.first(), &ChangeArgs::default())?, changed];
+    let changed = load(second, seed.last(), options)?;
+    let runs = [load(first, seed.first(), &EditFlags::default())?, changed];
 
     let parting = trial_explain::parting(
         runs.each_ref().map(|(name, recording, record)| (name.as_str(), recording, record)),

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use super::{ChangeArgs, VariantArgs};
+use super::PastRunFlags;
 
 /// Flags that name a run.
 #[derive(Clone, Debug, Default, Args)]
@@ -14,16 +14,8 @@ pub struct PastRunArgs {
     #[arg(long, value_name = "N", value_parser = super::seed, allow_negative_numbers = true)]
     pub seed: Option<u64>,
     #[command(flatten)]
-    pub variant: VariantArgs,
-    /// Fix these known faults of Apache Kafka, or `all` of them.
-    #[arg(long, value_name = "FAULT,...", value_delimiter = ',')]
-    pub mend: Vec<String>,
-    /// Replace the scenario's faults with random ones, drawn from the seed.
-    #[arg(long)]
-    pub nemesis: bool,
+    pub options: PastRunFlags,
     /// The cluster to look into, if the scenario has several. [default: the first]
     #[arg(long, value_name = "NAME")]
     pub cluster: Option<String>,
-    #[command(flatten)]
-    pub changes: ChangeArgs,
 }

@@ -6,17 +6,14 @@ use std::time::Duration;
 use clap::Args;
 use trial_campaign::Pool;
 use trial_runner::RunSpec;
-use trial_runner::spec::Changes;
 
-use super::{AlertArgs, CauseArgs, VariantArgs, jobs, real_time};
+use super::{AlertArgs, SearchFlags, jobs, real_time};
 
 /// Flags that change the scenario, as for `trial run`.
 #[derive(Debug, Args)]
 pub struct SearchArgs {
     #[command(flatten)]
-    pub variant: VariantArgs,
-    #[command(flatten)]
-    pub causes: CauseArgs,
+    pub options: SearchFlags,
     #[command(flatten)]
     pub alerts: AlertArgs,
 }
@@ -36,14 +33,10 @@ pub struct EffortArgs {
 }
 
 impl SearchArgs {
-    /// Returns `spec` with the variant, the causes and the alerts of these flags.
-    pub fn applied_to(&self, spec: RunSpec) -> RunSpec {
-        RunSpec {
-            variant: self.variant.variant(),
-            changes: Changes { kafka: self.variant.kafka, ..self.causes.changes() },
-            alerts: self.alerts.spec(),
-            ..spec
-        }
+    /// Reads the scenario, and describes its run with these flags.
+    pub fn spec(&self, named: &str, seed: u64) -> anyhow::Result<RunSpec> {
+        let source = crate::input::source(named, self.options.changes.kafka)?;
+        Ok(RunSpec { alerts: self.alerts.spec(), ..self.options.applied_to(source, seed) })
     }
 }
 

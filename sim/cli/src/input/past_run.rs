@@ -49,15 +49,15 @@ impl PastRun {
             Some(folder) => of_report(folder)?.into_spec()?,
             None if is_session(path) => rerun::of_session(path, &SessionFile::open(path)?.spec()?)?,
             None => {
-                let mut spec = RunSpec::new(input::source(&named, args.variant.kafka)?, 1);
-                spec.changes.kafka = args.variant.kafka;
+                let mut spec = RunSpec::new(input::source(&named, args.options.changes.kafka)?, 1);
+                spec.changes.kafka = args.options.changes.kafka;
                 source = Some(spec.source.clone());
 
                 let scenario = spec.unedited_scenario()?;
                 let mut stored = recipe::stored(&spec, &scenario);
                 // `--set` can give another setting an effect, so values are hidden only after it.
                 if let ScenarioSource::Stored { text, .. } = &mut stored.source
-                    && !args.changes.set.is_empty()
+                    && !args.options.changes.set.is_empty()
                 {
                     *text = scenario.current_text();
                 }
@@ -66,17 +66,12 @@ impl PastRun {
         };
 
         let seed = args.seed.unwrap_or(found.seed);
-        let wanted = args.variant.variant();
+        let wanted = args.options.variant;
         let variant = Variant {
             group_protocol: wanted.group_protocol.or(found.variant.group_protocol),
             transaction_version: wanted.transaction_version.or(found.variant.transaction_version),
         };
-        let changes = args.changes.added_to(Changes {
-            kafka: args.variant.kafka,
-            nemesis: args.nemesis,
-            mend: args.mend.clone(),
-            ..Changes::default()
-        });
+        let changes = args.options.changes.clone();
 
         let is_same = seed == found.seed && wanted == Variant::default() && changes == Changes::default();
         let original = folder.filter(|_| is_same).map(|folder| folder.join(RECORD));

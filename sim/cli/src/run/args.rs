@@ -4,11 +4,10 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use clap::builder::TypedValueParser;
 use trial_runner::spec::{Changes, EngineKind, RealCluster};
 use trial_runner::{RunSpec, Wire};
 
-use crate::flags::{self, AlertArgs, CauseArgs, ChangeArgs, Choice, Range, StrictArgs, VariantArgs};
+use crate::flags::{self, AlertArgs, Range, RunFlags, SessionFlags};
 use crate::test::{self, Caller, TestArgs};
 use crate::{input, rerun};
 
@@ -38,37 +37,19 @@ pub struct RunArgs {
     /// name; a non-default variant or engine is appended]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    /// The engine to run on. If it does not support the scenario, you get an error before the run starts.
-    #[arg(long, value_parser = engine(), default_value = "world")]
-    pub engine: EngineKind,
-    /// Message format between nodes on the world engine. Both formats give the same trace hash.
-    #[arg(long, value_parser = wire(), default_value = "typed")]
-    pub wire: Wire,
     #[command(flatten)]
-    pub variant: VariantArgs,
-    #[command(flatten)]
-    pub causes: CauseArgs,
-    /// Replace the scenario's faults with random ones, drawn from the seed.
-    #[arg(long)]
-    pub nemesis: bool,
-    #[command(flatten)]
-    pub changes: ChangeArgs,
+    pub options: RunFlags,
     #[command(flatten)]
     pub proof: flags::ProofArgs,
     /// With --seeds: continue after a failure.
     #[arg(long, requires = "seeds")]
     pub keep_going: bool,
-    /// Behave like the first release, to find out why one of its sessions diverges.
-    #[arg(long, hide = true)]
-    pub legacy: bool,
     /// With --seeds: run every variant of the scenario with every seed.
-    #[arg(long, requires = "seeds", conflicts_with_all = ["group_protocol", "transaction_version", "history"])]
+    #[arg(long, requires = "seeds", conflicts_with_all = ["group-protocol", "transaction-version", "history"])]
     pub every_variant: bool,
     /// Also write the results as JUnit XML, with one suite per scenario variant and one test case per seed.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    #[command(flatten)]
-    pub strict: StrictArgs,
     /// Also write the client history, as JSON lines (.ndjson) or in the format of Jepsen's Kafka workload
     /// (.edn).
     #[arg(long, value_name = "FILE", conflicts_with = "seeds")]
@@ -110,28 +91,19 @@ impl RunArgs {
     pub(super) fn spec(&self) -> Result<RunSpec> {
         self.refuse_contradictions()?;
 
-        let source = match self.link.source.as_deref() {
-            Some(checked) => {
-                input::parse_with_notes(checked, self.variant.kafka, &self.changes.set)?;
-                checked.clone()
-            }
-            None => input::source_to_change(&self.scenario, self.variant.kafka, &self.changes.set)?,
+        let Changes { kafka, set, .. } = &self.options.changes;
+        let source = if self.link.opened.is_some() {
+            // A link's scenario must run as it was checked: neither decoded again nor taken for a file to import.
+            input::parse_with_notes(&self.options.source, *kafka, set)?;
+            self.options.source.clone()
+        } else {
+            input::source_to_change(&self.scenario, *kafka, set)?
         };
         let mut spec = RunSpec {
-            source,
-            changes: self.changes.added_to(Changes {
-                kafka: self.variant.kafka,
-                nemesis: self.nemesis,
-                ..self.causes.changes()
-            }),
-            seed: self.seed(),
-            variant: self.variant.variant(),
-            engine: self.real_cluster().map_or_else(|| self.engine.clone(), EngineKind::Real),
-            wire: self.wire,
-            legacy: self.legacy,
+            engine: self.real_cluster().map_or_else(|| self.options.engine.clone(), EngineKind::Real),
             alerts: self.alerts.spec(),
             corpus: self.corpus.clone(),
-            session: None,
+            ..self.options.applied_to(source, self.seed())
         };
 
         if self.seeds.is_some() && !spec.changes.without_faults.is_empty() {
@@ -147,15 +119,6 @@ impl RunArgs {
     /// Describes the test of the scenario's application.
     pub(super) fn as_test(&self) -> Result<TestArgs> {
         test::refuse_flags(&[
-            ("--engine", self.engine != EngineKind::World),
-            ("--wire", self.wire != Wire::Typed),
-            ("--mend", !self.causes.mend.is_empty()),
-            ("--bug", self.causes.bug.is_some()),
-            ("--allow", !self.causes.allow.is_empty()),
-            ("--nemesis", self.nemesis),
-            ("--set", !self.changes.set.is_empty()),
-            ("--without-fault", !self.changes.without_fault.is_empty()),
-            ("--legacy", self.legacy),
             ("--every-variant", self.every_variant),
             ("--history", self.history.is_some()),
             ("--metrics", self.metrics.is_some()),
@@ -170,18 +133,17 @@ impl RunArgs {
             seed: Some(self.seed()),
             seeds: self.seeds,
             jobs: self.proof.jobs,
-            variant: self.variant,
+            options: SessionFlags::for_app(&self.options)?,
             report: self.report.clone(),
             junit: self.junit.clone(),
             json: self.json,
-            strict: self.strict.strict,
             ..TestArgs::of_scenario(&self.scenario, Caller::Run)
         })
     }
 
     fn refuse_contradictions(&self) -> Result<()> {
         ensure!(
-            self.engine == EngineKind::World || self.wire == Wire::Typed,
+            self.options.engine == EngineKind::World || self.options.wire == Wire::Typed,
             "--wire bytes requires --engine world; socket engines always send bytes"
         );
         ensure!(
@@ -189,7 +151,7 @@ impl RunArgs {
             "--topic requires a real cluster; add --bootstrap HOST:PORT"
         );
         ensure!(
-            self.causes.mend.is_empty() || !self.guest.is_real(),
+            self.options.changes.mend.is_empty() || !self.guest.is_real(),
             "--mend cannot change a real cluster; remove it"
         );
         Ok(())
@@ -203,20 +165,4 @@ impl RunArgs {
             existing_topics: self.guest.topic.clone(),
         })
     }
-}
-
-fn engine() -> impl TypedValueParser<Value = EngineKind> {
-    let choice = |value: EngineKind, help| Choice { name: value.name(), value, help };
-    flags::one_of(vec![
-        choice(EngineKind::World, "Trial's deterministic simulator"),
-        choice(EngineKind::Turmoil, "Turmoil's simulated sockets, in virtual time"),
-        choice(EngineKind::Tcp, "Loopback sockets, in real time"),
-    ])
-}
-
-fn wire() -> impl TypedValueParser<Value = Wire> {
-    flags::one_of(vec![
-        Choice { value: Wire::Typed, name: "typed", help: "Passed as typed values" },
-        Choice { value: Wire::Bytes, name: "bytes", help: "Encoded and decoded, as on a socket" },
-    ])
 }

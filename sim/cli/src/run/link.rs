@@ -27,10 +27,7 @@ pub struct LinkArgs {
     link_base: Option<String>,
     /// The link that was given in place of a scenario.
     #[arg(skip)]
-    opened: Option<Box<Link>>,
-    /// Its scenario, which must run as it was checked: neither decoded again nor taken for a file to import.
-    #[arg(skip)]
-    pub(super) source: Option<Box<ScenarioSource>>,
+    pub(super) opened: Option<Box<Link>>,
 }
 
 /// A link that only lacks its run's trace hash.
@@ -47,7 +44,7 @@ pub fn open(args: &mut RunArgs) -> Result<()> {
     // A JUnit file names its suite after the argument, even if that is refused.
     let link: Link = std::mem::replace(&mut args.scenario, "link".to_owned()).parse()?;
     ensure!(
-        !args.allow_apps && !args.guest.is_real() && args.engine != EngineKind::Tcp,
+        !args.allow_apps && !args.guest.is_real() && args.options.engine != EngineKind::Tcp,
         "a link never starts a program or reaches a network; remove --allow-apps, --bootstrap, --command-config and \
          --engine tcp"
     );
@@ -55,9 +52,8 @@ pub fn open(args: &mut RunArgs) -> Result<()> {
         complain!("note: {note}");
     }
 
-    let RunSpec { source, changes, seed, variant, .. } = link.spec()?;
-    args.link.source = Some(Box::new(source.clone()));
-    args.scenario = match source {
+    let mut spec = link.spec()?;
+    args.scenario = match spec.source.clone() {
         ScenarioSource::Catalog(name) => name,
         ScenarioSource::File { path, text } | ScenarioSource::Stored { path, text, .. } => {
             input::hold(Path::new(&path), text.into());
@@ -65,15 +61,9 @@ pub fn open(args: &mut RunArgs) -> Result<()> {
         }
     };
 
-    args.seed = args.seed.or(Some(seed));
-    args.variant.kafka = args.variant.kafka.or(changes.kafka);
-    args.variant.group_protocol = args.variant.group_protocol.or(variant.group_protocol);
-    args.variant.transaction_version = args.variant.transaction_version.or(variant.transaction_version);
-    args.nemesis |= changes.nemesis;
-    args.causes.mend.extend(changes.mend);
-    args.causes.allow.extend(changes.allow);
-    args.changes.set.splice(..0, changes.set);
-    args.changes.without_fault.extend(changes.without_faults);
+    args.seed = args.seed.or(Some(spec.seed));
+    spec.add_options(&args.options).map_err(anyhow::Error::msg)?;
+    *args.options.0 = spec;
     args.link.opened = Some(Box::new(link));
     Ok(())
 }

@@ -21,7 +21,7 @@ use crate::out::{complain, stale};
 pub fn run(mut args: RunArgs) -> Result<bool> {
     let opened = link::open(&mut args);
     let args = &args;
-    if opened.is_ok() && args.allow_apps && input::has_app(&args.scenario, args.variant.kafka) {
+    if opened.is_ok() && args.allow_apps && input::has_app(&args.scenario, args.options.changes.kafka) {
         return crate::test::test_for(args.as_test(), args.junit.as_deref());
     }
 

@@ -14,6 +14,7 @@ use trial_scenarios::Scenario;
 
 use super::junit::Suites;
 use super::{RunArgs, metrics};
+use crate::flags::strict;
 use crate::input::{self, recipe};
 use crate::out::report::{self, HistoryFile};
 use crate::out::{repeat, say};
@@ -63,7 +64,7 @@ pub fn run(
     let html = folder.map(|folder| report::write(&record, folder)).transpose()?;
 
     // A run that stopped at the memory budget, or that --strict refuses, is an error in the JUnit file, not a failed check.
-    let passed = args.strict.passed(&record);
+    let passed = strict::passed(args.options.strict, &record);
     if passed.is_ok() {
         suites.end(&record)?;
         suites.finish()?;

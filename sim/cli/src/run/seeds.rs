@@ -14,7 +14,7 @@ use trial_text::format::{count, counted};
 
 use super::RunArgs;
 use super::junit::Suites;
-use crate::flags::{ProofArgs, Range};
+use crate::flags::{ProofArgs, Range, strict};
 use crate::input::{self, duration, recipe};
 use crate::out::{self, complain, repeat, say};
 use crate::proof::Proving;
@@ -55,7 +55,7 @@ pub fn run(
         let repeat = repeat::command(&spec, &scenario.mask(), args.report.as_deref());
         match pool.answer()? {
             Ok(mut completed) => {
-                match args.strict.passed(&completed.record) {
+                match strict::passed(args.options.strict, &completed.record) {
                     Ok(_) => suites.end(&completed.record)?,
                     Err(error) => {
                         suites.abort(&error.to_string())?;

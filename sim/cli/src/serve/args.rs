@@ -8,7 +8,7 @@ use clap::Args;
 use trial_scenarios::HttpService;
 use trial_server::{AdvertisedAddress, TimeScale};
 
-use crate::flags::{self, LabelArgs, StrictArgs, VariantArgs};
+use crate::flags::{self, LabelArgs, SessionFlags};
 
 /// `trial serve`.
 #[derive(Debug, Args)]
@@ -105,14 +105,12 @@ pub struct ServeArgs {
     #[arg(long, default_value_t = 1, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
     pub seed: u64,
     #[command(flatten)]
-    pub variant: VariantArgs,
+    pub options: SessionFlags,
     #[command(flatten)]
     pub proof: crate::flags::ProofArgs,
     /// Report folder, created if needed. [default: trial-report/SCENARIO-served-SEED]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
-    #[command(flatten)]
-    pub strict: StrictArgs,
 }
 
 impl ServeArgs {

@@ -23,6 +23,7 @@ use trial_sorted::SortedMap;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
+use crate::flags::strict;
 use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
@@ -88,7 +89,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     }
 
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
-    args.strict.passed(&record)
+    strict::passed(args.options.strict, &record)
 }
 
 /// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.
@@ -100,7 +101,7 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     };
     // The scenario's own file connectors are valid only with the relay.
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
-    let written = Scenario::to_serve_as(args.variant.kafka, &path, &text)?;
+    let written = Scenario::to_serve_as(args.options.changes.kafka, &path, &text)?;
     ensure!(
         args.connect_files.is_some() || written.file_relay().is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
@@ -137,7 +138,14 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
         }
     }
     let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };
-    Ok((RunSpec { variant: args.variant.variant(), ..RunSpec::new(source, args.seed) }, written))
+    Ok((
+        RunSpec {
+            variant: args.options.variant,
+            strict: args.options.strict,
+            ..RunSpec::new(source, args.seed)
+        },
+        written,
+    ))
 }
 
 /// Returns the parts of a cluster that decide how real clients log in.

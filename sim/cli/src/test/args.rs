@@ -7,7 +7,7 @@ use clap::builder::{RangedU64ValueParser, TypedValueParser};
 use clap::{Args, value_parser};
 use trial_scenarios::{AppComparison, AppEntry, AppPromise};
 
-use crate::flags::{self, Choice, Range, VariantArgs};
+use crate::flags::{self, Choice, Range, SessionFlags};
 
 /// The seed of a test that names none.
 pub const SEED: u64 = 1;
@@ -118,16 +118,13 @@ pub struct TestArgs {
     #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with = "seed")]
     pub seeds: Option<Range>,
     #[command(flatten)]
-    pub variant: VariantArgs,
+    pub options: SessionFlags,
     /// Report folder, created if needed. [default: trial-report/NAME-test]
     #[arg(long, value_name = "DIR")]
     pub report: Option<PathBuf>,
     /// Also write the results as JUnit XML, with one test case per try.
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
-    /// Exit with 2 if a pass has reservations, as when a fault never struck. Use this in CI.
-    #[arg(long)]
-    pub strict: bool,
     /// Print one JSON object (schema trial.test/1) instead of the summary. Writes a report only with --report.
     #[arg(long)]
     pub json: bool,

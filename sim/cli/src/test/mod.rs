@@ -39,8 +39,8 @@ pub fn test(args: &TestArgs) -> Result<bool> {
     } else {
         say!("{}", record.summary());
     }
-    suite.end(&record, args.strict)?;
-    if let Some(verdict) = record.reserved_pass().filter(|_| args.strict) {
+    suite.end(&record, args.options.strict)?;
+    if let Some(verdict) = record.reserved_pass().filter(|_| args.options.strict) {
         bail!("--strict does not accept this verdict on {}: {verdict}", record.app);
     }
 

@@ -55,7 +55,7 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
         args.amend(app);
     };
     let read = input::served_text(named).and_then(|(file, text)| {
-        let scenario = Scenario::to_test(args.variant.kafka, &file, &text, &amend)?;
+        let scenario = Scenario::to_test(args.options.changes.kafka, &file, &text, &amend)?;
         input::print_notes(&file, &scenario);
         Ok(input::fit_share_state(&file, &scenario)?.unwrap_or(scenario))
     });
@@ -68,7 +68,7 @@ fn read_scenario(args: &TestArgs, named: &str) -> Result<(Scenario, AppEntry)> {
         Err(error) if may_be_program && !input::is_file(named) => {
             bail!("{error:#}\n       {SEPARATOR_ADVICE}")
         }
-        read => read?.choose(args.variant.variant())?,
+        read => read?.choose(args.options.variant)?,
     };
 
     let written = written.into_inner();
@@ -97,17 +97,20 @@ fn under_random_faults(named: &str, scenario: Scenario) -> Result<Scenario> {
 /// Returns the default cluster in the variant and version that the flags ask for, if they ask for one.
 fn bare_variant(args: &TestArgs) -> Result<Option<Scenario>> {
     ensure!(
-        args.variant.group_protocol.is_none(),
+        args.options.variant.group_protocol.is_none(),
         "--group-protocol picks a variant of a scenario; an application chooses its own with group.protocol"
     );
-    let text = match args.variant.transaction_version {
+    let text = match args.options.variant.transaction_version {
         Some(version) => {
             format!("{}\n[variants]\ntransaction_version = [{version}]\n", trial_scenarios::BARE)
         }
-        None if args.variant.kafka.is_some() => trial_app::DEFAULT_CLUSTER.to_owned(),
+        None if args.options.changes.kafka.is_some() => trial_app::DEFAULT_CLUSTER.to_owned(),
         None => return Ok(None),
     };
-    Ok(Some(Scenario::to_serve_as(args.variant.kafka, "serve.toml", &text)?.choose(args.variant.variant())?))
+    Ok(Some(
+        Scenario::to_serve_as(args.options.changes.kafka, "serve.toml", &text)?
+            .choose(args.options.variant)?,
+    ))
 }
 
 /// Returns the folder of a scenario's file, unless it is the current one or the scenario was piped in.

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use trial_reports::app::{TestRecord, TryRecord};
 use trial_reports::words::shell_word;
+use trial_runner::spec::options;
 use trial_scenarios::secret::Mask;
 
 use super::args::SEED;
@@ -80,9 +81,7 @@ fn start(args: &TestArgs, folder: Option<&Path>) -> Words {
     words.value("skip", &args.skip);
     words.value("jobs", args.jobs);
     words.value("speed", args.speed);
-    words.value("kafka", args.variant.kafka);
-    words.value("group-protocol", args.variant.group_protocol.map(|protocol| protocol.name()));
-    words.value("transaction-version", args.variant.transaction_version);
+    words.list.extend(args.options.flags(options::ALL, &mask).iter().map(|word| word.display().to_string()));
     words
 }
 
@@ -151,7 +150,7 @@ mod tests {
         let flags = "--in a --out b --out c --promise at-most-once --instances 2 --partitions 4 --registry --rest --ksql --connect \
             --input f --records 5 --schema v --message M --key-schema k \
             --id=-x --id-key --id-header h --compare ids --ordered --resend --result r --reset s --env A=b --skip k \
-            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1";
+            --jobs 6 --speed 7 --group-protocol consumer --transaction-version 1 --strict";
         let line = format!("trial test {flags} --only kill-after:EndTxn");
         assert_eq!(repeated(&line.replace(' ', "|"), Caller::Test, 1), line);
     }

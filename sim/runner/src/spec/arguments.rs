@@ -5,10 +5,9 @@ use std::path::Path;
 
 use trial_scenarios::Setting;
 use trial_scenarios::secret::Mask;
-use trial_text::dashed;
 use trial_text::quantity::format_span;
-use trial_world::Wire;
 
+use super::options::{self, RunOption, Takes};
 use super::{AlertSpec, EngineKind, Locate, RealCluster, RunSpec, ScenarioSource};
 
 impl RunSpec {
@@ -19,7 +18,7 @@ impl RunSpec {
         if let Some(session) = &self.session {
             // The file has the scenario, the seed and the variant.
             words.pair("replay", locate(session));
-            words.edits(self, mask);
+            words.0.extend(self.flags(options::OF_REPLAY, mask));
             return words.0;
         }
 
@@ -30,19 +29,7 @@ impl RunSpec {
             }
         }
         words.pair("--seed", self.seed.to_string());
-        words.each("--kafka", self.changes.kafka.map(|kafka| kafka.name()));
-        words.each("--group-protocol", self.variant.group_protocol.map(|protocol| protocol.name()));
-        words.each("--transaction-version", self.variant.transaction_version.map(|level| level.to_string()));
-        if matches!(self.engine, EngineKind::Turmoil | EngineKind::Tcp) {
-            words.pair("--engine", self.engine.name());
-        }
-
-        words.each("--mend", self.changes.mend.iter().map(|name| dashed(name)));
-        words.each("--allow", self.changes.allow.iter().map(|name| dashed(name)));
-        words.each("--bug", self.changes.bug.map(|bug| bug.name()));
-        words.switch("--nemesis", self.changes.nemesis);
-        words.switch("--legacy", self.legacy);
-        words.edits(self, mask);
+        words.0.extend(self.flags(options::ALL, mask));
 
         words.0.extend(self.alerts.located(locate).arguments());
         if let EngineKind::Real(RealCluster { bootstrap, command_config, registry, existing_topics }) =
@@ -53,7 +40,6 @@ impl RunSpec {
             words.each("--registry", registry);
             words.each("--topic", existing_topics);
         }
-        words.each("--wire", (self.wire == Wire::Bytes).then_some("bytes"));
         words.each("--corpus", self.corpus.as_deref().map(locate));
         words.0
     }
@@ -69,10 +55,20 @@ impl RunSpec {
         settings.iter().map(|setting| setting.masked(mask)).collect()
     }
 
-    /// Returns the `--set` and `--without-fault` flags with their values.
-    pub fn edit_arguments(&self, mask: &Mask) -> Vec<OsString> {
+    /// Returns the flags and values that it has for these options, without secrets.
+    pub fn flags(&self, options: &[RunOption], mask: &Mask) -> Vec<OsString> {
+        let mut shown = self.clone();
+        shown.changes.set = self.shown_settings(mask);
+
         let mut words = Words::default();
-        words.edits(self, mask);
+        for option in options {
+            for value in (option.values)(&shown) {
+                match option.takes {
+                    Takes::Nothing => words.0.push(option.flag.into()),
+                    _ => words.pair(option.flag, value),
+                }
+            }
+        }
         words.0
     }
 }
@@ -103,16 +99,5 @@ impl Words {
         for value in values {
             self.pair(flag, value);
         }
-    }
-
-    fn switch(&mut self, flag: &str, is_on: bool) {
-        if is_on {
-            self.0.push(flag.into());
-        }
-    }
-
-    fn edits(&mut self, spec: &RunSpec, mask: &Mask) {
-        self.each("--set", spec.shown_settings(mask).iter().map(ToString::to_string));
-        self.each("--without-fault", spec.changes.without_faults.iter().map(usize::to_string));
     }
 }

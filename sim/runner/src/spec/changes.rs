@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use trial_node::{KafkaVersion, KnownBug};
 use trial_scenarios::{RemovedFaults, Scenario, Setting};
 
+use super::options::{ALLOW, MEND, SET, WITHOUT_FAULT};
 use super::{RunSpec, SpecError, as_text};
 
 /// The differences between a run and its scenario. They apply in the order of the fields.
@@ -42,13 +43,13 @@ impl Changes {
     /// [`SpecError::Setting`] for an unknown name.
     pub fn apply_causes(&self, scenario: &mut Scenario) -> Result<(), SpecError> {
         for name in &self.allow {
-            scenario.expect.allow.extend(trial_scenarios::causes(name).map_err(SpecError::of("--allow"))?);
+            scenario.expect.allow.extend(trial_scenarios::causes(name).map_err(SpecError::of(ALLOW.flag))?);
         }
         for name in &self.mend {
             scenario
                 .cluster
                 .mend
-                .extend(trial_scenarios::kafka_faults(name).map_err(SpecError::of("--mend"))?);
+                .extend(trial_scenarios::kafka_faults(name).map_err(SpecError::of(MEND.flag))?);
         }
         scenario.cluster.bug = self.bug.or(scenario.cluster.bug);
         Ok(())
@@ -109,13 +110,13 @@ impl RunSpec {
             return Ok(scenario);
         }
 
-        let edited = scenario.with_settings(&self.changes.set).map_err(SpecError::of("--set"))?;
+        let edited = scenario.with_settings(&self.changes.set).map_err(SpecError::of(SET.flag))?;
         if self.session.is_some() && edited.behavior().kafka() != scenario.behavior().kafka() {
             return Err(SpecError::SessionHasVersion);
         }
 
         let mut edited =
-            edited.without_faults(&self.changes.without_faults).map_err(SpecError::of("--without-fault"))?;
+            edited.without_faults(&self.changes.without_faults).map_err(SpecError::of(WITHOUT_FAULT.flag))?;
         // A session's operator may have injected more faults, which only its replay brings up.
         if self.session.is_none() {
             Changes::check_removed(&edited.removed_faults, edited.faults.len())?;

@@ -40,6 +40,7 @@ fn with_everything() -> RunSpec {
         engine: EngineKind::Turmoil,
         wire: Wire::Bytes,
         legacy: true,
+        strict: true,
         corpus: Some("words.txt".into()),
         ..plain()
     }
@@ -55,13 +56,13 @@ fn every_choice_is_in_the_command() {
     assert_eq!(
         command(&with_everything()),
         "run /in/a.toml --seed 7 --group-protocol mixed --transaction-version 1 --engine turmoil --mend all \
-         --allow power-loss --nemesis --legacy --set acks=1 --without-fault 2 --alerts /in/rules.yml \
+         --allow power-loss --nemesis --legacy --set acks=1 --without-fault 2 --wire bytes --strict --alerts /in/rules.yml \
          --exporter strimzi,0.20 --scrape-interval 5s --metrics-label env=prod --kubernetes=kafka/mine \
-         --wire bytes --corpus /in/words.txt"
+         --corpus /in/words.txt"
     );
 
     let replay = RunSpec { session: Some("s.trial".into()), ..with_everything() };
-    assert_eq!(command(&replay), "replay /in/s.trial --set acks=1 --without-fault 2");
+    assert_eq!(command(&replay), "replay /in/s.trial --set acks=1 --without-fault 2 --strict");
 }
 
 #[test]

@@ -130,5 +130,8 @@ fn unpack(packed: &str) -> Result<Choices, LinkError> {
     if json.len() > UNPACKED_BYTES_MAX {
         return Err(LinkError::TooLarge);
     }
-    serde_json::from_slice(&json).map_err(|_| DAMAGED)
+
+    let choices: Choices = serde_json::from_slice(&json).map_err(|_| DAMAGED)?;
+    choices.values()?;
+    Ok(choices)
 }

@@ -1,12 +1,11 @@
 //! The part of a link beyond a name and a seed, and the checks on its way to a run.
 
-use std::fmt::Display;
-use std::str::FromStr;
-
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use trial_faults::Fault;
 use trial_runner::RunSpec;
-use trial_runner::spec::{Changes, ScenarioSource, SpecError};
+use trial_runner::spec::options::{ALL, InLink, RunOption, Takes};
+use trial_runner::spec::{ScenarioSource, SpecError};
 use trial_scenarios::{Scenario, Variant, without_files};
 
 use crate::LinkError;
@@ -17,49 +16,42 @@ pub(crate) const SETTINGS_MAX: usize = 50;
 
 /// A scenario's text, and the flags of `trial run` that change it. Links keep the JSON form, so no name may change.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub struct Choices {
     /// The scenario, unless it is in the catalog.
     #[serde(skip_serializing_if = "is_default")]
     pub text: Option<String>,
-    /// `--kafka`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub kafka: Option<String>,
-    /// `--group-protocol` and `--transaction-version`.
+    /// The variant.
     #[serde(skip_serializing_if = "is_default")]
     pub variant: Variant,
-    /// `--set`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub set: Vec<String>,
-    /// `--mend`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub mend: Vec<String>,
-    /// `--allow`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub allow: Vec<String>,
-    /// `--nemesis`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub nemesis: bool,
-    /// `--without-fault`.
-    #[serde(skip_serializing_if = "is_default")]
-    pub without_faults: Vec<usize>,
+    /// The values of the options that have an [`InLink::Key`]. They are not checked yet, so that an editor can
+    /// show a mistake.
+    #[serde(flatten)]
+    pub options: Map<String, Value>,
 }
 
 impl Choices {
     /// Takes them from a spec as they are, with any secrets.
     pub fn of(spec: &RunSpec) -> Choices {
-        let Changes { kafka, nemesis, allow, mend, set, without_faults, .. } = spec.changes.clone();
-        let is_built_in = matches!(spec.source, ScenarioSource::Catalog(_));
-        Choices {
-            text: spec.source.text().filter(|_| !is_built_in).map(str::to_owned),
-            kafka: kafka.map(|kafka| kafka.name().to_owned()),
-            variant: spec.variant,
-            set: set.iter().map(ToString::to_string).collect(),
-            mend,
-            allow,
-            nemesis,
-            without_faults,
+        let mut options = Map::new();
+        for option in spec.given_options() {
+            if let InLink::Key(key) = option.in_link {
+                options.insert(key.to_owned(), to_json(option.takes, (option.values)(spec)));
+            }
         }
+
+        let is_built_in = matches!(spec.source, ScenarioSource::Catalog(_));
+        let text = spec.source.text().filter(|_| !is_built_in).map(str::to_owned);
+        Choices { text, variant: spec.variant, options }
+    }
+
+    /// Lists the options with their values. It fails on a key or a type that no link of this version has.
+    pub(crate) fn values(&self) -> Result<Vec<(&'static RunOption, Vec<String>)>, LinkError> {
+        let read = |(key, json): (&String, &Value)| {
+            let option = ALL.iter().find(|it| matches!(it.in_link, InLink::Key(known) if known == key))?;
+            Some((option, from_json(option.takes, json)?))
+        };
+        self.options.iter().map(read).collect::<Option<_>>().ok_or(LinkError::Damaged("scenario"))
     }
 
     /// Describes a run, and checks that it needs nothing from the machine. `name` is as in [`crate::Link`].
@@ -67,13 +59,12 @@ impl Choices {
     /// # Errors
     /// [`LinkError`].
     pub fn spec(&self, name: &str, seed: u64) -> Result<RunSpec, LinkError> {
-        let Choices { text, kafka, variant, set, mend, allow, nemesis, without_faults } = self.clone();
-        if set.len() > SETTINGS_MAX || text.as_ref().is_some_and(|text| text.len() > UNPACKED_BYTES_MAX) {
+        if self.text.as_ref().is_some_and(|text| text.len() > UNPACKED_BYTES_MAX) {
             return Err(LinkError::TooLarge);
         }
 
         // Whoever reads the text again as a file must see what was checked here.
-        let text = text.map(|text| text.replace("\r\n", "\n").replace('\r', "\n"));
+        let text = self.text.as_ref().map(|text| text.replace("\r\n", "\n").replace('\r', "\n"));
         if text.as_deref().is_some_and(is_changed_by_decoding) {
             return Err(LinkError::HiddenCharacter);
         }
@@ -82,10 +73,15 @@ impl Choices {
             Some(text) => ScenarioSource::File { path: format!("link/{name}.toml"), text },
             None => ScenarioSource::Catalog(name.to_owned()),
         };
-        let kafka = kafka.as_deref().map(parsed).transpose()?;
-        let set = set.iter().map(|setting| parsed(setting)).collect::<Result<_, _>>()?;
-        let changes = Changes { kafka, nemesis, allow, mend, set, without_faults, ..Changes::default() };
-        let spec = RunSpec { changes, variant, ..RunSpec::new(source, seed) };
+        let mut spec = RunSpec { variant: self.variant, ..RunSpec::new(source, seed) };
+        for (option, values) in self.values()? {
+            for given in values {
+                (option.set)(&mut spec, &given).map_err(|what| LinkError::Malformed { given, what })?;
+            }
+        }
+        if spec.changes.set.len() > SETTINGS_MAX {
+            return Err(LinkError::TooLarge);
+        }
 
         let (scenario, wanted) = without_files(|| read_every_way(&spec));
         let scenario = scenario?;
@@ -111,9 +107,22 @@ fn read_every_way(spec: &RunSpec) -> Result<Scenario, SpecError> {
     spec.scenario()
 }
 
-fn parsed<T: FromStr<Err: Display>>(text: &str) -> Result<T, LinkError> {
-    text.parse()
-        .map_err(|error: T::Err| LinkError::Malformed { given: text.to_owned(), what: error.to_string() })
+fn to_json(takes: Takes, mut values: Vec<String>) -> Value {
+    match takes {
+        Takes::Nothing => true.into(),
+        Takes::One(_) | Takes::OneOf(..) => values.pop().into(),
+        Takes::Many(_) | Takes::List(_) => values.into(),
+        Takes::Numbers(_) => values.iter().map(|number| number.parse::<u64>().ok()).collect(),
+    }
+}
+
+fn from_json(takes: Takes, json: &Value) -> Option<Vec<String>> {
+    match takes {
+        Takes::Nothing => Some(vec![json.as_bool()?.to_string()]),
+        Takes::One(_) | Takes::OneOf(..) => Option::<String>::deserialize(json).ok().map(Vec::from_iter),
+        Takes::Many(_) | Takes::List(_) => Vec::deserialize(json).ok(),
+        Takes::Numbers(_) => json.as_array()?.iter().map(|it| Some(it.as_u64()?.to_string())).collect(),
+    }
 }
 
 pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {

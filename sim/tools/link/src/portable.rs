@@ -1,6 +1,7 @@
 //! Turns a run into one that needs no file and gives away no secret.
 
-use trial_runner::spec::{EngineKind, ScenarioSource};
+use trial_runner::spec::ScenarioSource;
+use trial_runner::spec::options::InLink;
 use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::{Scenario, Setting, Variant};
@@ -38,16 +39,17 @@ impl Link {
 fn refuse_unportable(spec: &RunSpec, scenario: &Scenario) -> Result<(), LinkError> {
     let obstacles = [
         (spec.engine.is_real(), "a real cluster"),
-        (spec.engine != EngineKind::World, "--engine"),
         (spec.corpus.is_some(), "--corpus"),
         (!spec.alerts.rules.is_empty(), "--alerts"),
-        (spec.legacy, "--legacy"),
         (spec.session.is_some(), "a recorded session"),
         (scenario.cluster.bug.is_some(), "a bug that is put back"),
         (scenario.machine.machines.is_some(), "a file of machines"),
     ];
+    let options = spec.given_options().into_iter().map(|it| (matches!(it.in_link, InLink::Refused), it.flag));
+
     obstacles
         .into_iter()
+        .chain(options)
         .find(|(applies, _)| *applies)
         .map_or(Ok(()), |(_, what)| Err(LinkError::Unportable(what)))
 }
@@ -75,7 +77,7 @@ fn written_out(spec: &RunSpec, scenario: &Scenario) -> Link {
     let label = label[..label.len().min(NAME_CHARS_MAX)].trim_matches('-');
     let name = if label.is_empty() { "scenario" } else { label };
 
-    let without_faults = spec.changes.without_faults.clone();
-    let choices = Choices { text: Some(text), without_faults, ..Choices::default() };
-    Link { has_stand_ins, ..Link::new(name.to_owned(), spec.seed, choices) }
+    let mut written = RunSpec::new(ScenarioSource::generated(text), spec.seed);
+    written.changes.without_faults.clone_from(&spec.changes.without_faults);
+    Link { has_stand_ins, ..Link::new(name.to_owned(), spec.seed, Choices::of(&written)) }
 }

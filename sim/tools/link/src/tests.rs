@@ -152,3 +152,23 @@ fn only_the_simulated_world_has_links() {
     let spec = RunSpec { engine: EngineKind::Tcp, ..built_in("leader-crash", &[]) };
     assert!(matches!(Link::of(&spec), Err(LinkError::Unportable("--engine"))));
 }
+
+#[test]
+fn options_keep_the_form_of_released_links() {
+    let json = serde_json::json!({
+        "text": format!("{SMALL}[[fault]]\nat = '6s'\nkill = 'broker-1'"),
+        "kafka": "4.4", "set": ["cluster.nodes=3"], "mend": ["all"], "allow": ["power-loss"], "without_faults": [1],
+    });
+    for json in [json, serde_json::json!({ "text": SMALL, "nemesis": true })] {
+        let spec = open(&forged(&json)).unwrap();
+        assert_eq!(serde_json::to_value(Choices::of(&spec)).unwrap(), json);
+    }
+}
+
+#[test]
+fn a_link_has_no_other_options() {
+    for json in [r#"{"engine": "tcp"}"#, r#"{"legacy": true}"#, r#"{"set": "a=1"}"#, r#"{"nemesis": 1}"#] {
+        let link = forged(&json.parse().unwrap()).parse::<Link>();
+        assert!(matches!(link, Err(LinkError::Damaged("scenario"))), "{json}");
+    }
+}
