@@ -3,8 +3,8 @@
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 use crate::{
-    bench, campaign, compare, debug, import, inspect, list, log, manual, replay, run, serve, shrink, size,
-    sql, test, upgrade, verify, why,
+    bench, campaign, compare, debug, help, import, inspect, list, log, manual, replay, run, serve, shrink,
+    size, sql, test, upgrade, verify, why,
 };
 
 /// Puts a Kafka cluster on trial.
@@ -15,11 +15,12 @@ use crate::{
 #[derive(Debug, Parser)]
 #[command(name = "trial", version = concat!(env!("CARGO_PKG_VERSION"), " (", env!("TRIAL_COMMIT"), ")"), after_help = "\
 Start here:
-  trial run leader-crash              a leader loses power under load; writes a report
-  trial list                          list the built-in scenarios
-  trial bench                         find a simulated cluster's highest sustainable rate
-  trial run my-scenario.toml --seed 7 run your own scenario
-  trial test --in a --out b -- ./app  put your own application on trial
+  trial run leader-crash                  a leader loses power under load; writes a report
+  trial why                               explain what went wrong in the newest report
+  trial test --in a --out b -- ./app      put your own application on trial
+  trial serve                             a cluster for your own clients, at 127.0.0.1:9092
+  trial size --rate 200MB/s --p99 50ms    find the cheapest cluster for a load
+  trial COMMAND -h                        a command's main flags and examples; --help has all flags
 
 Exit codes:
   0  every invariant and expectation held
@@ -42,11 +43,11 @@ pub enum Command {
     Run(run::RunArgs),
     /// Run your own application under faults, and check that it keeps its promise.
     Test(Box<test::TestArgs>),
-    /// Run a scenario under random faults with many seeds, then group and shrink the failures.
+    /// Run many seeds under random faults, then group and shrink the failures.
     Campaign(campaign::CampaignArgs),
     /// Run a scenario under two versions of Kafka, and show what the upgrade changes.
     Upgrade(upgrade::UpgradeArgs),
-    /// Reduce a failing scenario or recorded session to a small one that fails in the same way.
+    /// Reduce a failing scenario or session to a small one that fails in the same way.
     Shrink(shrink::ShrinkArgs),
     /// Run jobs for another trial process.
     #[command(hide = true)]
@@ -59,8 +60,7 @@ pub enum Command {
     Compare(compare::CompareArgs),
     /// Fit a simulated machine to the brokers of a real cluster.
     Calibrate(Box<bench::Calibrate>),
-    /// Write a scenario from your cluster, or from its server.properties, compose file, Kubernetes resources,
-    /// Helm values or Terraform.
+    /// Write a scenario from your cluster, or from the files that deploy it.
     Import(import::ImportArgs),
     /// List the built-in scenarios, or print one.
     List(list::ListArgs),
@@ -79,7 +79,7 @@ pub enum Command {
     /// Inspect Kafka log files.
     #[command(subcommand)]
     Log(log::LogCommand),
-    /// Check determinism: compare trace hashes from two processes and from a run with --wire bytes.
+    /// Check determinism: compare the trace hashes of three runs, one with --wire bytes.
     Verify(verify::VerifyArgs),
     /// Generate man pages, shell completions and reference tables.
     #[command(subcommand)]
@@ -140,7 +140,12 @@ impl Command {
 impl Arguments {
     /// Parses the process's arguments.
     pub fn from_command_line() -> Result<Arguments, clap::Error> {
-        Arguments::from_arg_matches(&ignoring_case(Arguments::command()).try_get_matches()?)
+        let mut trial = help::grouped(ignoring_case(Arguments::command()));
+        // With clap's own `hide_short_help`, every `--help` would take three lines per flag.
+        if std::env::args_os().take_while(|word| word != "--" && word != "--help").any(|word| word == "-h") {
+            trial = help::brief(trial);
+        }
+        Arguments::from_arg_matches(&trial.try_get_matches()?)
     }
 }
 

@@ -14,6 +14,7 @@
 mod args;
 mod flags;
 mod guest;
+mod help;
 mod input;
 mod memory;
 mod out;

@@ -41,7 +41,7 @@ pub struct RemoteArgs {
 pub struct RegistryArgs {
     /// The real cluster's schema registry, in place of schema.registry.url in --command-config. That file also has
     /// its login and certificates.
-    #[arg(id = "registry", long, alias = "schema-registry", value_name = "URL,...", requires = RemoteArgs::GROUP)]
+    #[arg(id = "registry", long, visible_alias = "registry-url", alias = "schema-registry", value_name = "URL,...", requires = RemoteArgs::GROUP)]
     pub url: Option<String>,
 }
 

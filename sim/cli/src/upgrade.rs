@@ -38,7 +38,7 @@ pub struct UpgradeArgs {
     #[arg(long, value_name = "VERSION", default_value_t = KafkaVersion::NEWEST)]
     to: KafkaVersion,
     /// The seeds to run under each version, and again for each default that changes.
-    #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, default_value = "1-3")]
+    #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true, default_value = "1-3")]
     seeds: Range,
     #[command(flatten)]
     options: UpgradeFlags,

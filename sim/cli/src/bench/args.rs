@@ -87,7 +87,7 @@ pub struct Bench {
     #[arg(long, value_name = "RATE", value_parser = amounts::pace, requires = "rate", help_heading = "Load")]
     pub burst: Option<Rate>,
     /// Size of each record value. [default: 1KiB, or the size of each record in --payload]
-    #[arg(long, value_name = "SIZE", value_parser = amounts::size, help_heading = "Load")]
+    #[arg(long, visible_alias = "record-size", value_name = "SIZE", value_parser = amounts::size, help_heading = "Load")]
     pub size: Option<u64>,
     /// Use your own data: a text or JSON lines file with one record per line, or a folder with one per file.
     /// Also reads .gz and .zst.
@@ -103,7 +103,7 @@ pub struct Bench {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub topics: Option<u32>,
     /// Partitions per topic. [default: 12]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
+    #[arg(long, visible_alias = "partitions-per-topic", value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub partitions: Option<u32>,
     /// Replicas per partition. [default: 3, or the number of brokers if lower]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=99), help_heading = "Load")]
@@ -118,7 +118,7 @@ pub struct Bench {
     #[arg(long, value_name = "TIME", value_parser = amounts::span, requires = "tiered", help_heading = "Load")]
     pub local_retention: Option<Span>,
     /// Producers per topic. [default: 4]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "Load")]
+    #[arg(long, visible_alias = "producers-per-topic", value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1_000), help_heading = "Load")]
     pub producers: Option<u32>,
     /// Consumers per group and topic; 0 for none. [default: 4]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=1_000), help_heading = "Load")]
@@ -176,7 +176,7 @@ pub struct Bench {
 
     /// Run one part of the load on an existing topic while other machines run the rest. Combine the reports
     /// with: trial bench merge PART...
-    #[arg(long, value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Multiple client machines")]
+    #[arg(long, visible_alias = "shard", value_name = "N/PARTS", value_parser = share, requires = "topic", help_heading = "Multiple client machines")]
     pub share: Option<(u32, u32)>,
 
     /// Report folder, created if needed. [default: trial-report/bench, then bench-2 and so on]

@@ -50,7 +50,7 @@ pub struct Calibrate {
     #[arg(long, value_name = "NAME", default_value = "calibrated")]
     name: String,
     /// The machines file to create.
-    #[arg(long, value_name = "FILE", default_value = "calibrated.csv")]
+    #[arg(long, visible_alias = "output", value_name = "FILE", default_value = "calibrated.csv")]
     out: PathBuf,
     #[command(flatten)]
     hardware: MachineFlags,

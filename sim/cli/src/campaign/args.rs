@@ -35,7 +35,7 @@ pub struct CampaignArgs {
     #[arg(required = true)]
     pub scenario: Option<String>,
     /// The number of seeds, or a range such as 1000-1999. [default: 100, or no limit with --for]
-    #[arg(long, value_name = "N|A-B", value_parser = seeds, allow_hyphen_values = true)]
+    #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true)]
     pub seeds: Option<Range>,
     /// Stop looking after this much real time, such as 10m. Shrinking comes on top.
     #[arg(long = "for", aliases = ["time", "duration"], value_name = "TIME", value_parser = flags::real_time)]
@@ -132,13 +132,5 @@ impl CampaignArgs {
             json: self.results.json,
             ..TestArgs::of_scenario(named, Caller::Campaign)
         })
-    }
-}
-
-fn seeds(text: &str) -> Result<Range, &'static str> {
-    match text.parse() {
-        Ok(last @ 1..) => Ok(Range { first: 1, last }),
-        _ => flags::range(text)
-            .map_err(|_| "expected a count, as in 500, or an ascending range, as in 1000-1999"),
     }
 }

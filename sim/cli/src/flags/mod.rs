@@ -15,4 +15,4 @@ pub use options::{
 pub use past_run::PastRunArgs;
 pub use proof::ProofArgs;
 pub use search::{EffortArgs, SearchArgs};
-pub use values::{Choice, Range, jobs, one_of, range, real_time, seed};
+pub use values::{Choice, Range, jobs, one_of, range, real_time, seed, seeds};

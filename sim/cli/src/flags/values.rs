@@ -39,6 +39,14 @@ pub fn seed(text: &str) -> Result<u64, String> {
     text.parse().map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
 
+/// Parses a range of seeds, or their number.
+pub fn seeds(text: &str) -> Result<Range, &'static str> {
+    match text.parse() {
+        Ok(last @ 1..) => Ok(Range { first: 1, last }),
+        _ => range(text).map_err(|_| "expected a count, as in 500, or an ascending range, as in 1000-1999"),
+    }
+}
+
 /// Parses `A-B`.
 pub fn range(text: &str) -> Result<Range, String> {
     let wrong = || "expected an ascending range, as in 1-50".to_owned();
@@ -69,6 +77,7 @@ mod tests {
     #[test]
     fn ranges_are_read_with_both_ends() {
         assert_eq!(range("1-50"), Ok(Range { first: 1, last: 50 }));
+        assert_eq!(seeds("50"), range("1-50"));
         for wrong in ["5", "7-3", "a-b", "1..5", ""] {
             assert!(range(wrong).unwrap_err().contains("as in 1-50"), "{wrong}");
         }

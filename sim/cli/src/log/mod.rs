@@ -57,7 +57,13 @@ pub struct DumpArgs {
     #[arg(long)]
     pub print_data_log: bool,
     /// Take the schemas from this registry. Implies --print-data-log. [default: `_schemas` in the same data folder]
-    #[arg(long, alias = "schema-registry", value_name = "URL,...", conflicts_with = "decoder")]
+    #[arg(
+        long,
+        visible_alias = "registry-url",
+        alias = "schema-registry",
+        value_name = "URL,...",
+        conflicts_with = "decoder"
+    )]
     pub registry: Option<String>,
     /// A properties file with the registry's URL, login and certificates. Implies --print-data-log.
     #[arg(long, value_name = "FILE", conflicts_with = "decoder")]

@@ -30,8 +30,8 @@ pub struct RunArgs {
     /// Seed for all randomness in the run. [default: 1, or the link's]
     #[arg(long, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
     pub seed: Option<u64>,
-    /// Run seeds A to B and stop at the first failure. Prints one line per seed and writes no reports.
-    #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with_all = ["seed", "report"])]
+    /// Run seeds 1 to N, or A to B, and stop at the first failure. Prints one line per seed and writes no reports.
+    #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true, conflicts_with_all = ["seed", "report"])]
     pub seeds: Option<Range>,
     /// Report folder, created if needed. [default: trial-report/NAME-SEED, where NAME is the scenario or file
     /// name; a non-default variant or engine is appended]

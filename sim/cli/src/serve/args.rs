@@ -41,7 +41,7 @@ pub struct ServeArgs {
     #[arg(long, value_name = "HOST[:PORT]")]
     pub advertise: Option<AdvertisedAddress>,
     /// End like Ctrl-C after this much real time, as in 10m.
-    #[arg(long, value_name = "DURATION", value_parser = flags::real_time)]
+    #[arg(long, visible_alias = "for", value_name = "DURATION", value_parser = flags::real_time)]
     pub exit_after: Option<Duration>,
     /// End like Ctrl-C when no client has been connected for this much real time. Waits for the first client.
     #[arg(long, value_name = "DURATION", value_parser = flags::real_time)]
@@ -55,7 +55,7 @@ pub struct ServeArgs {
     control: Option<SocketAddr>,
     /// Run a schema registry at this address; more instances use the following ports. Port 0 picks a free port for
     /// each. A scenario with [registry] has one at 127.0.0.1:8081 by default.
-    #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]
+    #[arg(long, visible_alias = "registry-listen", value_name = "ADDRESS:PORT", value_parser = address)]
     registry: Option<SocketAddr>,
     /// Run a REST proxy at this address, in the same way. A scenario with [rest] has one at 127.0.0.1:8082 by default.
     #[arg(long, value_name = "ADDRESS:PORT", value_parser = address)]

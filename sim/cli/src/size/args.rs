@@ -82,8 +82,8 @@ pub struct LoadFlags {
     /// Replicas per partition. [default: 3, or the number of brokers if lower]
     #[arg(long, visible_alias = "replicas", value_name = "N", value_parser = value_parser!(u32).range(1..=9))]
     pub replication_factor: Option<u32>,
-    /// Number of producers. [default: one per 50 MB/s or 150k/s, at least 3]
-    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
+    /// Producers of all topics together. [default: one per 50 MB/s or 150k/s, at least 3]
+    #[arg(long, visible_alias = "total-producers", value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
     pub producers: Option<u32>,
     /// Number of consumer groups, each reading every record; 0 for none. [default: 1]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(0..=100))]
@@ -173,7 +173,7 @@ pub struct ClusterFlags {
 #[derive(Debug, Args)]
 pub struct SettingFlags {
     /// Partitions of all topics together.
-    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=2_000_000))]
+    #[arg(long, visible_alias = "total-partitions", value_name = "N", value_parser = value_parser!(u32).range(1..=2_000_000))]
     pub partitions: Option<u32>,
     /// Compression codec: none, gzip, snappy, lz4 or zstd, with an optional level such as zstd:6. [default: none,
     /// or with --payload the cheapest]

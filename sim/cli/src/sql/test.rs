@@ -49,7 +49,7 @@ pub struct SqlTestArgs {
     #[arg(long, requires = "test")]
     faults: bool,
     /// The seeds of those runs. [default: 1-5]
-    #[arg(long, requires = "test", conflicts_with = "seed", value_name = "A-B", value_parser = flags::range)]
+    #[arg(long, requires = "test", conflicts_with = "seed", value_name = "N|A-B", value_parser = flags::seeds)]
     seeds: Option<Range>,
     /// Run only the test of this name. Can be repeated.
     #[arg(long, requires = "test", value_name = "NAME", allow_hyphen_values = true)]

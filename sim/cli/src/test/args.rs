@@ -29,10 +29,10 @@ pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers]
     pub scenario: Option<String>,
     /// The topic that the application reads. Leave it out if it only produces.
-    #[arg(long = "in", value_name = "TOPIC")]
+    #[arg(long = "in", visible_alias = "input-topic", value_name = "TOPIC")]
     pub input_topic: Option<String>,
     /// A topic that it writes. Can be repeated.
-    #[arg(long = "out", value_name = "TOPIC", value_delimiter = ',')]
+    #[arg(long = "out", visible_alias = "output-topic", value_name = "TOPIC", value_delimiter = ',')]
     pub output_topics: Vec<String>,
     /// The promise to hold it to. [default: exactly-once]
     #[arg(long, value_parser = promise())]
@@ -45,7 +45,7 @@ pub struct TestArgs {
     pub partitions: Option<u32>,
     /// Run a schema registry, as [registry] in a scenario does. Its address is in SCHEMA_REGISTRY_URL and {registry}.
     /// Outputs with a schema id are decoded.
-    #[arg(long)]
+    #[arg(long, visible_alias = "with-registry")]
     pub registry: bool,
     /// Run a REST proxy, as [rest] in a scenario does. Its address is in KAFKA_REST_URL.
     #[arg(long)]
@@ -114,8 +114,8 @@ pub struct TestArgs {
     /// Seed for the cluster's randomness. [default: 1]
     #[arg(long, value_name = "N", value_parser = flags::seed, allow_negative_numbers = true)]
     pub seed: Option<u64>,
-    /// Try the scenario's own faults with seeds A to B. The other tries use A.
-    #[arg(long, value_name = "A-B", value_parser = flags::range, allow_hyphen_values = true, conflicts_with = "seed")]
+    /// Try the scenario's own faults with seeds 1 to N, or A to B. The other tries use the first.
+    #[arg(long, value_name = "N|A-B", value_parser = flags::seeds, allow_hyphen_values = true, conflicts_with = "seed")]
     pub seeds: Option<Range>,
     #[command(flatten)]
     pub options: SessionFlags,

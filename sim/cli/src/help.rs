@@ -1,0 +1,114 @@
+//! Arranges the help: the commands in groups, and only the main flags in `-h`.
+
+use clap::{Arg, Command};
+
+/// A command, and the flags that its `-h` shows. A command without any shows all.
+type Listed = (&'static str, &'static str);
+
+/// The commands, by what people want from them.
+const GROUPS: [(&str, &[Listed]); 5] = [
+    (
+        "Test your application",
+        &[
+            ("test", "in out promise instances input schema id result strict junit"),
+            ("serve", "listen all control record data-dir kafka exit-when-idle"),
+            ("replay", ""),
+            ("sql", "execute file format bootstrap command-config test"),
+        ],
+    ),
+    (
+        "Rehearse failures of a cluster",
+        &[
+            ("run", "seed seeds set nemesis kafka strict report junit json"),
+            ("list", ""),
+            ("import", "bootstrap command-config output fail topic"),
+            ("campaign", "seeds for fresh allow kafka report junit strict jobs"),
+            ("upgrade", ""),
+        ],
+    ),
+    (
+        "Understand a failure",
+        &[
+            ("why", "seed set violation record lost duplicated slow outage"),
+            ("inspect", "seed at partition all json"),
+            ("debug", "seed at"),
+            ("shrink", "seed nemesis violation report"),
+        ],
+    ),
+    (
+        "Size and measure a cluster",
+        &[
+            ("size", "rate size retention groups p99 survive budget brokers machine provider bootstrap"),
+            ("bench", "bootstrap command-config brokers machine rate size payload acks codec p99 duration"),
+            ("calibrate", "bootstrap command-config machine dry-run out"),
+            ("compare", ""),
+        ],
+    ),
+    ("Other commands", &[("log", ""), ("verify", ""), ("manual", "")]),
+];
+
+/// Lists the commands of `trial` in their groups. clap has only one heading for all.
+pub fn grouped(trial: Command) -> Command {
+    let header = trial.get_styles().get_header();
+    let literal = trial.get_styles().get_literal();
+    let mut template = "{about-with-newline}\n{usage-heading} {usage}\n".to_owned();
+
+    for (heading, commands) in GROUPS {
+        template += &format!("\n{header}{heading}:{header:#}\n");
+        for (name, _) in commands {
+            let about = trial.find_subcommand(name).and_then(Command::get_about).cloned().unwrap_or_default();
+            template += &format!("  {literal}{name:<9}{literal:#}  {about}\n");
+        }
+    }
+
+    template += &format!("\n{header}Options:{header:#}\n{{options}}{{after-help}}");
+    trial.help_template(template)
+}
+
+/// Hides all but the main flags of each command.
+pub fn brief(mut trial: Command) -> Command {
+    for (name, main) in listed().filter(|(_, main)| !main.is_empty()) {
+        let shorten = |flag: Arg| {
+            let is_minor = flag.get_long().is_some_and(|long| main.split(' ').all(|it| it != long));
+            flag.hide(is_minor)
+        };
+        trial = trial.mut_subcommand(name, |command| {
+            let examples = command.get_after_help().cloned().unwrap_or_default();
+            let more = format!("These are the main flags. `trial {name} --help` shows all.");
+            command.mut_args(shorten).after_help(format!("{more}\n\n{examples}"))
+        });
+    }
+    trial
+}
+
+fn listed() -> impl Iterator<Item = Listed> {
+    GROUPS.into_iter().flat_map(|(_, commands)| commands).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+    use trial_sorted::SortedSet;
+
+    use super::*;
+    use crate::args::Arguments;
+
+    #[test]
+    fn every_command_is_in_a_group() {
+        let trial = Arguments::command();
+        let visible = trial.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name);
+        assert_eq!(SortedSet::from_iter(visible), SortedSet::from_iter(listed().map(|(name, _)| name)));
+    }
+
+    #[test]
+    fn brief_help_has_exactly_the_main_flags() {
+        let trial = brief(Arguments::command());
+        for (name, main) in listed().filter(|(_, main)| !main.is_empty()) {
+            let shown = trial.find_subcommand(name).unwrap().get_arguments().filter(|it| !it.is_hide_set());
+            assert_eq!(
+                SortedSet::from_iter(shown.filter_map(Arg::get_long)),
+                SortedSet::from_iter(main.split(' '))
+            );
+        }
+    }
+}
