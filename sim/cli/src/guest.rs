@@ -1,19 +1,18 @@
 //! `trial run --bootstrap`: runs a scenario against a real cluster.
 
 use std::hash::{BuildHasher, Hasher, RandomState};
-use std::io::IsTerminal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use indicatif::{ProgressBar, ProgressStyle};
 use trial_guest::{GuestOptions, GuestProgress, run_on_cluster};
 use trial_node::{RunMark, Time};
 use trial_runner::Finished;
 use trial_scenarios::Scenario;
 
+use crate::out::status::Status;
 use crate::remote::{self, RegistryArgs, RemoteArgs};
 use crate::run::RunArgs;
 
@@ -77,18 +76,14 @@ pub fn execute(
     };
 
     let mut progress = TerminalProgress::new(run.json)?;
-    let finished = run_on_cluster(scenario, &mut cluster, &options, &mut progress);
-    progress.bar.finish_and_clear();
-
-    let mut finished = finished?;
-    finished.record.wall_ns = u64::try_from(began.elapsed().as_nanos()).unwrap_or(u64::MAX);
-    finished.record.commit = env!("TRIAL_COMMIT").to_owned();
+    let mut finished = run_on_cluster(scenario, &mut cluster, &options, &mut progress)?;
+    crate::version::BUILD.stamp(&mut finished.record, began.elapsed());
     Ok(finished)
 }
 
 /// The progress bar and Ctrl-C count of a run.
 struct TerminalProgress {
-    bar: ProgressBar,
+    status: Status,
     interrupts: Arc<AtomicU32>,
 }
 
@@ -106,24 +101,17 @@ impl TerminalProgress {
         })
         .context("cannot install the signal handler")?;
 
-        let bar = if quiet || !std::io::stderr().is_terminal() {
-            ProgressBar::hidden()
-        } else {
-            let style = ProgressStyle::with_template("{wide_bar} {pos}/{len} s  {msg}")?;
-            ProgressBar::new(0).with_style(style)
-        };
-        Ok(TerminalProgress { bar, interrupts })
+        Ok(TerminalProgress { status: Status::unless(quiet), interrupts })
     }
 }
 
 impl GuestProgress for TerminalProgress {
     fn say(&mut self, what: &str) {
-        self.bar.set_message(what.to_owned());
+        self.status.say(what);
     }
 
     fn progress(&mut self, now: Time, planned: Time) {
-        self.bar.set_length(planned.max(now).0 / 1_000_000_000);
-        self.bar.set_position(now.0 / 1_000_000_000);
+        self.status.advance(now, planned);
     }
 
     fn interrupts(&self) -> u32 {

@@ -1,20 +1,20 @@
 //! Shows benchmark progress, handles Ctrl-C and reports the process's CPU time.
 
-use std::io::IsTerminal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result};
-use indicatif::{ProgressBar, ProgressStyle};
 use rustix::time::{ClockId, clock_gettime};
 use trial_bench::session::{BenchStage, Phase, ProgressListener};
 use trial_reports::BenchInterval;
 use trial_reports::words::rate;
 use trial_text::format::precise_span;
 
+use crate::out::status::Status;
+
 /// The progress line and Ctrl-C state of a benchmark.
 pub struct TerminalProgress {
-    bar: ProgressBar,
+    status: Status,
     interrupted: Arc<AtomicBool>,
     /// True if clients run in real time, so this process's CPU time is meaningful.
     real: bool,
@@ -32,23 +32,17 @@ impl TerminalProgress {
             }
         })
         .context("cannot install the signal handler")?;
-        let bar = if quiet || !std::io::stderr().is_terminal() {
-            ProgressBar::hidden()
-        } else {
-            ProgressBar::new_spinner().with_style(ProgressStyle::with_template("{spinner} {msg}")?)
-        };
-        Ok(TerminalProgress { bar, interrupted, real })
+        Ok(TerminalProgress { status: Status::unless(quiet), interrupted, real })
     }
 
     /// Sets the status message.
     pub fn say(&self, what: &str) {
-        self.bar.set_message(what.to_owned());
-        self.bar.tick();
+        self.status.say(what);
     }
 
     /// Clears the progress line.
     pub fn done(&self) {
-        self.bar.finish_and_clear();
+        self.status.clear();
     }
 }
 

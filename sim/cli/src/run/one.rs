@@ -1,11 +1,9 @@
 //! `trial run` with one seed: runs it in this process, and writes its report.
 
-use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::Result;
-use indicatif::{ProgressBar, ProgressStyle};
 use trial_faults::Fault;
 use trial_reports::RunRecord;
 use trial_runner::spec::EngineKind;
@@ -17,6 +15,7 @@ use super::{RunArgs, metrics};
 use crate::flags::strict;
 use crate::input::{self, recipe};
 use crate::out::report::{self, HistoryFile};
+use crate::out::status::Status;
 use crate::out::{repeat, say};
 use crate::proof::Proving;
 use crate::summary::print_summary;
@@ -100,18 +99,10 @@ fn execute(args: &RunArgs, prepared: PreparedRun) -> Result<Finished> {
     }
 
     let began = Instant::now();
-    let bar = if !args.json && std::io::stderr().is_terminal() {
-        let style = ProgressStyle::with_template("{msg} {wide_bar} {pos}/{len} seconds")?;
-        ProgressBar::no_length().with_style(style).with_message(prepared.scenario.name.clone())
-    } else {
-        ProgressBar::hidden()
-    };
+    let status = Status::unless(args.json);
+    status.say(&prepared.scenario.name);
 
-    let mut finished = prepared.run(&mut |now, planned| {
-        bar.set_length(planned.0 / 1_000_000_000);
-        bar.set_position(now.0 / 1_000_000_000);
-    })?;
-    bar.finish_and_clear();
+    let mut finished = prepared.run(&mut |now, planned| status.advance(now, planned))?;
     BUILD.stamp(&mut finished.record, began.elapsed());
     Ok(finished)
 }
