@@ -113,6 +113,28 @@ pub trait ProgressListener {
     fn cpu_ns(&self) -> Option<u64>;
 }
 
+impl dyn ProgressListener + '_ {
+    /// Gives each load's `latest` interval the clients' CPU time, reports them, and adds them to the `series`.
+    pub fn close_interval(
+        &mut self,
+        stage: &BenchStage,
+        phase: Phase,
+        cpu_before: Option<u64>,
+        mut latest: Vec<BenchInterval>,
+        series: &mut [Vec<BenchInterval>],
+    ) {
+        let used = self.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
+        for interval in &mut latest {
+            interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
+        }
+
+        self.interval(stage, phase, &latest);
+        for (series, interval) in series.iter_mut().zip(latest) {
+            series.push(interval);
+        }
+    }
+}
+
 /// Ignores progress and never interrupts.
 #[derive(Clone, Copy, Debug)]
 pub struct Unattended;
@@ -454,16 +476,8 @@ impl<E: Engine<Member>> BenchSession<E> {
 
         let now = self.engine.now();
         let status = self.status(stage);
-        let mut latest = self.meter.interval((from, now), &status);
-        let used = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
-        for interval in &mut latest {
-            interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
-        }
-
-        progress.interval(stage, phase, &latest);
-        for (series, interval) in series.iter_mut().zip(latest) {
-            series.push(interval);
-        }
+        let latest = self.meter.interval((from, now), &status);
+        progress.close_interval(stage, phase, cpu_before, latest, series);
         Ok(())
     }
 

@@ -250,15 +250,8 @@ impl<'a> RabbitSession<'a> {
         let close = |(shared, schedule): (&Arc<Shared>, &Arc<Schedule>)| {
             shared.tally().interval(times, schedule.intended())
         };
-        let mut latest: Vec<BenchInterval> = self.shared.iter().zip(&work.schedules).map(close).collect();
-        let used = progress.cpu_ns().zip(cpu_before).map(|(after, before)| after - before);
-        for interval in &mut latest {
-            interval.client_cpu_permille = used.map(|ns| ns * 1_000 / interval.length_ns.max(1));
-        }
-        progress.interval(stage, phase, &latest);
-        for (series, interval) in series.iter_mut().zip(latest) {
-            series.push(interval);
-        }
+        let latest = self.shared.iter().zip(&work.schedules).map(close).collect();
+        progress.close_interval(stage, phase, cpu_before, latest, series);
         Ok(())
     }
 

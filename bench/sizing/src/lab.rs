@@ -1,6 +1,5 @@
 //! Runs candidates on all cores and remembers the results.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use trial_size_report::{ClusterHealth, SizingRun};
@@ -124,7 +123,7 @@ impl<'a> Lab<'a> {
         work: impl Fn(&T) -> Result<R> + Sync,
     ) -> Result<Vec<R>> {
         let results: Vec<_> = items.iter().map(|_| Mutex::new(None)).collect();
-        for_each_index(items.len(), self.supervisor.threads(), &|index| {
+        trial_memory::for_each_index(items.len(), self.supervisor.threads(), &|index| {
             *lock(&results[index]) = Some(work(&items[index]));
         });
         results.iter().filter_map(|result| lock(result).take()).collect()
@@ -141,18 +140,4 @@ impl<'a> Lab<'a> {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn for_each_index(count: usize, threads: usize, work: &(dyn Fn(usize) + Sync)) {
-    let next = AtomicUsize::new(0);
-    let worker = || {
-        let claimed = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-        claimed.take_while(|index| *index < count).for_each(work);
-    };
-    std::thread::scope(|scope| {
-        for _ in 1..threads.min(count) {
-            scope.spawn(worker);
-        }
-        worker();
-    });
 }

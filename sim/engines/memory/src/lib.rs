@@ -6,7 +6,8 @@
 //! - [`admit`] refuses a load before it starts.
 //! - [`is_spent`] and [`spent`] tell a run to stop while there is still room for its report.
 //! - [`has_spare`] says whether there is room for a cache.
-//! - [`share`] and [`parallel_max`] divide the budget among child processes and threads.
+//! - [`share`] and [`parallel_max`] divide the budget among child processes and threads, and [`for_each_index`] runs
+//!   those threads.
 //!
 //! Without [`watch`] or [`limit_page`], as in unit tests, memory is unlimited.
 
@@ -14,9 +15,11 @@ mod budget;
 #[cfg_attr(target_family = "wasm", path = "browser.rs")]
 mod process;
 mod system;
+mod threads;
 mod watch;
 
 pub use budget::{BudgetSource, MemoryBudget, OutOfMemory, TooLarge};
+pub use threads::for_each_index;
 pub use watch::{
     WatchError, admit, budget, has_spare, is_spent, limit_page, limits_address_space, parallel_max, poll,
     push, share, spent, watch,

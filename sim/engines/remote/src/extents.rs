@@ -2,12 +2,12 @@
 
 use trial_node::{Offset, TopicPartition};
 use trial_sorted::SortedMap;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_wire::messages::DescribeLogDirsRequest;
 
 use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, answer};
 use crate::error::ClusterError;
-use crate::offsets::{EARLIEST, LATEST};
 
 /// The extent of each partition's log.
 pub type LogExtents = SortedMap<TopicPartition, LogExtent>;

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use trial_node::{Offset, TopicPartition};
 use trial_sorted::SortedMap;
+use trial_wire::list_offsets::LATEST;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
 use trial_wire::messages::offset_fetch_request::OffsetFetchRequestGroup;
@@ -15,11 +16,6 @@ use crate::connections::{Connections, answer, text};
 use crate::error::ClusterError;
 use crate::groups::GROUP;
 use crate::topics::metadata_of;
-
-/// The ListOffsets timestamp for the latest offset.
-pub(super) const LATEST: i64 = -1;
-/// The ListOffsets timestamp for the log start offset.
-pub(super) const EARLIEST: i64 = -2;
 
 /// Offsets by partition.
 type Offsets = SortedMap<TopicPartition, Offset>;

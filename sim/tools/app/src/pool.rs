@@ -1,6 +1,5 @@
 //! Makes tries side by side, and passes their news to one thread.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
@@ -27,24 +26,17 @@ pub(crate) fn run<T: Send>(
     job: &(dyn Fn(usize, Oversight<'_>) -> T + Sync),
     hear: &mut dyn FnMut(News<T>),
 ) {
-    let next = AtomicUsize::new(0);
     let (sender, news) = mpsc::channel();
+    // The receiver lives until the sender is gone, so no send can fail.
+    let work = move |index| {
+        let notice = |oddity, lines: &[OutputLine]| drop(sender.send(News::Oddity(oddity, lines.to_vec())));
+        if !brakes.are_on() {
+            drop(sender.send(News::Done(index, job(index, Oversight { brakes, notice: &notice }))));
+        }
+    };
 
     std::thread::scope(|scope| {
-        for _ in 0..threads.min(count) {
-            let sender = sender.clone();
-            let next = &next;
-            // The receiver lives until all senders are gone, so no send can fail.
-            scope.spawn(move || {
-                let notice =
-                    |oddity, lines: &[OutputLine]| drop(sender.send(News::Oddity(oddity, lines.to_vec())));
-                let indexes = std::iter::repeat_with(|| next.fetch_add(1, Ordering::Relaxed));
-                for index in indexes.take_while(|index| *index < count && !brakes.are_on()) {
-                    drop(sender.send(News::Done(index, job(index, Oversight { brakes, notice: &notice }))));
-                }
-            });
-        }
-        drop(sender);
+        scope.spawn(move || trial_memory::for_each_index(count, threads, &work));
 
         loop {
             match news.recv_timeout(HEARTBEAT) {

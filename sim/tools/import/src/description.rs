@@ -5,6 +5,7 @@ use trial_node::{Behavior, KafkaVersion};
 use trial_scenarios::Supervisor;
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_text::format::counted;
 
 use crate::{ImportError, ImportOptions};
 
@@ -150,8 +151,8 @@ impl Description {
         self.notes.push(format!(
             "assumed that {name} has {}, {} and min.insync.replicas={in_sync}; to change that, import its Kafka \
              resource or server.properties too",
-            counted(brokers as usize, "broker"),
-            counted(replicas as usize, "replica")
+            counted(brokers.into(), "broker"),
+            counted(replicas.into(), "replica")
         ));
     }
 
@@ -161,7 +162,7 @@ impl Description {
         self.set_release(KafkaVersion::V3_9.numbers());
         self.notes.push(format!(
             "replaced ZooKeeper with {}: Trial always runs KRaft, whose failover times differ",
-            counted(servers, "dedicated controller")
+            counted(servers as u64, "dedicated controller")
         ));
     }
 
@@ -176,7 +177,7 @@ impl Description {
     /// Notes that `names` are missing from the scenario, if there are any.
     pub fn leave_out(&mut self, why: &str, names: &[String]) {
         if !names.is_empty() {
-            self.notes.push(format!("left out ({why}): {}", listed(names)));
+            self.notes.push(format!("left out ({why}): {}", first_few(names)));
         }
     }
 
@@ -192,7 +193,7 @@ impl Description {
             return Ok(0);
         };
         let unknown =
-            || ImportError::new(format!("--cluster {wanted}"), format!("found only {}", listed(names)));
+            || ImportError::new(format!("--cluster {wanted}"), format!("found only {}", first_few(names)));
         names.iter().position(|name| name == wanted).ok_or_else(unknown)
     }
 }
@@ -207,19 +208,12 @@ pub(crate) fn number(config: &Configs, name: &str) -> Option<u32> {
     config.get(name)?.trim().parse().ok()
 }
 
-pub(crate) fn counted(count: usize, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}
-
 /// Returns a note on settings that are left out. It names them all, since any may be the one that matters.
 pub(crate) fn settings_note(why: &str, names: &[String]) -> Option<String> {
     (!names.is_empty()).then(|| format!("left out ({why}): {}", names.join(", ")))
 }
 
 /// Joins the first few names and counts the rest.
-pub(crate) fn listed(names: &[String]) -> String {
-    match names.split_at(names.len().min(8)) {
-        (all, []) => all.join(", "),
-        (first, rest) => format!("{} and {} more", first.join(", "), rest.len()),
-    }
+pub(crate) fn first_few(names: &[String]) -> String {
+    trial_text::format::listed(names, 8)
 }

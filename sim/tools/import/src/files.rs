@@ -11,7 +11,7 @@ use trial_text::yaml::Yaml;
 use walkdir::{DirEntry, WalkDir};
 
 use crate::connect::ConnectSetup;
-use crate::description::{Description, Node, listed};
+use crate::description::{Description, Node, first_few};
 use crate::mirrors::{self, Mirroring};
 use crate::{ImportError, ImportOptions, compose, dropped, foreign, helm, kubernetes, properties, terraform};
 
@@ -73,7 +73,7 @@ pub(crate) fn check_found(cluster: &Description) -> Result<(), ImportError> {
 impl Sources {
     /// Reads files and folders, and sorts what they hold.
     pub fn gather(paths: &[PathBuf], options: &ImportOptions) -> Result<Sources, ImportError> {
-        let origin = listed(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
+        let origin = first_few(&paths.iter().map(|path| shown(path)).collect::<Vec<_>>());
         let mut start = Description { origin, ..Description::default() };
         let mut sources = Sources::default();
         for path in paths {
@@ -217,7 +217,7 @@ impl Sources {
         if values.len() > 1 {
             let what = format!(
                 "holds several values files; name those to apply, in order, among {}",
-                listed(&values)
+                first_few(&values)
             );
             self.rival_values = Some(ImportError::new(folder.display(), what));
         }
@@ -252,7 +252,7 @@ impl Sources {
             found.iter().filter(|file| !is_override(file)).map(|file| shown(&file.path)).collect();
         projects.dedup();
         if projects.len() > 1 {
-            let what = format!("holds several compose files; name one of {}", listed(&projects));
+            let what = format!("holds several compose files; name one of {}", first_few(&projects));
             self.rival_projects = Some(ImportError::new(folder.display(), what));
         }
         self.compose.extend(found);

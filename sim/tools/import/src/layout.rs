@@ -3,8 +3,9 @@
 use trial_metadata::config::ConfigScope;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_sorted::{Sort, SortedSet};
+use trial_text::format::counted;
 
-use crate::description::{BROKERS_MAX, Description, Node, counted, listed, number};
+use crate::description::{BROKERS_MAX, Description, Node, first_few, number};
 use crate::{FailingPart, ImportError, ImportOptions};
 
 /// The configs that need as many brokers as they say, with Kafka's defaults.
@@ -73,7 +74,7 @@ impl Layout {
             return Err(ImportError::new(&cluster.origin, what));
         }
         if options.brokers.is_none() && count > known {
-            let count = counted(count as usize, "broker");
+            let count = counted(count.into(), "broker");
             cluster.notes.push(format!(
                 "assumed {count}, as the replication factors need; `trial import --brokers` sets the number"
             ));
@@ -92,7 +93,7 @@ impl Layout {
             for node in self.brokers.iter_mut().take(3) {
                 node.is_controller = true;
             }
-            let count = counted(self.brokers.len().min(3), "broker");
+            let count = counted(self.brokers.len().min(3) as u64, "broker");
             notes.push(format!("assumed that the controllers run on {count}, since the source names none"));
         }
     }
@@ -119,7 +120,7 @@ impl Layout {
             (unknown, "Kafka's defaults need more brokers; `trial import --bootstrap` shows your service's"),
         ];
         for (names, why) in reasons.iter().filter(|(names, _)| !names.is_empty()) {
-            cluster.notes.push(format!("lowered to {brokers} ({why}): {}", listed(names)));
+            cluster.notes.push(format!("lowered to {brokers} ({why}): {}", first_few(names)));
         }
     }
 
@@ -152,8 +153,8 @@ impl Layout {
             }
         }
 
-        let nodes = counted(unknown, "node");
-        let zones = counted(self.zones().len(), "zone");
+        let nodes = counted(unknown as u64, "node");
+        let zones = counted(self.zones().len() as u64, "zone");
         let caveat =
             if is_rack_aware { "" } else { "; without broker.rack, your replicas may be spread worse" };
         cluster.notes.push(format!(

@@ -2,8 +2,9 @@
 
 use trial_remote::{ClusterError, GroupInfo, QuotaInfo, Survey};
 use trial_sorted::SortedSet;
+use trial_text::format::counted;
 
-use crate::description::{Description, FEATURES, Group, Node, Topic, counted, release};
+use crate::description::{Description, FEATURES, Group, Node, Topic, release};
 use crate::properties::{self, QUORUM_LISTS};
 
 /// The internal topics, and the prefix of the broker configs that create them.
@@ -112,7 +113,7 @@ fn add_quotas(quotas: &[QuotaInfo], cluster: &mut Description) {
     if skipped > 0 {
         cluster.leave_out(
             "scenarios have no quotas by user, address or request time",
-            &[counted(skipped, "quota")],
+            &[counted(skipped as u64, "quota")],
         );
     }
 }

@@ -3,7 +3,7 @@
 use trial_scenarios::server_properties::Configs;
 use trial_sorted::SortedSet;
 
-use crate::description::{Description, Topic, listed};
+use crate::description::{Description, Topic, first_few};
 use crate::shell::{Invocation, Trace, is_known, name_length};
 
 /// Parts of the names of the tools.
@@ -102,8 +102,10 @@ pub(crate) fn apply(owner: &str, trace: &Trace, other_hosts: &[String], cluster:
     }
     conditional.dedup();
     if !conditional.is_empty() {
-        problems
-            .push(format!("assumed that the commands under a condition run, for {}", listed(&conditional)));
+        problems.push(format!(
+            "assumed that the commands under a condition run, for {}",
+            first_few(&conditional)
+        ));
     }
     cluster.notes.extend(problems.iter().map(|problem| format!("{owner}: {problem}")));
 }

@@ -4,8 +4,9 @@ use trial_node::Span;
 use trial_scenarios::server_properties::{Configs, LeftOut};
 use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, FaultTarget};
 use trial_sorted::{Sort, SortedSet};
+use trial_text::format::counted;
 
-use crate::description::{Description, Group, Node, Topic, counted, listed, number};
+use crate::description::{Description, Group, Node, Topic, first_few, number};
 use crate::layout::Layout;
 use crate::topics::LOADED_MAX;
 use crate::{FailingPart, ImportError, ImportOptions, Imported};
@@ -127,7 +128,7 @@ fn summary(cluster: &Description, layout: &Layout) -> String {
         (cluster.topics.iter().filter_map(|topic| topic.partitions).sum::<u32>() as usize, "partition"),
     ];
     let present = counts.into_iter().filter(|(count, _)| *count > 0);
-    present.map(|(count, noun)| counted(count, noun)).collect::<Vec<_>>().join(", ")
+    present.map(|(count, noun)| counted(count as u64, noun)).collect::<Vec<_>>().join(", ")
 }
 
 pub(crate) fn cluster_table(cluster: &Description, layout: &Layout) -> DraftSection {
@@ -190,7 +191,7 @@ pub(crate) fn workloads(
 
     cluster.notes.push(format!(
         "assumed a load of {RATE} records/s on {}, with Kafka's client defaults and at most {MEMBERS_MAX} consumers per group and topic",
-        listed(&loaded.iter().map(|topic| topic.name.clone()).collect::<Vec<_>>())
+        first_few(&loaded.iter().map(|topic| topic.name.clone()).collect::<Vec<_>>())
     ));
     let idle: Vec<String> =
         cluster.groups.iter().map(|group| group.id.clone()).filter(|id| !used.contains(id)).collect();
@@ -242,7 +243,7 @@ fn target(
             let candidates =
                 zones.iter().rev().filter(|zone| wanted.as_ref().is_none_or(|wanted| wanted == *zone));
             let unknown =
-                || ImportError::new("--fail", format!("there is no such zone, only {}", listed(&zones)));
+                || ImportError::new("--fail", format!("there is no such zone, only {}", first_few(&zones)));
             let zone = candidates.max_by_key(weight).ok_or_else(unknown)?;
             (FaultTarget::Rack(zone.clone()), format!("Zone {zone}"))
         }

@@ -13,7 +13,7 @@ use trial_scenarios::server_properties::Configs;
 use trial_sorted::{Sort, SortedSet};
 use trial_text::yaml::Yaml;
 
-use crate::description::{BROKERS_MAX, Description, Node, listed};
+use crate::description::{BROKERS_MAX, Description, Node, first_few};
 use crate::files::{self, Document};
 use crate::properties::{self, QUORUM_LISTS};
 use crate::{ImportError, ImportOptions, tools};
@@ -149,7 +149,7 @@ fn keep_active(
     let known: SortedSet<&String> =
         containers.iter().flat_map(|container| &container.service.profiles).collect();
     if let Some(unknown) = options.profiles.iter().find(|name| *name != "*" && !known.contains(name)) {
-        let known = listed(&Vec::from_iter(known.into_iter().cloned()));
+        let known = first_few(&Vec::from_iter(known.into_iter().cloned()));
         let hint = if known.is_empty() { String::new() } else { format!("; found only {known}") };
         return Err(ImportError::new(
             format!("--profile {unknown}"),

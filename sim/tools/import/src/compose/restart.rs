@@ -5,7 +5,7 @@ use trial_text::quantity::parse_span;
 
 use super::broker::Container;
 use super::service::Service;
-use crate::description::{Description, listed};
+use crate::description::{Description, first_few};
 
 /// Gives the cluster a supervisor if all its servers have a restart policy.
 pub(super) fn add_supervisor(servers: &[Container], cluster: &mut Description) {
@@ -20,7 +20,7 @@ pub(super) fn add_supervisor(servers: &[Container], cluster: &mut Description) {
         cluster.notes.push(format!(
             "left out the restart policies, because there is none for {}; a `supervisor` in [cluster] restarts all \
              nodes",
-            listed(&without)
+            first_few(&without)
         ));
     }
 }

@@ -6,7 +6,7 @@ use trial_scenarios::write::{DraftSection, TableSpec};
 use trial_sorted::SortedSet;
 
 use super::Connector;
-use crate::description::listed;
+use crate::description::first_few;
 
 /// The most tables that get a load.
 const TABLES_MAX: usize = 20;
@@ -88,11 +88,11 @@ impl Databases {
             notes.push(format!(
                 "assumed the columns and rates of {}, and that every transaction commits at once; to find rows that \
                  polling misses, set `late_by` in [[table]] to your longest transaction",
-                listed(&read)
+                first_few(&read)
             ));
         }
         if !self.surplus.is_empty() {
-            notes.push(format!("left out (more than {TABLES_MAX} tables): {}", listed(&self.surplus)));
+            notes.push(format!("left out (more than {TABLES_MAX} tables): {}", first_few(&self.surplus)));
         }
         self.tables.iter().map(DraftSection::table).collect()
     }

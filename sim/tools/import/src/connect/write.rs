@@ -8,10 +8,11 @@ use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
 use trial_sorted::SortedSet;
+use trial_text::format::counted;
 
 use super::tables::Databases;
 use super::{ConnectSetup, Connector, Workers, may_be_copied};
-use crate::description::{counted, listed};
+use crate::description::first_few;
 use crate::write::Outline;
 
 /// The most connectors in a scenario. Each is checked together with those before it.
@@ -85,13 +86,13 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
         return false;
     }
 
-    outline.add_to_summary(&counted(added.len(), "connector"));
+    outline.add_to_summary(&counted(added.len() as u64, "connector"));
     let read_topics = Vec::from_iter(added.iter().flat_map(task::topics_of));
     if !read_topics.is_empty() {
         notes.push(format!(
             "sinks get only what the imported sources write; if something else writes to {}, add a [[workload]] \
              in its format",
-            listed(&read_topics)
+            first_few(&read_topics)
         ));
     }
     true
@@ -121,7 +122,7 @@ fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Co
     if !others.is_empty() {
         let why =
             format!("a scenario has one cluster of workers, with up to {CONNECTORS_MAX} imported connectors");
-        notes.push(format!("left out ({why}): {}", listed(&others)));
+        notes.push(format!("left out ({why}): {}", first_few(&others)));
     }
     (workers, connectors)
 }

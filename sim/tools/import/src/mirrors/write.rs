@@ -6,10 +6,11 @@ use trial_node::Span;
 use trial_scenarios::server_properties::LeftOut;
 use trial_scenarios::write::{DraftSection, FaultTarget};
 use trial_sorted::Sort;
+use trial_text::format::counted;
 
 use super::{Flow, Mirroring, clusters, examples};
 use crate::connect::ConnectSetup;
-use crate::description::{Description, Group, Topic, counted, listed};
+use crate::description::{Description, Group, Topic, first_few};
 use crate::files::Sources;
 use crate::layout::Layout;
 use crate::write::{self, Outline};
@@ -34,8 +35,8 @@ pub(crate) fn scenario(
     let settings = settings_of(main).map_err(|what| ImportError::new(main.name(), what))?;
     let summary = format!(
         "{}, mirrored {}",
-        counted(mirroring.sites.len(), "cluster"),
-        listed(&mirroring.flow_names())
+        counted(mirroring.sites.len() as u64, "cluster"),
+        first_few(&mirroring.flow_names())
     );
     let mut outline = Outline::new(sources.origin(), summary);
     outline.notes.extend(mirroring.notes.iter().cloned());
@@ -94,7 +95,7 @@ pub(crate) fn scenario(
 fn main_flow<'a>(mirroring: &'a Mirroring, options: &ImportOptions) -> Result<&'a Flow, ImportError> {
     let Some(FailingPart::Region(Some(wanted))) = &options.failure else { return Ok(&mirroring.flows[0]) };
     mirroring.flows.iter().find(|flow| flow.from.eq_ignore_ascii_case(wanted)).ok_or_else(|| {
-        let flows = listed(&mirroring.flow_names());
+        let flows = first_few(&mirroring.flow_names());
         ImportError::new("--fail", format!("no mirror copies from {wanted}; the files have {flows}"))
     })
 }
@@ -129,7 +130,7 @@ fn add_examples(
             let what = "found no topic that it copies; name one that fits its `topics` with --topic";
             return Err(ImportError::new(flow.name(), what));
         }
-        cluster.notes.push(format!("assumed these topics, each with 3 partitions: {}", listed(&names)));
+        cluster.notes.push(format!("assumed these topics, each with 3 partitions: {}", first_few(&names)));
         cluster.topics.extend(names.into_iter().map(|name| Topic {
             name,
             partitions: Some(3),

@@ -4,10 +4,11 @@ use std::path::{Path, PathBuf};
 
 use trial_scenarios::machines::MachineCatalog;
 use trial_scenarios::server_properties::Configs;
+use trial_text::format::counted;
 
 use super::functions::{call, decoded};
 use super::value::Value;
-use crate::description::{BROKERS_MAX, Description, Machine, Node, Topic, counted, release};
+use crate::description::{BROKERS_MAX, Description, Machine, Node, Topic, release};
 use crate::{ImportError, ImportOptions, files, properties};
 
 /// MSK runs three controllers or ZooKeeper servers, and does not say where.
@@ -163,7 +164,7 @@ impl MskCluster {
             self.subnets.items().map(|subnets| subnets.len() as u32).filter(|count| (2..=3).contains(count));
         subnets.or(options.zones).unwrap_or_else(|| {
             let zones = if brokers.is_multiple_of(2) && !brokers.is_multiple_of(3) { 2 } else { 3 };
-            let counted = counted(zones as usize, "zone");
+            let counted = counted(zones.into(), "zone");
             cluster.notes.push(format!(
                 "assumed {counted} (--zones), since the number of subnets {}",
                 why(&self.subnets)
