@@ -1,7 +1,9 @@
 //! Converts a benchmark record into result files for OpenMessaging's chart and table scripts.
 
 use serde_json::{Map, Value, json};
-use trial_reports::{BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, PackedHistogram, RunState};
+use trial_reports::{
+    BenchInterval, BenchRecord, BenchRun, Histogram, LoadResult, PackedHistogram, RunState, TargetKind,
+};
 
 /// OpenMessaging's charts assume one entry every ten seconds.
 const ENTRY_NS: u64 = 10_000_000_000;
@@ -60,7 +62,7 @@ fn result(
         return None;
     }
     let mut label = if run.name.is_empty() { driver.to_owned() } else { format!("{}, {driver}", run.name) };
-    if record.target.kind.time() == "simulated" {
+    if record.target.kind == TargetKind::Simulated {
         label += ", simulated";
     }
     if run.state != RunState::Sustained {

@@ -76,16 +76,17 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
         }
     };
 
-    let added =
-        connectors.into_iter().filter_map(|connector| add_connector(outline, connector, &settings, notes));
+    let mut own_notes = Vec::new();
+    let added = connectors.into_iter().filter_map(|it| add_connector(outline, it, &settings, &mut own_notes));
     let added = Vec::from_iter(added);
     if added.is_empty() {
-        // What was assumed for them no longer matters.
-        notes.retain(|note| note.starts_with("left out the connector"));
+        // What was assumed for them no longer matters, only why each was left out.
+        *notes = own_notes;
         notes.push("left out Connect: the files have no connector that can run".to_owned());
         return false;
     }
 
+    notes.append(&mut own_notes);
     outline.add_to_summary(&counted(added.len() as u64, "connector"));
     let read_topics = Vec::from_iter(added.iter().flat_map(task::topics_of));
     if !read_topics.is_empty() {
@@ -161,13 +162,14 @@ fn add_connector(
     let validation = task::validate(&connector.config, settings);
     let mut config =
         usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes, &mut not_obeyed);
+    let mistake = task::validate(&config, settings).errors.into_values().flatten().next();
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
     outline.sections.push(DraftSection::connector(&name, auto_restart, &config));
     if let Err(why) = read(outline) {
         outline.sections.pop();
-        let why = why.strip_prefix(&format!("connector {name}: ")).unwrap_or(&why);
+        let why = mistake.unwrap_or(why);
         notes.push(format!("left out the connector {name}: {why}"));
         return None;
     }
