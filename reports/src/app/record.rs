@@ -26,6 +26,8 @@ pub struct TestRecord {
     pub why: Option<String>,
     /// That try's mistake and its usual fix, if the requests show it.
     pub fix: Option<String>,
+    /// The name of that mistake, such as `early-commit`.
+    pub mistake: Option<String>,
     /// The command that repeats that try.
     pub repeat: Option<String>,
     /// The position of that try in `tries`.
@@ -71,6 +73,8 @@ pub struct TryRecord {
     pub why: Option<String>,
     /// The mistake and its usual fix, if the requests show it.
     pub fix: Option<String>,
+    /// The name of that mistake, such as `early-commit`.
+    pub mistake: Option<String>,
     /// The command that repeats the try.
     pub repeat: Option<String>,
     /// Its share of [`TestRecord::reservations`].

@@ -14,7 +14,7 @@ use crate::TestPlan;
 use crate::baseline::Baseline;
 use crate::catch_up::{Goal, Stall, catch_up, finish_producer, is_missing, is_passed_over};
 use crate::conduct::Conduct;
-use crate::diagnosis::{Evidence, excuse_for_stall, usual_fix};
+use crate::diagnosis::{Evidence, excuse_for_stall, mistake};
 use crate::feed::{Feed, committed};
 use crate::input::Prepared;
 use crate::obstacle::{Halt, Obstacle};
@@ -239,7 +239,11 @@ fn conclude(record: &mut TryRecord, evidence: &Evidence<'_>, broken: Option<Stri
         (Some(property), Some(why)) => {
             *why += &format!(" The cluster itself broke `{property}` in this try.")
         }
-        _ => record.fix = usual_fix(evidence).map(str::to_owned),
+        _ => {
+            let found = mistake(evidence);
+            record.mistake = found.map(|it| it.name());
+            record.fix = found.map(|it| it.to_string());
+        }
     }
 }
 

@@ -6,6 +6,7 @@ use trial_wire::ApiKey;
 use crate::attempt::Findings;
 use crate::baseline::Baseline;
 use crate::catch_up::Stall;
+use crate::mistake::Mistake;
 use crate::rig::Seen;
 use crate::tries::{BrokerFault, Script};
 use crate::{Sink, TestPlan};
@@ -22,32 +23,24 @@ pub(crate) struct Evidence<'a> {
     pub exhausted: u64,
 }
 
-/// Returns the mistake and its usual fix.
-pub(crate) fn usual_fix(evidence: &Evidence<'_>) -> Option<&'static str> {
+/// Returns the mistake, if the requests show it.
+pub(crate) fn mistake(evidence: &Evidence<'_>) -> Option<Mistake> {
     let Evidence { script, findings, .. } = *evidence;
     let gravest = findings.strike.as_ref().and(evidence.gravest())?;
 
     match script {
-        Script::AbortedInput if findings.conduct.is_in_share_group() => Some(
-            "Its share group delivers aborted records. Set the group's share.isolation.level to read_committed, here \
-             in a [[share_group]] of the scenario.",
-        ),
-        Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(
-            "It reads with isolation.level=read_uncommitted, so it sees aborted records. Set read_committed.",
-        ),
-        Script::Resend => (gravest != HarmKind::Lost).then_some(
-            "It does not recognise an input that comes again at another offset. Remember inputs by their id.",
-        ),
+        Script::AbortedInput if findings.conduct.is_in_share_group() => Some(Mistake::ShareGroupReadsAborted),
+        Script::AbortedInput => findings.conduct.reads_uncommitted.then_some(Mistake::ReadsUncommitted),
+        Script::Resend => (gravest != HarmKind::Lost).then_some(Mistake::NoDeduplication),
         // Several faults struck, so the requests of the whole try do not tell which mistake mattered.
         Script::AsWritten => None,
         _ if gravest == HarmKind::Lost => of_loss(evidence),
         _ if gravest == HarmKind::Twice || evidence.plan.comparison == Comparison::Table => {
             of_repeat(evidence)
         }
-        _ if gravest == HarmKind::Changed && evidence.went_on_after_abort() => Some(
-            "After it aborted a transaction, it wrote other values for the same inputs. Roll its state back with the \
-             transaction.",
-        ),
+        _ if gravest == HarmKind::Changed && evidence.went_on_after_abort() => {
+            Some(Mistake::StateNotRolledBack)
+        }
         _ => None,
     }
 }
@@ -68,7 +61,7 @@ pub(crate) fn excuse_for_stall(evidence: &Evidence<'_>) -> Option<&'static str> 
     }
 }
 
-fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
+fn of_loss(evidence: &Evidence<'_>) -> Option<Mistake> {
     let conduct = &evidence.findings.conduct;
     let has_input = evidence.plan.input_topic.is_some();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
@@ -78,41 +71,28 @@ fn of_loss(evidence: &Evidence<'_>) -> Option<&'static str> {
         | Script::RollingRestart
             if conduct.has_weak_acks =>
         {
-            "It writes with acks=0 or acks=1, so a record can be lost with its leader. Set acks=all."
+            Mistake::WeakAcks
         }
-        _ if evidence.exhausted > 0 => {
-            "Its share group gave records up after too many deliveries (share.delivery.count.limit). While the output \
-             fails, keep retrying a record or stop polling. Do not release it again and again."
-        }
-        _ if has_input && conduct.is_in_share_group() => {
-            "It lets go of records before their outputs are safe. Accept a record only after its deliveries are \
-             confirmed, and release it if one fails. With implicit acknowledgement, flush and check before the next poll."
-        }
+        _ if evidence.exhausted > 0 => Mistake::DeliveriesExhausted,
+        _ if has_input && conduct.is_in_share_group() => Mistake::EarlyAccept,
         _ if has_input && evidence.went_on_after_abort() && !conduct.sends(ApiKey::OffsetCommit) => {
-            "After it aborted a transaction, it committed later offsets without writing the aborted inputs again. \
-             Seek back to the committed offsets after an abort."
+            Mistake::NoSeekAfterAbort
         }
         Script::Error(aim, _)
             if aim.api == ApiKey::Produce && conduct.aborts == 0 && !evidence.has_restarted() =>
         {
-            "It committed a transaction although one of its writes had failed. Check every delivery, and abort if one \
-             fails."
+            Mistake::CommitAfterFailedWrite
         }
-        Script::RefuseWrites(..) if has_input && !is_transactional => {
-            "It commits offsets although the broker refused their outputs. Check every delivery before you commit."
-        }
+        Script::RefuseWrites(..) if has_input && !is_transactional => Mistake::CommitAfterRefusedWrite,
         _ if has_input && evidence.was_committed_before_kill() && conduct.sends(ApiKey::OffsetCommit) => {
-            "It commits offsets before their outputs are safe. Commit only after every delivery is confirmed, or \
-             with the transaction if it has one, and keep enable.auto.commit off."
+            Mistake::EarlyCommit
         }
-        Script::RefuseWrites(..) | Script::KillWhileRefused(..) if !has_input => {
-            "It reports records as acknowledged that the broker refused. Wait for each delivery report, and check it."
-        }
+        Script::RefuseWrites(..) | Script::KillWhileRefused(..) if !has_input => Mistake::UncheckedDelivery,
         _ => return None,
     })
 }
 
-fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
+fn of_repeat(evidence: &Evidence<'_>) -> Option<Mistake> {
     let conduct = &evidence.findings.conduct;
     let has_input = evidence.plan.input_topic.is_some();
     let is_transactional = conduct.sends(ApiKey::EndTxn);
@@ -122,31 +102,20 @@ fn of_repeat(evidence: &Evidence<'_>) -> Option<&'static str> {
 
     Some(match evidence.script {
         Script::CloseAfter(_) if conduct.has_writes_without_idempotence && !has_restarted => {
-            "Its producer is not idempotent, so a retry writes the records again. Set enable.idempotence=true."
+            Mistake::NoIdempotence
         }
-        _ if conduct.is_in_share_group() => {
-            "A share group delivers at least once, and no transaction covers an acknowledgement. Make the work \
-             idempotent, or promise at-least-once."
-        }
-        _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => {
-            "It commits the offset of the last record that it processed. Commit the next one: that offset plus 1."
-        }
+        _ if conduct.is_in_share_group() => Mistake::ShareGroupRedelivers,
+        _ if evidence.baseline.is_some_and(|baseline| baseline.commits_one_short) => Mistake::CommitOneShort,
         Script::LoseResponses(..) if !has_restarted && (has_own_offsets || !has_input) => {
-            "It wrote a batch again whose commit had timed out, but had succeeded. After a timeout, repeat only the \
-             commit, or start over from the committed offsets."
+            Mistake::RewriteAfterTimeout
         }
         _ if is_transactional && !has_own_offsets && conduct.sends(ApiKey::OffsetCommit) => {
-            "It commits offsets outside the transaction. Send them with the transaction."
+            Mistake::OffsetsOutsideTransaction
         }
         Script::Zombie(_) | Script::Join(_) if conduct.has_unfenced_offsets && conduct.join.is_some() => {
-            "It sends offsets without its generation in the group, so nothing fences an old member. Pass the \
-             consumer's group metadata with the offsets. If the client cannot, use one transactional.id for each \
-             input partition."
+            Mistake::UnfencedOffsets
         }
-        _ if has_input && writes_topics && !is_transactional => {
-            "It writes without transactions, which gives at-least-once at best. Write outputs and offsets in one \
-             transaction (in Kafka Streams: processing.guarantee=exactly_once_v2)."
-        }
+        _ if has_input && writes_topics && !is_transactional => Mistake::NoTransactions,
         _ => return None,
     })
     .filter(|_| evidence.plan.promise == crate::Promise::ExactlyOnce)

@@ -18,6 +18,7 @@ mod diagnosis;
 mod encoding;
 mod feed;
 mod input;
+mod mistake;
 mod obstacle;
 mod plan;
 mod pool;

@@ -47,6 +47,7 @@ pub(crate) fn of(plan: &TestPlan, tries: Vec<TryRecord>, coverage: Option<Covera
         record.leading = Some(index);
         record.why.clone_from(&it.why);
         record.fix.clone_from(&it.fix);
+        record.mistake.clone_from(&it.mistake);
         if let Some(why) = record.why.as_mut().filter(|_| is_stopped) {
             *why += &format!(" {STOPPED}");
         }

@@ -1,0 +1,101 @@
+//! The mistakes that Trial can name in an application.
+
+use serde::Serialize;
+
+/// A mistake. It displays with its usual fix. CI jobs match on the names, so those must not change.
+#[derive(Clone, Copy, Debug, Serialize, thiserror::Error)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Mistake {
+    #[error(
+        "Its share group delivers aborted records. Set the group's share.isolation.level to read_committed, here \
+         in a [[share_group]] of the scenario."
+    )]
+    ShareGroupReadsAborted,
+    #[error(
+        "It reads with isolation.level=read_uncommitted, so it sees aborted records. Set read_committed."
+    )]
+    ReadsUncommitted,
+    #[error(
+        "It does not recognise an input that comes again at another offset. Remember inputs by their id."
+    )]
+    NoDeduplication,
+    #[error(
+        "After it aborted a transaction, it wrote other values for the same inputs. Roll its state back with the \
+         transaction."
+    )]
+    StateNotRolledBack,
+    #[error("It writes with acks=0 or acks=1, so a record can be lost with its leader. Set acks=all.")]
+    WeakAcks,
+    #[error(
+        "Its share group gave records up after too many deliveries (share.delivery.count.limit). While the output \
+         fails, keep retrying a record or stop polling. Do not release it again and again."
+    )]
+    DeliveriesExhausted,
+    #[error(
+        "It lets go of records before their outputs are safe. Accept a record only after its deliveries are \
+         confirmed, and release it if one fails. With implicit acknowledgement, flush and check before the next \
+         poll."
+    )]
+    EarlyAccept,
+    #[error(
+        "After it aborted a transaction, it committed later offsets without writing the aborted inputs again. \
+         Seek back to the committed offsets after an abort."
+    )]
+    NoSeekAfterAbort,
+    #[error(
+        "It committed a transaction although one of its writes had failed. Check every delivery, and abort if one \
+         fails."
+    )]
+    CommitAfterFailedWrite,
+    #[error(
+        "It commits offsets although the broker refused their outputs. Check every delivery before you commit."
+    )]
+    CommitAfterRefusedWrite,
+    #[error(
+        "It commits offsets before their outputs are safe. Commit only after every delivery is confirmed, or with \
+         the transaction if it has one, and keep enable.auto.commit off."
+    )]
+    EarlyCommit,
+    #[error(
+        "It reports records as acknowledged that the broker refused. Wait for each delivery report, and check it."
+    )]
+    UncheckedDelivery,
+    #[error(
+        "Its producer is not idempotent, so a retry writes the records again. Set enable.idempotence=true."
+    )]
+    NoIdempotence,
+    #[error(
+        "A share group delivers at least once, and no transaction covers an acknowledgement. Make the work \
+         idempotent, or promise at-least-once."
+    )]
+    ShareGroupRedelivers,
+    #[error(
+        "It commits the offset of the last record that it processed. Commit the next one: that offset plus 1."
+    )]
+    CommitOneShort,
+    #[error(
+        "It wrote a batch again whose commit had timed out, but had succeeded. After a timeout, repeat only the \
+         commit, or start over from the committed offsets."
+    )]
+    RewriteAfterTimeout,
+    #[error("It commits offsets outside the transaction. Send them with the transaction.")]
+    OffsetsOutsideTransaction,
+    #[error(
+        "It sends offsets without its generation in the group, so nothing fences an old member. Pass the \
+         consumer's group metadata with the offsets. If the client cannot, use one transactional.id for each \
+         input partition."
+    )]
+    UnfencedOffsets,
+    #[error(
+        "It writes without transactions, which gives at-least-once at best. Write outputs and offsets in one \
+         transaction (in Kafka Streams: processing.guarantee=exactly_once_v2)."
+    )]
+    NoTransactions,
+}
+
+impl Mistake {
+    /// Returns its name in `test.json`, such as `early-commit`.
+    pub fn name(self) -> String {
+        serde_json::json!(self).as_str().expect("a variant without fields is a string").to_owned()
+    }
+}
