@@ -26,7 +26,8 @@ pub use herder::{
 };
 pub use metrics::exporter;
 pub use service::{
-    Connect, ConnectDeployment, ConnectorEntries, ConnectorFile, Connectors, wrong_worker_properties,
+    Connect, ConnectDeployment, ConnectorEntries, ConnectorFile, Connectors, wrong_connector,
+    wrong_worker_properties,
 };
 pub use watch::{ConnectRecord, ConnectorRecord, FAILED_TASK, LastingFailure, WorkersWatch};
 pub use worker::Worker;

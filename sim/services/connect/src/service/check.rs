@@ -8,7 +8,7 @@ use trial_sorted::{SortedMap, SortedSet};
 use trial_text::format::counted;
 
 use crate::task::{self, TaskSettings};
-use crate::{DeclaredConnector, ExactlyOnce, StorageTopic, WorkerSettings};
+use crate::{ExactlyOnce, StorageTopic, WorkerSettings};
 
 /// A key and a message.
 pub type Mistake = (String, String);
@@ -88,11 +88,11 @@ fn wrong_topic(topic: &StorageTopic, scenario: &dyn ScenarioView) -> Vec<Mistake
 }
 
 /// Returns the mistakes in a connector's config. An unknown class is the only one then.
-pub(super) fn wrong_connector(connector: &DeclaredConnector, settings: &TaskSettings) -> Vec<Mistake> {
+pub fn wrong_connector(config: &Properties, settings: &TaskSettings) -> Vec<Mistake> {
     let key = "connector.class";
-    let what = match connector.config.get(key) {
+    let what = match config.get(key) {
         Some(class) if settings.plugins.find(class).is_some() => {
-            return listed(task::validate(&connector.config, settings));
+            return listed(task::validate(config, settings));
         }
         Some(class) => format!(
             "Trial has no connector class {class:?}; it has {}. To try another, run real Connect under `trial test`",

@@ -19,8 +19,7 @@ use trial_service::{
     ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
-use self::check::wrong_connector;
-pub use self::check::wrong_worker_properties;
+pub use self::check::{wrong_connector, wrong_worker_properties};
 pub(crate) use self::connectors::Unwatched;
 pub use self::connectors::{ConnectorEntries, Connectors};
 pub use self::file::ConnectorFile;
@@ -232,7 +231,7 @@ impl Deployment for ConnectDeployment {
         let tasks = self.worker_config(scenario).tasks;
         for (from, connector) in self.connectors.placed().filter(|(_, connector)| !connector.name.is_empty())
         {
-            for (key, what) in wrong_connector(connector, &tasks) {
+            for (key, what) in wrong_connector(&connector.config, &tasks) {
                 let key = if connector.config.contains_key(&key) { key } else { String::new() };
                 problems.push(Problem::new(from, key, format!("connector {}: {what}", connector.name)));
             }

@@ -1,7 +1,7 @@
 //! Adds workers and connectors to a scenario, with the settings that Trial acts on.
 
 use trial_connect::task::{self, TaskSettings};
-use trial_connect::{ConnectDeployment, WorkerSettings};
+use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_connector::{Validation, has_placeholder, is_harmless};
 use trial_node::Span;
 use trial_scenarios::Scenario;
@@ -162,14 +162,14 @@ fn add_connector(
     let validation = task::validate(&connector.config, settings);
     let mut config =
         usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes, &mut not_obeyed);
-    let mistake = task::validate(&config, settings).errors.into_values().flatten().next();
+    let mistake = wrong_connector(&config, settings).into_iter().next();
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
     outline.sections.push(DraftSection::connector(&name, auto_restart, &config));
     if let Err(why) = read(outline) {
         outline.sections.pop();
-        let why = mistake.unwrap_or(why);
+        let why = mistake.map_or(why, |(_, what)| what);
         notes.push(format!("left out the connector {name}: {why}"));
         return None;
     }
