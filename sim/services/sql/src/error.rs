@@ -16,6 +16,8 @@ pub struct SqlError {
     pub offset: usize,
     /// The text of that line.
     pub source_line: String,
+    /// True if the parser met a token that it did not expect. It also refuses unknown types and unsupported features.
+    pub is_about_tokens: bool,
     /// A question for the schema registry. If there is one, the statement need not be wrong: give the catalog the
     /// [`answer`](crate::Catalog::answer) and execute it again.
     pub request: Option<Box<SchemaRequest>>,
@@ -29,7 +31,7 @@ impl SqlError {
             script[start..].lines().next().unwrap_or_default().trim_start_matches('\u{feff}').into();
         let line = script[..start].matches('\n').count() + 1;
         let column = script[start..offset].trim_start_matches('\u{feff}').chars().count() + 1;
-        SqlError { message, line, column, offset, source_line, request: None }
+        SqlError { message, line, column, offset, source_line, is_about_tokens: false, request: None }
     }
 
     /// Returns the line, cut to a readable length, and a second line with the caret.
@@ -44,6 +46,7 @@ impl SqlError {
 #[derive(Debug)]
 pub(crate) struct Mistake {
     pub at: usize,
+    pub is_about_tokens: bool,
     pub message: String,
     pub request: Option<Box<SchemaRequest>>,
 }
@@ -52,7 +55,12 @@ pub(crate) type Result<T> = std::result::Result<T, Mistake>;
 
 impl Mistake {
     pub fn new(at: usize, message: String) -> Mistake {
-        Mistake { at, message, request: None }
+        Mistake { at, message, is_about_tokens: false, request: None }
+    }
+
+    /// Reports a token that the parser did not expect.
+    pub fn of_token(at: usize, message: String) -> Mistake {
+        Mistake { is_about_tokens: true, ..Mistake::new(at, message) }
     }
 
     /// Reports an unknown name, with the nearest known one or else a list.

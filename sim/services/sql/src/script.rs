@@ -51,6 +51,7 @@ impl<'a> StatementText<'a> {
         let error = SqlError::new(&script, self.start + mistake.at, mistake.message);
         SqlError {
             offset: self.script.floor_char_boundary(error.offset.min(self.end)),
+            is_about_tokens: mistake.is_about_tokens,
             request: mistake.request,
             ..error
         }

@@ -33,6 +33,7 @@ pub(crate) struct Checkpoint {
 /// The way in which a statement has ended its test.
 pub(crate) struct Stop {
     kind: StopKind,
+    is_about_tokens: bool,
     pub message: String,
     /// The lines after the message.
     pub details: Vec<String>,
@@ -50,7 +51,7 @@ enum StopKind {
 
 impl Stop {
     fn refused(message: String) -> Stop {
-        Stop { kind: StopKind::Refused, message, details: Vec::new() }
+        Stop { kind: StopKind::Refused, is_about_tokens: false, message, details: Vec::new() }
     }
 }
 
@@ -58,6 +59,7 @@ impl From<PromptError> for Stop {
     fn from(error: PromptError) -> Stop {
         match error.cause() {
             PromptError::Sql(error) => Stop {
+                is_about_tokens: error.is_about_tokens,
                 details: error.excerpt().lines().map(str::to_owned).collect(),
                 ..Stop::refused(error.message.clone())
             },
@@ -110,7 +112,7 @@ pub(crate) fn run(test: &Test, outcome: &mut Outcome) -> Reference {
     Reference { has_at_least_once: checker.stage.session.has_run_at_least_once(), ..checker.reference }
 }
 
-fn failure(place: &Place, Stop { kind, message, details }: Stop) -> Failure {
+fn failure(place: &Place, Stop { kind, message, details, .. }: Stop) -> Failure {
     let (kind, headline) = match kind {
         StopKind::Unfinished => (FailureKind::Unfinished, "did not finish, even without faults"),
         _ => (FailureKind::Wrong, "wrong even on one partition and without faults"),
@@ -168,7 +170,7 @@ fn judge_error(
              if it is, put some of its words after `--@trial.message:`"
                 .to_owned()
         }
-        None if is_typo(catalog, &test.steps[index].sql, &stop.message, expected) => {
+        None if stop.is_about_tokens && is_typo(catalog, &test.steps[index].sql, expected) => {
             "this is a syntax error, and the test expects another kind; \
              if it is meant, put some of its words after `--@trial.message:`"
                 .to_owned()
@@ -272,7 +274,7 @@ impl Checker<'_> {
                 return Ok(());
             }
         };
-        Err(Stop { kind: StopKind::WrongRow, message, details })
+        Err(Stop { kind: StopKind::WrongRow, is_about_tokens: false, message, details })
     }
 
     fn unasserted_rows(&self) -> impl Iterator<Item = String> {

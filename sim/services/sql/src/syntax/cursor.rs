@@ -228,11 +228,11 @@ impl<'p, 'd> Cursor<'p, 'd> {
                 let previous = self.parser.get_current_token();
                 if let Some(near) = near(&previous.token.to_string()) {
                     let message = format!("unexpected `{}`; did you mean {near}?", previous.token);
-                    return Mistake::new(previous.span.start.column as usize, message);
+                    return Mistake::of_token(previous.span.start.column as usize, message);
                 }
                 format!("`{token}`")
             }
         };
-        self.unsupported().unwrap_or_else(|| Mistake::new(at, format!("expected {what}, found {found}")))
+        self.unsupported().unwrap_or_else(|| Mistake::of_token(at, format!("expected {what}, found {found}")))
     }
 }

@@ -202,15 +202,16 @@ impl Cursor<'_, '_> {
             return self.dialect.mistake.take().unwrap_or(Mistake::new(self.at(), message));
         };
         let (message, offset) = text.rsplit_once(" at Line: 1, Column: ").unwrap_or((&text, ""));
+        let at = offset.parse().unwrap_or(self.at());
         let message = match message.strip_prefix("Expected: ").and_then(|rest| rest.split_once(", found: ")) {
             Some((what, _)) if what.ends_with("after IS") => {
-                "expected [NOT] NULL or [NOT] DISTINCT FROM after IS".into()
+                return Mistake::new(at, "expected [NOT] NULL or [NOT] DISTINCT FROM after IS".into());
             }
             Some((what, "EOF")) => format!("expected {what}, found the end of the statement"),
             Some((what, found)) => format!("expected {what}, found `{found}`"),
-            None => message.into(),
+            None => return Mistake::new(at, message.into()),
         };
-        Mistake::new(offset.parse().unwrap_or(self.at()), message)
+        Mistake::of_token(at, message)
     }
 
     fn in_list(&mut self, left: &Expr) -> Result<ExprNode> {

@@ -83,7 +83,7 @@ fn tokenize(dialect: &Ksql, text: &str) -> Result<Vec<TokenWithSpan>> {
     };
 
     let raw = Tokenizer::new(dialect, text).tokenize_with_location().map_err(|error| {
-        Mistake::new(
+        Mistake::of_token(
             offset_of(error.location),
             format!(
                 "{}; check the quotes and comments",

@@ -5,7 +5,7 @@ use sqlparser::tokenizer::Token;
 use trial_streams::{Decimal, Value};
 
 use super::{Cursor, ExprNode, Form};
-use crate::error::{Result, bail};
+use crate::error::{Mistake, Result, bail};
 
 impl Cursor<'_, '_> {
     /// Reads an operand with its signs, subscripts and fields.
@@ -22,7 +22,8 @@ impl Cursor<'_, '_> {
                     if self.eat_token(Token::Mul) { Form::AllFields } else { Form::Field(self.any_name()?) };
                 ExprNode::new(form, vec![node], at)?
             } else if *self.peek(0) == Token::Period {
-                bail!(self.at(), "unexpected `.`; read a struct's field with `->`");
+                let message = "unexpected `.`; read a struct's field with `->`";
+                return Err(Mistake::of_token(self.at(), message.into()));
             } else {
                 return Ok(node);
             };
