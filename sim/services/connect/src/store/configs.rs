@@ -1,5 +1,7 @@
 //! Replays the config topic.
 
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use trial_connector::{Properties, TaskId};
