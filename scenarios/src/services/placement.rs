@@ -9,7 +9,7 @@ impl Scenario {
     /// indexes. A mistake in a standby is reported at its original.
     pub(super) fn place_workloads(clusters: &mut [Scenario]) {
         let services = clusters.iter().flat_map(|cluster| &cluster.services);
-        let placed = Vec::from_iter(services.flat_map(|service| service.deployment.placed_workloads()));
+        let placed = Vec::from_iter(services.flat_map(|service| service.inventory.workloads.clone()));
 
         for placed in placed {
             let find = |name: &str| clusters.iter().position(|it| it.cluster.is_called(name));

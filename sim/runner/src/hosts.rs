@@ -120,7 +120,9 @@ pub(crate) fn operator(scenario: &Scenario) -> HostPlan {
     if !calls.is_empty() {
         workloads.push(Arc::new(OperateWorkload { calls, config: SortedMap::new() }));
     }
-    workloads.extend(scenario.services.iter().flat_map(|service| service.deployment.operator_workloads()));
+    workloads.extend(
+        scenario.services.iter().filter_map(|service| trial_query::initial_rows(&*service.deployment)),
+    );
 
     let name = scenario.cluster.own_name("operator");
     let config = client_config(scenario, &name, trusted_bootstrap(scenario), workloads);

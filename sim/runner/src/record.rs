@@ -1,5 +1,6 @@
 //! Builds the record of a finished run.
 
+use trial_failover::Failovers;
 use trial_faults::FaultPlan;
 use trial_memory::OutOfMemory;
 use trial_node::view::BrokerView;
@@ -10,6 +11,7 @@ use trial_records::{
     ViolationRecord,
 };
 use trial_scenarios::Expect;
+use trial_service::Service;
 use trial_world::{ClusterId, Engine};
 
 use crate::member::Member;
@@ -74,7 +76,8 @@ impl AnyRun {
         let mut remarks = Vec::new();
         let all_findings = self.ask_services(cluster, |watcher, run| watcher.findings(run));
         for (findings, service) in all_findings.into_iter().zip(&self.watch.of(cluster).scenario.services) {
-            if service.manifest.spans_clusters && self.scenario.has_several_clusters() {
+            // A failover that goes wrong fails the run, but none of its clusters.
+            if service.manifest.table == Failovers::MANIFEST.table && self.scenario.has_several_clusters() {
                 let properties = service.manifest.properties.iter().map(|it| it.property.name().to_owned());
                 let bounds = findings.expectations.iter().map(|it| it.what.clone());
                 record.between_clusters.extend(properties.chain(bounds));

@@ -172,7 +172,7 @@ impl Scenario {
     /// Drops the producers of structured records from the clients' hosts, so that every seed gives the same input
     /// to the services whose results a campaign compares. With `spare_producers`, drops all producers.
     fn without_feeds(&self, mut clients: Vec<String>) -> Vec<String> {
-        let is_compared = self.services.iter().any(|service| service.manifest.results.is_some());
+        let is_compared = self.inventories().any(|inventory| inventory.needs_same_input);
         let spares_all = self.nemesis.as_ref().is_some_and(|nemesis| nemesis.spare_producers);
         let mut feeds = self.workloads.iter().map(|it| it.get_ref()).flat_map(|workload| {
             let is_feed = matches!(workload, Workload::Produce(entry) if spares_all || is_compared && (entry.records.is_some() || entry.schema.is_some()));

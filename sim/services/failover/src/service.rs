@@ -13,7 +13,6 @@ use trial_text::quantity::format_span;
 use crate::client::Residence;
 use crate::directory::{self, DirectoryAddress};
 use crate::plan::Plan;
-use crate::record::FailoverRecord;
 use crate::table::{ExpectedFailover, FailoverStep, Offsets};
 use crate::watch::{FailoverWatcher, ORDER, PROPERTIES, SKIP};
 
@@ -25,12 +24,7 @@ impl Service for Failovers {
     type Entry = FailoverStep;
     type Expected = ExpectedFailover;
 
-    const MANIFEST: Manifest = Manifest {
-        properties: PROPERTIES,
-        spans_clusters: true,
-        costs: Some(FailoverRecord::costs),
-        ..Manifest::new("failover", "failovers")
-    };
+    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("failover", "failovers") };
 
     fn deploy(
         &self,
@@ -57,6 +51,12 @@ impl Service for Failovers {
     }
 }
 
+/// Returns the longest time by which a campaign delays the faults and the steps, if a step is unplanned.
+pub fn rehearsal_spread(scenario: &dyn ScenarioView) -> Option<Span> {
+    let steps = &plan_of(scenario)?.steps;
+    steps.iter().any(|step| !step.entry.planned).then(|| steps[0].entry.spread)
+}
+
 /// Finds the scenario's plan.
 pub(crate) fn plan_of(scenario: &dyn ScenarioView) -> Option<Arc<Plan>> {
     let (_, deployment) = scenario.deployments(Failovers::MANIFEST.table).pop()?;
@@ -71,6 +71,24 @@ pub(crate) struct FailoverDeployment {
 }
 
 impl FailoverDeployment {
+    fn placed_workloads(&self) -> Vec<PlacedWorkload> {
+        let clusters = &self.plan.topology.clusters;
+        let mut placed = Vec::new();
+        for (index, route) in self.plan.routes.iter().enumerate().filter(|(_, route)| route.stays.len() > 1) {
+            for &cluster in route.hosts.keys() {
+                let directory = self.directory.clone();
+                let residence = Residence { plan: Arc::clone(&self.plan), route: index, cluster, directory };
+                placed.push(PlacedWorkload {
+                    home: clusters[route.stays[0].cluster].clone(),
+                    index: route.index,
+                    cluster: clusters[cluster].clone(),
+                    workload: residence.workload(),
+                });
+            }
+        }
+        placed
+    }
+
     /// Lists the settings of one step that can cause a violation.
     pub fn suspects_of(&self, index: usize) -> Vec<ServiceSuspect> {
         let step = &self.plan.steps[index];
@@ -140,7 +158,7 @@ impl FailoverDeployment {
 
 impl Deployment for FailoverDeployment {
     fn inventory(&self) -> Inventory {
-        Inventory::default()
+        Inventory { workloads: self.placed_workloads(), ..Inventory::default() }
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {
@@ -153,34 +171,11 @@ impl Deployment for FailoverDeployment {
         Vec::new()
     }
 
-    fn placed_workloads(&self) -> Vec<PlacedWorkload> {
-        let clusters = &self.plan.topology.clusters;
-        let mut placed = Vec::new();
-        for (index, route) in self.plan.routes.iter().enumerate().filter(|(_, route)| route.stays.len() > 1) {
-            for &cluster in route.hosts.keys() {
-                let directory = self.directory.clone();
-                let residence = Residence { plan: Arc::clone(&self.plan), route: index, cluster, directory };
-                placed.push(PlacedWorkload {
-                    home: clusters[route.stays[0].cluster].clone(),
-                    index: route.index,
-                    cluster: clusters[cluster].clone(),
-                    workload: residence.workload(),
-                });
-            }
-        }
-        placed
-    }
-
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
         Box::new(FailoverWatcher::new(self))
     }
 
     fn suspects(&self) -> Vec<ServiceSuspect> {
         (0..self.plan.steps.len()).flat_map(|step| self.suspects_of(step)).collect()
-    }
-
-    fn rehearsal_spread(&self) -> Option<Span> {
-        let steps = &self.plan.steps;
-        steps.iter().any(|step| !step.entry.planned).then(|| steps[0].entry.spread)
     }
 }

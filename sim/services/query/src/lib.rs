@@ -34,7 +34,9 @@ pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
 pub use report::{PullRecord, QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
 pub use schema_link::SchemaLink;
-pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group};
+pub use service::{
+    ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group, initial_rows, keep_under_random_faults,
+};
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
 pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};

@@ -4,14 +4,15 @@ use std::any::Any;
 use std::fmt;
 use std::sync::Arc;
 
-use toml::{Spanned, Table};
+use toml::Spanned;
 use trial_node::config::Value;
 use trial_node::{Endpoint, Span};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_workloads::{Workload, WorkloadConfig};
+use trial_workloads::Workload;
 
 use crate::{
-    JmxExporter, Problem, Process, Reservation, ScenarioView, ServiceSuspect, WatchOptions, Watcher,
+    Findings, JmxExporter, Problem, Process, Reservation, RunView, ScenarioView, ServiceSuspect,
+    WatchOptions, Watcher,
 };
 
 /// A scenario's entries of one service. It never changes, and all runs of the scenario share it.
@@ -26,25 +27,12 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     }
 
     /// Returns all mistakes in the entries and in the expectations about them.
-    fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem>;
+    fn check(&self, _scenario: &dyn ScenarioView) -> Vec<Problem> {
+        Vec::new()
+    }
 
     /// Returns the process of each host of the inventory.
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process>;
-
-    /// Returns work for the operator, which also creates the topics.
-    fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
-        Vec::new()
-    }
-
-    /// Returns the workloads that it steers. They take their places once all services are deployed.
-    fn placed_workloads(&self) -> Vec<PlacedWorkload> {
-        Vec::new()
-    }
-
-    /// Asks a campaign to keep the scenario's faults, and to delay them and the `at` of its own entries by up to this long.
-    fn rehearsal_spread(&self) -> Option<Span> {
-        None
-    }
 
     /// Lists the HTTP ports that `trial serve` and `trial test` may open to real clients.
     fn open_ports(&self) -> Vec<Endpoint> {
@@ -67,19 +55,23 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
         None
     }
 
-    /// Creates the watcher for one run.
-    fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher>;
+    /// Creates the watcher for one run. The default finds nothing.
+    fn watcher(self: Arc<Self>, _options: WatchOptions) -> Box<dyn Watcher> {
+        Box::new(Unwatched)
+    }
 
     /// Lists its settings that can cause a harm, for `trial why` to test.
     fn suspects(&self) -> Vec<ServiceSuspect> {
         Vec::new()
     }
+}
 
-    /// Copies the expectations that must hold under any faults from the file as `written` to the one that a
-    /// campaign `runs`, which has none of them. Names what it left out or changed, or returns `None` to have
-    /// them all left out.
-    fn keep_under_random_faults(&self, _written: &Table, _runs: &mut Table) -> Option<Vec<String>> {
-        None
+#[derive(Clone)]
+struct Unwatched;
+
+impl Watcher for Unwatched {
+    fn findings(&mut self, _: &dyn RunView) -> Findings {
+        Findings::default()
     }
 }
 
@@ -104,6 +96,10 @@ pub struct Inventory {
     pub broker_configs: SortedMap<String, String>,
     /// True if the brokers depend on it. It then runs in benchmarks too, and `--data-dir` keeps its files.
     pub serves_brokers: bool,
+    /// The workloads that it steers. They take their places once all services are deployed.
+    pub workloads: Vec<PlacedWorkload>,
+    /// True if its results are compared between seeds. The nemesis then spares the producers of structured records.
+    pub needs_same_input: bool,
     /// The client properties that were accepted but have no effect.
     pub ignored_configs: SortedSet<String>,
     /// The reservations that every run has, such as a setting that cannot be obeyed.

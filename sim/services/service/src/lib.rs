@@ -19,11 +19,9 @@ mod suspect;
 mod watcher;
 
 use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 pub use toml::Spanned;
 use trial_node::{Property, PropertyInfo};
 pub use trial_records::{Reservation, ReservationKind};
-use trial_records::{ResultSet, ServiceRecord};
 pub use trial_workloads::{NamedFile, UserSchema};
 
 pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
@@ -73,50 +71,26 @@ pub struct Manifest {
     pub shared_properties: &'static [Property],
     /// Set if its entries have a `config` table of Kafka properties, which `--set` then reaches.
     pub configs: Option<ConfigNames>,
-    /// Set if a campaign should report the worst case of some of its figures. Reads them from its record.
-    pub costs: Option<fn(&ServiceRecord) -> Vec<Cost>>,
-    /// Set if its results should be the same for every seed. Reads them from its record, each with a name, so
-    /// that a campaign can compare them.
-    pub results: Option<ResultReader>,
     /// True if every cluster of a file gets all of its entries and expectations, and picks its own. Otherwise each
     /// goes to the cluster that its key `cluster` names, which the service never sees, or else to the first.
     pub in_every_cluster: bool,
-    /// True if its violations and expectations are about several clusters, so that they fail the run but none of those.
-    pub spans_clusters: bool,
     /// The end of the message that refuses it under `--bootstrap`, after the table's name.
     pub on_a_real_cluster: &'static str,
 }
 
-/// See [`Manifest::results`].
-pub type ResultReader = fn(&ServiceRecord) -> Vec<(String, ResultSet)>;
-
 impl Manifest {
-    /// Describes a service without properties, configs or results to compare.
+    /// Describes a service without properties, configs or a port.
     pub const fn new(table: &'static str, plural: &'static str) -> Manifest {
         Manifest {
             table,
             plural,
             properties: &[],
             shared_properties: &[],
-            costs: None,
             configs: None,
-            results: None,
             in_every_cluster: false,
-            spans_clusters: false,
             on_a_real_cluster: "only runs beside a simulated cluster; remove it",
         }
     }
-}
-
-/// A figure of one run, of which less is better.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Cost {
-    /// Its name, which is the same in every run.
-    pub name: String,
-    /// Its size, unless it could not be measured.
-    pub size: Option<u64>,
-    /// The size with its unit, or the reason why there is none.
-    pub found: String,
 }
 
 /// The names in a service's `config` table, which also takes those of producers and consumers.

@@ -1,19 +1,16 @@
 //! The host at which tasks leave their orders for the server, and its table.
 
 use std::collections::VecDeque;
-use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::Deserialize;
 use trial_node::{ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
-    WatchOptions, Watcher,
 };
 use trial_wire::http::{HttpResponse, StatusCode};
 
 use super::order::RESULTS;
-use crate::service::Unwatched;
 
 const PORT: u16 = 2049;
 
@@ -56,10 +53,6 @@ impl Deployment for RelayDeployment {
         }
     }
 
-    fn check(&self, _: &dyn ScenarioView) -> Vec<Problem> {
-        Vec::new()
-    }
-
     fn processes(&self, _: &dyn ScenarioView) -> Vec<Process> {
         vec![Process::new::<Relay>(self.host.clone(), vec![PORT], ())]
     }
@@ -70,10 +63,6 @@ impl Deployment for RelayDeployment {
 
     fn can_keep_data(&self) -> bool {
         true
-    }
-
-    fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
-        Box::new(Unwatched)
     }
 }
 

@@ -1,12 +1,9 @@
 //! `[[connector]]` as a service of scenarios. It only holds the entries; the workers of `[connect]` run them.
 
-use std::sync::Arc;
-
 use trial_node::config::properties;
 use trial_node::{Span, Time};
 use trial_service::{
-    ConfigNames, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
-    Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, Spanned,
 };
 use trial_text::nearest;
 
@@ -156,19 +153,5 @@ impl Deployment for Connectors {
 
     fn can_keep_data(&self) -> bool {
         true
-    }
-
-    fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
-        Box::new(Unwatched)
-    }
-}
-
-/// The watcher of a service on which the workers' watcher reports.
-#[derive(Clone)]
-pub(crate) struct Unwatched;
-
-impl Watcher for Unwatched {
-    fn findings(&mut self, _: &dyn RunView) -> Findings {
-        Findings::default()
     }
 }

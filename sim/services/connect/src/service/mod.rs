@@ -20,7 +20,6 @@ use trial_service::{
 };
 
 pub use self::check::{wrong_connector, wrong_worker_properties};
-pub(crate) use self::connectors::Unwatched;
 pub use self::connectors::{ConnectorEntries, Connectors};
 pub use self::file::ConnectorFile;
 use self::reservations::add_unobeyed;

@@ -1,10 +1,9 @@
 //! Lists the figures that a scenario can bound, and whose worst case a campaign seeks.
 
-use trial_records::{Expectation, Mishandled, Mishandling, ServiceRecord, Subject};
-use trial_service::Cost;
+use trial_records::{Expectation, Mishandled, Mishandling, Subject};
 use trial_text::format::{counted, span};
 
-use super::{FailoverRecord, Figure, StepCost};
+use super::{Cost, FailoverRecord, Figure, StepCost};
 use crate::table::ExpectedFailover;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -130,14 +129,10 @@ impl StepCost {
 
 impl FailoverRecord {
     /// Lists the figures of a run for a campaign.
-    pub(crate) fn costs(record: &ServiceRecord) -> Vec<Cost> {
-        let Some(record) = record.figures::<FailoverRecord>() else { return Vec::new() };
-        let cost = |item: Item<'_>| Cost {
-            name: record.name(&item),
-            size: item.figure.value(),
-            found: item.found(),
-        };
-        record.items().into_iter().map(cost).collect()
+    pub fn costs(&self) -> Vec<Cost> {
+        let cost =
+            |item: Item<'_>| Cost { name: self.name(&item), size: item.figure.value(), found: item.found() };
+        self.items().into_iter().map(cost).collect()
     }
 
     pub(crate) fn judge(&self, expected: &ExpectedFailover) -> Vec<Expectation> {

@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 use toml::Table;
 use trial_node::Endpoint;
-use trial_records::{ResultSet, ServiceRecord};
 use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ReservationKind, ScenarioTopic,
     ScenarioView, Service, ServiceHost, Spanned, WatchOptions, Watcher,
@@ -25,7 +24,6 @@ pub(crate) use expected_rows::ExpectedRows;
 pub(crate) use table::Application;
 pub use table::{ExpectedQuery, QueryEntry};
 
-use crate::report::QueryRecord;
 use crate::watcher::QueryWatcher;
 use crate::{InsertWorkload, Settings};
 
@@ -41,16 +39,10 @@ impl Service for Queries {
     type Expected = ExpectedQuery;
 
     const MANIFEST: Manifest = Manifest {
-        table: "query",
-        plural: "queries",
         properties: crate::properties::ALL,
-        shared_properties: &[],
         configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
-        results: Some(results),
-        costs: None,
-        in_every_cluster: false,
-        spans_clusters: false,
         on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
+        ..Manifest::new("query", "queries")
     };
 
     /// Stops at the first error, because later statements may depend on the failed one.
@@ -91,9 +83,21 @@ pub fn has_streams_group(deployment: &dyn Deployment) -> bool {
     queries.into_iter().flat_map(QueryDeployment::applications).any(|it| it.settings.streams_group)
 }
 
-fn results(record: &ServiceRecord) -> Vec<(String, ResultSet)> {
-    let queries: Vec<QueryRecord> = record.figures().unwrap_or_default();
-    queries.into_iter().map(|query| (query.title(), query.result)).collect()
+/// Returns the operator's work of writing the rows of `INSERT` statements, if `deployment` has any.
+pub fn initial_rows(deployment: &dyn Deployment) -> Option<Arc<dyn WorkloadConfig>> {
+    let queries = (deployment as &dyn Any).downcast_ref::<QueryDeployment>()?;
+    let rows = Vec::from_iter(queries.entries().flat_map(|query| query.program.rows.clone()));
+    (!rows.is_empty()).then(|| Arc::new(InsertWorkload { rows, registry: queries.registry.clone() }) as _)
+}
+
+/// Copies the expectations that must hold under any faults from the file as `written` to the one that a campaign
+/// `runs`. Names those that it left out or changed, or returns `None` if `deployment` is another service's.
+pub fn keep_under_random_faults(
+    deployment: &dyn Deployment,
+    written: &Table,
+    runs: &mut Table,
+) -> Option<Vec<String>> {
+    Some(random_faults::keep_expectations((deployment as &dyn Any).downcast_ref()?, written, runs))
 }
 
 /// The compiled `[[query]]` entries of a scenario.
@@ -169,6 +173,7 @@ impl Deployment for QueryDeployment {
             reservations: reservations.collect(),
             ignored_configs: self.applications().flat_map(|it| it.settings.ignored.iter().cloned()).collect(),
             notes: self.entries().flat_map(|query| query.program.notes.clone()).chain(standby_note).collect(),
+            needs_same_input: true,
             ..Inventory::default()
         }
     }
@@ -181,20 +186,7 @@ impl Deployment for QueryDeployment {
         self.entries().flat_map(|query| query.processes(scenario)).collect()
     }
 
-    fn operator_workloads(&self) -> Vec<Arc<dyn WorkloadConfig>> {
-        let rows = Vec::from_iter(self.entries().flat_map(|query| query.program.rows.clone()));
-        if rows.is_empty() {
-            Vec::new()
-        } else {
-            vec![Arc::new(InsertWorkload { rows, registry: self.registry.clone() })]
-        }
-    }
-
     fn watcher(self: Arc<Self>, options: WatchOptions) -> Box<dyn Watcher> {
         Box::new(QueryWatcher::new(self, options))
-    }
-
-    fn keep_under_random_faults(&self, written: &Table, runs: &mut Table) -> Option<Vec<String>> {
-        Some(random_faults::keep_expectations(self, written, runs))
     }
 }

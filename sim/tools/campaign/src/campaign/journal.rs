@@ -5,10 +5,10 @@ use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
+use trial_failover::Cost;
 use trial_impact::coverage::Reached;
 use trial_reports::{JunitCase, Reservation};
 use trial_runner::spec::Build;
-use trial_service::Cost;
 use trial_sorted::SortedSet;
 
 use super::alerts::RunAlerts;

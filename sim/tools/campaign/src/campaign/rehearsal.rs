@@ -2,29 +2,27 @@
 
 use serde::Serialize;
 use toml::Table;
+use trial_failover::{Cost, FailoverRecord, Failovers, rehearsal_spread};
 use trial_faults::FaultPlan;
 use trial_node::{Rng, Span};
 use trial_reports::RunRecord;
 use trial_scenarios::write::{pin_variant, render, section, tables_mut};
-use trial_scenarios::{Scenario, Services, Variant};
-use trial_service::Cost;
+use trial_scenarios::{Scenario, Variant};
+use trial_service::Service;
 use trial_text::quantity::{format_span, parse_span};
 
 /// A scenario whose faults are the point, as the loss of a region is. Each seed has them at another moment.
 #[derive(Clone, Copy, Debug)]
 pub struct Rehearsal {
-    /// The table of the service whose steps answer the faults.
-    table: &'static str,
     /// The longest delay.
     pub spread: Span,
 }
 
 impl Rehearsal {
-    /// Returns `None` unless the scenario has faults, and a service that asks for it.
+    /// Returns `None` unless the scenario has faults and an unplanned failover.
     pub fn of(scenario: &Scenario) -> Option<Rehearsal> {
-        scenario.services.iter().filter(|_| !scenario.faults.is_empty()).find_map(|service| {
-            Some(Rehearsal { table: service.manifest.table, spread: service.deployment.rehearsal_spread()? })
-        })
+        let spread = rehearsal_spread(scenario).filter(|_| !scenario.faults.is_empty())?;
+        Some(Rehearsal { spread })
     }
 
     /// Returns the scenario that a campaign runs, limited to what `variant` sets. As under random faults, every
@@ -36,7 +34,7 @@ impl Rehearsal {
         render(&file, &FaultPlan::default())
     }
 
-    /// Puts off the faults, the service's steps and the end of the load by the same time.
+    /// Puts off the faults, the failovers and the end of the load by the same time.
     pub(super) fn delay(self, file: &mut Table, seed: u64) {
         let delay = Span::from_millis(Rng::named(seed, "rehearsal").between(0, self.spread.as_millis()));
         let time_in = |table: &Table, key: &str| parse_span(table.get(key)?.as_str()?).ok();
@@ -51,7 +49,7 @@ impl Rehearsal {
         outlasting.for_each(|workload| put_off(workload, "stop"));
 
         put_off(file, "duration");
-        for list in ["fault", self.table] {
+        for list in ["fault", Failovers::MANIFEST.table] {
             tables_mut(file, list).for_each(|entry| put_off(entry, "at"));
         }
     }
@@ -69,11 +67,10 @@ pub struct WorstCase {
     pub repeat: String,
 }
 
-/// Lists the figures of a run's services.
+/// Lists the figures of a run's failovers.
 pub(super) fn costs_of(record: &RunRecord) -> Vec<Cost> {
-    let services = Services::built_in();
-    let costs = services.manifests().filter_map(|it| Some(it.costs?(record.services.get(it.plural)?)));
-    costs.flatten().collect()
+    let failovers = record.services.get(Failovers::MANIFEST.plural).and_then(|it| it.figures());
+    failovers.as_ref().map(FailoverRecord::costs).unwrap_or_default()
 }
 
 /// Takes in a run's figures. Returns true if any is the worst so far.
@@ -119,12 +116,11 @@ mod tests {
 
     #[test]
     fn faults_steps_and_the_end_keep_their_distances() {
-        let text =
-            "duration = '30s'\nfault = [{ at = '10s' }]\nstep = [{ at = '12s' }]\nadmin = [{ at = '9s' }]";
+        let text = "duration = '30s'\nfault = [{ at = '10s' }]\nfailover = [{ at = '12s' }]\nadmin = [{ at = '9s' }]";
         let delayed = |seed| {
             let mut file: Table = text.parse().unwrap();
-            Rehearsal { table: "step", spread: Span::from_secs(5) }.delay(&mut file, seed);
-            [&file["duration"], &file["fault"][0]["at"], &file["step"][0]["at"], &file["admin"][0]["at"]]
+            Rehearsal { spread: Span::from_secs(5) }.delay(&mut file, seed);
+            [&file["duration"], &file["fault"][0]["at"], &file["failover"][0]["at"], &file["admin"][0]["at"]]
                 .map(|time| parse_span(time.as_str().unwrap()).unwrap().as_millis())
         };
 

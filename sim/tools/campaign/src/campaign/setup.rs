@@ -72,7 +72,7 @@ fn replace_faults(scenario: &Scenario) -> (Table, Vec<String>) {
     let mut file = scenario.clone().under_nemesis().file();
     let mut of_services = SortedMap::new();
     for service in &scenario.services {
-        let left_out = service.deployment.keep_under_random_faults(&written, &mut file);
+        let left_out = trial_query::keep_under_random_faults(&*service.deployment, &written, &mut file);
         of_services.extend(left_out.map(|left_out| (service.manifest.plural, left_out)));
     }
 

@@ -1,4 +1,4 @@
-//! Counts the different results of each program that a service runs, and shows where two of them part.
+//! Counts the different results of each query, and shows where two of them part.
 //!
 //! Only runs with the same input are compared. The journal keeps hashes; rows come from running two seeds again.
 
@@ -9,9 +9,9 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use trial_node::Property;
+use trial_query::{Queries, QueryRecord};
 use trial_reports::{ResultSet, RunRecord};
-use trial_scenarios::Services;
-use trial_service::Manifest;
+use trial_service::Service;
 use trial_sorted::{Sort, SortedMap};
 use trial_text::format::counted;
 
@@ -24,6 +24,8 @@ use parting::Parting;
 
 /// The inputs that are followed per program. Beyond that, a new one takes the place of the rarest.
 const INPUTS_MAX: usize = 32;
+/// The key of the results in records, journals and summaries.
+const QUERIES: &str = Queries::MANIFEST.plural;
 /// The results that are told apart per input.
 const RESULTS_MAX: usize = 1_000;
 
@@ -47,35 +49,25 @@ pub(super) fn of_run(record: &RunRecord) -> RunResults {
         return all;
     }
 
-    for service in Services::built_in().manifests() {
-        for (name, result) in results_of(&service, record) {
-            let ResultSet {
-                input_digest: input,
-                placement_digest: placement,
-                digest: result,
-                is_partial,
-                ..
-            } = result;
-            let kept = RunResult { name, input, placement, result, is_partial };
-            all.entry(service.plural.to_owned()).or_default().push(kept);
-        }
+    for (name, result) in results_of(record) {
+        let ResultSet {
+            input_digest: input, placement_digest: placement, digest: result, is_partial, ..
+        } = result;
+        let kept = RunResult { name, input, placement, result, is_partial };
+        all.entry(QUERIES.to_owned()).or_default().push(kept);
     }
     all
 }
 
-fn results_of(service: &Manifest, record: &RunRecord) -> Vec<(String, ResultSet)> {
-    service
-        .results
-        .zip(record.services.get(service.plural))
-        .map_or(Vec::new(), |(read, figures)| read(figures))
+fn results_of(record: &RunRecord) -> Vec<(String, ResultSet)> {
+    let queries: Vec<QueryRecord> =
+        record.services.get(QUERIES).and_then(|it| it.figures()).unwrap_or_default();
+    queries.into_iter().map(|query| (query.title(), query.result)).collect()
 }
 
-/// The results of one program in all runs.
+/// The results of one query in all runs.
 #[derive(Debug, Default, Serialize)]
 pub struct ResultTotals {
-    /// The service's word for one of its programs.
-    #[serde(skip)]
-    noun: &'static str,
     name: String,
     /// The runs that had the most common input.
     runs: u64,
@@ -112,15 +104,12 @@ struct SameResult {
 
 impl ResultTotals {
     pub(super) fn add_run(all: &mut SortedMap<&'static str, Vec<ResultTotals>>, entry: &Entry) {
-        for service in Services::built_in().manifests() {
-            let Some(results) = entry.facts.results.get(service.plural) else { continue };
-            let totals = all.entry(service.plural).or_default();
-            let new = || ResultTotals { noun: service.table, ..ResultTotals::default() };
-            totals.resize_with(totals.len().max(results.len()), new);
+        let Some(results) = entry.facts.results.get(QUERIES) else { return };
+        let totals = all.entry(QUERIES).or_default();
+        totals.resize_with(totals.len().max(results.len()), ResultTotals::default);
 
-            for (totals, result) in totals.iter_mut().zip(results) {
-                totals.add(result, entry.seed, &entry.plan);
-            }
+        for (totals, result) in totals.iter_mut().zip(results) {
+            totals.add(result, entry.seed, &entry.plan);
         }
     }
 
@@ -164,7 +153,7 @@ impl ResultTotals {
 impl fmt::Display for ResultTotals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (results, seeds) = (counted(self.results as u64, "different result"), counted(self.runs, "seed"));
-        write!(f, "{} {} ", self.noun, self.name)?;
+        write!(f, "query {} ", self.name)?;
         let input =
             if self.other_partitions { "the same records in different partitions" } else { "the same input" };
         match self.results {
@@ -188,23 +177,21 @@ impl fmt::Display for ResultTotals {
 }
 
 impl Campaign {
-    /// Runs two seeds again for each program with several results, to find the rows in which they differ.
+    /// Runs two seeds again for each query with several results, to find the rows in which they differ.
     ///
     /// # Errors
     /// [`CampaignError`] if the folder cannot be written or a worker cannot be started.
     pub fn compare_results(&mut self, pool: &mut Pool) -> Result<(), CampaignError> {
-        for service in Services::built_in().manifests() {
-            let Some(mut all) = self.summary.results.remove(service.plural) else { continue };
-            for (index, totals) in all.iter_mut().enumerate() {
-                let Some([left, right]) = totals.two_most_common() else { continue };
-                let left = self.run_again(&left, &service, index, pool)?;
-                let right = self.run_again(&right, &service, index, pool)?;
-                totals.parting = left.zip(right).map(|((left, its_rows), (right, other_rows))| {
-                    Parting::new([left, right], [&its_rows, &other_rows])
-                });
-            }
-            self.summary.results.insert(service.plural, all);
+        let Some(mut all) = self.summary.results.remove(QUERIES) else { return self.write_summary() };
+        for (index, totals) in all.iter_mut().enumerate() {
+            let Some([left, right]) = totals.two_most_common() else { continue };
+            let left = self.run_again(&left, index, pool)?;
+            let right = self.run_again(&right, index, pool)?;
+            totals.parting = left.zip(right).map(|((left, its_rows), (right, other_rows))| {
+                Parting::new([left, right], [&its_rows, &other_rows])
+            });
         }
+        self.summary.results.insert(QUERIES, all);
         self.write_summary()
     }
 
@@ -212,14 +199,12 @@ impl Campaign {
     fn run_again(
         &self,
         example: &SameResult,
-        service: &Manifest,
         index: usize,
         pool: &mut Pool,
     ) -> Result<Option<(parting::Side, ResultSet)>, CampaignError> {
         let SameResult { runs, seed, ref plan } = *example;
         pool.submit(Job { all_rows: true, ..Job::new(self.planner.spec(plan)) });
-        let result =
-            pool.answer()?.ok().and_then(|run| results_of(service, &run.record).into_iter().nth(index));
+        let result = pool.answer()?.ok().and_then(|run| results_of(&run.record).into_iter().nth(index));
         self.save_plan(seed, plan)?;
         let repeat = run_command(&self.plan_file(seed, plan), plan.seed, &Default::default());
         Ok(result.map(|(_, result)| (parting::Side { seed, runs, rows: result.row_count, repeat }, result)))
@@ -238,13 +223,13 @@ mod tests {
 
     #[test]
     fn the_summary_names_other_partitions_and_early_stops() {
-        let mut totals = ResultTotals { noun: "job", ..ResultTotals::default() };
+        let mut totals = ResultTotals::default();
         add(&mut totals, 1, ["usual", "here", "a"], false);
         add(&mut totals, 2, ["usual", "here", "b"], true);
         add(&mut totals, 3, ["usual", "there", "c"], false);
         assert_eq!(
             totals.to_string(),
-            "job q had 2 different results in 2 seeds, from the same records in different partitions \
+            "query q had 2 different results in 2 seeds, from the same records in different partitions \
              (not counting 1 seed in which it stopped before it had caught up)"
         );
     }
