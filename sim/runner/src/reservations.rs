@@ -4,18 +4,7 @@ use trial_node::{Property, Time};
 use trial_records::ReservationKind::{FaultMissed, NotJudged};
 use trial_records::{Reservation, TimelineEvent};
 
-use crate::run::AnyRun;
 use crate::view::ClusterView;
-
-impl AnyRun {
-    /// Lists the faults that somebody asked for and that never struck. A nemesis may miss, and so may some
-    /// repetitions of a fault.
-    fn missed_faults(&self) -> impl Iterator<Item = Reservation> {
-        let written = self.spans_of.iter().filter(|(entry, _)| !self.is_drawn(**entry));
-        let missed = written.filter(|(_, spans)| spans.iter().all(|span| self.spans[*span].had_no_effect));
-        missed.map(|(_, spans)| FaultMissed.because(self.spans[spans[0]].with_time()))
-    }
-}
 
 impl ClusterView<'_> {
     /// Lists the reservations of a finished run, apart from those that watchers report.

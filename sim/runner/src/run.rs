@@ -192,10 +192,8 @@ pub struct Run<E: ?Sized = World<Member>> {
     pub injected: FaultPlan<Hosts>,
     /// The time that each of them lasted.
     pub spans: Vec<FaultSpan>,
-    /// The places in `spans` of each plan entry that has had its turn.
-    pub(crate) spans_of: SortedMap<usize, Vec<usize>>,
-    /// The injections of written faults, by their indexes in `spans`.
-    injections: SortedMap<usize, effects::Injection>,
+    /// The origin and the effect of the spans that come from the plan, by their indexes in `spans`.
+    turns: SortedMap<usize, effects::Turn>,
     /// The hosts of external clients, if enabled: the shared one, then those of the application.
     pub(crate) outside: Vec<HostId>,
     /// The cluster of each of their open connections, unless it is the first.

@@ -3,17 +3,25 @@
 use trial_faults::{DiskFault, Fault, FaultPlan, Hosts, Leadership, ResolvedFault};
 use trial_node::Time;
 use trial_node::view::BrokerView;
-use trial_sorted::SortedSet;
+use trial_records::{Reservation, ReservationKind};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{HostId, Role};
 
 use super::AnyRun;
 use crate::member::Member;
 
-/// One injection of a fault from the scenario.
+/// One time at which an entry of the plan was due.
 #[derive(Clone)]
-pub(super) struct Injection {
+pub(super) struct Turn {
     /// The index in the plan.
-    entry: usize,
+    pub entry: usize,
+    /// `None` if nothing was injected, or if the fault is not the scenario's.
+    pub injection: Option<Injection>,
+}
+
+/// One injection of a fault from the scenario.
+#[derive(Clone, Copy)]
+pub(super) struct Injection {
     /// The index among the injected faults.
     injected: usize,
     outcome: Outcome,
@@ -41,13 +49,15 @@ impl AnyRun {
             Some(why) => Outcome::NoEffect { why },
             None => Outcome::Open { exposure: self.world.exposure(fault) },
         };
-        Some(Injection { entry, injected: self.injected.entries.len(), outcome })
+        Some(Injection { injected: self.injected.entries.len(), outcome })
     }
 
     /// Decides whether the fault of a span has acted. Call it before the fault heals.
     pub(super) fn settle_effect(&mut self, span: usize) {
-        let Some(&Injection { entry, injected, outcome: Outcome::Open { exposure } }) =
-            self.injections.get(&span)
+        let Some(&Turn {
+            entry,
+            injection: Some(Injection { injected, outcome: Outcome::Open { exposure } }),
+        }) = self.turns.get(&span)
         else {
             return;
         };
@@ -60,20 +70,23 @@ impl AnyRun {
             _ => exposure.is_some() && self.world.exposure(&fault) == exposure,
         };
         let outcome = if is_idle { Outcome::NoEffect { why: why_idle(&fault) } } else { Outcome::Acted };
-        self.injections.insert(span, Injection { entry, injected, outcome });
+        self.turns.insert(span, Turn { entry, injection: Some(Injection { injected, outcome }) });
     }
 
     /// Marks the timeline at the end of a run. A fault that repeats has acted if any repetition has.
     pub(super) fn mark_faults_without_effect(&mut self) {
-        for span in Vec::from_iter(self.injections.keys().copied()) {
+        for span in Vec::from_iter(self.turns.keys().copied()) {
             self.settle_effect(span);
         }
-        let acted = self.injections.values().filter(|it| matches!(it.outcome, Outcome::Acted));
+        let acted = self
+            .turns
+            .values()
+            .filter(|it| matches!(it.injection, Some(Injection { outcome: Outcome::Acted, .. })));
         let acted = SortedSet::from_iter(acted.map(|it| it.entry));
 
-        for (span, injection) in &self.injections {
-            if let Outcome::NoEffect { why } = injection.outcome
-                && !acted.contains(&injection.entry)
+        for (span, turn) in &self.turns {
+            if let Some(Injection { outcome: Outcome::NoEffect { why }, .. }) = turn.injection
+                && !acted.contains(&turn.entry)
             {
                 let span = &mut self.spans[*span];
                 span.had_no_effect = true;
@@ -82,10 +95,23 @@ impl AnyRun {
         }
     }
 
+    /// Lists the faults that somebody asked for and that never struck. A nemesis may miss, and so may some
+    /// repetitions of a fault.
+    pub(crate) fn missed_faults(&self) -> impl Iterator<Item = Reservation> {
+        let mut by_entry = SortedMap::<usize, Vec<usize>>::new();
+        for (span, turn) in self.turns.iter().filter(|(_, turn)| !self.is_drawn(turn.entry)) {
+            by_entry.entry(turn.entry).or_default().push(*span);
+        }
+
+        let missed =
+            by_entry.into_values().filter(|spans| spans.iter().all(|span| self.spans[*span].had_no_effect));
+        missed.map(|spans| ReservationKind::FaultMissed.because(self.spans[spans[0]].with_time()))
+    }
+
     /// Returns the injected faults that can be blamed for an outage: one for each span that is not marked.
     pub(crate) fn faults_with_effect(&self) -> FaultPlan<Hosts> {
-        let idle = self.injections.iter().filter(|(span, _)| self.spans[**span].had_no_effect);
-        let idle = SortedSet::from_iter(idle.map(|(_, injection)| injection.injected));
+        let idle = self.turns.iter().filter(|(span, _)| self.spans[**span].had_no_effect);
+        let idle = SortedSet::from_iter(idle.filter_map(|(_, turn)| Some(turn.injection?.injected)));
         let others = self.injected.entries.iter().enumerate().filter(|(index, _)| !idle.contains(index));
         FaultPlan { entries: others.map(|(_, entry)| entry.clone()).collect() }
     }

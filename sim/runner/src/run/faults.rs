@@ -6,6 +6,7 @@ use trial_records::FaultSpan;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_world::{ClusterId, FaultError, HostId};
 
+use super::effects::Turn;
 use super::{Active, AnyRun, RunError};
 
 impl AnyRun {
@@ -77,17 +78,14 @@ impl AnyRun {
             None => Time::MAX,
         };
         let span = self.spans.len();
-        self.add_span(
-            moment.entry,
-            FaultSpan {
-                had_no_effect: false,
-                from_ns: moment.at.0,
-                to_ns: to.0,
-                hosts: fault.hosts().names().to_vec(),
-                what: fault.in_words(),
-            },
-        );
-        self.injections.extend(injection.map(|injection| (span, injection)));
+        self.spans.push(FaultSpan {
+            had_no_effect: false,
+            from_ns: moment.at.0,
+            to_ns: to.0,
+            hosts: fault.hosts().names().to_vec(),
+            what: fault.in_words(),
+        });
+        self.turns.insert(span, Turn { entry: moment.entry, injection });
         let injected = self.injected.entries.len();
         self.injected.entries.push(FaultEntry::once(Span(moment.at.0), fault.clone(), written));
 
@@ -109,9 +107,9 @@ impl AnyRun {
         Ok(())
     }
 
-    /// Puts a turn of a plan entry on the timeline.
+    /// Puts a turn in which nothing was injected on the timeline.
     pub(super) fn add_span(&mut self, entry: usize, span: FaultSpan) {
-        self.spans_of.entry(entry).or_default().push(self.spans.len());
+        self.turns.insert(self.spans.len(), Turn { entry, injection: None });
         self.spans.push(span);
     }
 
