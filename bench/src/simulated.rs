@@ -4,7 +4,7 @@ use trial_memory::{OutOfMemory, TooLarge};
 use trial_node::Span;
 use trial_runner::{Member, cluster};
 use trial_scenarios::machines::Fleet;
-use trial_scenarios::write::{ClusterSpec, Draft, DraftSection};
+use trial_scenarios::write::{ClusterSpec, Draft, DraftSection, Entry};
 use trial_scenarios::{Scenario, ScenarioError};
 use trial_world::{Credits, Hardware, Latency, MachineProfile, World, WorldConfig, WorldError};
 
@@ -201,7 +201,8 @@ fn describe(mut cluster: ClusterSpec, loads: &[Load], site: &Site) -> Result<Sce
         }
     }
 
-    let mut scenario = Scenario::from_draft("the benchmark's cluster", &draft(&cluster, loads))?;
+    let mut scenario =
+        trial_runner::built_in::services().read_draft("the benchmark's cluster", &draft(&cluster, loads))?;
     scenario.machine.fleet = Some(site.fleet.clone());
     if site.zones > 1 {
         scenario.cluster.racks = (0..cluster.nodes).map(|broker| rack(broker % site.zones)).collect();
@@ -214,7 +215,8 @@ fn describe(mut cluster: ClusterSpec, loads: &[Load], site: &Site) -> Result<Sce
 fn draft(cluster: &ClusterSpec, loads: &[Load]) -> Draft {
     let mut draft = Draft::new("bench", "The load of a benchmark.", Span::from_secs(30));
     draft.sections.push(DraftSection::cluster(cluster));
-    draft.sections.extend(DraftSection::object_store(cluster));
+    let store = Vec::from_iter(cluster.object_store.iter().map(|(key, text)| Entry::text(key, text)));
+    draft.sections.extend((!store.is_empty()).then(|| DraftSection::single("object_store", store)));
     for load in loads {
         for BenchTopic { name, partitions, replication_factor, config } in &load.topics {
             draft.sections.push(DraftSection::topic(name, *partitions, *replication_factor, config));

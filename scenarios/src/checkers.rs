@@ -5,19 +5,14 @@ use trial_workloads::Workload;
 
 use crate::{CheckerSelection, Scenario, Services};
 
-/// Lists every property of the `trial` binary, in the order of `trial list --checkers`.
-pub fn all_properties() -> impl Iterator<Item = &'static PropertyInfo> {
-    Services::built_in().properties().into_iter()
-}
-
-/// Finds one of [`all_properties`] by its exact name.
-pub fn property_named(name: &str) -> Option<Property> {
-    all_properties().map(|info| info.property).find(|property| property.name() == name)
-}
-
 impl Services {
+    /// Finds one of [`Services::properties`] by its exact name.
+    pub fn property_named(&self, name: &str) -> Option<Property> {
+        self.properties().into_iter().map(|info| info.property).find(|property| property.name() == name)
+    }
+
     /// Lists the properties of Kafka, and then those of these services.
-    pub(crate) fn properties(&self) -> Vec<&'static PropertyInfo> {
+    pub fn properties(&self) -> Vec<&'static PropertyInfo> {
         trial_checkers::PROPERTIES
             .iter()
             .chain(self.manifests().flat_map(|service| service.properties))
@@ -60,7 +55,7 @@ impl Scenario {
 
     /// Lists the properties that `expect.checkers` selects. Their violations count, whichever service finds them.
     pub fn selected_properties(&self) -> Vec<Property> {
-        let mut all = Vec::from_iter(self.read_with.services.properties().iter().map(|info| info.property));
+        let mut all = Vec::from_iter(self.known_services.properties().iter().map(|info| info.property));
 
         // The contracts know only today's behavior.
         let has_contracts = self.has_probe() && !self.legacy;

@@ -124,7 +124,7 @@ impl Scenario {
         else {
             return edit(file);
         };
-        let lists = own_lists(self.read_with.services.manifests());
+        let lists = own_lists(self.known_services.manifests());
         let whole = file.clone();
         file.insert("cluster".to_owned(), clusters[self.place.index].clone());
         for list in &lists {

@@ -1,10 +1,10 @@
 //! The scenario file format and the built-in catalog. The `trial_runner` crate runs scenarios.
 //!
-//! - [`Scenario`]: a parsed and validated scenario file ([`Scenario::from_toml`]).
+//! - [`Scenario`]: a parsed and validated scenario file ([`Services::read`]).
 //! - [`catalog`]: the built-in scenarios.
 //! - [`corpus`]: record payloads.
 //! - [`footprint`]: the memory that a run would take.
-//! - [`Services`]: the list of what can run beside a cluster.
+//! - [`Services`]: the services that a file may use. This crate knows none; the runner has the list.
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
 //! - [`write`]: builds scenarios in code, and writes their files.
@@ -36,11 +36,10 @@ pub mod write;
 pub use causes::{causes, kafka_faults};
 pub use change::{ChangeError, RemovedFaults, Setting, UNSET};
 pub use check::{KnownNames, Mistake, log_dirs};
-pub use checkers::{all_properties, property_named};
 pub use corpus::CorpusError;
 pub use machines::Machine;
 pub use plan::OUTSIDE;
-pub use read::{ReadOptions, ScenarioError, read_schema};
+pub use read::{Purpose, ScenarioError, read_schema};
 pub use scenario::Scenario;
 pub use sealed::{NeedsFile, without_files};
 pub use services::{DeployedService, HttpService, Services};
@@ -60,7 +59,7 @@ pub use trial_metadata::config::{ConfigKind, ConfigLink, TOPIC_CONFIGS, broker_c
 pub use trial_node::config::{Value, properties};
 pub use trial_workloads::Workload;
 
-/// A scenario with three brokers and no topics, load or faults. Parse it with [`Scenario::to_serve`].
+/// A scenario with three brokers and no topics, load or faults. Read it for [`Purpose::Serve`].
 pub const BARE: &str = include_str!("../serve.toml");
 /// The scenario of `trial serve demo`: an hour of light load, for the live page.
 pub const DEMO: &str = include_str!("../demo.toml");

@@ -8,8 +8,7 @@ use trial_text::quantity;
 use trial_workloads::Workload;
 
 use crate::check::Problems;
-use crate::read::ReadOptions;
-use crate::services::DeployedService;
+use crate::services::{DeployedService, Services};
 use crate::tables::acl::AclEntry;
 use crate::tables::cluster::number;
 use crate::{
@@ -76,9 +75,9 @@ pub struct Scenario {
     /// The services that the file uses. Each reads a table of its own.
     #[serde(skip)]
     pub services: Vec<DeployedService>,
-    /// The options with which the file was read, for reading an edited copy.
+    /// The services that the file may use, and an edited copy too.
     #[serde(skip)]
-    pub(crate) read_with: ReadOptions,
+    pub known_services: Services,
     /// Faults to inject.
     #[serde(rename = "fault", default)]
     pub faults: Vec<Spanned<FaultEntry>>,

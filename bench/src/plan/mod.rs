@@ -121,7 +121,7 @@ impl BenchPlan {
                 kafka: request.kafka.or(scenario.cluster.kafka),
                 controllers: scenario.cluster.controllers,
                 combined: scenario.cluster.combined,
-                object_store: scenario.object_store_speed(),
+                object_store: object_store_speed(scenario),
                 ..ClusterSpec::new(scenario.cluster.nodes, config)
             },
             machine: scenario.machine.kind.is_some().then(|| (scenario.machine.clone(), racks)),
@@ -337,4 +337,12 @@ impl BenchPlan {
         }
         Ok(())
     }
+}
+
+/// Returns the `latency` and the `bandwidth` of a scenario's object store, as far as the file has them.
+fn object_store_speed(scenario: &Scenario) -> Properties {
+    let file = scenario.file();
+    let table = trial_scenarios::write::tables(&file, "object_store").next();
+    let text = |key: &str| Some((key.to_owned(), table?.get(key)?.as_str()?.to_owned()));
+    ["latency", "bandwidth"].into_iter().filter_map(text).collect()
 }

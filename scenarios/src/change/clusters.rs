@@ -64,7 +64,7 @@ impl Setting {
     fn of_entry<'a>(&self, scenario: &'a Scenario, file: &Table) -> Option<(&'a Scenario, Setting)> {
         let (list, path) = self.key.split_once('.').filter(|_| scenario.has_several_clusters())?;
         let (number, key) = path.split_once('.')?;
-        let list = own_lists(scenario.read_with.services.manifests()).into_iter().find(|own| *own == list)?;
+        let list = own_lists(scenario.known_services.manifests()).into_iter().find(|own| *own == list)?;
 
         let up_to = entries(file, list).get(..number.parse().ok()?)?;
         let cluster = scenario.each_cluster().find(|it| up_to.last().is_some_and(|entry| it.owns(entry)))?;

@@ -211,7 +211,7 @@ impl Setting {
         takes: impl Fn(ConfigNames) -> bool,
     ) -> bool {
         let mut is_set = false;
-        for service in scenario.read_with.services.manifests() {
+        for service in scenario.known_services.manifests() {
             let Some(names) = service.configs.filter(|names| takes(*names)) else { continue };
             for entry in entries(file, service.table) {
                 section(entry, "config").insert((names.standard)(&self.key), self.value());
@@ -253,7 +253,7 @@ impl Setting {
 
     /// Sets `NAME.path` in the entries with that name, kind or number, or a single field in all entries.
     fn set_in_list(&self, scenario: &Scenario, file: &mut Table, list: &str, path: &str) -> bool {
-        let service = scenario.read_with.services.manifests().find(|service| service.table == list);
+        let service = scenario.known_services.manifests().find(|service| service.table == list);
         let names = service.and_then(|service| service.configs);
         let is_for_all = is_topic_config(path)
             || names.is_some_and(|names| {
@@ -318,7 +318,7 @@ impl Setting {
 impl Scenario {
     /// Lists the tables of a file that have entries, as `[[topic]]` does.
     pub fn lists(&self) -> impl Iterator<Item = &'static str> {
-        LISTS.into_iter().chain(self.read_with.services.manifests().map(|service| service.table))
+        LISTS.into_iter().chain(self.known_services.manifests().map(|service| service.table))
     }
 }
 

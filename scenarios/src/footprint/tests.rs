@@ -63,11 +63,3 @@ fn a_corpus_decides_the_size_of_the_values() {
     let corpus = ("lines.txt".to_owned(), Bytes::from(format!("{}\n", "x".repeat(1_000))));
     assert_within(40..50, Footprint::of(&scenario, Some(&corpus)).bytes() / 1_000_000);
 }
-
-#[test]
-fn every_built_in_scenario_fits_in_a_small_container() {
-    for (name, text) in crate::catalog::FILES {
-        let scenario = Scenario::from_toml(name, text).unwrap();
-        assert!(Footprint::of(&scenario, None).bytes() < 200_000_000, "{name}");
-    }
-}

@@ -1,6 +1,6 @@
-//! Brings `[[connector]]` entries into one form: a name, a table of settings, and workers to run them.
+//! Brings the entries of jobs, such as connectors, into one form: a name, a table of settings, and workers to run them.
 
-use trial_connect::ConnectorFile;
+use trial_service::ConfigFile;
 use trial_sorted::SortedSet;
 
 use super::clusters::child;
@@ -11,33 +11,33 @@ use super::findings::Findings;
 use super::lenient::ReadError;
 use super::tree::{Content, Node};
 
-/// Takes in the connectors' files, and adds `[connect]` to each cluster that has connectors but no workers.
-pub(super) fn complete(root: &mut Node, findings: &mut Findings) {
+/// Takes in the files of the table `jobs`, and adds the table `workers` to each cluster that has jobs but lacks it.
+pub(super) fn complete(root: &mut Node, jobs: &'static str, workers: &'static str, findings: &mut Findings) {
     let first = field(root, "cluster")
         .and_then(|clusters| items(clusters).first())
         .and_then(|it| text_of(it, "name"));
     let home = |entry: &Node| text_of(entry, "cluster").or(first.clone()).map(|name| name.to_lowercase());
-    let mut staffed: SortedSet<_> = field(root, "connect").map_or(&[][..], items).iter().map(home).collect();
+    let mut staffed: SortedSet<_> = field(root, workers).map_or(&[][..], items).iter().map(home).collect();
 
     let mut implied = Vec::new();
-    for entry in child(root, "connector").map(as_list).into_iter().flatten() {
+    for entry in child(root, jobs).map(as_list).into_iter().flatten() {
         if let Err(error) = take_in(entry, findings) {
             findings
                 .problems
-                .push((field(entry, "file").map_or(entry.at, |file| file.at), format!("connector: {error}")));
+                .push((field(entry, "file").map_or(entry.at, |file| file.at), format!("{jobs}: {error}")));
             entry.rejected = true;
         }
         if staffed.insert(home(entry)) {
             let cluster = Vec::from_iter(field(entry, "cluster").cloned());
-            implied.push(Node::new("connect", entry.at, Content::Table(cluster)));
+            implied.push(Node::new(workers, entry.at, Content::Table(cluster)));
         }
     }
 
     let Some(at) = implied.first().map(|entry| entry.at) else { return };
-    if let Some(written) = child(root, "connect") {
+    if let Some(written) = child(root, workers) {
         as_list(written).extend(implied);
     } else if let Content::Table(tables) = &mut root.content {
-        tables.push(Node::new("connect", at, Content::List(implied)));
+        tables.push(Node::new(workers, at, Content::List(implied)));
     }
 }
 
@@ -50,7 +50,7 @@ fn take_in(entry: &mut Node, findings: &Findings) -> Result<(), ReadError> {
         let text = read_for_scenario(&findings.folder.join(name.trim()), &findings.folder)?;
         read.push((
             file.at,
-            ConnectorFile::parse(&text).map_err(|why| ReadError::Invalid(format!("{name}: {why}")))?,
+            ConfigFile::parse(&text).map_err(|why| ReadError::Invalid(format!("{name}: {why}")))?,
         ));
     }
 
@@ -59,7 +59,7 @@ fn take_in(entry: &mut Node, findings: &Findings) -> Result<(), ReadError> {
     if let Some(text) = config.text() {
         read.push((
             config.at,
-            ConnectorFile::parse(&text).map_err(|why| ReadError::Invalid(format!("config: {why}")))?,
+            ConfigFile::parse(&text).map_err(|why| ReadError::Invalid(format!("config: {why}")))?,
         ));
         config.content = Content::Table(Vec::new());
     }

@@ -4,11 +4,11 @@ mod app;
 mod client_set;
 mod clusters;
 mod configs;
-mod connectors;
 mod doubts;
 mod fields;
 mod files;
 mod findings;
+mod jobs;
 mod lenient;
 mod references;
 mod services;
@@ -19,6 +19,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use trial_node::KafkaVersion;
+use trial_service::ServiceKind;
 use trial_sorted::Sort;
 
 pub use self::references::read_schema;
@@ -79,145 +80,68 @@ impl ScenarioError {
     }
 }
 
-/// The surroundings in which a file is read.
-#[derive(Clone, Debug, Default)]
-pub struct ReadOptions {
-    /// The services that it may use. Defaults to the built-in ones.
-    pub services: Services,
-}
-
 /// The use of a scenario, which decides what it must contain.
 #[derive(Clone, Copy)]
-enum Purpose<'a> {
+pub enum Purpose<'a> {
+    /// A run, which needs a topic.
     Run,
+    /// `trial serve`, whose clients create their own topics.
     Serve,
-    /// `trial test`, with the change that its flags make to the application.
+    /// `trial test`. The function changes the file's application, or else an empty one, before faults are checked
+    /// against its hosts and topics. The caller checks the changed entry.
     Test(&'a dyn Fn(&mut AppEntry)),
     /// A saved run, which has to be repeated as it was read then.
     Replay,
+    /// The same with [`Scenario::legacy`] behavior.
     LegacyReplay,
 }
 
-impl Scenario {
-    /// Parses and validates a scenario. `file` appears in error messages, and names a scenario without a `name`.
+impl Services {
+    /// Parses and validates a scenario to run, which may use these services. `file` appears in error messages, and
+    /// names a scenario without a `name`.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &ReadOptions::default(), None)
+    pub fn read(&self, file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        self.read_for(Purpose::Run, None, file, text)
     }
 
-    /// Like [`Scenario::from_toml`], with other services.
+    /// Like [`Services::read`], for any purpose. A version of `kafka` takes the place of the one in each `[cluster]`.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn from_toml_with(file: &str, text: &str, options: &ReadOptions) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, options, None)
-    }
-
-    /// Like [`Scenario::from_toml`]. A version of `kafka` takes the place of the one in each `[cluster]`.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn from_toml_as(
+    pub fn read_for(
+        &self,
+        purpose: Purpose<'_>,
         kafka: Option<KafkaVersion>,
         file: &str,
         text: &str,
     ) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Run, &ReadOptions::default(), kafka)
+        let (text, left_out) = server_properties::embed(text, file, kafka)?;
+        let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
+        read_tree(TreeOrigin { file, text: &text, left_out, kafka }, root, purpose, self)
     }
 
     /// Validates a scenario that was built in code. `origin` stands for it in error messages.
     ///
     /// # Errors
     /// [`ScenarioError`] with every problem found.
-    pub fn from_draft(origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
+    pub fn read_draft(&self, origin: &str, draft: &Draft) -> Result<Scenario, ScenarioError> {
         let root = Node::of_value("", draft.to_table().into(), &mut 0);
         let source = TreeOrigin { file: origin, text: "", left_out: Vec::new(), kafka: None };
-        read_tree(source, root, Purpose::Run, &ReadOptions::default()).map_err(|error| {
+        read_tree(source, root, Purpose::Run, self).map_err(|error| {
             let more = error.more.into_iter().map(|(_, what)| (0, what)).collect();
             ScenarioError { line: 0, more, ..error }
         })
     }
-
-    /// Parses an edited copy of the scenario's text.
-    pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        read(
-            &self.name,
-            text,
-            if legacy { Purpose::LegacyReplay } else { Purpose::Serve },
-            &self.read_with,
-            None,
-        )
-    }
-
-    /// Parses and validates a scenario for `trial serve`. Topics are optional because clients create their own.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
-        Scenario::to_serve_as(None, file, text)
-    }
-
-    /// Like [`Scenario::to_serve`], with the `kafka` of [`Scenario::from_toml_as`].
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn to_serve_as(
-        kafka: Option<KafkaVersion>,
-        file: &str,
-        text: &str,
-    ) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Serve, &ReadOptions::default(), kafka)
-    }
-
-    /// Like [`Scenario::to_serve_as`], for `trial test`. `amend` changes the file's application, or else an empty one,
-    /// before faults are checked against its hosts and topics. The caller checks the changed entry.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn to_test(
-        kafka: Option<KafkaVersion>,
-        file: &str,
-        text: &str,
-        amend: &dyn Fn(&mut AppEntry),
-    ) -> Result<Scenario, ScenarioError> {
-        read(file, text, Purpose::Test(amend), &ReadOptions::default(), kafka)
-    }
-
-    /// Like [`Scenario::to_serve`], for a recorded session, which may have [`Scenario::legacy`] behavior.
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn recorded(file: &str, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
-        Scenario::recorded_as(None, file, text, legacy)
-    }
-
-    /// Like [`Scenario::recorded`], with the `kafka` of [`Scenario::from_toml_as`].
-    ///
-    /// # Errors
-    /// [`ScenarioError`] with every problem found.
-    pub fn recorded_as(
-        kafka: Option<KafkaVersion>,
-        file: &str,
-        text: &str,
-        legacy: bool,
-    ) -> Result<Scenario, ScenarioError> {
-        let purpose = if legacy { Purpose::LegacyReplay } else { Purpose::Replay };
-        read(file, text, purpose, &ReadOptions::default(), kafka)
-    }
 }
 
-fn read(
-    file: &str,
-    text: &str,
-    purpose: Purpose<'_>,
-    options: &ReadOptions,
-    kafka: Option<KafkaVersion>,
-) -> Result<Scenario, ScenarioError> {
-    let (text, left_out) = server_properties::embed(text, file, kafka)?;
-    let root = parse(&text).map_err(|problems| ScenarioError::new(file, &text, problems))?;
-    read_tree(TreeOrigin { file, text: &text, left_out, kafka }, root, purpose, options)
+impl Scenario {
+    /// Parses an edited copy of the scenario's text.
+    pub(crate) fn read_edited(&self, text: &str, legacy: bool) -> Result<Scenario, ScenarioError> {
+        let purpose = if legacy { Purpose::LegacyReplay } else { Purpose::Serve };
+        self.known_services.read_for(purpose, None, &self.name, text)
+    }
 }
 
 /// The origin of a tree.
@@ -235,7 +159,7 @@ fn read_tree(
     source: TreeOrigin<'_>,
     mut root: Node,
     purpose: Purpose<'_>,
-    options: &ReadOptions,
+    known: &Services,
 ) -> Result<Scenario, ScenarioError> {
     let TreeOrigin { file, text, left_out, kafka } = source;
     let failed = |problems| ScenarioError::new(file, text, problems);
@@ -248,14 +172,19 @@ fn read_tree(
         clusters::set_kafka(&mut root, kafka);
     }
 
-    let services = options.services.manifests().collect();
+    let services = known.manifests().collect();
     let folder = Path::new(file).with_file_name("");
     let mut findings = Findings { source: text.to_owned(), folder, services, ..Findings::default() };
     if let Some(misplaced) = clusters::child(&mut root, "kafka").filter(|it| it.text().is_some()) {
         findings.reject(misplaced, "kafka belongs under [cluster]; move it there".to_owned());
     }
-    connectors::complete(&mut root, &mut findings);
-    let Some(read) = clusters::read_each(&mut root, &options.services, &mut findings) else {
+    for service in known.manifests() {
+        if let ServiceKind::Jobs { workers } = service.kind {
+            jobs::complete(&mut root, service.table, workers, &mut findings);
+        }
+    }
+
+    let Some(read) = clusters::read_each(&mut root, known, &mut findings) else {
         return Err(failed(findings.problems));
     };
     let (mut clusters, services): (Vec<Scenario>, Vec<_>) = read.into_iter().unzip();
@@ -265,7 +194,7 @@ fn read_tree(
     let mut left_out = left_out.into_iter();
     for scenario in &mut clusters {
         scenario.source = text.to_owned();
-        scenario.read_with = options.clone();
+        scenario.known_services = known.clone();
         scenario.has_kafka_from_flag = kafka.is_some();
         scenario.legacy = matches!(purpose, Purpose::LegacyReplay);
         scenario.cluster.adopt_properties(scenario.behavior(), left_out.next().unwrap_or_default());
@@ -375,7 +304,7 @@ fn deserialize(
     while !root.rejected && findings.problems.len() < PROBLEMS_MAX {
         let scenario = Scenario::deserialize(Reader { node: root, findings });
         match scenario
-            .and_then(|scenario| Ok((scenario, services.read(&mut ServiceTables { root, findings })?)))
+            .and_then(|scenario| Ok((scenario, services.entries(&mut ServiceTables { root, findings })?)))
         {
             Ok(read) => return Some(read),
             Err(error) => findings.blame(root, error),
@@ -404,9 +333,9 @@ fn check(clusters: &mut [Scenario], services: Vec<Vec<Undeployed>>, purpose: Pur
             errors.extend(scenario.check());
         }
     }
-    // Connectors make their own topics.
-    let has_connector = |it: &Scenario| !trial_connect::Connectors::of(it).declared().is_empty();
-    let is_idle = |it: &Scenario| it.topics.is_empty() && it.apps.is_empty() && !has_connector(it);
+    let is_idle = |it: &Scenario| {
+        it.topics.is_empty() && it.apps.is_empty() && !it.inventories().any(|it| it.makes_load)
+    };
     if matches!(purpose, Purpose::Run) && clusters.iter().all(is_idle) {
         errors.push(CheckError {
             from: 0,

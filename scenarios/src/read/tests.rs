@@ -4,6 +4,17 @@ use expect_test::expect;
 
 use super::*;
 
+/// The tests of this crate read scenarios without any service.
+impl Scenario {
+    pub(crate) fn from_toml(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        Services::default().read(file, text)
+    }
+
+    pub(crate) fn to_serve(file: &str, text: &str) -> Result<Scenario, ScenarioError> {
+        Services::default().read_for(Purpose::Serve, None, file, text)
+    }
+}
+
 const BASE: &str =
     "duration = '20s'\ncluster.nodes = 3\ntopic = { name = 'a', partitions = 2, replicas = 3 }\n";
 
@@ -200,7 +211,7 @@ fn what_can_be_read_in_two_ways_gets_a_message() {
     ];
     let message = |rest: &String| {
         let text = format!("{BASE}{rest}");
-        Scenario::recorded("s.toml", &text, false).unwrap();
+        Services::default().read_for(Purpose::Replay, None, "s.toml", &text).unwrap();
         Scenario::from_toml("s.toml", &text).map_or_else(|it| it.to_string(), |it| it.notes().join("; "))
             + "\n"
     };

@@ -1,91 +1,73 @@
 //! Keeps the values that Trial acts on, and hides all others.
 
-use trial_connect::task::{self, TaskSettings};
-use trial_connect::{ConnectDeployment, WorkerSettings};
-use trial_connector::Properties;
-use trial_sorted::SortedSet;
+use trial_service::ScenarioView;
+use trial_service::secret::{Script, Secrets, SettingsReader, needed, without_comments};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_text::folded;
 
 use super::{HIDDEN, Mask, find, is_jaas, parts, readers};
 use crate::Scenario;
+use crate::server_properties::decides_delivery;
+
+type Properties = SortedMap<String, String>;
 
 /// The part of Trial that a table of settings is meant for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug)]
 pub enum Reader {
     /// Brokers, with their topics and groups.
     Server,
     /// A producer or consumer.
     Client,
-    /// A query or the ksqlDB port.
-    Query,
-    /// Connect's workers.
-    Worker,
-    /// A connector.
-    Connector,
-    /// A mirror.
-    Mirror,
+    /// A service.
+    Service(SettingsReader),
 }
 
-/// Decides which values of settings may be passed on. The default knows no user, database or connector class.
+/// Decides which values of settings may be passed on. The default knows no user and no deployed service.
 #[derive(Clone, Debug, Default)]
 pub struct AllowList {
     /// Applies to the values that stay.
-    pub(super) mask: Mask,
+    mask: Mask,
     users: SortedSet<String>,
     /// In lower case.
-    databases: SortedSet<String>,
-    /// The workers of each cluster that has any.
-    workers: Vec<TaskSettings>,
+    names_in_urls: SortedSet<String>,
+    scenario: Option<Box<Scenario>>,
 }
 
 impl AllowList {
     /// Returns the list for the settings of `scenario`, and for those that clients send to it.
     pub fn of(scenario: &Scenario, mask: Mask) -> AllowList {
         let clusters = || scenario.each_cluster();
-        let workers = |cluster: &Scenario| Some(ConnectDeployment::of(cluster)?.worker_config(cluster).tasks);
-        let file = scenario.file();
-        let tables = crate::clusters::entries(&file, "table").iter();
-        let databases = tables.map(|table| table.get("database").and_then(|it| it.as_str()));
+        let names = clusters().flat_map(Scenario::inventories).flat_map(|it| &it.names_in_urls);
         AllowList {
             mask,
             users: clusters().flat_map(|it| it.cluster.users.keys().cloned()).collect(),
-            databases: databases.flatten().map(str::to_lowercase).collect(),
-            workers: clusters().filter_map(workers).collect(),
+            names_in_urls: names.map(|name| name.to_lowercase()).collect(),
+            scenario: Some(Box::new(scenario.clone())),
         }
     }
 
     /// Returns the same names, each with the part of its value that `reader` acts on.
     pub fn table(&self, reader: Reader, config: &Properties) -> Properties {
-        let keep = |is_read: &dyn Fn(&str, &str) -> bool| {
-            let kept = |name: &str, value: &str| {
-                let stays = is_harmless(name, value)
-                    || is_read(name, value)
-                    || readers::reservation(reader, config, name, value);
-                if stays { self.used_part(name, value) } else { HIDDEN.to_owned() }
-            };
-            config.iter().map(|(name, value)| (name.clone(), kept(name, value))).collect()
+        let needed = match reader {
+            // A value also stays if a run would get other reservations without it.
+            Reader::Server => needed(config, &|name, value| {
+                readers::server(name, value)
+                    || decides_delivery(name, value) != decides_delivery(name, HIDDEN)
+            }),
+            Reader::Client => needed(config, &|name, _| readers::client(name)),
+            Reader::Service(read) => read(config, self),
         };
 
-        match reader {
-            Reader::Server => keep(&readers::server),
-            Reader::Client => keep(&|name, _| readers::client(name)),
-            Reader::Query => keep(&readers::query),
-            Reader::Worker => {
-                let validation = WorkerSettings::validate(config);
-                keep(&|name, _| readers::connect(&validation, name))
-            }
-            Reader::Connector => {
-                let mut validation = task::validate(config, &readers::without_plugins());
-                for workers in &self.workers {
-                    validation.merge(task::validate(config, workers));
-                }
-                keep(&|name, _| readers::connect(&validation, name))
-            }
-            Reader::Mirror => {
-                let is_read = readers::mirror(config);
-                keep(&|name, _| is_read(name))
-            }
-        }
+        let kept = config.iter().map(|(name, value)| {
+            let stays = is_harmless(name, value) || needed.contains(name);
+            (name.clone(), if stays { self.used_part(name, value) } else { HIDDEN.to_owned() })
+        });
+        kept.collect()
+    }
+
+    /// Finds the script that the key of a `--set` ends with.
+    pub(super) fn script_at(&self, key: &str) -> Option<Script> {
+        self.scenario.as_ref()?.scripts().map(|(_, script)| script).find(|script| key.ends_with(script.field))
     }
 
     /// Like [`AllowList::table`], for a setting whose meaning depends on no other.
@@ -104,15 +86,37 @@ impl AllowList {
         } else if spelled.contains("sasl") && spelled.ends_with("username") && !is_user(value) {
             HIDDEN.to_owned()
         } else if name == "query" {
-            super::sql::without_comments(value)
+            without_comments(value)
         } else if ["url", "uri", "servers", "hostname"].iter().any(|ending| spelled.ends_with(ending))
             || (value.contains(['?', '@']) && !name.ends_with(".id"))
         {
-            parts::address(value, &|word| self.databases.contains(&word.to_lowercase()))
+            parts::address(value, &|word| self.names_in_urls.contains(&word.to_lowercase()))
         } else {
             value.to_owned()
         };
         self.mask.config(name, &used)
+    }
+}
+
+impl Secrets for AllowList {
+    fn server_reads(&self, name: &str, value: &str) -> bool {
+        readers::server(name, value)
+    }
+
+    fn client_reads(&self, name: &str) -> bool {
+        readers::client(name)
+    }
+
+    fn clusters(&self) -> Vec<&dyn ScenarioView> {
+        self.scenario.iter().flat_map(|it| it.each_cluster()).map(|cluster| cluster as _).collect()
+    }
+
+    fn kept(&self, reader: SettingsReader, name: &str, value: &str) -> String {
+        self.value(Reader::Service(reader), name, value)
+    }
+
+    fn masked(&self, name: &str, value: &str) -> String {
+        self.mask.config(name, value)
     }
 }
 

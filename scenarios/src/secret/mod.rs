@@ -12,7 +12,6 @@ mod parts;
 mod readers;
 mod scenario;
 mod settings;
-mod sql;
 #[cfg(test)]
 mod tests;
 
@@ -24,9 +23,7 @@ use trial_text::{folded, properties};
 
 pub use allow::{AllowList, Reader};
 pub(crate) use find::pem_blocks;
-
-/// The text that takes the place of a secret.
-pub const HIDDEN: &str = "(hidden)";
+pub use trial_service::secret::HIDDEN;
 
 /// The endings of secret names, without case and separators.
 const ENDINGS: &str = "accesskey accountkey apikey authorization certificatechain connectionstring credential \

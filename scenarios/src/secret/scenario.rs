@@ -1,6 +1,7 @@
 //! Takes the secrets out of a scenario.
 
 use toml::{Table, Value};
+use trial_service::secret::Script;
 
 use super::{AllowList, Mask, Reader};
 use crate::Scenario;
@@ -34,12 +35,14 @@ impl Scenario {
         let mut file = self.file();
         mask_entries(self, &mut file, mask);
 
-        let scripts = Vec::from_iter(scripts_mut(&mut file).map(|script| text_of(script)));
-        for (index, script) in scripts_mut(&mut file).enumerate() {
-            rewrite(script, |text| allowed.sql(text, &scripts[index + 1..].concat()));
+        for (table, script) in self.scripts() {
+            let texts = Vec::from_iter(scripts_mut(&mut file, table, script).map(|value| text_of(value)));
+            for (index, value) in scripts_mut(&mut file, table, script).enumerate() {
+                rewrite(value, |text| (script.mask)(text, &texts[index + 1..].concat(), &allowed));
+            }
         }
 
-        for (reader, config) in settings_mut(&mut file) {
+        for (reader, config) in settings_mut(self, &mut file) {
             let given = config.iter().map(|(name, value)| (name.clone(), text_of(value))).collect();
             for (name, kept) in allowed.table(reader, &given) {
                 rewrite(&mut config[&name], |_| kept.clone());
@@ -54,20 +57,30 @@ impl Scenario {
         let mask = self.mask();
         let mut file = self.file();
         mask_entries(self, &mut file, &mask);
-        for (name, value) in settings_mut(&mut file).into_iter().flat_map(|(_, config)| config) {
+        for (name, value) in settings_mut(self, &mut file).into_iter().flat_map(|(_, config)| config) {
             rewrite(value, |text| mask.config(name, text));
         }
-        for script in scripts_mut(&mut file) {
-            rewrite(script, |text| AllowList::of(self, mask.clone()).sql(text, &self.source));
+
+        for (table, script) in self.scripts() {
+            for value in scripts_mut(&mut file, table, script) {
+                rewrite(value, |text| (script.mask)(text, &self.source, &AllowList::of(self, mask.clone())));
+            }
         }
         file.to_string()
     }
+
+    /// Lists the tables whose entries hold a script.
+    pub(super) fn scripts(&self) -> impl Iterator<Item = (&'static str, Script)> {
+        self.known_services.manifests().filter_map(|service| Some((service.table, service.script?)))
+    }
 }
 
-/// Lists all tables of settings. Those of a service that has no reader here keep only the values of clients.
-fn settings_mut(file: &mut Table) -> Vec<(Reader, &mut Table)> {
+/// Lists all tables of settings. Those of a service that has no reader keep only the values of clients.
+fn settings_mut<'a>(scenario: &Scenario, file: &'a mut Table) -> Vec<(Reader, &'a mut Table)> {
     let mut tables = Vec::new();
     for (list, part) in file.iter_mut() {
+        let of_service =
+            scenario.known_services.manifests().find(|it| it.table == list).and_then(|it| it.reader);
         let entries = match part {
             Value::Array(entries) => entries.as_mut_slice(),
             one => std::slice::from_mut(one),
@@ -81,11 +94,8 @@ fn settings_mut(file: &mut Table) -> Vec<(Reader, &mut Table)> {
                     continue;
                 }
                 ("cluster" | "topic" | "share_group", "config") | (_, "broker_config") => Reader::Server,
-                ("query" | "ksql", "config") => Reader::Query,
-                ("connect", "config") => Reader::Worker,
-                ("connector", "config") => Reader::Connector,
-                ("mirror", "config") => Reader::Mirror,
-                (_, "config" | "producer" | "consumer") => Reader::Client,
+                (_, "config") => of_service.map_or(Reader::Client, Reader::Service),
+                (_, "producer" | "consumer") => Reader::Client,
                 _ => continue,
             };
             tables.extend(value.as_table_mut().map(|table| (reader, table)));
@@ -94,12 +104,16 @@ fn settings_mut(file: &mut Table) -> Vec<(Reader, &mut Table)> {
     tables
 }
 
-fn scripts_mut(file: &mut Table) -> impl Iterator<Item = &mut Value> {
-    let scripts = tables_mut(file, "query").filter_map(|entry| entry.get_mut("sql"));
-    scripts.map(|sql| if sql.get("text").is_some() { &mut sql["text"] } else { sql })
+fn scripts_mut<'a>(
+    file: &'a mut Table,
+    table: &'static str,
+    script: Script,
+) -> impl Iterator<Item = &'a mut Value> {
+    let fields = tables_mut(file, table).filter_map(move |entry| entry.get_mut(script.field));
+    fields.map(|field| if field.get("text").is_some() { &mut field["text"] } else { field })
 }
 
-/// Masks all but the settings and the SQL.
+/// Masks all but the settings and the scripts.
 fn mask_entries(scenario: &Scenario, file: &mut Table, mask: &Mask) {
     if let Some(about) = file.get_mut("about") {
         rewrite(about, |text| mask.text(text));

@@ -4,7 +4,7 @@
 //! without it.
 
 use toml::{Table, Value};
-use trial_connect::ConnectorFile;
+use trial_service::ConfigFile;
 
 use super::allow::is_harmless;
 use super::scenario::text_of;
@@ -63,7 +63,10 @@ impl AllowList {
         if is_trivial(name, value) {
             return None;
         }
-        let part = if name.ends_with("sql") { self.sql(value, "") } else { self.used_part(name, value) };
+        let part = match self.script_at(name) {
+            Some(script) => (script.mask)(value, "", self),
+            None => self.used_part(name, value),
+        };
         [HIDDEN.to_owned(), part].into_iter().find(|less| less != value && adopt(less.clone()))
     }
 
@@ -85,7 +88,7 @@ fn is_trivial(name: &str, value: &str) -> bool {
 /// Reads the JSON or the lines that a setting gives for a whole table.
 fn pasted(setting: &Setting) -> Option<Table> {
     let is_table = setting.holds_configs() && setting.text.contains(['=', ':']);
-    let file = ConnectorFile::parse(&setting.text).ok().filter(|_| is_table)?;
+    let file = ConfigFile::parse(&setting.text).ok().filter(|_| is_table)?;
     Some(file.config.into_iter().map(|(name, value)| (name, value.into())).collect())
 }
 

@@ -61,82 +61,11 @@ fn the_output_of_a_command_also_loses_values_behind_a_colon() {
     assert_eq!(Mask::default().command_output(harmless), harmless);
 }
 
-fn scenario() -> Scenario {
-    let text = format!(
-        r#"
-        # The password is S3CR3T.
-        duration = "9s"
-        topic = {{ name = "a", partitions = 1, replication_factor = 1 }}
-        admin = {{ at = "6s", broker_config = {{ ssl.key.password = "S3CR3T" }} }}
-        fault = {{ at = "6s", for = "1s", exec = "stop --password S3CR3T", heal = "TOKEN=S3CR3T start" }}
-        [Cluster]
-        nodes = 1
-        users = {{ alice = 'own"pw' }}
-        properties = "num.partitions=2\nssl.key.password=S3CR3T"
-        [Cluster.config]
-        sasl.enabled.mechanisms = "PLAIN"
-        KAFKA_SSL_KEYSTORE_PASSWORD = 53533
-        "listener.name.x.plain.sasl.jaas.config" = 'PlainLoginModule required user_bob="S3CR3T";'
-        "sasl.oauthbearer.jwks.endpoint.url" = "https://me:S3CR3T@host/keys"
-        [[workload]]
-        kind = "consume"
-        topic = "a"
-        config = '''
-        security.protocol=SASL_SSL
-        sasl.mechanism=PLAIN
-        sasl.username=alice
-        sasl.password=own"pw
-        ssl.keystore.key={PEM}
-        '''
-        [[workload]]
-        kind = "consume"
-        topic = "a"
-        config = {{ security.protocol = "SASL_SSL", sasl.mechanism = "PLAIN", sasl.username = "alice", sasl.password = "S3CR3T" }}
-        [[query]]
-        user = "alice"
-        config = {{ "basic.auth.user.info" = "key:S3CR3T" }}
-        sql = """
-        SET 'ssl.key.password' = 'S3CR3T'; -- password=S3CR3T
-        CREATE STREAM a (token STRING) WITH (KAFKA_TOPIC='a', VALUE_FORMAT='JSON');
-        CREATE STREAM b AS SELECT * FROM a WHERE token = 'data';
-        """
-        "#
-    );
-    Scenario::from_toml("s.toml", &text).unwrap_or_else(|error| panic!("{error}"))
-}
-
-#[test]
-fn a_scenario_keeps_only_the_passwords_of_its_users() {
-    let text = scenario().without_secrets().unwrap().current_text();
-    assert!(!text.contains("S3CR3T") && !text.contains("53533"), "{text}");
-    assert_eq!(text.matches("own").count(), 2, "{text}");
-    assert!(text.contains("token = 'data'"), "{text}");
-}
-
-#[test]
-fn stand_ins_replace_a_users_password_in_logins_too() {
-    let scenario = scenario();
-    let text = scenario.masked_text(&Mask::standing_in(&scenario.cluster.users));
-    assert!(!text.contains("S3CR3T") && !text.contains("own"), "{text}");
-    assert_eq!(text.matches("stand-in-1").count(), 2, "{text}");
-}
-
 #[test]
 fn a_broken_line_of_properties_is_not_quoted() {
     let text = "duration = '9s'\ncluster = { nodes = 1, config = '''\nssl.key.password=\nS3CR3T\n''' }";
     let error = Scenario::to_serve("s.toml", text).unwrap_err().to_string();
     assert!(error.starts_with("s.toml:4: ") && !error.to_uppercase().contains("S3CR3T"), "{error}");
-}
-
-#[test]
-fn a_setting_is_shown_without_its_secret() {
-    let mask = scenario().mask();
-    let shown = |setting: &str| setting.parse::<crate::Setting>().unwrap().masked(&mask).to_string();
-    assert_eq!(shown("producer.basic.auth.user.info=a:b"), "producer.basic.auth.user.info=(hidden)");
-    assert_eq!(shown("cluster.config=ssl.key.password: a b"), "cluster.config=ssl.key.password=(hidden)\n");
-    for needed in ["cluster.users.token=a", "producer.sasl.password=own\"pw", "client.id=token=1"] {
-        assert_eq!(shown(needed), needed);
-    }
 }
 
 #[test]
@@ -152,27 +81,5 @@ fn an_address_keeps_only_its_place() {
     ] {
         let expected = expected.replace('§', HIDDEN);
         assert_eq!([kept(url), kept(&expected)], [expected.as_str(); 2]);
-    }
-}
-
-#[test]
-fn the_catalog_loses_no_value() {
-    for (name, text) in crate::catalog::FILES {
-        let scenario = Scenario::from_toml(name, text).unwrap();
-        let masked = scenario.masked_text(&scenario.mask());
-        assert_eq!(masked, scenario.text_as_saved(), "{name}");
-    }
-}
-
-#[test]
-fn a_value_that_spares_a_reservation_stays() {
-    for (reader, name, value) in [
-        (Reader::Server, "offsets.commit.required.acks", "-1"),
-        (Reader::Query, "ksql.query.pull.max.qps", "2147483647"),
-        (Reader::Connector, "db.timezone", "UTC"),
-        (Reader::Mirror, "topic.filter.class", "org.apache.kafka.connect.mirror.DefaultTopicFilter"),
-    ] {
-        let kept = [value, "S3CR3T"].map(|value| AllowList::default().value(reader, name, value));
-        assert_eq!(kept, [value, HIDDEN]);
     }
 }

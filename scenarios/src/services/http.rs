@@ -1,60 +1,49 @@
 //! The services that real clients reach over HTTP.
 
 use toml::Table;
-use trial_connect::ConnectFiles;
 use trial_node::Endpoint;
-use trial_service::Service;
+use trial_service::{HttpPort, ServiceKind};
 
-use crate::Scenario;
+use crate::{Scenario, Services};
 
 /// A service whose port `trial serve` and `trial test` can open.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HttpService {
-    /// The schema registry.
-    Registry,
-    /// The REST proxy.
-    Rest,
-    /// ksqlDB's REST API.
-    Ksql,
-    /// Kafka Connect's REST API.
-    Connect,
+#[derive(Clone, Copy, Debug)]
+pub struct HttpService {
+    /// The name of its table, and of its flag if it has one.
+    pub name: &'static str,
+    /// Its port.
+    pub port: HttpPort,
 }
 
 impl HttpService {
-    /// All of them, each after those that it may use.
-    pub const ALL: [HttpService; 4] =
-        [HttpService::Registry, HttpService::Rest, HttpService::Ksql, HttpService::Connect];
-
-    /// Returns the name of its table in a scenario, and of its flag.
-    pub fn name(self) -> &'static str {
-        match self {
-            HttpService::Registry => "registry",
-            HttpService::Rest => "rest",
-            HttpService::Ksql => "ksql",
-            HttpService::Connect => "connect",
-        }
-    }
-
-    /// Returns the entry that its flag adds to a scenario without it.
+    /// Returns the entry that a flag adds to a scenario without the service.
     pub fn one_instance(self) -> Table {
-        let count = if self == HttpService::Connect { "workers" } else { "instances" };
-        Table::from_iter([(count.to_owned(), 1.into())])
+        Table::from_iter(self.port.count_key.map(|key| (key.to_owned(), 1.into())))
+    }
+}
+
+impl Services {
+    /// Lists those that have a port.
+    pub fn with_ports(&self) -> Vec<HttpService> {
+        self.manifests().filter_map(|it| Some(HttpService { name: it.table, port: it.port? })).collect()
     }
 }
 
 impl Scenario {
-    /// Lists the instances of a service; none if the scenario lacks it.
-    pub fn ports_of(&self, service: HttpService) -> Vec<Endpoint> {
-        self.ports_of_table(service.name())
+    /// Lists the HTTP ports of its services that real clients may use.
+    pub fn open_ports(&self) -> Vec<Endpoint> {
+        self.services.iter().flat_map(|service| service.deployment.open_ports()).collect()
     }
 
-    /// Returns the relay at which file connectors leave their orders, if `--connect-files` has added it.
-    pub fn file_relay(&self) -> Option<Endpoint> {
-        self.ports_of_table(ConnectFiles::MANIFEST.table).pop()
+    /// Lists the instances of the service with this table; none if the scenario lacks it.
+    pub fn ports_of(&self, table: &str) -> Vec<Endpoint> {
+        self.service(table).map(|service| service.deployment.open_ports()).unwrap_or_default()
     }
 
-    fn ports_of_table(&self, table: &str) -> Vec<Endpoint> {
-        let deployed = self.services.iter().find(|deployed| deployed.manifest.table == table);
-        deployed.map(|deployed| deployed.deployment.open_ports()).unwrap_or_default()
+    /// Lists the instances of its schema registry, if it has one.
+    pub fn registry_ports(&self) -> Vec<Endpoint> {
+        let registry =
+            self.services.iter().find(|it| matches!(it.manifest.kind, ServiceKind::SchemaRegistry));
+        registry.map(|service| service.deployment.open_ports()).unwrap_or_default()
     }
 }

@@ -1,4 +1,4 @@
-//! The list of services, and the ones that a scenario deploys.
+//! The services that a scenario may use, and the ones that it deploys.
 
 mod http;
 mod placement;
@@ -9,39 +9,20 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 use toml::Spanned;
-use trial_connector::Plugins;
-use trial_node::Endpoint;
-use trial_registry::Registry;
-use trial_service::{Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost};
-use trial_sorted::{Sort, SortedMap};
-use trial_store::ObjectStore;
+use trial_service::{
+    Deployment, Inventory, Manifest, Problem, ScenarioView, Service, ServiceHost, ServiceKind,
+};
+use trial_sorted::Sort;
 
 pub use self::http::HttpService;
 use crate::read::{ReadError, ServiceTables};
 use crate::{Scenario, Topic, plan};
 
 /// The services that a scenario file can use.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Services(Vec<Arc<dyn AnyService>>);
 
 impl Services {
-    /// Returns the services of the `trial` binary. A new one needs its line here, and nothing else.
-    pub fn built_in() -> Services {
-        Services(Vec::new()) //
-            .with(trial_query::Queries::default())
-            .with(Registry)
-            .with(trial_rest::RestProxy)
-            .with(trial_ksql::Ksql)
-            .with(trial_connect::ConnectFiles)
-            .with(trial_connect::ConnectorEntries)
-            .with(trial_connect::Connect::new(plugins))
-            .with(trial_database::Tables)
-            .with(trial_mirror::Mirrors)
-            .with(trial_failover::Directory)
-            .with(trial_failover::Failovers)
-            .with(ObjectStore)
-    }
-
     /// Adds a service, in place of any that has the same table.
     #[must_use]
     pub fn with<S: Service>(mut self, service: S) -> Services {
@@ -56,21 +37,8 @@ impl Services {
     }
 
     /// Reads the entries of each service that the file uses.
-    pub(crate) fn read(&self, file: &mut ServiceTables<'_>) -> Result<Vec<Undeployed>, ReadError> {
+    pub(crate) fn entries(&self, file: &mut ServiceTables<'_>) -> Result<Vec<Undeployed>, ReadError> {
         self.0.iter().filter_map(|service| Arc::clone(service).read(file).transpose()).collect()
-    }
-}
-
-/// Returns the connector classes of `[connect]`'s workers.
-fn plugins(scenario: &dyn ScenarioView) -> Plugins {
-    let plugins = trial_mirror::plugins().into_iter().chain(trial_connect::file_plugins(scenario));
-    let plugins = plugins.chain(trial_database::plugins(scenario));
-    plugins.collect::<Plugins>().with(Arc::new(trial_connect::Generator::of(scenario)))
-}
-
-impl Default for Services {
-    fn default() -> Services {
-        Services::built_in()
     }
 }
 
@@ -93,7 +61,7 @@ pub struct DeployedService {
 
 /// A service's entries that have been read. Deploying them takes the rest of the scenario.
 pub(crate) struct Undeployed {
-    table: &'static str,
+    manifest: Manifest,
     deploy: Box<Deploy>,
 }
 
@@ -107,7 +75,7 @@ impl Undeployed {
             let deployment: Arc<dyn Deployment> = service.deploy(entries, expected, scenario)?.into();
             Ok(DeployedService { manifest: S::MANIFEST, inventory: deployment.inventory(), deployment })
         });
-        Undeployed { table: S::MANIFEST.table, deploy }
+        Undeployed { manifest: S::MANIFEST, deploy }
     }
 }
 
@@ -116,12 +84,17 @@ type Deploy = dyn FnOnce(&dyn ScenarioView) -> Result<DeployedService, Problem>;
 /// A [`Service`] without the types of its entries.
 trait AnyService: Send + Sync {
     fn manifest(&self) -> Manifest;
+    fn without_entries(self: Arc<Self>) -> Undeployed;
     fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError>;
 }
 
 impl<S: Service> AnyService for S {
     fn manifest(&self) -> Manifest {
         S::MANIFEST
+    }
+
+    fn without_entries(self: Arc<Self>) -> Undeployed {
+        Undeployed::new(self, Vec::new(), Vec::new())
     }
 
     fn read(self: Arc<Self>, file: &mut ServiceTables<'_>) -> Result<Option<Undeployed>, ReadError> {
@@ -139,43 +112,20 @@ impl<S: Service> AnyService for S {
 }
 
 impl Scenario {
-    /// Lists the HTTP ports of its services that real clients may use.
-    pub fn open_ports(&self) -> Vec<Endpoint> {
-        self.services.iter().flat_map(|service| service.deployment.open_ports()).collect()
-    }
-
-    /// Returns true if its brokers have tiered storage.
-    pub fn has_object_store(&self) -> bool {
-        self.services.iter().any(|service| service.manifest.table == ObjectStore::MANIFEST.table)
-    }
-
-    /// Returns the `latency` and the `bandwidth` of its object store, as far as the file has them.
-    pub fn object_store_speed(&self) -> SortedMap<String, String> {
-        let file = self.file();
-        let table = file.get(ObjectStore::MANIFEST.table).map(|store| store.get(0).unwrap_or(store));
-        let text = |key: &str| Some((key.to_owned(), table?.get(key)?.as_str()?.to_owned()));
-        ["latency", "bandwidth"].into_iter().filter_map(text).collect()
-    }
-
-    /// Lists the instances of its schema registry, if it has one.
-    pub fn registry_ports(&self) -> Vec<Endpoint> {
-        self.ports_of(HttpService::Registry)
-    }
-
     /// Deploys the services of each cluster: the registry first, so that the others find it, and each service in all
     /// clusters before the next. A cluster's list keeps the order of [`Services`], which is that of the hosts.
     pub(crate) fn deploy_all(
         clusters: &mut [Scenario],
         services: Vec<Vec<Undeployed>>,
     ) -> Result<(), Problem> {
-        let tables = Vec::from_iter(clusters[0].read_with.services.manifests().map(|service| service.table));
+        let tables = Vec::from_iter(clusters[0].known_services.manifests().map(|service| service.table));
         let rank = |table: &str| tables.iter().position(|known| *known == table);
         let mut turns = Vec::new();
         for (index, services) in services.into_iter().enumerate() {
             turns.extend(services.into_iter().map(|service| (index, service)));
         }
         turns.stable_sort_by_key(|(_, service)| {
-            (service.table != Registry::MANIFEST.table, rank(service.table))
+            (!matches!(service.manifest.kind, ServiceKind::SchemaRegistry), rank(service.manifest.table))
         });
 
         for (index, service) in turns {
@@ -184,12 +134,27 @@ impl Scenario {
         }
         Scenario::place_workloads(clusters);
         for cluster in clusters.iter_mut() {
-            if !cluster.has_object_store() && ObjectStore::is_needed(cluster) {
-                cluster.deploy(Undeployed::new(Arc::new(ObjectStore), Vec::new(), Vec::new()))?;
-            }
+            cluster.deploy_implied()?;
             cluster.services.stable_sort_by_key(|service| rank(service.manifest.table));
         }
         Ok(())
+    }
+
+    /// Deploys the services that the cluster needs although the file has no table for them.
+    fn deploy_implied(&mut self) -> Result<(), Problem> {
+        for service in self.known_services.0.clone() {
+            if let Manifest { table, kind: ServiceKind::Implied { is_needed }, .. } = service.manifest()
+                && self.service(table).is_none()
+                && is_needed(self)
+            {
+                self.deploy(service.without_entries())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn service(&self, table: &str) -> Option<&DeployedService> {
+        self.services.iter().find(|service| service.manifest.table == table)
     }
 
     /// Deploys a service, and adds the topics that it asks for.

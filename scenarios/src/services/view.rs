@@ -77,7 +77,7 @@ impl ScenarioView for Scenario {
 
     fn deployments(&self, table: &str) -> Vec<(String, Arc<dyn Deployment>)> {
         let deployments = self.each_cluster().filter_map(|it| {
-            let service = it.services.iter().find(|service| service.manifest.table == table)?;
+            let service = it.service(table)?;
             Some((it.cluster.name.clone().unwrap_or_default(), service.deployment.clone()))
         });
         deployments.collect()

@@ -389,6 +389,7 @@ impl Scenario {
 mod tests {
     use super::*;
     use crate::secret::Mask;
+    use crate::{Purpose, Services};
 
     const FAULTS: &str = "duration = '30s'\n\
         [[fault]]\nat = '10s'\nkill = 'app-1'\n\
@@ -446,7 +447,11 @@ mod tests {
             app.output_topics = vec!["out".to_owned()];
             app.partitions = Some(4);
         };
-        let edited = Scenario::to_test(None, "a.toml", FAULTS, &flags).unwrap().with_settings(&[]).unwrap();
+        let edited = Services::default()
+            .read_for(Purpose::Test(&flags), None, "a.toml", FAULTS)
+            .unwrap()
+            .with_settings(&[])
+            .unwrap();
         assert_eq!(Vec::from_iter(edited.app_hosts()), ["app-0", "app-1"]);
     }
 

@@ -139,7 +139,7 @@ fn milliseconds<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Opt
 impl Scenario {
     pub(crate) fn check_expect(&self, problems: &mut Problems) {
         let expect = &self.expect;
-        let known = self.read_with.services.properties();
+        let known = self.known_services.properties();
         let properties = || known.iter().map(|info| info.name());
         let named = match &expect.checkers {
             CheckerSelection::All => &[][..],
@@ -149,7 +149,7 @@ impl Scenario {
             if !properties().any(|p| p == name) {
                 let what = format!("there is no checker {name:?}{}", meant(nearest(name, properties())));
                 problems.add(&format!("\"{name}\""), what);
-            } else if crate::property_named(name).is_some_and(trial_checkers::needs_probe)
+            } else if self.known_services.property_named(name).is_some_and(trial_checkers::needs_probe)
                 && self.probes().next().is_none()
             {
                 let what =

@@ -11,11 +11,11 @@ use crate::server_properties::{Configs, quoted};
 
 /// A key with its value.
 #[derive(Clone, Debug)]
-pub(super) struct Entry {
-    pub key: String,
+pub struct Entry {
+    pub(super) key: String,
     item: Item,
     /// A comment at the end of the line.
-    pub comment: Option<String>,
+    pub(super) comment: Option<String>,
 }
 
 /// A value, in the form in which it is written.
@@ -39,14 +39,16 @@ pub(super) enum Item {
 }
 
 impl Entry {
-    pub fn new(key: &str, item: Item) -> Entry {
+    pub(super) fn new(key: &str, item: Item) -> Entry {
         Entry { key: key.to_owned(), item, comment: None }
     }
 
+    /// Takes any value.
     pub fn value(key: &str, value: impl Into<Value>) -> Entry {
         Entry::new(key, Item::Value(value.into()))
     }
 
+    /// Takes a text, which is written in double quotes.
     pub fn text(key: &str, text: &str) -> Entry {
         Entry::new(key, Item::Text(text.to_owned()))
     }
@@ -59,13 +61,13 @@ impl Entry {
     }
 
     /// Returns `None` if there are no configs.
-    pub fn configs(key: &str, configs: impl IntoIterator<Item = (String, String)>) -> Option<Entry> {
+    pub(super) fn configs(key: &str, configs: impl IntoIterator<Item = (String, String)>) -> Option<Entry> {
         let configs = Vec::from_iter(configs);
         (!configs.is_empty()).then(|| Entry::new(key, Item::Configs(configs)))
     }
 
     /// Writes the entry as part of the table named `parent`.
-    pub fn write(&self, parent: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+    pub(super) fn write(&self, parent: &str, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let is_bare = self.key.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
         let key = if is_bare { self.key.clone() } else { Value::from(self.key.as_str()).to_string() };
 

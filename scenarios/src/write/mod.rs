@@ -5,7 +5,6 @@
 mod edit;
 mod entry;
 mod sections;
-mod services;
 #[cfg(test)]
 mod tests;
 
@@ -15,13 +14,11 @@ use toml::{Table, Value};
 use trial_faults::FaultPlan;
 use trial_node::Span;
 
-use crate::HttpService;
-
-use entry::{Entry, Item};
+use entry::Item;
 
 pub use edit::{pin_variant, section, tables, tables_mut};
+pub use entry::Entry;
 pub use sections::{ClusterSpec, DraftSection, FaultTarget};
-pub use services::TableSpec;
 
 /// The keys of an edited file that are written first, in this order. The others follow by the alphabet.
 const LEADING: [&str; 17] = [
@@ -44,7 +41,11 @@ const LEADING: [&str; 17] = [
     "replication_factor",
 ];
 
-/// A scenario that has not been checked. It displays as a file; [`crate::Scenario::from_draft`] checks it.
+/// The tables that mean nothing without keys. An empty `[nemesis]`, or the empty table of a service, switches it on.
+const VOID_IF_EMPTY: &str =
+    "acl admin app cluster expect fault link machine network region share_group topic variants workload";
+
+/// A scenario that has not been checked. It displays as a file; [`crate::Services::read_draft`] checks it.
 #[derive(Clone, Debug)]
 pub struct Draft {
     /// The comments that open the file, one line each.
@@ -80,12 +81,7 @@ impl Draft {
                 plain.insert(key.clone(), value.clone());
             }
             for entries in tables(file, key).map(entries) {
-                // Only these tables mean something when they are empty.
-                let is_service = HttpService::ALL.iter().any(|service| service.name() == key);
-                if !entries.is_empty()
-                    || is_service
-                    || ["nemesis", "directory", "object_store"].contains(&key.as_str())
-                {
+                if !entries.is_empty() || !VOID_IF_EMPTY.split(' ').any(|name| name == key) {
                     sections.push(DraftSection { name: key.clone(), repeats: value.is_array(), entries });
                 }
             }

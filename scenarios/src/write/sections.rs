@@ -38,7 +38,7 @@ pub struct ClusterSpec {
     pub features: SortedMap<String, i16>,
     /// Broker configs.
     pub config: Configs,
-    /// The keys of `[object_store]` that are text, such as `latency`.
+    /// The settings of the store behind its tiered topics. They belong to a service, whose table the caller writes.
     pub object_store: SortedMap<String, String>,
 }
 
@@ -101,16 +101,6 @@ impl DraftSection {
             entries.push(Entry::new("config", Item::ConfigLines(cluster.config.clone())));
         }
         DraftSection { name: "cluster".to_owned(), repeats: false, entries }
-    }
-
-    /// `[object_store]`, if the cluster's store has anything but the defaults.
-    pub fn object_store(cluster: &ClusterSpec) -> Option<DraftSection> {
-        let entries = Vec::from_iter(cluster.object_store.iter().map(|(key, text)| Entry::text(key, text)));
-        (!entries.is_empty()).then(|| DraftSection {
-            name: "object_store".to_owned(),
-            repeats: false,
-            entries,
-        })
     }
 
     /// `[machine]`, for a machine type with a volume.
@@ -199,7 +189,41 @@ impl DraftSection {
         self
     }
 
-    pub(super) fn item(list: &str, entries: Vec<Entry>) -> DraftSection {
+    /// Makes `[cluster]` one of several. It lies in a region of the same name.
+    #[must_use]
+    pub fn named(mut self, name: &str) -> DraftSection {
+        self.entries.insert(0, Entry::text("name", name));
+        DraftSection { repeats: true, ..self }
+    }
+
+    /// Gives an entry to one of several clusters.
+    #[must_use]
+    pub fn in_cluster(mut self, name: &str) -> DraftSection {
+        self.entries.insert(0, Entry::text("cluster", name));
+        self
+    }
+
+    /// A `[[link]]` between two regions.
+    pub fn link(between: [&str; 2], latency: Span) -> DraftSection {
+        let between = Entry::new("between", Item::List(between.map(str::to_owned).into()));
+        DraftSection::item("link", vec![between, Entry::span("latency", latency)])
+    }
+
+    /// Adds a `config` below a header of its own, unless it is empty. No key may follow.
+    #[must_use]
+    pub fn with_config(mut self, config: &Configs) -> DraftSection {
+        self.entries
+            .extend((!config.is_empty()).then(|| Entry::new("config", Item::ConfigLines(config.clone()))));
+        self
+    }
+
+    /// Any table that a file has once.
+    pub fn single(name: &str, entries: Vec<Entry>) -> DraftSection {
+        DraftSection { name: name.to_owned(), repeats: false, entries }
+    }
+
+    /// An item of any list.
+    pub fn item(list: &str, entries: Vec<Entry>) -> DraftSection {
         DraftSection { name: list.to_owned(), repeats: true, entries }
     }
 }

@@ -2,7 +2,7 @@ use expect_test::expect;
 
 use super::*;
 use crate::server_properties::Configs;
-use crate::{Scenario, catalog};
+use crate::{Scenario, Services};
 
 fn configs(name: &str, value: &str) -> Configs {
     Configs::from([(name.to_owned(), value.to_owned())])
@@ -109,22 +109,15 @@ fn a_draft_means_what_its_file_means() {
         )
     };
     assert_eq!(
-        meaning(Scenario::from_draft("draft", &draft).unwrap()),
+        meaning(Services::default().read_draft("draft", &draft).unwrap()),
         meaning(Scenario::from_toml("file", &text).unwrap())
     );
 }
 
 #[test]
 fn the_problems_of_a_draft_have_no_line() {
-    let error =
-        Scenario::from_draft("the cluster", &draft(configs("min.insync.replicas", "many"))).unwrap_err();
+    let error = Services::default()
+        .read_draft("the cluster", &draft(configs("min.insync.replicas", "many")))
+        .unwrap_err();
     expect![[r#"the cluster: cluster.config: config min.insync.replicas: invalid value "many": must be a 32-bit number of at least 1"#]].assert_eq(&error.to_string());
-}
-
-#[test]
-fn the_catalog_survives_rendering() {
-    for (name, text) in catalog::FILES {
-        let file = Scenario::from_toml(name, text).unwrap().file();
-        assert_eq!(render(&file, &FaultPlan::default()).parse(), Ok(file), "{name}");
-    }
 }

@@ -2,6 +2,7 @@
 
 use anyhow::{Result, bail};
 use clap::Args;
+use trial_runner::built_in;
 use trial_scenarios::catalog;
 
 use crate::out::say;
@@ -39,7 +40,7 @@ pub fn list(args: &ListArgs) -> Result<bool> {
 }
 
 fn checkers() {
-    for property in trial_scenarios::all_properties() {
+    for property in built_in::services().properties() {
         say!("{:<26} {}\n{:<26}   [{}]", property.name(), property.about, "", property.source);
     }
 }

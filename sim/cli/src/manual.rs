@@ -8,7 +8,8 @@ use clap_complete::Shell;
 use trial_faults::{AIMED_APIS, FaultKind, Point, error_name, possible_errors};
 use trial_metadata::config::{ConfigDef, ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_monitoring::prometheus::Metric;
-use trial_scenarios::{all_properties, catalog};
+use trial_runner::built_in;
+use trial_scenarios::catalog;
 
 use crate::args::Arguments;
 use crate::input;
@@ -78,7 +79,7 @@ pub fn manual(part: &Manual) -> Result<bool> {
         }
         Manual::Checkers => {
             header(&["checker", "property", "source"]);
-            for property in all_properties() {
+            for property in built_in::services().properties() {
                 row(&[&format!("`{}`", property.name()), property.about, property.source]);
             }
         }

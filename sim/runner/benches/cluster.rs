@@ -4,8 +4,8 @@
 //! `scripts/measure/speed` prints both rates for both scenarios, using CPU time instead of wall time.
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
-use trial_runner::{Finished, Run, RunOptions};
-use trial_scenarios::{Scenario, catalog};
+use trial_runner::{Finished, ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 
 fn run(scenario: &Scenario) -> Finished {
     let options = RunOptions { seed: 1, ..RunOptions::default() };
@@ -17,7 +17,8 @@ fn cluster(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("cluster");
     group.sample_size(10);
 
-    let leader_crash = catalog::load("leader-crash").expect("built-in scenario").expect("valid scenario");
+    let leader_crash =
+        Scenario::from_catalog("leader-crash").expect("built-in scenario").expect("valid scenario");
     group.throughput(Throughput::Elements(run(&leader_crash).record.rpcs));
     group.bench_function("leader_crash", |bencher| bencher.iter(|| run(&leader_crash)));
 

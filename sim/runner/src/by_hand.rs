@@ -393,7 +393,7 @@ fn fault(text: &str) -> Result<FaultEntry, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::RunOptions;
+    use crate::{ReadScenario, RunOptions};
     use trial_scenarios::{BARE, Scenario};
 
     fn served() -> Run {

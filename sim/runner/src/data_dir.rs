@@ -313,7 +313,7 @@ impl Run {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::RunOptions;
+    use crate::{ReadScenario, RunOptions};
     use trial_scenarios::BARE;
 
     fn scenario(text: &str) -> Scenario {

@@ -5,11 +5,12 @@
 //! - [`Beginnings`] keeps copies of runs, from which others with the same beginning go on.
 //! - [`DataDir`] keeps a served cluster's data between sessions.
 //!
-//! The runner knows no particular service, and judges nothing itself: it feeds each step to the judges of the
-//! cluster whose host took it.
+//! The runner has the list of services, in [`built_in`]. It judges nothing itself, but feeds each step to the judges
+//! of the cluster whose host took it.
 
 mod app;
 mod bounds;
+pub mod built_in;
 mod by_hand;
 mod causes;
 pub mod cluster;
@@ -37,6 +38,7 @@ pub mod spec;
 mod view;
 
 pub use app::{AppOrder, OutsideHost, ProcessAction};
+pub use built_in::ReadScenario;
 pub use data_dir::{DataDir, DataDirError};
 pub use engines::{Capture, Preloaded, PreparedRun};
 pub use live::LIVE_SAMPLING;

@@ -225,7 +225,7 @@ mod tests {
     use trial_wire::messages::MetadataRequest;
 
     use super::*;
-    use crate::RunOptions;
+    use crate::{ReadScenario, RunOptions};
     use trial_scenarios::{BARE, Scenario};
 
     #[test]

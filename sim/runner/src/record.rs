@@ -348,7 +348,7 @@ pub fn json_line(record: &RunRecord) -> String {
 mod tests {
     use trial_records::{RunRecord, Verdict};
 
-    use crate::{Run, RunOptions};
+    use crate::{ReadScenario, Run, RunOptions};
     use trial_scenarios::Scenario;
 
     const CLUSTER: &str = r#"

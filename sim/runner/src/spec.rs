@@ -16,6 +16,8 @@ pub mod options;
 #[cfg(test)]
 mod tests;
 
+use crate::ReadScenario;
+
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};

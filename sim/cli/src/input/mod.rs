@@ -13,7 +13,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use bytes::Bytes;
 use trial_node::KafkaVersion;
 use trial_runner::spec::ScenarioSource;
-use trial_runner::{RunError, RunSpec};
+use trial_runner::{ReadScenario, RunError, RunSpec};
 use trial_scenarios::{Scenario, Setting, catalog};
 use trial_sorted::SortedMap;
 use trial_text::decode_text;

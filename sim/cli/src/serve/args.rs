@@ -120,34 +120,43 @@ impl ServeArgs {
     }
 
     pub(super) fn asks_for(&self, service: HttpService) -> bool {
-        self.all || self.names(service)
+        (self.all && service.port.count_key.is_some()) || self.names(service)
     }
 
     /// Returns true if a flag other than `--all` asks for the service.
     pub(super) fn names(&self, service: HttpService) -> bool {
-        self.flag_and_port(service).0.is_some()
-            || (service == HttpService::Connect && self.connect_files.is_some())
+        self.flag(service).is_some() || (service.name == "connect" && self.connect_files.is_some())
     }
 
     /// Returns the address of a service's first instance, given the ports that other services have `taken`.
     pub(super) fn address_of(&self, service: HttpService, taken: &[u16]) -> SocketAddr {
-        let (flag, mut port) = self.flag_and_port(service);
+        let mut port = service.port.usual;
         // A second REST proxy has Connect's usual port.
-        while service == HttpService::Connect && taken.contains(&port) {
+        while taken.contains(&port) {
             port += 1;
         }
         // These ports have no login, so a scenario alone never opens them to other machines.
         let ip = if self.all { self.listen.ip() } else { Ipv4Addr::LOCALHOST.into() };
-        flag.unwrap_or(self.usual(ip, port))
+        self.flag(service).unwrap_or(self.usual(ip, port))
     }
 
-    fn flag_and_port(&self, service: HttpService) -> (Option<SocketAddr>, u16) {
-        match service {
-            HttpService::Registry => (self.registry, 8081),
-            HttpService::Rest => (self.rest, 8082),
-            HttpService::Ksql => (self.ksql, 8088),
-            HttpService::Connect => (self.connect, 8083),
+    /// Names the place at which a user can change the service's address.
+    pub(super) fn origin_of(&self, service: HttpService) -> String {
+        let name = service.name;
+        if self.flags().iter().any(|(flag, _)| *flag == name) {
+            format!("--{name}")
+        } else {
+            format!("[{name}] (port 0 in --listen picks free ports)")
         }
+    }
+
+    fn flags(&self) -> [(&str, Option<SocketAddr>); 4] {
+        [("registry", self.registry), ("rest", self.rest), ("ksql", self.ksql), ("connect", self.connect)]
+    }
+
+    /// Returns the address that the service's own flag gives. A service needs no flag: its table opens its port.
+    fn flag(&self, service: HttpService) -> Option<SocketAddr> {
+        self.flags().into_iter().find(|(name, _)| *name == service.name)?.1
     }
 
     /// A caller that leaves the brokers' ports to chance wants no fixed port at all.

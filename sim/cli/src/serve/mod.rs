@@ -11,14 +11,14 @@ use anyhow::{Context, Error, Result, ensure};
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, ReadScenario, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{HttpService, RemovedFaults, Scenario};
+use trial_scenarios::{RemovedFaults, Scenario};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{ServedCluster, ServedRun, Server, ServerStats};
+use trial_server::{ServedCluster, ServedRun, Server, ServerStats, file_relay};
 use trial_sorted::SortedMap;
 
 pub use self::args::ServeArgs;
@@ -103,7 +103,7 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
     let written = Scenario::to_serve_as(args.options.changes.kafka, &path, &text)?;
     ensure!(
-        args.connect_files.is_some() || written.file_relay().is_none(),
+        args.connect_files.is_some() || file_relay(&written).is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
     );
     ensure!(
@@ -120,11 +120,11 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
 
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let mut text = input::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
-    for service in HttpService::ALL {
-        if args.asks_for(service) && written.ports_of(service).is_empty() {
-            let name = service.name();
+    for service in written.known_services.with_ports() {
+        if args.asks_for(service) && written.ports_of(service.name).is_empty() {
+            let name = service.name;
             // Scenarios with a login and without Connect have always worked with --all.
-            if service == HttpService::Connect && written.has_sasl() && !args.names(service) {
+            if service.name == "connect" && written.has_sasl() && !args.names(service) {
                 complain!(
                     "note: --all leaves out Connect; to have it, add [connect] with a `user` to the scenario"
                 );

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use anyhow::{Context, Result};
 use trial_runner::{OutsideHost, Run};
 use trial_scenarios::{HttpService, Scenario};
-use trial_server::{BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls};
+use trial_server::{BrokerListeners, Folder, Lifetime, ListenError, Server, Stop, Tls, file_relay};
 
 use super::ServeArgs;
 use crate::input;
@@ -42,16 +42,16 @@ impl Ports {
             args.metrics.map(|first| server.metrics(first, targets).context("--metrics")).transpose()?;
 
         let mut services: Vec<(_, Vec<_>)> = Vec::new();
-        for service in HttpService::ALL {
+        for service in run.scenario.known_services.with_ports() {
             let taken = Vec::from_iter(services.iter().flat_map(|(_, bound)| bound).map(SocketAddr::port));
             let bound = server.bind_service(
                 OutsideHost::Shared,
                 args.address_of(service, &taken),
-                run.scenario.each_cluster().flat_map(|cluster| cluster.ports_of(service)).collect(),
+                run.scenario.each_cluster().flat_map(|cluster| cluster.ports_of(service.name)).collect(),
             );
-            services.push((service, bound.with_context(|| format!("--{}", service.name()))?));
+            services.push((service, bound.with_context(|| args.origin_of(service))?));
         }
-        if let Some((path, relay)) = args.connect_files.as_deref().zip(run.scenario.file_relay()) {
+        if let Some((path, relay)) = args.connect_files.as_deref().zip(file_relay(&run.scenario)) {
             let folder = Folder::open(path).with_context(|| format!("--connect-files {}", path.display()))?;
             server.share_files(folder, relay);
         }
@@ -69,8 +69,10 @@ impl Ports {
             say!("control=http://{control}");
         }
         for (service, addresses) in self.services.iter().filter(|(_, addresses)| !addresses.is_empty()) {
-            let name = if *service == HttpService::Registry { "schema.registry" } else { service.name() };
-            for (prefix, own) in by_cluster(scenario, addresses, |cluster| cluster.ports_of(*service).len()) {
+            let name = if service.name == "registry" { "schema.registry" } else { service.name };
+            for (prefix, own) in
+                by_cluster(scenario, addresses, |cluster| cluster.ports_of(service.name).len())
+            {
                 say!("{prefix}{name}.url={}", self.server.urls(own));
             }
         }

@@ -16,6 +16,7 @@ use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::{KafkaVersion, Span};
 use trial_prompt::{AfterScript, PromptError, PromptOptions, SqlSession, Terminal};
+use trial_runner::ReadScenario;
 use trial_scenarios::{BARE, Scenario};
 use trial_text::quantity::parse_span;
 

@@ -7,7 +7,8 @@ use anyhow::{Context, Result, bail, ensure};
 use trial_app::{Keeper, Selection, Subject, TestPlan};
 use trial_campaign::campaign::with_random_faults;
 use trial_campaign::command::absolute;
-use trial_scenarios::{AppEntry, HttpService, Scenario};
+use trial_runner::ReadScenario;
+use trial_scenarios::{AppEntry, Scenario};
 
 use super::{Caller, SEPARATOR_ADVICE, TestArgs};
 use crate::input;
@@ -132,13 +133,9 @@ fn check_command(args: &TestArgs, app: &AppEntry) -> Result<()> {
     Ok(())
 }
 
-fn services(args: &TestArgs) -> Vec<HttpService> {
-    let flags = [
-        (args.registry, HttpService::Registry),
-        (args.rest, HttpService::Rest),
-        (args.ksql, HttpService::Ksql),
-        (args.connect, HttpService::Connect),
-    ];
+fn services(args: &TestArgs) -> Vec<&'static str> {
+    let flags =
+        [(args.registry, "registry"), (args.rest, "rest"), (args.ksql, "ksql"), (args.connect, "connect")];
     flags.into_iter().filter_map(|(is_set, service)| is_set.then_some(service)).collect()
 }
 

@@ -1,7 +1,7 @@
 //! Checks the figures of a run end to end: outages with their reasons and faults, record counts and groups.
 
 use trial_reports::{AnomalyKind, Outage, OutageKind, ReasonKind, RunRecord, Verdict, timeline_csv, to_html};
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::harness::{binary, folder, text, trial_in};

@@ -3,6 +3,7 @@
 use std::fs::{File, read_to_string, write};
 use std::path::Path;
 
+use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, properties};
 
 use crate::harness::{Cluster, folder, text, trial_in};

@@ -3,8 +3,8 @@
 use expect_test::expect;
 use trial_query::Queries;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Run, RunOptions};
-use trial_scenarios::{ReadOptions, Scenario, Services, catalog};
+use trial_runner::{ReadScenario, Run, RunOptions, built_in};
+use trial_scenarios::{Scenario, catalog};
 use trial_streams::{Consumed, JoinKind, Produced, StreamsBuilder, serdes};
 
 /// Counts 100 clicks by user.
@@ -195,9 +195,8 @@ fn a_plan_from_the_builder_joins_a_global_table() {
     let rest = "[[query]]\nname = 'names'\ninstances = 2\nstart = '7s'\n\
         [[expect.queries]]\nname = 'names'\noutputs_min = 50\noutputs_max = 50";
     let file = COUNT.replace("-- more", sql) + rest;
-    let services = Services::built_in().with(Queries { plans: vec![builder.build().unwrap()] });
-    let options = ReadOptions { services };
-    green(run(&Scenario::from_toml_with("names.toml", &file, &options).unwrap(), &[]));
+    let services = built_in::services().with(Queries { plans: vec![builder.build().unwrap()] });
+    green(run(&services.read("names.toml", &file).unwrap(), &[]));
 }
 
 #[test]

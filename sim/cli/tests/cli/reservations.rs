@@ -3,6 +3,7 @@
 use std::fs;
 
 use trial_reports::{RunRecord, Verdict};
+use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, catalog, plan};
 use trial_sorted::{SortedMap, SortedSet};
 
@@ -125,7 +126,7 @@ fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
     let mut plain = Vec::new();
 
     for (name, file) in catalog::FILES {
-        let scenario = catalog::load(name).unwrap().unwrap();
+        let scenario = Scenario::from_catalog(name).unwrap().unwrap();
         for (kind, hosts) in working_hosts(&scenario) {
             // Without the scenario's own faults and expectations, only this fault can spoil the pass.
             let mut table: toml::Table = file.parse().unwrap();

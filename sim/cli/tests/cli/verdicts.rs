@@ -2,7 +2,7 @@
 
 use trial_node::{KafkaFault, Span};
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::{Scenario, catalog};
 
 use crate::harness::{folder, text, trial_in};
@@ -254,8 +254,9 @@ fn a_transaction_that_stays_prepared_names_its_refused_marker() {
 #[test]
 fn the_catalog_expects_every_known_fault() {
     for fault in KafkaFault::ALL {
-        let scenario =
-            catalog::load(&format!("kafka-{}", fault.name())).unwrap_or_else(|| panic!("{fault:?}")).unwrap();
+        let scenario = Scenario::from_catalog(&format!("kafka-{}", fault.name()))
+            .unwrap_or_else(|| panic!("{fault:?}"))
+            .unwrap();
         assert!(scenario.expect.shows.contains(fault), "{fault:?}");
     }
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use trial_faults::{AIMED_APIS, Point, error_name, possible_errors};
 use trial_node::{ConnId, Input, Request, Span, Time};
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{OutsideHost, ProcessAction, Run, RunOptions};
+use trial_runner::{OutsideHost, ProcessAction, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 use trial_wire::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use trial_wire::messages::{MetadataRequest, ProduceRequest};

@@ -4,7 +4,7 @@ use trial_faults::{FaultEntry, FaultPlan};
 use trial_node::{Rng, Span};
 use trial_reports::RunRecord;
 use trial_runner::spec::ScenarioSource;
-use trial_runner::{Beginnings, Capture, Detail, Forks, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Beginnings, Capture, Detail, Forks, Preloaded, PreparedRun, ReadScenario, RunSpec};
 use trial_scenarios::write::render;
 use trial_scenarios::{Scenario, catalog};
 

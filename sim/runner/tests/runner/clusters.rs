@@ -2,7 +2,7 @@
 
 use trial_reports::layout::ToHtml;
 use trial_reports::{LaneState, RunRecord, Verdict};
-use trial_runner::{Detail, Run, RunOptions};
+use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 use trial_sorted::SortedSet;
 

@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use trial_monitoring::prometheus::{Monitoring, Unanswered};
 use trial_node::{ConnId, Endpoint, Input, Span};
-use trial_runner::{OutsideHost, Run, RunOptions};
-use trial_scenarios::{HttpService, Scenario};
+use trial_runner::{OutsideHost, ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 use trial_wire::http::HttpRequest;
 
 const FILE: &str = r#"
@@ -31,7 +31,7 @@ struct Client {
 impl Client {
     fn new() -> Client {
         let scenario = Scenario::to_serve("s.toml", FILE).unwrap();
-        let workers = scenario.ports_of(HttpService::Connect);
+        let workers = scenario.ports_of("connect");
         let monitoring = Some(Monitoring { interval: Some(Span::from_secs(1)), ..Monitoring::default() });
         let options = RunOptions { outside: Some(1_700_000_000_000), monitoring, ..RunOptions::default() };
         let mut run = Run::new(scenario, options).unwrap();

@@ -5,8 +5,8 @@ use std::path::Path;
 use trial_explain::{Decided, Fact};
 use trial_metadata::config::{ConfigLink, TOPIC_CONFIGS, broker_configs};
 use trial_node::DecisionEffect::{self, Allowed, GaveUp, Refused, Removed, Waited};
-use trial_runner::{Detail, Run, RunOptions};
-use trial_scenarios::{Scenario, catalog};
+use trial_runner::{Detail, ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 use trial_sorted::SortedSet;
 
 const SMALL: &str = r#"
@@ -324,7 +324,7 @@ fn notes_of(scenario: Scenario) -> Vec<Decided> {
 fn settings_note_their_decisions_with_another_value_that_can_be_set() {
     let mut wrong = Vec::new();
     for (base, settings, expected) in CASES {
-        let scenario = catalog::load(base)
+        let scenario = Scenario::from_catalog(base)
             .unwrap_or_else(|| Scenario::from_toml("small.toml", &format!("{SMALL}{base}")));
         let scenario = changed(&scenario.unwrap(), settings).unwrap();
         let notes = notes_of(scenario.clone());

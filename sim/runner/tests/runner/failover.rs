@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use trial_reports::{RunRecord, Verdict, run_summary};
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 const REGION_LOST: &str = include_str!("../../../../scenarios/catalog/region-lost.toml");

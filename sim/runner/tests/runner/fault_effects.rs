@@ -3,7 +3,7 @@
 use trial_faults::FaultKind;
 use trial_node::{Span, Time};
 use trial_reports::RunRecord;
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 use trial_world::Engine;
 

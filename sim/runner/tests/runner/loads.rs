@@ -2,6 +2,7 @@
 
 use trial_node::ClientEvent;
 use trial_reports::Verdict;
+use trial_runner::ReadScenario;
 use trial_runner::spec::EngineKind;
 use trial_scenarios::Scenario;
 

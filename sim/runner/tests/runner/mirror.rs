@@ -2,7 +2,7 @@
 
 use trial_mirror::{MirrorRecord, MirrorRecords};
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 const SMALL: &str = r#"nodes = 1, config = { "offsets.topic.num.partitions" = 1, "offsets.topic.replication.factor" = 1, "transaction.state.log.num.partitions" = 1, "transaction.state.log.replication.factor" = 1, "transaction.state.log.min.isr" = 1, "group.initial.rebalance.delay.ms" = 0, "log.retention.check.interval.ms" = 500 }"#;

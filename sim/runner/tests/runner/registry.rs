@@ -2,7 +2,7 @@
 
 use trial_node::{Input, Span};
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_runner::{OutsideHost, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 use trial_wire::http::{HttpRequest, Method};
 

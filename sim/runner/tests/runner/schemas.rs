@@ -2,8 +2,8 @@
 
 use trial_explain::{ProofScope, Repeater, Repetition};
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Detail, Run, RunOptions};
-use trial_scenarios::{Scenario, Setting, catalog};
+use trial_runner::{Detail, ReadScenario, Run, RunOptions};
+use trial_scenarios::{Scenario, Setting};
 
 const CLUSTER: &str = r#"
 duration = "12s"
@@ -277,7 +277,7 @@ fn each_story_has_its_cause_and_cure() {
         ("registry-leader-cut-off", "registry.eligible=2", "registry.eligible=1"),
     ];
     for (name, cause, cure) in stories {
-        let story = catalog::load(name).unwrap().unwrap();
+        let story = Scenario::from_catalog(name).unwrap().unwrap();
         let options = RunOptions { seed: 1, detail: Detail::Full, ..RunOptions::default() };
         let mut finished = Run::new(story.clone(), options).unwrap().finish(&mut |_| {}).unwrap();
         let record = &mut finished.record;

@@ -2,8 +2,8 @@
 
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
-use trial_runner::{PreparedRun, Run, RunOptions, Wire};
-use trial_scenarios::{ReadOptions, Scenario, ScenarioError, Services};
+use trial_runner::{PreparedRun, ReadScenario, Run, RunOptions, Wire, built_in};
+use trial_scenarios::{Scenario, ScenarioError};
 
 use crate::counter::{CounterRecord, Counters};
 
@@ -19,8 +19,8 @@ name = "tickets"
 "#;
 
 fn read(rest: &str) -> Result<Scenario, ScenarioError> {
-    let options = ReadOptions { services: Services::built_in().with(Counters) };
-    Scenario::from_toml_with("tickets.toml", &format!("{FILE}{rest}"), &options)
+    let services = built_in::services().with(Counters);
+    services.read("tickets.toml", &format!("{FILE}{rest}"))
 }
 
 fn run_on(engine: EngineKind, wire: Wire, rest: &str) -> RunRecord {
@@ -81,8 +81,8 @@ fn a_kill_violates_the_services_own_property_unless_it_keeps_its_state() {
 #[test]
 fn a_service_that_never_recovers_violates_liveness() {
     let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1s'\nkill = 'tickets'");
-    let options = ReadOptions { services: Services::built_in().with(Counters) };
-    let scenario = Scenario::from_toml_with("tickets.toml", &file, &options).unwrap();
+    let services = built_in::services().with(Counters);
+    let scenario = services.read("tickets.toml", &file).unwrap();
 
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert_eq!(record.violations[0].property, "liveness");

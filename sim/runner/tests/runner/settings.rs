@@ -1,7 +1,7 @@
 //! A setting that decides what is delivered is obeyed, or else it is a reservation.
 
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 /// The second job is processed from about 16 s to 24 s, and the timer commits at about 20 s.

@@ -4,7 +4,7 @@ use trial_monitoring::prometheus::Monitoring;
 use trial_node::{Span, Time};
 use trial_reports::{OutageKind, RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::small::finish;

@@ -2,7 +2,7 @@
 
 use trial_explain::{Debugger, Fact, Recording, WhyQuestion, answer};
 use trial_reports::{Mishandling, Outage, ReasonKind, RunRecord};
-use trial_runner::{Detail, Run, RunOptions};
+use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 use crate::share::FILE;

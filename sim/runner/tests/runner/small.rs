@@ -2,7 +2,7 @@
 
 use trial_reports::RunRecord;
 use trial_runner::spec::EngineKind;
-use trial_runner::{Finished, PreparedRun, RunOptions};
+use trial_runner::{Finished, PreparedRun, ReadScenario, RunOptions};
 use trial_scenarios::{ChangeError, Scenario};
 
 /// Sends 100 records.

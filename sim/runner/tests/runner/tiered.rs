@@ -1,8 +1,9 @@
 //! Tiered storage in whole runs. The final audit reads every record back, so a pass covers the remote ones.
 
 use trial_reports::{RunRecord, Verdict};
+use trial_runner::ReadScenario;
 use trial_runner::spec::EngineKind;
-use trial_scenarios::{Scenario, catalog};
+use trial_scenarios::Scenario;
 
 use crate::small::finish;
 
@@ -131,7 +132,7 @@ fn configs_that_kafka_refuses_are_refused_with_the_file() {
 
 #[test]
 fn the_stories_turn_on_one_setting_each() {
-    let story = |name, setting| run_changed(catalog::load(name).unwrap().unwrap(), &[setting]);
+    let story = |name, setting| run_changed(Scenario::from_catalog(name).unwrap().unwrap(), &[setting]);
     assert_eq!(story("tiered-store-outage", "remote.log.manager.task.interval.ms=3000").violations, []);
 
     let untiered = story("tiered-broker-replaced", "remote.storage.enable=false");

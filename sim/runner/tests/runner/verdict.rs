@@ -3,8 +3,8 @@
 use trial_node::Property;
 use trial_reports::{ReservationKind, RunRecord, Verdict};
 use trial_runner::spec::EngineKind;
-use trial_runner::{Run, RunOptions};
-use trial_scenarios::{Scenario, Services};
+use trial_runner::{ReadScenario, Run, RunOptions, built_in};
+use trial_scenarios::Scenario;
 use trial_service::{CauseScope, Findings, RunView, ServiceViolation, Watcher};
 
 use crate::small::finish;
@@ -106,7 +106,7 @@ fn raising(scenario: &Scenario, table: &str, property: Property) -> RunRecord {
 
 #[test]
 fn each_property_turns_a_run_red_in_every_service_that_raises_it() {
-    for service in Services::built_in().manifests().filter(|it| !it.properties.is_empty()) {
+    for service in built_in::services().manifests().filter(|it| !it.properties.is_empty()) {
         let scenario = match service.table {
             "query" => read(ONE, QUERY),
             "table" => read(ONE, "[[table]]\nname = 'rows'\nkey = 'id'\nrows = 1"),

@@ -4,8 +4,8 @@ use trial_connect::{Connect, ConnectRecord, ConnectorRecord};
 use trial_explain::{Debugger, Detail};
 use trial_node::Span;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{Run, RunOptions};
-use trial_scenarios::{ReadOptions, Scenario, ScenarioError, Services};
+use trial_runner::{Run, RunOptions, built_in};
+use trial_scenarios::{Scenario, ScenarioError};
 use trial_sorted::Sort;
 
 /// Two tasks write 80 records between 6 s and 26 s. The sink starts late, and so counts what is in the topic.
@@ -39,8 +39,8 @@ config = { "connector.class" = "Discard", topics = "numbers", "consumer.override
 const EXACTLY_ONCE: &str = "exactly.once.source.support=enabled";
 
 fn read_at(path: &str, text: &str) -> Result<Scenario, ScenarioError> {
-    let services = Services::built_in().with(Connect::new(|_| crate::numbers::plugins()));
-    Scenario::from_toml_with(path, text, &ReadOptions { services })
+    let services = built_in::services().with(Connect::new(|_| crate::numbers::plugins()));
+    services.read(path, text)
 }
 
 fn run_with(rest: &str, settings: &[&str]) -> RunRecord {

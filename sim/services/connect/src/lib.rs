@@ -10,6 +10,7 @@ mod generator;
 mod group;
 mod herder;
 mod metrics;
+pub mod secret;
 mod service;
 pub mod store;
 pub mod task;
@@ -25,8 +26,7 @@ pub use herder::{
 };
 pub use metrics::exporter;
 pub use service::{
-    Connect, ConnectDeployment, ConnectorEntries, ConnectorFile, Connectors, wrong_connector,
-    wrong_worker_properties,
+    Connect, ConnectDeployment, ConnectorEntries, Connectors, wrong_connector, wrong_worker_properties,
 };
 pub use watch::{ConnectRecord, ConnectorRecord, FAILED_TASK, LastingFailure, WorkersWatch};
 pub use worker::Worker;

@@ -20,6 +20,7 @@ pub mod properties;
 mod pull;
 mod report;
 mod schema_link;
+pub mod secret;
 mod service;
 mod settings;
 mod state_directory;

@@ -34,7 +34,8 @@ pub trait Deployment: Any + fmt::Debug + Send + Sync {
     /// Returns the process of each host of the inventory.
     fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process>;
 
-    /// Lists the HTTP ports that `trial serve` and `trial test` may open to real clients.
+    /// Lists the HTTP ports that `trial serve` and `trial test` open to real clients, as
+    /// [`Manifest::port`](crate::Manifest::port) describes.
     fn open_ports(&self) -> Vec<Endpoint> {
         Vec::new()
     }
@@ -100,6 +101,10 @@ pub struct Inventory {
     pub workloads: Vec<PlacedWorkload>,
     /// True if its results are compared between seeds. The nemesis then spares the producers of structured records.
     pub needs_same_input: bool,
+    /// True if it writes to topics of its own, so that a run needs no `[[topic]]`.
+    pub makes_load: bool,
+    /// The names by which a URL in a setting can point at it. They stay when the rest of that URL is hidden.
+    pub names_in_urls: Vec<String>,
     /// The client properties that were accepted but have no effect.
     pub ignored_configs: SortedSet<String>,
     /// The reservations that every run has, such as a setting that cannot be obeyed.

@@ -1,6 +1,6 @@
 //! The interface between a scenario's run and a service that runs beside its cluster.
 //!
-//! A service is one crate and one line in the list of `trial_scenarios::Services`. It has three stages:
+//! A service is one crate and one line in `trial_runner::built_in::services`. It has three stages:
 //!
 //! 1. [`Service`] names its table in the scenario file, and turns the entries into a [`Deployment`].
 //! 2. The [`Deployment`] checks them, declares its hosts and topics, and gives each host a [`Process`].
@@ -9,23 +9,27 @@
 //! A service knows neither the runner nor an engine. It sees a scenario through [`ScenarioView`] and a run through
 //! [`RunView`]. `docs/dev/services.md` walks through a small one.
 
+mod config_file;
 mod deployment;
 mod exporter;
+mod manifest;
 mod member;
 mod process;
 mod scenario;
+pub mod secret;
 pub mod stream;
 mod suspect;
 mod watcher;
 
 use serde::de::DeserializeOwned;
 pub use toml::Spanned;
-use trial_node::{Property, PropertyInfo};
 pub use trial_records::{Reservation, ReservationKind};
 pub use trial_workloads::{NamedFile, UserSchema};
 
+pub use config_file::ConfigFile;
 pub use deployment::{Deployment, Inventory, PlacedWorkload, ScenarioTopic, ServiceHost};
 pub use exporter::{JmxExporter, ReadBeans, Reading, ReadingValue};
+pub use manifest::{ConfigNames, HttpPort, Manifest, ServiceKind};
 pub use member::{GroupMember, MemberConfig, MemberProtocol};
 pub use process::{Process, ServiceConfig, ServiceNode};
 pub use scenario::{Problem, ScenarioView};
@@ -56,48 +60,4 @@ pub trait Service: Send + Sync + 'static {
         expected: Vec<Self::Expected>,
         scenario: &dyn ScenarioView,
     ) -> Result<Box<dyn Deployment>, Problem>;
-}
-
-/// The fixed facts about a [`Service`]. Start from [`Manifest::new`].
-#[derive(Clone, Copy, Debug)]
-pub struct Manifest {
-    /// The name of its table, as in `[[name]]`.
-    pub table: &'static str,
-    /// The key of its list under `[expect]`, and of its results in `record.json`.
-    pub plural: &'static str,
-    /// The properties that its watcher checks.
-    pub properties: &'static [PropertyInfo],
-    /// The properties of other services that it checks too.
-    pub shared_properties: &'static [Property],
-    /// Set if its entries have a `config` table of Kafka properties, which `--set` then reaches.
-    pub configs: Option<ConfigNames>,
-    /// True if every cluster of a file gets all of its entries and expectations, and picks its own. Otherwise each
-    /// goes to the cluster that its key `cluster` names, which the service never sees, or else to the first.
-    pub in_every_cluster: bool,
-    /// The end of the message that refuses it under `--bootstrap`, after the table's name.
-    pub on_a_real_cluster: &'static str,
-}
-
-impl Manifest {
-    /// Describes a service without properties, configs or a port.
-    pub const fn new(table: &'static str, plural: &'static str) -> Manifest {
-        Manifest {
-            table,
-            plural,
-            properties: &[],
-            shared_properties: &[],
-            configs: None,
-            in_every_cluster: false,
-            on_a_real_cluster: "only runs beside a simulated cluster; remove it",
-        }
-    }
-}
-
-/// The names in a service's `config` table, which also takes those of producers and consumers.
-#[derive(Clone, Copy, Debug)]
-pub struct ConfigNames {
-    /// Returns true for a config that the service has but clients do not.
-    pub is_own: fn(&str) -> bool,
-    /// Turns any accepted spelling into the documented one.
-    pub standard: fn(&str) -> String,
 }

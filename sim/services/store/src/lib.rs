@@ -14,7 +14,7 @@ use trial_broker::OBJECT_STORE_PORT;
 use trial_node::{Property, Span};
 use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioTopic, ScenarioView, Service,
-    ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
+    ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 use trial_sorted::SortedMap;
 
@@ -34,12 +34,10 @@ const TASK_INTERVAL_MAX_MS: u64 = 600_000;
 #[derive(Clone, Copy, Debug)]
 pub struct ObjectStore;
 
-impl ObjectStore {
-    /// Returns true if the cluster needs a store, whether or not its scenario has a table for one.
-    pub fn is_needed(scenario: &dyn ScenarioView) -> bool {
-        scenario.broker_config(SYSTEM_ENABLE).is_some_and(|on| is_true(&on))
-            || scenario.topics().iter().any(is_tiered)
-    }
+/// Returns true if the cluster needs a store, whether or not its scenario has a table for one.
+fn is_needed(scenario: &dyn ScenarioView) -> bool {
+    scenario.broker_config(SYSTEM_ENABLE).is_some_and(|on| is_true(&on))
+        || scenario.topics().iter().any(is_tiered)
 }
 
 fn is_true(text: &str) -> bool {
@@ -57,6 +55,7 @@ impl Service for ObjectStore {
     const MANIFEST: Manifest = Manifest {
         properties: ledger::PROPERTIES,
         on_a_real_cluster: "and its tiered topics only run on a simulated cluster; remove them",
+        kind: ServiceKind::Implied { is_needed },
         ..Manifest::new("object_store", "object_store")
     };
 

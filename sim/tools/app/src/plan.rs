@@ -7,7 +7,7 @@ use bytes::Bytes;
 use trial_delivery::{Comparison, IdSource, Promise};
 use trial_process::Keeper;
 use trial_runner::spec::Build;
-use trial_scenarios::{HttpService, Scenario};
+use trial_scenarios::Scenario;
 use trial_workloads::UserSchema;
 
 /// Everything that `trial test` was asked.
@@ -37,8 +37,8 @@ pub struct TestPlan {
     pub resend: bool,
     /// The user's scenario, with its secrets and with the chosen variant. Without one, there are three brokers.
     pub scenario: Option<Scenario>,
-    /// The services to add, unless the scenario has them.
-    pub services: Vec<HttpService>,
+    /// The tables of the services to add, unless the scenario has them.
+    pub services: Vec<&'static str>,
     /// The number of partitions of the topics that the scenario lacks.
     pub partitions: u32,
     /// The tries to make.

@@ -2,6 +2,7 @@
 
 use toml::{Table, Value};
 use trial_campaign::campaign::with_random_faults;
+use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, Variant, catalog};
 
 fn in_a_campaign(story: &str) -> (Table, String) {

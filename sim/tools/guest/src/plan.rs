@@ -8,9 +8,8 @@ use trial_registry::{Level, RealRegistry};
 use trial_remote::{ClusterInfo, TopicInfo, TopicSpec};
 use trial_reports::ReservationKind::{FaultSkipped, NotJudged, SettingIgnored};
 use trial_reports::{Reservation, ReservationKind};
-use trial_scenarios::{
-    CheckerSelection, Expect, Network, Scenario, Topic, all_properties, plan, property_named,
-};
+use trial_runner::built_in;
+use trial_scenarios::{CheckerSelection, Expect, Network, Scenario, Topic, plan};
 use trial_sorted::SortedMap;
 use trial_text::nearest;
 use trial_text::quantity::format_span;
@@ -352,13 +351,16 @@ fn skip_reason(entry: &FaultEntry, clients: &[String]) -> Option<&'static str> {
 /// Drops checkers and expectations that need broker internals. Returns the dropped checkers.
 fn judge_by_clients(scenario: &mut Scenario, skipped: &mut Skipped) -> Result<Vec<String>, String> {
     let wanted = match &scenario.expect.checkers {
-        CheckerSelection::All => all_properties().map(|property| property.name().to_owned()).collect(),
+        CheckerSelection::All => {
+            built_in::services().properties().into_iter().map(|property| property.name().to_owned()).collect()
+        }
         CheckerSelection::Named(names) => names.clone(),
     };
     let has_registry = !scenario.services.is_empty();
     let is_judged = |name: &String| {
         let is_of_readers = |property| has_registry && property == RealRegistry::PROPERTY;
-        property_named(name)
+        built_in::services()
+            .property_named(name)
             .is_some_and(|property| trial_checkers::is_client_side(property) || is_of_readers(property))
     };
     let (judged, not_judged): (Vec<String>, Vec<String>) = wanted.into_iter().partition(is_judged);
@@ -460,7 +462,7 @@ fn new_topic(
 mod tests {
     use trial_node::Endpoint;
     use trial_remote::{BrokerInfo, Software};
-    use trial_scenarios::catalog;
+    use trial_runner::ReadScenario;
 
     use super::*;
 
@@ -475,7 +477,7 @@ mod tests {
     }
 
     fn plan(scenario: &str, cluster: &ClusterInfo) -> Result<GuestPlan, String> {
-        let scenario = catalog::load(scenario).expect("it is in the catalog").expect("valid input");
+        let scenario = Scenario::from_catalog(scenario).expect("it is in the catalog").expect("valid input");
         GuestPlan::new(
             scenario,
             &Namespace { prefix: "trial-1-".to_owned(), existing: Default::default() },

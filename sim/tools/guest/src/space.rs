@@ -60,6 +60,8 @@ pub(crate) fn lacking(planned: u64, brokers: u32, fullest: BrokerSpace) -> Optio
 
 #[cfg(test)]
 mod tests {
+    use trial_runner::ReadScenario;
+
     use super::*;
 
     const SCENARIO: &str = r#"

@@ -29,6 +29,7 @@ mod live;
 mod mirrors;
 mod options;
 mod properties;
+mod sections;
 mod shell;
 mod terraform;
 mod tools;
@@ -37,6 +38,7 @@ mod write;
 
 use std::path::PathBuf;
 
+use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::LeftOut;
 

@@ -5,9 +5,11 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::{Component, Path, PathBuf};
 
 use rustix::fs::{CWD, Mode, OFlags, openat};
-use trial_connect::{FileOrder, READ_MAX};
+use trial_connect::{ConnectFiles, FileOrder, READ_MAX};
 use trial_node::{ConnId, Endpoint, Input};
 use trial_runner::OutsideHost;
+use trial_scenarios::Scenario;
+use trial_service::Service;
 use trial_wire::http::HttpRequest;
 
 use crate::cluster::ServedCluster;
@@ -140,14 +142,18 @@ impl FileServer {
     }
 }
 
+/// Returns the relay at which file connectors leave their orders, if `--connect-files` has added it.
+pub fn file_relay(scenario: &Scenario) -> Option<Endpoint> {
+    scenario.ports_of(ConnectFiles::MANIFEST.table).pop()
+}
+
 #[cfg(test)]
 mod tests {
     use std::fs;
     use std::os::unix::fs::symlink;
 
     use trial_node::Span;
-    use trial_runner::{Run, RunOptions};
-    use trial_scenarios::Scenario;
+    use trial_runner::{ReadScenario, Run, RunOptions};
 
     use super::*;
     use crate::ServedRun;
@@ -196,7 +202,7 @@ mod tests {
     fn whole_lines_pass_once_from_file_to_file_across_restarts() {
         let top = tempfile::tempdir().unwrap();
         let scenario = Scenario::to_serve("s.toml", PIPELINE).unwrap();
-        let mut files = FileServer::new(Folder::open(top.path()).unwrap(), scenario.file_relay().unwrap());
+        let mut files = FileServer::new(Folder::open(top.path()).unwrap(), file_relay(&scenario).unwrap());
         let run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
         let mut cluster = ServedRun::of(run);
 

@@ -40,7 +40,7 @@ pub use advertised::AdvertisedAddress;
 pub use clock::TimeScale;
 pub use cluster::ServedCluster;
 pub use command::{ControlCommand, FaultId};
-pub use files::Folder;
+pub use files::{Folder, file_relay};
 pub use lifetime::Lifetime;
 pub use limits::Limits;
 pub use listener::ListenerState;

@@ -10,6 +10,7 @@ use trial_node::Span;
 use trial_prompt::{
     AfterScript, OutputFormat, PromptError, PromptOptions, SqlSession, Terminal, is_complete,
 };
+use trial_runner::ReadScenario;
 use trial_scenarios::{BARE, Scenario};
 
 const NOTES: &str = "CREATE STREAM notes (who STRING KEY, text STRING) WITH (KAFKA_TOPIC='notes', VALUE_FORMAT='JSON', PARTITIONS=3);";

@@ -6,6 +6,7 @@ use std::rc::Rc;
 
 use trial_node::Span;
 use trial_prompt::{OutputFormat, PromptError, PromptOptions, ReadOffsets, SqlSession, Terminal};
+use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_shell::Simulated;
 use trial_sorted::SortedMap;

@@ -120,6 +120,8 @@ fn with_properties_of(own: &Table, drawn: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use trial_runner::ReadScenario;
+
     use super::*;
 
     #[test]

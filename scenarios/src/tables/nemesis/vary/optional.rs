@@ -182,7 +182,7 @@ mod tests {
 
     #[test]
     fn optional_aspects_vary_only_on_request() {
-        let load = |name| crate::catalog::load(name).unwrap().unwrap();
+        let load = |name| crate::catalog::load(name, &Default::default()).unwrap().unwrap();
         let all = drawn(&load("random-faults"));
         let usual = drawn(&load("exactly-once-pipeline").under_nemesis());
         // An aspect whose result is invalid is dropped without a word, so each of its parts is listed.

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use serde_json::Value;
+use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, catalog};
 use trial_sorted::{SortedMap, SortedSet};
 

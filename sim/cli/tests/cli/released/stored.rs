@@ -4,6 +4,7 @@ use std::fs::read_to_string;
 use std::path::Path;
 
 use serde_json::Value;
+use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 
 use super::{Release, V0_2, V0_3, answer, fields, printed};

@@ -73,7 +73,12 @@ impl MadeUp<'_> {
         });
 
         let scope = ProofScope { reruns_max, chains: 1, seeks_cures: true, has_other_seeds: true };
-        prove(&mut record, &Scenario::from_toml("s.toml", SCENARIO).unwrap(), scope, self);
+        prove(
+            &mut record,
+            &trial_scenarios::Services::default().read("s.toml", SCENARIO).unwrap(),
+            scope,
+            self,
+        );
         record.why.unwrap()
     }
 }

@@ -163,9 +163,14 @@ mod tests {
     use crate::prometheus::{Metric, Monitoring, targets::targets};
 
     fn scraped(values: &[Option<f64>]) -> Samples {
-        let scenario =
-            trial_scenarios::Scenario::to_serve("one.toml", "duration = '9s'\ncluster.nodes = 1\ntopic = []")
-                .unwrap();
+        let scenario = trial_scenarios::Services::default()
+            .read_for(
+                trial_scenarios::Purpose::Serve,
+                None,
+                "one.toml",
+                "duration = '9s'\ncluster.nodes = 1\ntopic = []",
+            )
+            .unwrap();
         let targets = targets(&Monitoring::default(), &scenario.cluster, &[], &[]);
         let mut samples = Samples::new(targets, Time::ZERO, Span::from_secs(10), 500, &|_| true);
         for value in values {

@@ -7,8 +7,8 @@ mod statements;
 use serde_json::{Value as Json, json};
 use trial_node::{ConnId, Input, Span, Time};
 use trial_reports::RunRecord;
-use trial_runner::{OutsideHost, Run, RunOptions};
-use trial_scenarios::{HttpService, Scenario};
+use trial_runner::{OutsideHost, ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method};
 
@@ -46,7 +46,7 @@ impl Port {
 
     /// Sends a request on a new connection.
     fn send(&mut self, request: HttpRequest) -> ConnId {
-        let to = self.run.scenario.ports_of(HttpService::Ksql).remove(0);
+        let to = self.run.scenario.ports_of("ksql").remove(0);
         let conn = self.run.connect(OutsideHost::Shared, &to).unwrap();
         self.run.http_request(conn, request).unwrap();
         conn

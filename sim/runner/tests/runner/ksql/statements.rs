@@ -1,6 +1,7 @@
 //! `/ksql` and `/inserts-stream`.
 
 use trial_reports::Verdict;
+use trial_runner::ReadScenario;
 
 use super::*;
 
@@ -139,5 +140,5 @@ fn its_table_is_checked_and_survives_an_edit() {
 
     let file = Scenario::to_serve("s.toml", FILE).unwrap().file();
     let edited = trial_scenarios::write::render(&file, &Default::default());
-    assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().ports_of(HttpService::Ksql).len(), 1);
+    assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().ports_of("ksql").len(), 1);
 }

@@ -7,8 +7,8 @@ mod story;
 
 use serde_json::{Value, json};
 use trial_node::{ConnId, Input, Span};
-use trial_runner::{OutsideHost, Run, RunOptions};
-use trial_scenarios::{HttpService, Scenario};
+use trial_runner::{OutsideHost, ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 use trial_wire::http::{HttpRequest, HttpResponse, header};
 
 const FILE: &str = r#"
@@ -39,7 +39,7 @@ impl Client {
     /// `rest` goes on from `[cluster.config]`, and has `[rest]`.
     fn new(rest: &str) -> Client {
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
-        let to = scenario.ports_of(HttpService::Rest).remove(0);
+        let to = scenario.ports_of("rest").remove(0);
         let mut run =
             Run::new(scenario, RunOptions { outside: Some(START_MS), ..RunOptions::default() }).unwrap();
         run.run_until(run.warm()).unwrap();

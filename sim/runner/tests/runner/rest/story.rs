@@ -1,8 +1,8 @@
 //! The scenario's own clients under faults, and the table.
 
 use trial_reports::RunRecord;
-use trial_runner::{Run, RunOptions};
-use trial_scenarios::{HttpService, Scenario};
+use trial_runner::{ReadScenario, Run, RunOptions};
+use trial_scenarios::Scenario;
 
 const STORY: &str = include_str!("../../../../../scenarios/catalog/rest-lost-response.toml");
 const PARTITION: &str = r#"partition = { between = ["rest-0", "rest-client-0"] }"#;
@@ -46,7 +46,7 @@ fn careful_clients_survive_crashes() {
 fn an_empty_table_is_a_proxy_and_survives_an_edit() {
     let scenario = Scenario::to_serve("s.toml", &format!("{}[rest]", trial_scenarios::BARE)).unwrap();
     let edited = trial_scenarios::write::render(&scenario.file(), &Default::default());
-    assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().ports_of(HttpService::Rest).len(), 1);
+    assert_eq!(Scenario::to_serve("s.toml", &edited).unwrap().ports_of("rest").len(), 1);
 }
 
 #[test]

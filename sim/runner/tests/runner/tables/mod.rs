@@ -8,7 +8,7 @@ mod stories;
 
 use serde_json::Value;
 use trial_reports::RunRecord;
-use trial_runner::{Run, RunOptions};
+use trial_runner::{ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 
 /// One broker and one worker. The load lasts 10 s, in which `orders` gets 100 new rows.

@@ -1,6 +1,6 @@
 //! The catalog's stories, with their cures.
 
-use trial_runner::RunOptions;
+use trial_runner::{ReadScenario, RunOptions};
 use trial_scenarios::Scenario;
 
 use super::Outcome;

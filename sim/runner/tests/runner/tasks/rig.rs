@@ -11,8 +11,8 @@ use trial_connector::{
 };
 use trial_formats::Datum;
 use trial_node::{Input, Io, Node, Now, OpenError, Pending, Span, Time};
-use trial_runner::{Run, RunOptions};
-use trial_scenarios::{ReadOptions, Scenario, Services};
+use trial_runner::{Run, RunOptions, built_in};
+use trial_scenarios::Scenario;
 use trial_service::{
     Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
     ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
@@ -69,8 +69,8 @@ pub fn run(worker: &str, file: &str, script: &[(u64, Action)]) -> Rig {
     let (report, reports) = mpsc::channel();
     let service = RigService { rig: Rig { settings: settings(worker), script, ..Rig::default() }, report };
 
-    let options = ReadOptions { services: Services::built_in().with(service) };
-    let scenario = Scenario::from_toml_with("rig.toml", &format!("{FILE}{file}"), &options).unwrap();
+    let services = built_in::services().with(service);
+    let scenario = services.read("rig.toml", &format!("{FILE}{file}")).unwrap();
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert!(record.violations.is_empty(), "{:?}", record.violations);
     reports.try_iter().last().unwrap()

@@ -3,7 +3,8 @@
 use trial_node::config::properties;
 use trial_node::{Span, Time};
 use trial_service::{
-    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, Spanned,
+    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceKind,
+    Spanned,
 };
 use trial_text::nearest;
 
@@ -35,6 +36,8 @@ impl Service for ConnectorEntries {
             is_own: |name| name.starts_with("errors.") || name == "tasks.max",
             standard: |name| name.trim().to_owned(),
         }),
+        kind: ServiceKind::Jobs { workers: super::Connect::MANIFEST.table },
+        reader: Some(crate::secret::connector),
         ..Manifest::new("connector", "connectors")
     };
 
@@ -119,7 +122,7 @@ impl Connectors {
 
 impl Deployment for Connectors {
     fn inventory(&self) -> Inventory {
-        Inventory::default()
+        Inventory { makes_load: !self.declared.is_empty(), ..Inventory::default() }
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {

@@ -2,7 +2,6 @@
 
 mod check;
 mod connectors;
-mod file;
 mod reservations;
 mod suspects;
 mod table;
@@ -15,13 +14,12 @@ use trial_connector::{ConnectorType, Plugins, Properties, Settings, TaskId};
 use trial_node::Endpoint;
 use trial_node::config::properties;
 use trial_service::{
-    ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView, Service,
-    ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, HttpPort, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView,
+    Service, ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
 pub use self::check::{wrong_connector, wrong_worker_properties};
 pub use self::connectors::{ConnectorEntries, Connectors};
-pub use self::file::ConnectorFile;
 use self::reservations::add_unobeyed;
 use self::table::{ConnectTable, ExpectedConnect};
 use self::watcher::ConnectWatcher;
@@ -62,6 +60,14 @@ impl Service for Connect {
         configs: Some(ConfigNames {
             is_own: |name| OWN_PROPERTIES.iter().any(|start| name.starts_with(start)),
             standard: property_name,
+        }),
+        reader: Some(crate::secret::worker),
+        port: Some(HttpPort {
+            usual: 8083,
+            variable: "KAFKA_CONNECT_URL",
+            count_key: Some("workers"),
+            parameters: "connectorsOnly expand forward includeTasks onlyFailed",
+            fields: "initial_state name offsets",
         }),
         ..Manifest::new("connect", "connect")
     };

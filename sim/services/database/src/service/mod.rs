@@ -46,11 +46,12 @@ impl Service for Tables {
         check::shapes(&entries)?;
 
         let starts = entries.iter().map(|entry| entry.span().start).collect();
+        let named_databases = entries.iter().filter_map(|entry| entry.get_ref().database.clone()).collect();
         let tables = entries.into_iter().map(Spanned::into_inner).collect();
         let catalog = Catalog::new(tables, |database| scenario.own_name(database));
         let pipeline = Pipeline::new(scenario, &catalog);
         let partitions = scenario.topics().into_iter().map(|topic| (topic.name, topic.partitions)).collect();
-        Ok(Box::new(TableDeployment { catalog, pipeline, expected, starts, partitions }))
+        Ok(Box::new(TableDeployment { catalog, pipeline, expected, starts, named_databases, partitions }))
     }
 }
 
@@ -61,6 +62,8 @@ pub(crate) struct TableDeployment {
     pub expected: Vec<ExpectedRows>,
     /// The offset of each table in its file.
     starts: Vec<usize>,
+    /// The databases that the file names.
+    named_databases: Vec<String>,
     /// The number of partitions of each of the scenario's topics.
     partitions: SortedMap<String, u32>,
 }
@@ -85,7 +88,12 @@ impl Deployment for TableDeployment {
 
         // The last rows arrive only with the next poll, so the time to recover must allow for one.
         let recovery = self.pipeline.longest_wait(&self.catalog);
-        Inventory { hosts: hosts.collect(), recovery, ..Inventory::default() }
+        Inventory {
+            hosts: hosts.collect(),
+            recovery,
+            names_in_urls: self.named_databases.clone(),
+            ..Inventory::default()
+        }
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {

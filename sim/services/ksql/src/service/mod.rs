@@ -8,7 +8,7 @@ use serde::Deserialize;
 use trial_node::{Endpoint, Span};
 use trial_prompt::{Access, COMMAND_TOPIC};
 use trial_service::{
-    Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
+    Deployment, HttpPort, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
     WatchOptions, Watcher,
 };
 
@@ -40,7 +40,18 @@ impl Service for Ksql {
     type Entry = KsqlTable;
     type Expected = ();
 
-    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("ksql", "ksql") };
+    const MANIFEST: Manifest = Manifest {
+        properties: PROPERTIES,
+        reader: Some(trial_query::secret::settings),
+        port: Some(HttpPort {
+            usual: 8088,
+            variable: "KSQL_URL",
+            count_key: Some("instances"),
+            parameters: "",
+            fields: "commandSequenceNumber queryId target",
+        }),
+        ..Manifest::new("ksql", "ksql")
+    };
 
     fn deploy(
         &self,

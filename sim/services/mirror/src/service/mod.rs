@@ -2,6 +2,7 @@
 
 mod flow;
 mod routes;
+mod secret;
 pub(crate) mod suspects;
 mod table;
 
@@ -39,6 +40,7 @@ impl Service for Mirrors {
         shared_properties: &[trial_connect::FAILED_TASK],
         configs: Some(ConfigNames { is_own, standard: |written| written.trim().to_owned() }),
         in_every_cluster: true,
+        reader: Some(secret::settings),
         ..Manifest::new("mirror", "mirrors")
     };
 

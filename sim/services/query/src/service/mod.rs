@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use toml::Table;
 use trial_node::Endpoint;
+use trial_service::secret::Script;
 use trial_service::{
     ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ReservationKind, ScenarioTopic,
     ScenarioView, Service, ServiceHost, Spanned, WatchOptions, Watcher,
@@ -42,6 +43,8 @@ impl Service for Queries {
         properties: crate::properties::ALL,
         configs: Some(ConfigNames { is_own: Settings::is_own, standard: Settings::standard_name }),
         on_a_real_cluster: "is checked against simulated brokers' logs; use `trial sql --bootstrap`",
+        reader: Some(crate::secret::settings),
+        script: Some(Script { field: "sql", mask: crate::secret::script }),
         ..Manifest::new("query", "queries")
     };
 

@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 use trial_node::{Endpoint, Span, Time};
 use trial_service::{
-    Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceConfig, ServiceHost,
-    ServiceSuspect, Spanned, WatchOptions, Watcher,
+    Deployment, HttpPort, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceConfig,
+    ServiceHost, ServiceKind, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
 use self::client::{Client, ClientConfig};
@@ -35,7 +35,20 @@ impl Service for Registry {
     type Entry = RegistryTable;
     type Expected = ExpectedRegistry;
 
-    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("registry", "registry") };
+    const MANIFEST: Manifest = Manifest {
+        properties: PROPERTIES,
+        kind: ServiceKind::SchemaRegistry,
+        port: Some(HttpPort {
+            usual: 8081,
+            variable: "SCHEMA_REGISTRY_URL",
+            count_key: Some("instances"),
+            parameters: "defaultToGlobal deleted deletedOnly fetchMaxId force format key latestOnly limit \
+                normalize offset permanent subject subjectPrefix value verbose",
+            fields: "alias compatibility id metadata mode normalize references ruleSet schema schemaType \
+                version",
+        }),
+        ..Manifest::new("registry", "registry")
+    };
 
     fn deploy(
         &self,

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use trial_node::{Endpoint, Time};
 use trial_service::{
-    Deployment, Inventory, Manifest, Problem, Process, Remedy, ScenarioView, Service, ServiceHost,
+    Deployment, HttpPort, Inventory, Manifest, Problem, Process, Remedy, ScenarioView, Service, ServiceHost,
     ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
@@ -33,7 +33,23 @@ impl Service for RestProxy {
     type Entry = RestTable;
     type Expected = ExpectedRest;
 
-    const MANIFEST: Manifest = Manifest { properties: PROPERTIES, ..Manifest::new("rest", "rest") };
+    const MANIFEST: Manifest = Manifest {
+        properties: PROPERTIES,
+        port: Some(HttpPort {
+            usual: 8082,
+            variable: "KAFKA_REST_URL",
+            count_key: Some("instances"),
+            parameters: "host max_bytes operation pattern_type permission principal resource_name \
+                resource_type timeout",
+            fields: "auto.commit.enable auto.offset.reset consumer.request.timeout.ms entries \
+                fetch.min.bytes format host id key_schema key_schema_id name offsets operation \
+                partitions partitions_count pattern_type permission principal records \
+                replicas_assignments replication_factor requestWaitMs resource_name resource_type \
+                responseMinBytes timestamps topic_name topic_pattern topics validate_only \
+                value_schema value_schema_id",
+        }),
+        ..Manifest::new("rest", "rest")
+    };
 
     fn deploy(
         &self,

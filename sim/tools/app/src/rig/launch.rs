@@ -29,7 +29,7 @@ impl Surroundings<'_> {
     /// Describes an instance. `tmp` is its own temporary folder, where Kafka Streams keeps its state by default.
     pub fn instance(&self, number: u32, tmp: &Path) -> Launch {
         let number = number.to_string();
-        let registry = self.services.iter().find(|(service, _)| *service == HttpService::Registry);
+        let registry = self.services.iter().find(|(service, _)| service.name == "registry");
         let fill = |text: &String| {
             let dir = self.dir.to_string_lossy();
             OsString::from(
@@ -103,13 +103,7 @@ impl Surroundings<'_> {
         let mut env = Vec::from(names.map(|name| (name.into(), self.bootstrap.into())));
         env.push(("TRIAL_DIR".into(), self.dir.into()));
         for (service, urls) in self.services {
-            let name = match service {
-                HttpService::Registry => "SCHEMA_REGISTRY_URL",
-                HttpService::Rest => "KAFKA_REST_URL",
-                HttpService::Ksql => "KSQL_URL",
-                HttpService::Connect => "KAFKA_CONNECT_URL",
-            };
-            env.push((name.into(), urls.into()));
+            env.push((service.port.variable.into(), urls.into()));
         }
         env
     }

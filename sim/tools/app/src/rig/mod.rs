@@ -22,7 +22,7 @@ use trial_process::{Exit, SharedClock};
 use trial_reports::RunRecord;
 use trial_reports::app::{OutputLine, TryEvent};
 use trial_runner::{OutsideHost, Run};
-use trial_scenarios::{HttpService, app_host};
+use trial_scenarios::app_host;
 use trial_server::session::{SessionEntry, SessionOutcome};
 use trial_server::{BrokerListeners, ControlCommand, FaultId, ServedCluster, Server};
 use trial_sorted::{SortedMap, SortedSet};
@@ -174,9 +174,12 @@ impl<'a> Rig<'a> {
             ports.extend(addresses.iter().map(SocketAddr::port));
 
             let mut services = Vec::new();
-            for service in HttpService::ALL {
-                let bound =
-                    server.bind_service(OutsideHost::App(number), any_port, run.scenario.ports_of(service));
+            for service in run.scenario.known_services.with_ports() {
+                let bound = server.bind_service(
+                    OutsideHost::App(number),
+                    any_port,
+                    run.scenario.ports_of(service.name),
+                );
                 let bound = bound.map_err(Obstacle::new)?;
                 ports.extend(bound.iter().map(SocketAddr::port));
                 services.extend((!bound.is_empty()).then(|| (service, server.urls(&bound))));

@@ -6,10 +6,10 @@ use std::task::Poll;
 use toml::{Table, Value, toml};
 use trial_node::Span;
 use trial_runner::spec::ScenarioSource;
-use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Capture, Preloaded, PreparedRun, RunSpec, built_in};
 use trial_scenarios::secret::Mask;
 use trial_scenarios::write::tables;
-use trial_scenarios::{HttpService, RemovedFaults, Scenario};
+use trial_scenarios::{RemovedFaults, Scenario};
 use trial_serdes::subject_of;
 use trial_server::session::{Journal, Password, Recorded, SessionHeader};
 use trial_server::{ServedCluster, ServedRun};
@@ -147,8 +147,10 @@ fn scenario_table(plan: &TestPlan, setup: ClusterSetup<'_>) -> Table {
         group.add_offset_reset(&mut table);
     }
     let has_schema = plan.key_schema.is_some() || plan.value_schema.is_some();
-    for service in plan.services.iter().chain(has_schema.then_some(&HttpService::Registry)) {
-        table.entry(service.name()).or_insert(vec![service.one_instance()].into());
+    for service in built_in::services().with_ports() {
+        if plan.services.contains(&service.name) || (has_schema && service.name == "registry") {
+            table.entry(service.name).or_insert(vec![service.one_instance()].into());
+        }
     }
 
     // A recording is passed around and starts nothing, so it has no command. The other tries need a spare host.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use trial_runner::spec::Build;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{AppComparison, AppEntry, AppPromise, HttpService, Scenario, read_schema};
+use trial_scenarios::{AppComparison, AppEntry, AppPromise, Scenario, read_schema};
 use trial_workloads::ProduceEntry;
 
 use crate::input::producers;
@@ -23,7 +23,7 @@ pub struct Subject {
     /// See [`TestPlan::scenario`].
     pub scenario: Option<Scenario>,
     /// See [`TestPlan::services`].
-    pub services: Vec<HttpService>,
+    pub services: Vec<&'static str>,
     /// See [`App::folder`].
     pub folder: Option<PathBuf>,
     /// True if the command is that of the scenario's `[[app]]`.
@@ -126,7 +126,7 @@ impl Subject {
 
     fn lacks_registry(&self) -> bool {
         let Subject { app, scenario, services, .. } = self;
-        let has_registry = services.contains(&HttpService::Registry)
+        let has_registry = services.contains(&"registry")
             || app.schema.is_some()
             || app.key_schema.is_some()
             || scenario.as_ref().is_some_and(|it| !it.registry_ports().is_empty());

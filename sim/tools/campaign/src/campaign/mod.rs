@@ -31,8 +31,8 @@ pub use rehearsal::{Rehearsal, WorstCase};
 pub use results::ResultTotals;
 pub use setup::{CampaignSetup, Shard, alerts_digest, with_random_faults};
 pub use summary::{AllowedHarm, Area, BuildRuns, CampaignSummary, FailureGroup, ProvedRun};
-use trial_runner::RunSpec;
 use trial_runner::spec::Build;
+use trial_runner::{ReadScenario, RunSpec};
 use trial_scenarios::Scenario;
 
 use crate::command::run_command;

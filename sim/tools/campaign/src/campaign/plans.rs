@@ -134,13 +134,13 @@ impl Planner {
 #[cfg(test)]
 mod tests {
     use trial_node::Time;
+    use trial_runner::ReadScenario;
 
     use super::*;
 
     #[test]
     fn a_variation_branches_at_a_discovery_and_ignores_recent_runs() {
-        let mut planner =
-            Planner::new(trial_scenarios::catalog::load("random-faults").unwrap().unwrap(), true);
+        let mut planner = Planner::new(Scenario::from_catalog("random-faults").unwrap().unwrap(), true);
         let at = Span::from_secs(12);
         let mut drawn = Vec::new();
         for position in 0..30 {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use toml::Table;
 use trial_faults::FaultPlan;
 use trial_monitoring::prometheus::Monitoring;
+use trial_runner::ReadScenario;
 use trial_runner::spec::{AlertSpec, Build};
 use trial_scenarios::{Scenario, Variant};
 use trial_sorted::SortedMap;

@@ -9,9 +9,9 @@ use toml::{Table, Value};
 use trial_faults::{Fault, FaultEntry, FaultPlan, Target};
 use trial_node::Span;
 use trial_reports::RunRecord;
-use trial_runner::RunSpec;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_scenarios::{RemovedFaults, Scenario, ScenarioError, Services};
+use trial_runner::{ReadScenario, RunSpec, built_in};
+use trial_scenarios::{RemovedFaults, Scenario, ScenarioError};
 use trial_server::session::InputRef;
 use trial_text::format::counted;
 use trial_text::quantity::{format_span, parse_span};
@@ -305,7 +305,7 @@ pub(super) fn map_targets(entry: &mut FaultEntry, change: &dyn Fn(&Target) -> Ta
 
 /// Names the lists whose entries may have an `at`.
 fn timed_lists() -> Vec<&'static str> {
-    Services::built_in().manifests().map(|service| service.table).chain(["admin"]).collect()
+    built_in::services().manifests().map(|service| service.table).chain(["admin"]).collect()
 }
 
 fn step_time(step: &Table) -> Option<Span> {

@@ -3,6 +3,7 @@
 use toml::{Table, Value};
 use trial_faults::Target;
 use trial_node::{Span, TopicPartition};
+use trial_runner::built_in;
 use trial_sorted::{SortedMap, SortedSet};
 use trial_workloads::Rate;
 
@@ -64,8 +65,7 @@ pub(super) fn lower_rates(case: &Case) -> Vec<Edit> {
 /// Drops workloads, services, admin steps, ACLs, topics, links, regions and clusters.
 pub(super) fn drop_entries(case: &Case) -> Vec<Edit> {
     let mut edits = Vec::new();
-    let services =
-        Vec::from_iter(trial_scenarios::Services::built_in().manifests().map(|service| service.table));
+    let services = Vec::from_iter(built_in::services().manifests().map(|service| service.table));
     for list in
         [&["workload"], &services[..], &["admin", "acl", "share_group", "topic", "link", "region"]].concat()
     {

@@ -3,8 +3,8 @@
 mod tables;
 mod write;
 
-use trial_connect::ConnectorFile;
 use trial_scenarios::server_properties::Configs;
+use trial_service::ConfigFile;
 use trial_text::yaml::Yaml;
 
 use crate::ImportError;
@@ -72,7 +72,7 @@ impl Connector {
 impl ConnectSetup {
     /// Takes a connector's JSON or properties, or a worker's properties. Returns false for any other text.
     pub fn add_file(&mut self, place: &str, text: &str) -> bool {
-        let Ok(ConnectorFile { config, .. }) = ConnectorFile::parse(text) else { return false };
+        let Ok(ConfigFile { config, .. }) = ConfigFile::parse(text) else { return false };
         let has = |name: &str| config.contains_key(name);
 
         if has("connector.class") {

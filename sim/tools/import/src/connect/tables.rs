@@ -2,11 +2,13 @@
 
 use trial_database::{NeededTable, tables_of};
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::write::{DraftSection, TableSpec};
+use trial_scenarios::write::DraftSection;
 use trial_sorted::SortedSet;
 
 use super::Connector;
 use crate::description::first_few;
+use crate::sections;
+use crate::sections::TableSpec;
 
 /// The most tables that get a load.
 const TABLES_MAX: usize = 20;
@@ -94,7 +96,7 @@ impl Databases {
         if !self.surplus.is_empty() {
             notes.push(format!("left out (more than {TABLES_MAX} tables): {}", first_few(&self.surplus)));
         }
-        self.tables.iter().map(DraftSection::table).collect()
+        self.tables.iter().map(sections::table).collect()
     }
 }
 

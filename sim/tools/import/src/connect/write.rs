@@ -4,15 +4,16 @@ use trial_connect::task::{self, TaskSettings};
 use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_connector::{Validation, has_placeholder, is_harmless};
 use trial_node::Span;
+use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
-use trial_scenarios::write::DraftSection;
 use trial_sorted::SortedSet;
 use trial_text::format::counted;
 
 use super::tables::Databases;
 use super::{ConnectSetup, Connector, Workers, may_be_copied};
 use crate::description::first_few;
+use crate::sections;
 use crate::write::Outline;
 
 /// The most connectors in a scenario. Each is checked together with those before it.
@@ -58,7 +59,7 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
     let mut worker_config = workers.config;
     let configs = connectors.iter_mut().map(|connector| &mut connector.config).chain([&mut worker_config]);
     if configs.map(point_at_registry).sum::<usize>() > 0 {
-        outline.sections.push(DraftSection::registry());
+        outline.sections.push(sections::registry());
     }
     outline.sections.extend(databases.sections(notes));
     outline.duration = outline.duration.max(DURATION_MIN);
@@ -66,7 +67,7 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
     let validation = WorkerSettings::validate(&worker_config);
     let worker_config =
         usable("the workers", worker_config, &[], &validation, notes, &mut outline.not_obeyed);
-    outline.sections.push(DraftSection::connect(workers.count.unwrap_or(2), &worker_config));
+    outline.sections.push(sections::connect(workers.count.unwrap_or(2), &worker_config));
     let settings = match read(outline) {
         Ok(Some(settings)) => settings,
         Ok(None) => return false,
@@ -166,7 +167,7 @@ fn add_connector(
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
-    outline.sections.push(DraftSection::connector(&name, auto_restart, &config));
+    outline.sections.push(sections::connector(&name, auto_restart, &config));
     if let Err(why) = read(outline) {
         outline.sections.pop();
         let why = mistake.map_or(why, |(_, what)| what);

@@ -14,7 +14,7 @@ use crate::description::{Description, Group, Topic, first_few};
 use crate::files::Sources;
 use crate::layout::Layout;
 use crate::write::{self, Outline};
-use crate::{FailingPart, ImportError, ImportOptions, Imported, topics};
+use crate::{FailingPart, ImportError, ImportOptions, Imported, sections, topics};
 
 /// One way, as between the coasts of a continent.
 const LATENCY: Span = Span::from_millis(35);
@@ -192,7 +192,7 @@ fn add_flows(outline: &mut Outline, mirroring: &Mirroring) {
         LATENCY.as_millis()
     ));
 
-    let mirror = |flow: &Flow| DraftSection::mirror(&flow.from, &flow.to, flow.workers, &flow.config);
+    let mirror = |flow: &Flow| sections::mirror(&flow.from, &flow.to, flow.workers, &flow.config);
     outline.sections.extend(mirroring.flows.iter().map(mirror));
 }
 
@@ -200,7 +200,7 @@ fn add_failover(outline: &mut Outline, flow: &Flow, settings: &FlowSettings, opt
     if options.no_load {
         return;
     }
-    outline.sections.push(DraftSection::failover(steady_at(settings), &flow.from, &flow.to, NOTICE));
+    outline.sections.push(sections::failover(steady_at(settings), &flow.from, &flow.to, NOTICE));
     outline.notes.push(format!(
         "assumed that clients move to {} {} s after the loss; edit `notice` in [[failover]]",
         flow.to,

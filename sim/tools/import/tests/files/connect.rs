@@ -1,6 +1,7 @@
 //! Workers and connectors of Kafka Connect.
 
 use trial_import::ImportOptions;
+use trial_runner::ReadScenario;
 
 use super::{assert_has, import};
 

@@ -11,6 +11,7 @@ mod terraform;
 
 use expect_test::{expect, expect_file};
 use trial_import::{FailingPart, ImportOptions, from_files};
+use trial_runner::ReadScenario;
 use trial_scenarios::Scenario;
 
 /// Imports a folder with these files. Returns the scenario or the error, without the folder's path.

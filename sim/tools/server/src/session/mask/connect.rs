@@ -1,7 +1,7 @@
 //! Masks the connectors' configs that clients send to Connect's REST API.
 
 use serde_json::Value;
-use trial_connect::Connectors;
+use trial_connect::{Connectors, secret};
 use trial_scenarios::Scenario;
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_sorted::SortedMap;
@@ -35,7 +35,9 @@ impl SentConfigs {
             config.extend(members.iter().filter_map(|(name, value)| Some((name.clone(), text_of(value)?))));
         }
 
-        let masked = Vec::from_iter(configs.iter().map(|config| allowed.table(Reader::Connector, config)));
+        let masked = Vec::from_iter(
+            configs.iter().map(|config| allowed.table(Reader::Service(secret::connector), config)),
+        );
         for (name, value) in members {
             let kept = masked.iter().filter_map(|config| config.get(name)).find(|kept| *kept != HIDDEN);
             rewrite(value, &|_| kept.map_or(HIDDEN, String::as_str).to_owned());

@@ -4,6 +4,7 @@ use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value};
 use trial_kit::http::{Target, without_byte_order_mark};
 use trial_node::{ConnId, Endpoint};
+use trial_query::secret;
 use trial_scenarios::secret::{AllowList, HIDDEN, Reader};
 use trial_scenarios::{HttpService, Scenario};
 use trial_service::stream::{comes_in_pieces, goes_on};
@@ -12,38 +13,6 @@ use trial_wire::http::{HttpRequest, Method};
 
 use super::connect::SentConfigs;
 use super::json::{hide, members, rewrite};
-
-/// Lists the parameters of a query that a service reads.
-fn parameters(service: HttpService) -> &'static str {
-    match service {
-        HttpService::Registry => {
-            "defaultToGlobal deleted deletedOnly fetchMaxId force format key latestOnly limit normalize offset \
-             permanent subject subjectPrefix value verbose"
-        }
-        HttpService::Rest => {
-            "host max_bytes operation pattern_type permission principal resource_name resource_type timeout"
-        }
-        HttpService::Ksql => "",
-        HttpService::Connect => "connectorsOnly expand forward includeTasks onlyFailed",
-    }
-}
-
-/// Lists the fields of a body that a service reads, besides those that hold settings or SQL.
-fn fields(service: HttpService) -> &'static str {
-    match service {
-        HttpService::Registry => {
-            "alias compatibility id metadata mode normalize references ruleSet schema schemaType version"
-        }
-        HttpService::Rest => {
-            "auto.commit.enable auto.offset.reset consumer.request.timeout.ms entries fetch.min.bytes format host id \
-             key_schema key_schema_id name offsets operation partitions partitions_count pattern_type permission \
-             principal records replicas_assignments replication_factor requestWaitMs resource_name resource_type \
-             responseMinBytes timestamps topic_name topic_pattern topics validate_only value_schema value_schema_id"
-        }
-        HttpService::Ksql => "commandSequenceNumber queryId target",
-        HttpService::Connect => "initial_state name offsets",
-    }
-}
 
 /// Masks the requests on all connections to services.
 #[derive(Debug, Default)]
@@ -59,8 +28,8 @@ impl HttpMasker {
     pub fn of(scenario: &Scenario) -> HttpMasker {
         let mut ports = Vec::new();
         for cluster in scenario.each_cluster() {
-            for service in HttpService::ALL {
-                ports.extend(cluster.ports_of(service).into_iter().map(|port| (port, service)));
+            for service in scenario.known_services.with_ports() {
+                ports.extend(cluster.ports_of(service.name).into_iter().map(|port| (port, service)));
             }
         }
         HttpMasker { ports, connectors: SentConfigs::of(scenario), ..HttpMasker::default() }
@@ -89,9 +58,9 @@ impl HttpMasker {
         let body = without_byte_order_mark(&request.body);
         let is_streamed =
             comes_in_pieces(&request.method, request.target.split('?').next().unwrap_or_default());
-        let length = match service {
-            HttpService::Rest if is_streamed => 0,
-            HttpService::Ksql if is_streamed => self.bytes_before_rows(conn, body, goes_on(request)),
+        let length = match service.name {
+            "rest" if is_streamed => 0,
+            "ksql" if is_streamed => self.bytes_before_rows(conn, body, goes_on(request)),
             _ => body.len(),
         };
         let (arguments, records) = body.split_at(length);
@@ -106,13 +75,14 @@ impl HttpMasker {
         };
         let mut masked = sent.clone();
         let path = Target::new(&request.target).segments;
-        match service {
-            HttpService::Registry => members(&mut masked).for_each(|(name, it)| field(service, name, it)),
-            HttpService::Rest => rest(&mut masked, path.last().map_or("", String::as_str), allowed),
-            HttpService::Ksql => ksql(&mut masked, allowed),
-            HttpService::Connect => {
-                self.connector(&mut masked, &path, request.method == Method::PATCH, allowed)
+        // The bodies of these three also hold settings or SQL.
+        match service.name {
+            "rest" => rest(service, &mut masked, path.last().map_or("", String::as_str), allowed),
+            "ksql" => ksql(service, &mut masked, allowed),
+            "connect" => {
+                self.connector(service, &mut masked, &path, request.method == Method::PATCH, allowed)
             }
+            _ => members(&mut masked).for_each(|(name, it)| field(service, name, it)),
         }
         if masked != sent {
             request.body = [masked.to_string().as_bytes(), records].concat().into();
@@ -132,7 +102,14 @@ impl HttpMasker {
         if matches!(values.next(), Some(Ok(_))) { values.byte_offset() } else { piece.len() }
     }
 
-    fn connector(&mut self, body: &mut Value, path: &[String], is_patch: bool, allowed: &AllowList) {
+    fn connector(
+        &mut self,
+        service: HttpService,
+        body: &mut Value,
+        path: &[String],
+        is_patch: bool,
+        allowed: &AllowList,
+    ) {
         if let [_, name, last, ..] = path
             && last == "config"
         {
@@ -143,7 +120,7 @@ impl HttpMasker {
         for (name, value) in members(body) {
             match name.as_str() {
                 "config" => self.connectors.mask(&connector, value, false, allowed),
-                _ => field(HttpService::Connect, name, value),
+                _ => field(service, name, value),
             }
         }
     }
@@ -152,7 +129,7 @@ impl HttpMasker {
 fn masked_target(target: &str, service: HttpService) -> String {
     let Some((path, query)) = target.split_once('?') else { return target.to_owned() };
     let pairs = query.split('&').map(|pair| match pair.split_once('=') {
-        Some((name, _)) if !lists(parameters(service), name) => format!("{name}={HIDDEN}"),
+        Some((name, _)) if !lists(service.port.parameters, name) => format!("{name}={HIDDEN}"),
         None if !pair.is_empty() => HIDDEN.to_owned(),
         _ => pair.to_owned(),
     });
@@ -160,7 +137,7 @@ fn masked_target(target: &str, service: HttpService) -> String {
 }
 
 fn field(service: HttpService, name: &str, value: &mut Value) {
-    if !lists(fields(service), name) {
+    if !lists(service.port.fields, name) {
         hide(value);
     }
 }
@@ -170,40 +147,40 @@ fn lists(list: &str, name: &str) -> bool {
 }
 
 /// Masks an object for the REST proxy. Its `value` is that of `config`.
-fn rest(object: &mut Value, config: &str, allowed: &AllowList) {
+fn rest(service: HttpService, object: &mut Value, config: &str, allowed: &AllowList) {
     for (name, value) in members(object) {
         match (name.as_str(), value) {
             ("value", value) => rewrite(value, &|text| allowed.value(Reader::Server, config, text)),
             ("configs" | "data", Value::Array(items)) => {
                 for item in items {
                     let config = item["name"].as_str().unwrap_or_default().to_owned();
-                    rest(item, &config, allowed);
+                    rest(service, item, &config, allowed);
                 }
             }
-            (name, value) => field(HttpService::Rest, name, value),
+            (name, value) => field(service, name, value),
         }
     }
 }
 
-fn ksql(body: &mut Value, allowed: &AllowList) {
+fn ksql(service: HttpService, body: &mut Value, allowed: &AllowList) {
     let mut script = String::new();
     for (name, value) in members(body) {
         match name.as_str() {
             "ksql" | "sql" => {
-                rewrite(value, &|text| allowed.sql(text, ""));
+                rewrite(value, &|text| secret::script(text, "", allowed));
                 script += &value.as_str().unwrap_or_default().to_uppercase();
             }
             "streamsProperties" | "properties" => {
                 for (name, value) in members(value) {
-                    rewrite(value, &|text| allowed.value(Reader::Query, name, text));
+                    rewrite(value, &|text| allowed.value(Reader::Service(secret::settings), name, text));
                 }
             }
             "sessionVariables" => {}
-            _ => field(HttpService::Ksql, name, value),
+            _ => field(service, name, value),
         }
     }
 
     for (name, value) in body.get_mut("sessionVariables").into_iter().flat_map(members) {
-        rewrite(value, &|text| allowed.variable(name, text, &script));
+        rewrite(value, &|text| secret::variable(name, text, &script, allowed));
     }
 }
