@@ -1,23 +1,29 @@
-//! A whole service in one file, to copy from: `[[counter]]` hands out numbers over HTTP, and none may come twice.
+//! A whole service in one file, to copy from: `[[counter]]` hands out numbers over HTTP, and keeps them in a topic.
+//! No number may come twice. Two entries break that rule, because they elect no leader.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
+use std::task::Poll;
 
 use serde::{Deserialize, Serialize};
+use trial_client::network::NetworkConfig;
+use trial_kit::http::{Route, RouteError, Target};
+use trial_kit::log::{Entry, LogConfig, Ticket, TopicLog};
 use trial_node::{
-    ConnId, Endpoint, Input, Io, Node, Now, OpenError, Pending, Property, PropertyInfo, ServiceProperty,
-    Span, Symptom, Time,
+    ConnId, Endpoint, HaltReason, Input, Io, Node, Now, OpenError, Pending, Property, PropertyInfo,
+    ServiceProperty, Signal, Symptom, Time,
 };
-use trial_reports::layout::{Block, Section, Summary};
-use trial_reports::{Expectation, Presentation, ServiceRecord, Subject};
+use trial_records::layout::{Block, Section, Summary};
+use trial_records::{Expectation, Presentation, ServiceRecord, Subject};
 use trial_service::{
-    CauseScope, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
-    ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
+    CauseScope, Deployment, Findings, HttpPort, Inventory, Manifest, Problem, Process, RunView, ScenarioView,
+    Service, ServiceHost, ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
 };
-use trial_sorted::SortedSet;
-use trial_wire::http::{HttpRequest, HttpResponse, Method, StatusCode};
+use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
 
-const PORT: u16 = 8080;
-const FILE: &str = "next";
+const PORT: u16 = 8090;
+const TOPIC: &str = "_counters";
 
 const UNIQUE: Property = Property::Service(&ServiceProperty {
     name: "unique-number",
@@ -28,20 +34,20 @@ const UNIQUE: Property = Property::Service(&ServiceProperty {
 
 // The table in the scenario file
 
+/// Runs counters beside a cluster.
 pub struct Counters;
 
+/// One `[[counter]]`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct CounterEntry {
+    /// Its host.
     name: String,
-    /// True if it keeps its count on disk.
-    #[serde(default)]
-    durable: bool,
-    /// The time between its client's requests. Defaults to 100 ms.
-    #[serde(default, with = "trial_text::quantity::span::option")]
-    ask_every: Option<Span>,
+    /// The user as whom it logs in to Kafka.
+    user: Option<String>,
 }
 
+/// One `[[expect.counters]]`.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ExpectedCounter {
@@ -54,6 +60,7 @@ impl Service for Counters {
 
     const MANIFEST: Manifest = Manifest {
         properties: &[PropertyInfo { property: UNIQUE, about: "No number comes twice.", source: "counting" }],
+        port: Some(HttpPort::new(PORT, "COUNTER_URL")),
         ..Manifest::new("counter", "counters")
     };
 
@@ -61,52 +68,46 @@ impl Service for Counters {
         &self,
         entries: Vec<Spanned<CounterEntry>>,
         expected: Vec<ExpectedCounter>,
-        _: &dyn ScenarioView,
+        scenario: &dyn ScenarioView,
     ) -> Result<Box<dyn Deployment>, Problem> {
-        Ok(Box::new(CounterDeployment { entries, expected }))
+        let mut configs = Vec::new();
+        for entry in entries {
+            let CounterEntry { name, user } = entry.get_ref();
+            if name.is_empty() {
+                return Err(Problem::new(entry.span().start, "name", "name: must not be empty"));
+            }
+            configs.push(CounterConfig {
+                host: scenario.own_name(name),
+                bootstrap: scenario.bootstrap(),
+                network: scenario.network(user.as_deref(), entry.span().start)?,
+                log: LogConfig::compacted(TOPIC, scenario.broker_count().min(3) as i16),
+            });
+        }
+        Ok(Box::new(CounterDeployment { configs, expected }))
     }
 }
 
 #[derive(Debug)]
 struct CounterDeployment {
-    entries: Vec<Spanned<CounterEntry>>,
+    configs: Vec<CounterConfig>,
     expected: Vec<ExpectedCounter>,
 }
 
 impl Deployment for CounterDeployment {
     fn inventory(&self) -> Inventory {
-        let hosts = self.entries.iter().map(Spanned::get_ref).flat_map(|CounterEntry { name, .. }| {
-            [
-                ServiceHost { name: name.clone(), has_disk: true },
-                ServiceHost { name: format!("{name}-client"), has_disk: false },
-            ]
-        });
-        Inventory { hosts: hosts.collect(), ..Inventory::default() }
+        let hosts = self.configs.iter().map(|it| ServiceHost { name: it.host.clone(), has_disk: false });
+        Inventory { hosts: hosts.collect(), internal_topics: vec![(TOPIC.into(), 1)], ..Inventory::default() }
     }
 
-    fn check(&self, _: &dyn ScenarioView) -> Vec<Problem> {
-        let unnamed = self.entries.iter().filter(|entry| entry.get_ref().name.is_empty());
-        unnamed.map(|entry| Problem::new(entry.span().start, "name", "name: must not be empty")).collect()
+    fn processes(&self, _: &dyn ScenarioView) -> Vec<Process> {
+        self.configs
+            .iter()
+            .map(|it| Process::new::<Counter>(it.host.clone(), vec![PORT], it.clone()))
+            .collect()
     }
 
-    fn processes(&self, scenario: &dyn ScenarioView) -> Vec<Process> {
-        let processes = self.entries.iter().map(Spanned::get_ref).flat_map(
-            |CounterEntry { name, durable, ask_every }| {
-                let client = Client {
-                    server: Endpoint::new(name.clone(), PORT),
-                    next_at: Time::ZERO + scenario.warmup(),
-                    stop_at: Time::ZERO + scenario.duration(),
-                    every: ask_every.unwrap_or(Span::from_millis(100)),
-                    conn: None,
-                    answer: None,
-                };
-                [
-                    Process::new::<Server>(name.clone(), vec![PORT], *durable),
-                    Process::new::<Client>(format!("{name}-client"), Vec::new(), client),
-                ]
-            },
-        );
-        processes.collect()
+    fn open_ports(&self) -> Vec<Endpoint> {
+        self.configs.iter().map(|it| Endpoint::new(it.host.clone(), PORT)).collect()
     }
 
     fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
@@ -114,81 +115,111 @@ impl Deployment for CounterDeployment {
     }
 }
 
-// The nodes
+// The node
 
 #[derive(Clone, Debug)]
-struct Server {
-    durable: bool,
-    next: u64,
+struct CounterConfig {
+    host: String,
+    bootstrap: Vec<Endpoint>,
+    network: NetworkConfig,
+    log: LogConfig,
 }
 
-impl Node for Server {
-    type Config = bool;
-
-    fn open(durable: bool, io: &mut Io<'_>, _: Now) -> Result<Server, OpenError> {
-        // The file has one byte for each number that was given.
-        let file = io.disk.open(FILE, true)?;
-        Ok(Server { durable, next: io.disk.len(file) })
-    }
-
-    fn handle(&mut self, _: Now, input: Input, io: &mut Io<'_>) {
-        let Input::HttpRequest { conn, request } = input else { return };
-        if request.method != Method::POST || request.target != "/next" {
-            return io.http_respond(conn, HttpResponse::new(StatusCode::NOT_FOUND, ""));
-        }
-
-        if self.durable
-            && io.disk.open(FILE, true).and_then(|file| io.disk.append(file, &["x".into()])).is_err()
-        {
-            return io.http_respond(conn, HttpResponse::new(StatusCode::INTERNAL_SERVER_ERROR, ""));
-        }
-        io.http_respond(conn, HttpResponse::new(StatusCode::OK, self.next.to_string()));
-        self.next += 1;
-    }
-
-    fn poll_timeout(&self) -> Option<Time> {
-        None
-    }
-}
-
-/// Asks on a new connection each time, and gives up on the one before.
 #[derive(Clone, Debug)]
-struct Client {
-    server: Endpoint,
-    next_at: Time,
-    stop_at: Time,
-    every: Span,
-    conn: Option<ConnId>,
-    /// The number that came in the last step.
-    answer: Option<u64>,
+struct Counter {
+    log: TopicLog,
+    /// The last number of each series. Only replaying the log changes it.
+    last: SortedMap<String, u64>,
+    /// Requests are served one at a time, so that each sees the write before it.
+    waiting: VecDeque<(ConnId, HttpRequest)>,
+    writing: Option<(ConnId, Ticket, Number)>,
+    /// The number that it gave in the last step, for the watcher.
+    given: Option<Number>,
 }
 
-impl Node for Client {
-    type Config = Client;
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Number {
+    series: String,
+    value: u64,
+}
 
-    fn open(client: Client, _: &mut Io<'_>, _: Now) -> Result<Client, OpenError> {
-        Ok(client)
+enum Action {
+    Show,
+    Draw,
+}
+
+static ROUTES: &[Route<Action>] = trial_kit::routes! {
+    GET "series/{name}" => Action::Show,
+    POST "series/{name}" => Action::Draw,
+};
+
+impl Node for Counter {
+    type Config = CounterConfig;
+
+    fn open(config: CounterConfig, _: &mut Io<'_>, _: Now) -> Result<Counter, OpenError> {
+        let log = TopicLog::new(config.log, &config.host, &config.bootstrap, config.network)?;
+        Ok(Counter { log, last: SortedMap::new(), waiting: VecDeque::new(), writing: None, given: None })
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        self.answer = None;
         match input {
-            Input::Timeout => {
-                if let Some(old) = self.conn.replace(io.connect(self.server.clone())) {
-                    io.close(old);
-                }
-                self.next_at = now.mono + self.every;
-            }
-            Input::Connected { conn } => io.http_request(conn, HttpRequest::new(Method::POST, "/next", "")),
-            Input::HttpResponse { response, .. } => {
-                self.answer = str::from_utf8(&response.body).ok().and_then(|number| number.parse().ok());
-            }
-            _ => {}
+            Input::HttpRequest { conn, request } => self.waiting.push_back((conn, *request)),
+            Input::Signal(Signal::Terminate) => return io.halt(HaltReason::Shutdown),
+            other => self.log.handle(now, other, io),
         }
+        self.log.replay(now, io, &mut |record| {
+            let [key, value] = [record.key, record.value].map(|bytes| str::from_utf8(bytes?).ok());
+            self.last.extend(key.map(str::to_owned).zip(value.and_then(|text| text.parse::<u64>().ok())));
+        });
+
+        self.given = self.finish_write(io);
+        while self.log.is_loaded()
+            && self.writing.is_none()
+            && let Some((conn, request)) = self.waiting.pop_front()
+        {
+            self.serve(conn, &request, io);
+        }
+        self.log.poll(now, io);
     }
 
     fn poll_timeout(&self) -> Option<Time> {
-        (self.next_at < self.stop_at).then_some(self.next_at)
+        self.log.poll_timeout()
+    }
+}
+
+impl Counter {
+    fn serve(&mut self, conn: ConnId, request: &HttpRequest, io: &mut Io<'_>) {
+        let mut target = Target::new(&request.target);
+        let action = target.route(&request.method, ROUTES);
+        let series = target.segment("{name}").unwrap_or_default().to_owned();
+        let last = self.last.get(&series).copied().unwrap_or(0);
+
+        let response = match action {
+            Ok(Action::Draw) => {
+                let value = last.saturating_add(1);
+                let ticket = self.log.write(vec![Entry::new(series.clone(), value)]);
+                self.writing = Some((conn, ticket, Number { series, value }));
+                return;
+            }
+            Ok(Action::Show) => HttpResponse::new(StatusCode::OK, last.to_string()),
+            Err(RouteError::NotFound) => HttpResponse::new(StatusCode::NOT_FOUND, ""),
+            Err(RouteError::WrongMethod) => HttpResponse::new(StatusCode::METHOD_NOT_ALLOWED, ""),
+        };
+        io.http_respond(conn, response);
+    }
+
+    /// Answers once the write has been read back or has failed. Returns the number that it gave.
+    fn finish_write(&mut self, io: &mut Io<'_>) -> Option<Number> {
+        let (_, ticket, _) = self.writing.as_ref()?;
+        let Poll::Ready(outcome) = self.log.outcome(*ticket) else { return None };
+
+        let (conn, _, number) = self.writing.take()?;
+        if outcome.is_err() {
+            io.http_respond(conn, HttpResponse::new(StatusCode::SERVICE_UNAVAILABLE, ""));
+            return None;
+        }
+        io.http_respond(conn, HttpResponse::new(StatusCode::OK, number.value.to_string()));
+        Some(number)
     }
 }
 
@@ -197,16 +228,16 @@ impl Node for Client {
 #[derive(Clone)]
 struct CounterWatcher {
     deployment: Arc<CounterDeployment>,
-    seen: SortedSet<(String, u64)>,
+    seen: SortedSet<Number>,
     repeated: Vec<ServiceViolation>,
 }
 
 impl Watcher for CounterWatcher {
     fn node_stepped(&mut self, at: Time, node: &ServiceNode) {
-        if let Some(Client { server, answer: Some(number), .. }) = node.downcast()
-            && !self.seen.insert((server.host.to_string(), *number))
+        if let Some(Counter { given: Some(number), .. }) = node.downcast()
+            && !self.seen.insert(number.clone())
         {
-            let evidence = vec![format!("{} gave {number} again", server.host)];
+            let evidence = vec![format!("number {} of {} came again", number.value, number.series)];
             self.repeated.push(ServiceViolation {
                 property: UNIQUE,
                 at,
@@ -216,9 +247,13 @@ impl Watcher for CounterWatcher {
         }
     }
 
-    fn pending(&self, _: &dyn RunView) -> Vec<Pending> {
-        let silent = Pending::new(Symptom::ServiceStarting, "no counter has answered yet");
-        Vec::from_iter(self.seen.is_empty().then_some(silent))
+    fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
+        let mut loading = run.processes();
+        loading.retain(|it| it.node.downcast::<Counter>().is_some_and(|node| !node.log.is_loaded()));
+        loading
+            .iter()
+            .map(|it| Pending::new(Symptom::ServiceStarting, format!("{} is loading", it.host)))
+            .collect()
     }
 
     fn violations(&mut self, _: &dyn RunView, _: bool) -> Vec<ServiceViolation> {
@@ -241,9 +276,9 @@ impl Watcher for CounterWatcher {
     }
 }
 
-#[derive(Debug, Serialize, Deserialize)]
-pub struct CounterRecord {
-    pub answered: u64,
+#[derive(Debug, Serialize)]
+struct CounterRecord {
+    answered: u64,
 }
 
 impl Presentation for CounterRecord {

@@ -2,6 +2,7 @@
 
 mod aimed;
 mod branch;
+mod caller;
 mod clusters;
 mod connect_api;
 mod counter;
@@ -15,6 +16,7 @@ mod mirror;
 mod numbers;
 mod registry;
 mod rest;
+mod rooms;
 mod schemas;
 mod services;
 mod settings;

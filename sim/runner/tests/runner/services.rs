@@ -5,7 +5,9 @@ use trial_runner::spec::EngineKind;
 use trial_runner::{PreparedRun, ReadScenario, Run, RunOptions, Wire, built_in};
 use trial_scenarios::{Scenario, ScenarioError};
 
-use crate::counter::{CounterRecord, Counters};
+use crate::caller::Callers;
+use crate::counter::Counters;
+use crate::http::{HttpClient, request};
 
 /// The client asks 30 times.
 const FILE: &str = r#"
@@ -13,13 +15,13 @@ warmup = "3s"
 duration = "6s"
 cluster = { nodes = 1 }
 topic = [{ name = "orders", partitions = 1, replication_factor = 1 }]
-
+[caller]
 [[counter]]
 name = "tickets"
 "#;
 
 fn read(rest: &str) -> Result<Scenario, ScenarioError> {
-    let services = built_in::services().with(Counters);
+    let services = built_in::services().with(Counters).with(Callers);
     services.read("tickets.toml", &format!("{FILE}{rest}"))
 }
 
@@ -33,7 +35,9 @@ fn run(rest: &str) -> RunRecord {
 }
 
 fn answered(record: &RunRecord) -> u64 {
-    record.services.get("counters").unwrap().figures::<CounterRecord>().unwrap().answered
+    record.services.get("counters").unwrap().figures::<serde_json::Value>().unwrap()["answered"]
+        .as_u64()
+        .unwrap()
 }
 
 #[test]
@@ -65,41 +69,64 @@ answered_min = 25
 }
 
 #[test]
-fn a_kill_violates_the_services_own_property_unless_it_keeps_its_state() {
-    const KILL: &str = "[[fault]]\nat = '4050ms'\nkill = 'tickets'\nfor = '500ms'";
+fn a_restarted_counter_goes_on_where_its_topic_ends() {
+    let record = run("[[fault]]\nat = '4050ms'\nkill = 'tickets'\nfor = '500ms'");
+    assert_eq!((record.verdict, answered(&record)), (Verdict::Pass, 25));
+}
 
-    let record = run(KILL);
+#[test]
+fn two_counters_violate_the_services_own_property() {
+    const SECOND: &str = "[[counter]]\nname = 'kiosk'";
+
+    let record = run(SECOND);
     assert_eq!(record.verdict, Verdict::Fail);
     assert_eq!(Vec::from_iter(record.violations.iter().map(|it| it.property.as_str())), ["unique-number"]);
-    assert_eq!(record.violations[0].evidence, ["tickets gave 0 again"]);
-    assert_eq!(record.violations[0].at_ns / 100_000_000, 46);
+    assert_eq!(record.violations[0].evidence, ["number 1 of seats came again"]);
 
-    assert_eq!(run(&format!("durable = true\n{KILL}")).verdict, Verdict::Pass);
-    assert_eq!(run(&format!("{KILL}\n[expect]\nviolations = ['unique-number']")).verdict, Verdict::Pass);
+    assert_eq!(run(&format!("{SECOND}\n[expect]\nviolations = ['unique-number']")).verdict, Verdict::Pass);
+}
+
+#[test]
+fn outside_clients_reach_the_port_that_the_manifest_names() {
+    let scenario = read("").unwrap();
+    let service = scenario.known_services.with_ports().pop().unwrap();
+    assert_eq!((service.name, service.port.variable), ("counter", "COUNTER_URL"));
+
+    let mut client = HttpClient::new(scenario.ports_of(service.name), scenario, RunOptions::default());
+    let conn = client.connect(0);
+    let answers =
+        ["POST /series/a", "POST /series/a", "GET /series/a", "PUT /series/a", "GET /"].map(|line| {
+            let response = client.exchange(conn, request(line, ""));
+            format!("{} {}", response.status.as_u16(), String::from_utf8_lossy(&response.body))
+        });
+    assert_eq!(answers, ["200 1", "200 2", "200 2", "405 ", "404 "]);
 }
 
 #[test]
 fn a_service_that_never_recovers_violates_liveness() {
-    let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1s'\nkill = 'tickets'");
-    let services = built_in::services().with(Counters);
+    let file = format!("settle = '2s'{FILE}[[fault]]\nat = '1ms'\npause = 'tickets'");
+    let services = built_in::services().with(Counters).with(Callers);
     let scenario = services.read("tickets.toml", &file).unwrap();
 
     let record = Run::new(scenario, RunOptions::default()).unwrap().finish(&mut |_| {}).unwrap().record;
     assert_eq!(record.violations[0].property, "liveness");
-    assert!(record.violations[0].evidence.iter().any(|line| line == "no counter has answered yet"));
+    assert!(record.violations[0].evidence.iter().any(|line| line == "tickets is loading"));
 }
 
 #[test]
 fn its_table_is_read_and_checked_like_any_other() {
-    assert!(read("Durable = 'yes'\nask-every = '1 s'").is_ok());
+    assert!(read("[[counter]]\nNAME = 'kiosk'").is_ok());
 
-    let error =
-        read("durabel = true\n[[counter]]\nname = ''\n[[fault]]\nat = '4s'\nkill = 'ticket'").unwrap_err();
+    let error = read("usr = 'a'\n[[fault]]\nat = '4s'\nkill = 'ticket'").unwrap_err();
     assert_eq!(
         error.to_string(),
-        "tickets.toml:9: unknown field `durabel`, expected one of `name`, `durable`, `ask_every`; did you mean \"durable\"?
-       tickets.toml:11: name: must not be empty
-       tickets.toml:14: fault: there is no host \"ticket\"; did you mean \"tickets\"?"
+        "tickets.toml:9: unknown field `usr`, expected `name` or `user`; did you mean \"user\"?
+       tickets.toml:12: fault: there is no host \"ticket\"; did you mean \"tickets\"?"
+    );
+
+    assert_eq!(
+        read("[[counter]]\nname = ''").unwrap_err().to_string(),
+        "tickets.toml:10: name: must not be empty"
     );
 
     let twins = read("[[counter]]\nname = 'broker-1'").unwrap_err();
@@ -113,5 +140,5 @@ fn its_table_is_read_and_checked_like_any_other() {
     assert_eq!(unread.more, []);
 
     let without = Scenario::from_toml("tickets.toml", FILE).unwrap_err();
-    assert!(without.what.starts_with("unknown field `counter`"), "{without}");
+    assert!(without.what.starts_with("unknown field `caller`"), "{without}");
 }

@@ -2,6 +2,8 @@
 
 use std::sync::Arc;
 
+use trial_client::network::NetworkConfig;
+use trial_client::properties::Properties;
 use trial_node::config::Value;
 use trial_node::{Behavior, Endpoint, KafkaVersion, Span};
 use trial_sorted::SortedMap;
@@ -66,6 +68,21 @@ pub trait ScenarioView {
     /// Returns a field and a message if a client cannot connect as `user`. `logs_in` means that its own
     /// properties have a login.
     fn wrong_login(&self, user: Option<&str>, logs_in: bool) -> Option<(&'static str, String)>;
+
+    /// Returns the settings with which a client connects as `user`.
+    ///
+    /// # Errors
+    /// If it cannot. The problem lies in the entry at the offset `from`.
+    fn network(&self, user: Option<&str>, from: usize) -> Result<NetworkConfig, Problem> {
+        if let Some((key, what)) = self.wrong_login(user, false) {
+            return Err(Problem::new(from, key, what));
+        }
+
+        let read = NetworkConfig::read(&mut Properties::new(&self.login(user)));
+        let mut network = read.map_err(|error| Problem::new(from, "user", error.to_string()))?;
+        network.set_behavior(self.behavior());
+        Ok(network)
+    }
 
     /// All workloads in the order of the file, each with the hosts of its clients.
     fn hosted_workloads(&self) -> Vec<(&trial_workloads::Workload, Vec<String>)>;
