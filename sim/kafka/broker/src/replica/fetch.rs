@@ -9,7 +9,6 @@ use trial_node::{
     Behavior, Decision, KnownBug, LeaderEpoch, NodeId, Offset, Span, TopicIdPartition, TopicPartition,
     TraceEvent,
 };
-use trial_runner::built_in;
 use trial_security::acl::AclOperation;
 use trial_wire::messages::fetch_response::{
     AbortedTransaction, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint, PartitionData,
