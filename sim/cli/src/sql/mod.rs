@@ -15,7 +15,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use clap::{Args, ValueEnum};
 use trial_node::{KafkaVersion, Span};
-use trial_prompt::{AfterScript, PromptError, PromptOptions, SqlSession, Terminal};
+use trial_prompt::{AfterScript, ExecError, PromptError, PromptOptions, SqlSession, Terminal};
 use trial_scenarios::{BARE, Scenario};
 use trial_text::quantity::parse_span;
 
@@ -129,7 +129,7 @@ pub fn sql(args: &Sql) -> Result<bool> {
         Some(PromptError::Interrupted) => INTERRUPTED,
         cause => {
             out::try_complaint(&format!("error: {error:#}"));
-            i32::from(if matches!(cause, Some(PromptError::QueryFailed { .. })) {
+            i32::from(if matches!(cause, Some(PromptError::Exec(ExecError::QueryFailed { .. }))) {
                 crate::FAILS
             } else {
                 crate::BAD_INPUT

@@ -1,121 +1,214 @@
-//! Lets persistent queries process what their topics hold, so that a pull query sees every earlier insert.
+//! Lets persistent queries process what their topics hold, so that a SELECT sees the effect of every earlier INSERT.
 
 use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
-use trial_node::{Span, Time};
-use trial_prompt::positions;
-use trial_query::InstanceState;
-use trial_sql::Catalog;
+use trial_kit::wait::{Calls, Offsets};
+use trial_node::Time;
+use trial_query::{Instance, InstanceState, InstanceView, TaskRole};
+use trial_sorted::SortedMap;
+use trial_streams::Plan;
 
-use crate::node::{Calls, Engine, LogEnd, Offsets};
+use crate::{ExecError, Executor, TopicEnd};
 
-/// After this time, the pull query gets the rows as they are.
-const WAIT_MAX: Span = Span::from_secs(10);
-
-#[derive(Clone, Debug)]
-pub(super) struct CatchUp {
-    /// The ids of the queries to wait for, each after those that feed it.
-    queries: VecDeque<String>,
-    /// False if the rows come from the last query's store, so that its output need not be written.
-    reads_output: bool,
-    progress: Progress,
-    deadline: Time,
+/// The wait for some persistent queries, each after those that feed it.
+#[derive(Clone, Debug, Default)]
+pub struct CatchUp {
+    queries: VecDeque<QueryWait>,
 }
 
-/// The wait for one query. Each round takes the records through one more repartition topic.
-#[derive(Clone, Debug, Default)]
-struct Progress {
+/// The wait for one query. Each round takes the records through one more repartition topic. The rounds are counted,
+/// because under load the ends never stand still.
+#[derive(Clone, Debug)]
+struct QueryWait {
+    id: String,
+    plan: Plan,
+    /// False if the rows come from its store, so that its output need not be committed.
+    needs_output: bool,
+    stage: Stage,
     rounds: usize,
     /// The ends of its inputs in the last round.
     ends: Offsets,
-    stage: Stage,
-    calls: Calls,
+    reached: Offsets,
+    /// The last time at which `reached` or the stage changed.
+    moved_at: Option<Time>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Debug)]
 enum Stage {
-    #[default]
-    FindingEnds,
+    Starting,
+    FindingEnds(Calls),
     Processing,
-    /// Holds the time of the commit that it waits for.
-    Committing(Time),
+    /// Holds the time of the commit that it waits for, by the instance's process.
+    Committing(SortedMap<String, Time>),
 }
 
 impl CatchUp {
-    /// Waits for the queries that write to `topics`, directly or not.
-    pub fn new(now: Time, catalog: &Catalog, topics: &[&str], reads_output: bool) -> CatchUp {
-        let mut queries = VecDeque::new();
-        add_writers(catalog, topics, &mut Vec::new(), &mut queries);
-        CatchUp { queries, reads_output, progress: Progress::default(), deadline: now + WAIT_MAX }
+    /// Waits for those of `all` queries that have these ids.
+    pub fn of_queries(all: &[(&str, &Plan)], ids: &[String]) -> CatchUp {
+        let mut catch_up = CatchUp::default();
+        catch_up.add(all, &|id, _| ids.iter().any(|wanted| wanted == id), &mut Vec::new());
+        catch_up
     }
 
-    pub fn poll(&mut self, engine: &mut Engine) -> Poll<()> {
-        while let Some(id) = self.queries.front().filter(|_| engine.now.mono < self.deadline) {
-            ready!(self.progress.poll(engine, id, self.reads_output || self.queries.len() > 1));
+    /// Waits for those of `all` queries that write to these topics.
+    pub fn of_writers(all: &[(&str, &Plan)], topics: &[&str]) -> CatchUp {
+        let mut catch_up = CatchUp::default();
+        catch_up.add(all, &|_, plan| writes_to(plan, topics), &mut Vec::new());
+        catch_up
+    }
+
+    /// Waits only until a new query knows where it starts to read.
+    pub fn of_start(id: &str, plan: &Plan) -> CatchUp {
+        CatchUp { queries: [QueryWait::new(id, plan, Stage::Starting)].into() }
+    }
+
+    /// Leaves out the last query's last commit, for a caller that reads its store and not its output.
+    pub fn for_store(mut self) -> CatchUp {
+        if let Some(last) = self.queries.back_mut() {
+            last.needs_output = false;
+        }
+        self
+    }
+
+    /// Goes on waiting. A query without an instance in the executor or among `others` is passed over.
+    ///
+    /// # Errors
+    /// If a query has failed or is stuck. The next call goes on with the next query.
+    pub fn poll(&mut self, executor: &mut Executor, others: &[&Instance]) -> Poll<Result<(), ExecError>> {
+        while let Some(query) = self.queries.front_mut() {
+            let result = ready!(query.poll(executor, others));
             self.queries.pop_front();
-            self.progress = Progress::default();
+            result?;
         }
-        Poll::Ready(())
+        Poll::Ready(Ok(()))
+    }
+
+    fn add<'a>(
+        &mut self,
+        all: &[(&'a str, &Plan)],
+        is_meant: &dyn Fn(&str, &Plan) -> bool,
+        seen: &mut Vec<&'a str>,
+    ) {
+        for &(id, plan) in all {
+            if is_meant(id, plan) && !seen.contains(&id) {
+                seen.push(id);
+                self.add(all, &|_, feeder| writes_to(feeder, &plan.input_topics()), seen);
+                self.queries.push_back(QueryWait::new(id, plan, Stage::FindingEnds(Calls::default())));
+            }
+        }
     }
 }
 
-fn add_writers<'a>(
-    catalog: &'a Catalog,
-    topics: &[&str],
-    seen: &mut Vec<&'a str>,
-    order: &mut VecDeque<String>,
-) {
-    for query in catalog.queries().filter(|query| topics.contains(&query.sink.topic.as_str())) {
-        if !seen.contains(&query.id.as_str()) {
-            seen.push(&query.id);
-            add_writers(catalog, &query.plan.input_topics(), seen, order);
-            order.push_back(query.id.clone());
-        }
-    }
+fn writes_to(plan: &Plan, topics: &[&str]) -> bool {
+    plan.output_topics().iter().any(|topic| topics.contains(topic))
 }
 
-impl Progress {
-    /// Is ready when the query has caught up, or never will.
-    fn poll(&mut self, engine: &mut Engine, id: &str, needs_output: bool) -> Poll<()> {
-        let Some(instance) = engine.queries.instance(id) else { return Poll::Ready(()) };
-        let view = instance.view();
-        match view.state {
-            InstanceState::Failed(_) => return Poll::Ready(()),
-            InstanceState::Running => {}
-            _ => return Poll::Pending,
+impl QueryWait {
+    fn new(id: &str, plan: &Plan, stage: Stage) -> QueryWait {
+        QueryWait {
+            id: id.to_owned(),
+            plan: plan.clone(),
+            needs_output: true,
+            stage,
+            rounds: 0,
+            ends: Offsets::new(),
+            reached: Offsets::new(),
+            moved_at: None,
         }
-        let plan = instance.plan();
-        let Ok(counts) = plan.partition_counts(|name| engine.cluster.partition_count(name)) else {
-            return Poll::Ready(());
-        };
-        let inputs = Vec::from_iter(plan.sub_topologies().iter().flat_map(|part| &part.sources));
-        let reached = positions(std::slice::from_ref(&view));
+    }
 
+    fn poll(&mut self, executor: &mut Executor, others: &[&Instance]) -> Poll<Result<(), ExecError>> {
+        let failed = |why: String| ExecError::QueryFailed { id: self.id.clone(), why };
+        let inputs = executor.cluster.inputs(&self.plan).map_err(|error| failed(error.to_string()))?;
+        let views = Vec::from_iter(executor.instances_of(&self.plan, others).into_iter().map(Instance::view));
+        for view in &views {
+            if let InstanceState::Failed(why) = &view.state {
+                return Poll::Ready(Err(failed(why.clone())));
+            }
+        }
+        if views.iter().all(|view| view.state == InstanceState::Stopped) {
+            return Poll::Ready(Ok(()));
+        }
+
+        if std::mem::replace(&mut self.reached, positions(&views)) != self.reached {
+            self.moved_at = None;
+        }
+        let is_running = views.iter().any(|view| view.state == InstanceState::Running);
+        if is_running && self.advance(executor, &inputs, &views)?.is_ready() {
+            return Poll::Ready(Ok(()));
+        }
+
+        let now = executor.now.mono;
+        let patience = executor.config.patience;
+        if now <= *self.moved_at.get_or_insert(now) + patience {
+            Poll::Pending
+        } else if views.iter().any(|view| view.uncommitted && view.next_commit > now) {
+            Poll::Ready(Err(ExecError::RareCommits { id: self.id.clone(), patience }))
+        } else {
+            let trouble = views.iter().find_map(|view| view.registry_trouble.as_deref());
+            Poll::Ready(Err(ExecError::stuck(format!("run query {}", self.id), patience, trouble)))
+        }
+    }
+
+    fn advance(
+        &mut self,
+        executor: &mut Executor,
+        inputs: &[TopicEnd],
+        views: &[InstanceView],
+    ) -> Poll<Result<(), ExecError>> {
         loop {
-            self.stage = match self.stage {
-                Stage::FindingEnds if self.rounds == inputs.len() => return Poll::Ready(()),
-                Stage::FindingEnds => {
-                    let topics = inputs
-                        .iter()
-                        .map(|id| (plan.topic(**id).name.as_str(), counts.topics[id.0], LogEnd::Latest));
-                    match ready!(engine.cluster.offsets(engine.now, &mut self.calls, topics)) {
-                        Ok(ends) if ends != self.ends => self.ends = ends,
-                        _ => return Poll::Ready(()),
+            let is_last_round = self.rounds == inputs.len();
+            self.stage = match &mut self.stage {
+                Stage::Starting => {
+                    let mut assigned =
+                        views.iter().flat_map(|view| &view.tasks).flat_map(|task| &task.inputs);
+                    if assigned.any(|input| input.position.is_none()) {
+                        return Poll::Pending;
                     }
+                    break;
+                }
+
+                Stage::FindingEnds(_) if is_last_round => break,
+                Stage::FindingEnds(calls) => {
+                    let ends = ready!(executor.cluster.offsets(executor.now, calls, inputs))?;
+                    if ends == self.ends {
+                        break;
+                    }
+                    self.ends = ends;
                     self.rounds += 1;
                     Stage::Processing
                 }
-                Stage::Processing if self.ends.iter().any(|(tp, end)| reached.get(tp) < Some(end)) => {
+
+                Stage::Processing if self.ends.iter().any(|(tp, end)| self.reached.get(tp) < Some(end)) => {
                     return Poll::Pending;
                 }
-                Stage::Processing if self.rounds == inputs.len() && !needs_output => return Poll::Ready(()),
-                Stage::Processing => Stage::Committing(instance.next_commit()),
-                Stage::Committing(due) if view.uncommitted && instance.next_commit() == due => {
-                    return Poll::Pending;
+                Stage::Processing if is_last_round && !self.needs_output => break,
+                Stage::Processing => Stage::Committing(
+                    views.iter().map(|view| (view.name.clone(), view.next_commit)).collect(),
+                ),
+
+                Stage::Committing(due) => {
+                    if views
+                        .iter()
+                        .any(|view| view.uncommitted && due.get(&view.name) == Some(&view.next_commit))
+                    {
+                        return Poll::Pending;
+                    }
+                    Stage::FindingEnds(Calls::default())
                 }
-                Stage::Committing(_) => Stage::FindingEnds,
             };
+            self.moved_at = None;
         }
+        Poll::Ready(Ok(()))
     }
+}
+
+/// Returns the next offset that the active tasks will process in each of their inputs.
+pub fn positions(views: &[InstanceView]) -> Offsets {
+    let active = views.iter().flat_map(|view| &view.tasks).filter(|task| task.role == TaskRole::Active);
+    active
+        .flat_map(|task| &task.inputs)
+        .filter_map(|input| Some((input.tp.clone(), input.position?)))
+        .collect()
 }

@@ -1,71 +1,76 @@
-//! The admin calls of requests, and the topics that they have found.
+//! The admin calls of statements, and the topics that they have found.
 //!
-//! A caller repeats a method with the same [`Calls`] until it is ready. The first time starts the work.
+//! A caller repeats a method with the same [`Calls`] until it is ready, and can then use them for the next.
 
 use std::task::{Poll, ready};
 
-use trial_client::admin::{Admin, AdminCall, AdminConfig, CallError, CallId, OffsetCall};
-use trial_node::{Io, Now, Offset, OpenError, Span, Time, TopicPartition};
-use trial_prompt::{Access, first_error, new_topic};
+use trial_client::admin::{Admin, AdminConfig, CallError, NewTopic};
+use trial_kit::wait::{Answer, Ask, Calls, Kafka, KafkaError, Offsets, Topics, all};
+use trial_node::{Io, Now, OpenError, Span, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_sql::StatementTopic;
-use trial_wire::{ErrorCode, ResponseKind, StrBytes};
+use trial_streams::{PartitionError, Plan, TopicKind};
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_workloads::topic_name;
 
-use crate::PATIENCE;
-use crate::api::ApiError;
+use crate::{ExecError, ExecutorConfig};
 
 /// The time for which a broker may not know of a topic that was just created or deleted.
 const PROPAGATION: Span = Span::from_secs(2);
 
-pub(crate) type Offsets = SortedMap<TopicPartition, Offset>;
-
 /// An end of a log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LogEnd {
-    Earliest = -2,
-    Latest = -1,
+pub enum LogEnd {
+    /// The log start offset.
+    Earliest,
+    /// The high watermark.
+    Latest,
 }
 
-/// The calls that one caller has under way.
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Calls {
-    ids: Vec<CallId>,
-    deadline: Time,
-}
-
+/// One end of all partitions of a topic.
 #[derive(Clone, Debug)]
-pub(crate) struct Cluster {
-    pub admin: Admin,
+pub struct TopicEnd {
+    /// The topic's name.
+    pub topic: String,
+    /// The number of its partitions.
+    pub partitions: u32,
+    /// The end.
+    pub end: LogEnd,
+}
+
+/// An admin client that remembers the topics.
+#[derive(Clone, Debug)]
+pub struct Cluster {
+    /// The cluster's id, once the topics have been listed.
     pub id: String,
-    /// Each with the time at which it came, since its caller may be gone.
-    answers: SortedMap<CallId, (Time, Result<ResponseKind, CallError>)>,
+    pub(crate) kafka: Kafka,
     /// The number of replicas of each partition, by topic.
     topics: SortedMap<String, Vec<usize>>,
-    /// The topics that this server has created or deleted, and the time until which it knows better than a broker.
+    /// The topics that it has created or deleted, and the time until which it knows better than a broker.
     changed: SortedMap<String, Time>,
+    patience: Span,
+    /// Asks for a step at once, since a prompt makes its calls between steps.
+    has_work: bool,
 }
 
 impl Cluster {
-    pub fn new(mut config: AdminConfig, client_id: StrBytes, access: &Access) -> Result<Cluster, OpenError> {
-        config.api_timeout = PATIENCE;
+    pub(crate) fn new(config: &ExecutorConfig) -> Result<Cluster, OpenError> {
+        let mut admin = AdminConfig::from_properties(&config.access.login)?;
+        admin.network.set_behavior(config.behavior);
+        admin.api_timeout = config.patience;
+
         Ok(Cluster {
-            admin: Admin::new(config, client_id, access.bootstrap.clone())?,
             id: String::new(),
-            answers: SortedMap::new(),
+            kafka: Kafka::new(Admin::new(
+                admin,
+                config.admin_id.clone().into(),
+                config.access.bootstrap.clone(),
+            )?),
             topics: SortedMap::new(),
             changed: SortedMap::new(),
+            patience: config.patience,
+            has_work: false,
         })
-    }
-
-    /// Sends the calls that are due. Returns true if there are new answers.
-    pub fn poll(&mut self, now: Now, io: &mut Io<'_>) -> bool {
-        self.admin.poll(now, io);
-        self.answers.retain(|_, (came, _)| now.mono <= *came + PATIENCE);
-
-        let before = self.answers.len();
-        self.answers.extend(self.admin.answers().map(|(id, answer)| (id, (now.mono, answer))));
-        self.answers.len() > before
     }
 
     /// Lists the number of replicas of each of a topic's partitions.
@@ -73,51 +78,81 @@ impl Cluster {
         self.topics.get(topic).map_or(&[], Vec::as_slice)
     }
 
+    /// Returns `None` for a topic that it does not know.
     pub fn partition_count(&self, topic: &str) -> Option<u32> {
         self.topics.get(topic).map(|partitions| partitions.len() as u32)
     }
 
+    /// Lists the known topics with their numbers of partitions.
     pub fn partition_counts(&self) -> impl Iterator<Item = (String, u32)> {
         self.topics.iter().map(|(name, partitions)| (name.clone(), partitions.len() as u32))
     }
 
-    pub fn list_topics(&mut self, now: Now, calls: &mut Calls) -> Poll<Result<(), ApiError>> {
-        let listing = || vec![AdminCall::ListTopics(None)];
-        let Some(ResponseKind::Metadata(metadata)) =
-            ready!(self.call(now, calls, "list the topics", listing))?.pop()
-        else {
-            return Poll::Ready(Ok(()));
-        };
+    /// Names an end of a topic. An unknown topic has no partitions.
+    pub fn end_of(&self, topic: &str, end: LogEnd) -> TopicEnd {
+        TopicEnd { topic: topic.to_owned(), partitions: self.partition_count(topic).unwrap_or(0), end }
+    }
 
-        self.id = metadata.cluster_id.as_deref().unwrap_or_default().to_owned();
+    /// Names the latest end of each topic that a plan's group reads, including repartition topics.
+    ///
+    /// # Errors
+    /// If one of the plan's external topics is missing, or joined ones have different numbers of partitions.
+    pub fn inputs(&self, plan: &Plan) -> Result<Vec<TopicEnd>, PartitionError> {
+        let counts = plan.partition_counts(|name| self.partition_count(name))?;
+        let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources).map(|id| TopicEnd {
+            topic: plan.topic(*id).name.clone(),
+            partitions: counts.topics[id.0],
+            end: LogEnd::Latest,
+        });
+        Ok(sources.collect())
+    }
+
+    /// Brings the known topics up to date.
+    pub fn list_topics(&mut self, now: Now, calls: &mut Calls) -> Poll<Result<(), ExecError>> {
+        let listed = ready!(self.run(now, calls, "list the topics", &|ask| ask.topics()))?;
+
+        self.id = listed.cluster_id;
         self.changed.retain(|_, until| now.mono < *until);
         self.topics.retain(|name, _| self.changed.contains_key(name));
-        for topic in metadata.topics.iter().filter(|topic| !topic.partitions.is_empty()) {
-            let name = topic.name.as_ref().map(|name| name.to_string());
-            if let Some(name) = name.filter(|name| !self.changed.contains_key(name)) {
-                self.topics.insert(name, topic.partitions.iter().map(|it| it.replica_nodes.len()).collect());
-            }
+        for topic in listed.all.iter().filter(|topic| !self.changed.contains_key(topic.name.as_str())) {
+            let replicas = topic.partitions.iter().map(|partition| partition.replica_nodes.len());
+            self.topics.insert(topic.name.to_string(), replicas.collect());
         }
         Poll::Ready(Ok(()))
     }
 
-    /// Creates a topic. One that exists will do, since a call that is repeated finds its own topic.
+    /// Asks every broker for its topics. Returns true if all answers satisfy `is_current`, and then trusts them again.
+    pub fn do_brokers_agree(
+        &mut self,
+        now: Now,
+        calls: &mut Calls,
+        is_current: &dyn Fn(&Topics) -> bool,
+    ) -> Poll<Result<bool, ExecError>> {
+        let brokers = Vec::from_iter(self.kafka.admin.metadata().nodes().keys().copied());
+        let answers: Vec<Topics> = ready!(self.run(now, calls, "list the topics", &|ask| {
+            all(brokers.iter().map(|broker| ask.topics_at(Some(*broker)))).map(Result::from_iter)
+        }))?;
+
+        let do_agree = answers.iter().all(is_current);
+        if do_agree {
+            self.changed.clear();
+        }
+        Poll::Ready(Ok(do_agree))
+    }
+
+    /// Creates a topic, unless it exists.
     pub fn create_topic(
         &mut self,
         now: Now,
         calls: &mut Calls,
         topic: &StatementTopic,
-    ) -> Poll<Result<(), ApiError>> {
+    ) -> Poll<Result<(), ExecError>> {
         let action = format!("create the topic `{}`", topic.name);
-        let creation = || vec![AdminCall::CreateTopics(vec![new_topic(topic.clone())])];
-        let answer = match ready!(self.call(now, calls, &action, creation)) {
-            Err(ApiError::Refused { code: ErrorCode::TopicAlreadyExists, .. }) => None,
-            other => other?.pop(),
-        };
+        let created = ready!(self.run(now, calls, &action, &|ask| ask.create_topics(&[new_topic(topic)])))?;
 
-        if let Some(ResponseKind::CreateTopics(answer)) = answer {
-            let replicas = answer.topics.first().map_or(1, |created| created.replication_factor.max(1));
-            self.topics.insert(topic.name.clone(), vec![replicas as usize; topic.partitions as usize]);
+        if let Some(created) = created.first() {
+            let replicas = created.replication_factor.max(1) as usize;
+            self.topics.insert(topic.name.clone(), vec![replicas; topic.partitions as usize]);
             self.changed.insert(topic.name.clone(), now.mono + PROPAGATION);
         }
         Poll::Ready(Ok(()))
@@ -129,52 +164,33 @@ impl Cluster {
         now: Now,
         calls: &mut Calls,
         names: &[String],
-    ) -> Poll<Result<(), ApiError>> {
-        let deletion = |name: &String| AdminCall::DeleteTopics(vec![topic_name(name)]);
-        let action = format!("delete `{}`", names.join("`, `"));
-        let answers = ready!(self.answers(now, calls, &action, || names.iter().map(deletion).collect()))?;
-
-        let mut refusals = answers.iter().filter_map(|answer| refusal(&action, answer));
-        let is_gone = |code| matches!(code, ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId);
-        if let Some(error) =
-            refusals.find(|it| !matches!(it, ApiError::Refused { code, .. } if is_gone(*code)))
-        {
-            return Poll::Ready(Err(error));
-        }
+    ) -> Poll<Result<(), ExecError>> {
+        // Each topic gets a call of its own, as recorded sessions expect.
+        ready!(self.run::<()>(now, calls, &format!("delete `{}`", names.join("`, `")), &|ask| {
+            all(names.iter().map(|name| ask.delete_topics(&[topic_name(name)]))).map(Result::from_iter)
+        }))?;
 
         for name in names {
             self.topics.remove(name);
             self.changed.insert(name.clone(), now.mono + PROPAGATION);
         }
-        self.admin.metadata_mut().request_update();
+        self.kafka.admin.metadata_mut().request_update();
         Poll::Ready(Ok(()))
     }
 
-    /// Finds one end of each partition of `topics`, which come with their partition counts.
-    pub fn offsets<'a>(
+    /// Looks up the offsets of these ends.
+    pub fn offsets(
         &mut self,
         now: Now,
         calls: &mut Calls,
-        topics: impl IntoIterator<Item = (&'a str, u32, LogEnd)>,
-    ) -> Poll<Result<Offsets, ApiError>> {
-        let lookups = topics.into_iter().flat_map(|(topic, count, end)| {
-            let lookup = move |partition| {
-                OffsetCall::List(TopicPartition::new(topic.to_owned(), partition), end as i64)
-            };
-            (0..count.cast_signed()).map(lookup).map(AdminCall::Offsets)
+        ends: &[TopicEnd],
+    ) -> Poll<Result<Offsets, ExecError>> {
+        let lookups = ends.iter().flat_map(|TopicEnd { topic, partitions, end }| {
+            let timestamp = if *end == LogEnd::Earliest { EARLIEST } else { LATEST };
+            (0..partitions.cast_signed())
+                .map(move |partition| (TopicPartition::new(topic.clone(), partition), timestamp))
         });
-        let answers = ready!(self.call(now, calls, "find the offsets of the topics", || lookups.collect()))?;
-
-        let offsets = answers.iter().filter_map(|answer| {
-            let ResponseKind::ListOffsets(answer) = answer else { return None };
-            let topic = answer.topics.first()?;
-            let found = topic.partitions.first()?;
-            Some((
-                TopicPartition { topic: topic.name.clone(), partition: found.partition_index },
-                Offset(found.offset),
-            ))
-        });
-        Poll::Ready(Ok(offsets.collect()))
+        self.run(now, calls, &reading(ends), &|ask| ask.offsets(lookups.clone()))
     }
 
     /// Commits offsets for a group that has no members.
@@ -184,49 +200,65 @@ impl Cluster {
         calls: &mut Calls,
         group: &str,
         offsets: &Offsets,
-    ) -> Poll<Result<(), ApiError>> {
-        let commit = || {
-            let offsets = offsets.clone().into_iter().collect();
-            vec![AdminCall::Offsets(OffsetCall::Commit(StrBytes::from_string(group.to_owned()), offsets))]
-        };
-        self.call(now, calls, &format!("prepare the group {group}"), commit).map_ok(drop)
+    ) -> Poll<Result<(), ExecError>> {
+        self.run(now, calls, &format!("prepare the group {group}"), &|ask| ask.commit(group, offsets))
     }
 
-    /// Fails if Kafka refuses any of the calls. `action` completes "cannot ...".
-    fn call(
+    /// Sends the calls that are due. Returns true if there are new answers.
+    pub(crate) fn poll(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        self.has_work = false;
+        self.kafka.poll(now, io)
+    }
+
+    pub(crate) fn poll_timeout(&self) -> Option<Time> {
+        if self.has_work { Some(Time::ZERO) } else { self.kafka.poll_timeout() }
+    }
+
+    /// Runs a procedure, unless it still waits for an answer. `action` completes "cannot ...".
+    fn run<T>(
         &mut self,
         now: Now,
         calls: &mut Calls,
         action: &str,
-        begin: impl FnOnce() -> Vec<AdminCall>,
-    ) -> Poll<Result<Vec<ResponseKind>, ApiError>> {
-        let answers = ready!(self.answers(now, calls, action, begin))?;
-        let refusal = answers.iter().find_map(|answer| refusal(action, answer));
-        Poll::Ready(refusal.map_or(Ok(answers), Err))
-    }
-
-    fn answers(
-        &mut self,
-        now: Now,
-        calls: &mut Calls,
-        action: &str,
-        begin: impl FnOnce() -> Vec<AdminCall>,
-    ) -> Poll<Result<Vec<ResponseKind>, ApiError>> {
-        if calls.ids.is_empty() {
-            calls.ids = begin().into_iter().map(|call| self.admin.call(now, call)).collect();
-            calls.deadline = now.mono + PATIENCE;
-        }
-        if now.mono < calls.deadline && !calls.ids.iter().rev().all(|id| self.answers.contains_key(id)) {
+        procedure: &dyn Fn(&mut Ask<'_>) -> Answer<T>,
+    ) -> Poll<Result<T, ExecError>> {
+        if calls.are_open(&self.kafka) {
             return Poll::Pending;
         }
+        let answer = procedure(&mut self.kafka.ask(now, calls));
+        self.has_work |= answer.is_pending();
 
-        let ids = std::mem::take(&mut calls.ids);
-        let answers: Option<_> = ids.iter().map(|id| self.answers.remove(id)?.1.ok()).collect();
-        Poll::Ready(answers.ok_or_else(|| ApiError::Stuck { action: action.to_owned() }))
+        let result = ready!(answer);
+        calls.clear();
+        Poll::Ready(result.map_err(|error| self.failure(action.to_owned(), error)))
+    }
+
+    pub(crate) fn failure(&self, action: String, error: KafkaError) -> ExecError {
+        match error {
+            KafkaError::Call(CallError::TimedOut) => ExecError::Stuck { action, patience: self.patience },
+            KafkaError::Call(error) => ExecError::Failed { action, why: error.to_string() },
+            KafkaError::Refused { code, message, .. } => ExecError::Refused { action, code, message },
+        }
     }
 }
 
-fn refusal(action: &str, answer: &ResponseKind) -> Option<ApiError> {
-    let (code, message) = first_error(answer)?;
-    Some(ApiError::Refused { action: action.to_owned(), code, message: message.map(str::to_owned) })
+/// Returns the request for a statement's topic.
+pub fn new_topic(topic: &StatementTopic) -> NewTopic {
+    NewTopic {
+        name: topic_name(&topic.name),
+        partitions: topic.partitions.try_into().unwrap_or(i32::MAX),
+        replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
+        assignments: Vec::new(),
+        configs: topic.configs.iter().cloned().collect(),
+    }
+}
+
+/// Names a plan's repartition and changelog topics.
+pub fn internal_topics(plan: &Plan) -> impl Iterator<Item = String> {
+    plan.topics().iter().filter(|topic| topic.kind != TopicKind::External).map(|topic| topic.name.clone())
+}
+
+/// Names the action of reading topics, for an error.
+pub(crate) fn reading(ends: &[TopicEnd]) -> String {
+    format!("read `{}`", Vec::from_iter(ends.iter().map(|end| end.topic.as_str())).join("`, `"))
 }

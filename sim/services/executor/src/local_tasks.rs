@@ -7,7 +7,7 @@ use trial_streams::{
     Emitted, KnownSchemas, PartitionCounts, Plan, Position, RecordError, Route, SourceRecord, Task, TopicKind,
 };
 
-use crate::console::Fetched;
+use crate::Fetched;
 
 /// One task per sub-topology and partition, as on a cluster. Each has its own stream time.
 #[derive(Clone, Debug)]

@@ -2,17 +2,17 @@
 
 use trial_sorted::SortedMap;
 use trial_sql::{PushQuery, Ranking, SourceKind};
-use trial_streams::{Codec, Framing, KnownSchemas, PartitionError, RecordError, TopicKind, Value};
+use trial_streams::{Codec, Framing, PartitionCounts, RecordError, Value};
 
-use crate::console::Fetched;
 use crate::local_tasks::LocalTasks;
+use crate::{Fetched, ScanItem};
 
 /// A running SELECT that reads topics.
 #[derive(Clone, Debug)]
-pub struct PushResults {
-    query: PushQuery,
-    inputs: Vec<(String, u32)>,
-    pub(crate) tasks: LocalTasks,
+pub(crate) struct PushResults {
+    pub query: PushQuery,
+    pub tasks: LocalTasks,
+    fails_on_undecodable: bool,
     /// The rows of a table that is shown at the end, by key and encoded window.
     table: SortedMap<(Value, Vec<u8>), Value>,
     ranking: Ranking,
@@ -20,54 +20,16 @@ pub struct PushResults {
     shown: u64,
 }
 
-/// A row that can be shown at once.
-#[derive(Clone, Copy, Debug)]
-pub enum ResultRow<'a> {
-    /// An event or an update.
-    Values(&'a [Value]),
-    /// The deletion of a table's row.
-    Tombstone {
-        /// Its key.
-        key: &'a Value,
-        /// Its encoded window, or nothing.
-        window: &'a [u8],
-    },
-}
-
 impl PushResults {
-    /// Prepares a query, given the partition counts of the topics that exist.
-    ///
-    /// # Errors
-    /// If a topic is missing, or joined ones have different counts.
-    pub fn new(
-        query: &PushQuery,
-        count_of: impl Fn(&str) -> Option<u32>,
-    ) -> Result<PushResults, PartitionError> {
-        let plan = &query.plan;
-        let counts =
-            plan.partition_counts(|name| count_of(name).or((name == PushQuery::TOPIC).then_some(1)))?;
-        let sources =
-            plan.sub_topologies().iter().flat_map(|part| part.sources.iter().chain(&part.global_sources));
-        let external = sources.filter(|topic| plan.topic(**topic).kind == TopicKind::External);
-
-        Ok(PushResults {
+    pub fn new(query: &PushQuery, counts: PartitionCounts, fails_on_undecodable: bool) -> PushResults {
+        PushResults {
             query: query.clone(),
-            inputs: external.map(|topic| (plan.topic(*topic).name.clone(), counts.topics[topic.0])).collect(),
-            tasks: LocalTasks::new(plan, counts),
+            tasks: LocalTasks::new(&query.plan, counts),
+            fails_on_undecodable,
             table: SortedMap::new(),
             ranking: query.ranking.clone(),
             shown: 0,
-        })
-    }
-
-    /// Returns the query.
-    pub fn query(&self) -> &PushQuery {
-        &self.query
-    }
-
-    /// Lists the topics to read, with their partition counts.
-    pub fn inputs(&self) -> Vec<(String, u32)> {
-        self.inputs.clone()
+        }
     }
 
     /// Returns what it needs to read a topic's records.
@@ -76,31 +38,33 @@ impl PushResults {
         plan.topic_id(topic).map(|topic| plan.framing(topic)).unwrap_or_default()
     }
 
-    /// Takes the schemas of the records that follow.
-    pub fn set_schemas(&mut self, schemas: &KnownSchemas) {
-        self.tasks.set_schemas(schemas);
-    }
-
-    /// Returns the time by which partitions are merged.
-    pub fn event_time(&self, record: &Fetched) -> i64 {
-        self.tasks.event_time(record)
-    }
-
     /// Returns true once it has handed out as many rows as its LIMIT allows.
     pub fn has_reached_limit(&self) -> bool {
         self.query.limit == Some(self.shown)
     }
 
-    /// Processes a record. [`PushResults::drain`] has the rows that follow from it.
-    ///
-    /// # Errors
-    /// The first thing that was skipped.
-    pub fn process(&mut self, record: &Fetched, wall_ms: i64) -> Result<(), RecordError> {
-        self.tasks.process(record, wall_ms)
+    /// Processes a record, and shows the rows that need not wait for the end.
+    pub fn process(
+        &mut self,
+        record: &Fetched,
+        wall_ms: i64,
+        show: &mut dyn FnMut(ScanItem<'_>),
+    ) -> Result<(), RecordError> {
+        let had_failed = self.tasks.first_failure.is_some();
+        match self.tasks.process(record, wall_ms) {
+            Ok(()) => {}
+            Err(error @ RecordError::Undecodable { .. }) if self.fails_on_undecodable => return Err(error),
+            Err(error) => show(ScanItem::Skipped(error)),
+        }
+        if let Some(failure) = self.tasks.first_failure.as_ref().filter(|_| !had_failed) {
+            show(ScanItem::Uncomputable(failure));
+        }
+
+        self.drain(show);
+        Ok(())
     }
 
-    /// Hands out the new rows that need not wait for the end.
-    pub fn drain(&mut self, mut show: impl FnMut(ResultRow<'_>)) {
+    fn drain(&mut self, show: &mut dyn FnMut(ScanItem<'_>)) {
         let PushQuery { kind, until_end, limit, .. } = self.query;
         for result in self.tasks.results.drain(..) {
             let mut window = result.key.as_deref().unwrap_or_default();
@@ -112,8 +76,8 @@ impl PushResults {
                 (SourceKind::Stream, Value::Null) => {}
                 (_, row) if self.ranking.is_sorted() && !row.is_null() => self.ranking.push(row),
                 (_, row) => {
-                    let deletion = ResultRow::Tombstone { key: &key, window };
-                    show(if row.is_null() { deletion } else { ResultRow::Values(row.items()) });
+                    let deletion = ScanItem::Tombstone { key: &key, window };
+                    show(if row.is_null() { deletion } else { ScanItem::Row(row.items()) });
                     self.shown += 1;
                 }
             }
@@ -121,11 +85,11 @@ impl PushResults {
     }
 
     /// Returns the rows that had to wait for the end.
-    pub fn finish(&mut self) -> impl Iterator<Item = Vec<Value>> + use<> {
+    pub fn finish(&mut self) -> Vec<Vec<Value>> {
         let mut ranking = std::mem::replace(&mut self.ranking, self.query.ranking.clone());
         for row in std::mem::take(&mut self.table).into_values() {
             ranking.push(row);
         }
-        ranking.finish()
+        ranking.finish().collect()
     }
 }

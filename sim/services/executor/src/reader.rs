@@ -3,14 +3,14 @@
 use std::collections::VecDeque;
 
 use bytes::{Bytes, BytesMut};
-use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
-use trial_node::{ConnId, Input, Io, Now, Offset, OpenError, Time, TopicPartition};
+use trial_client::consumer::{Consumer, ConsumerEvent};
+use trial_kit::wait::Offsets;
+use trial_node::{ConnId, Input, Io, Now, Offset, Time, TopicPartition};
 use trial_query::SchemaLink;
-use trial_sorted::SortedMap;
 use trial_streams::{Framing, Header};
 use trial_wire::ErrorCode;
 
-use super::{Access, client_id};
+use crate::{Access, LogEnd, TopicEnd};
 
 /// A partition with more unread records than this is paused.
 const BUFFERED_MAX: usize = 1_000;
@@ -31,7 +31,7 @@ pub struct Fetched {
 
 /// A consumer that is part of a node, and hands out records in the order of their times.
 #[derive(Clone, Debug)]
-pub struct Reader {
+pub(crate) struct Reader {
     consumer: Consumer,
     /// In the order of the consumer's indexes.
     partitions: Vec<Partition>,
@@ -45,7 +45,7 @@ pub struct Reader {
 #[derive(Clone, Debug)]
 struct Partition {
     tp: TopicPartition,
-    /// The end of the log when the session last asked.
+    /// The end of the log when the scan last asked.
     end: Offset,
     framing: Framing,
     unread: VecDeque<Fetched>,
@@ -57,29 +57,20 @@ struct Partition {
 }
 
 impl Reader {
-    /// Starts on the partitions in `ends`, at their beginning or else at those offsets.
+    /// Starts on the partitions in `ends`: at their beginning, or at those offsets, as `starts` says for each topic.
     pub fn new(
         access: &Access,
-        ends: &SortedMap<TopicPartition, Offset>,
-        from_start: bool,
-        framing_of: impl Fn(&str) -> Framing,
-    ) -> Result<Reader, OpenError> {
-        let properties = access.properties(&[
-            ("auto.offset.reset", "earliest"),
-            ("isolation.level", "read_committed"),
-            ("fetch.max.wait.ms", "100"),
-        ]);
-        let mut consumer = Consumer::new(
-            ConsumerConfig::from_properties(&properties)?,
-            client_id(),
-            access.bootstrap.clone(),
-        )?;
-
+        starts: &[TopicEnd],
+        ends: &Offsets,
+        framing_of: &dyn Fn(&str) -> Framing,
+    ) -> Reader {
+        let mut consumer =
+            access.consumer().expect("the other clients have accepted the same login and addresses");
         let mut partitions = Vec::new();
         for (tp, &end) in ends {
             let topic = consumer.topic(&tp.topic);
             let index = consumer.assign(topic, tp.partition);
-            if !from_start {
+            if starts.iter().any(|start| start.topic == tp.topic.as_str() && start.end == LogEnd::Latest) {
                 consumer.seek(index, end);
             }
             partitions.push(Partition {
@@ -92,20 +83,11 @@ impl Reader {
                 is_paused: false,
             });
         }
-        Ok(Reader { consumer, partitions, is_bounded: false, arena: BytesMut::new(), refusal: None })
-    }
-
-    /// Passes over the records that a topic had when the reader was made. Call it before the first step.
-    pub fn skip_existing(&mut self, topic: &str) {
-        for (index, partition) in
-            self.partitions.iter().enumerate().filter(|(_, it)| it.tp.topic.as_str() == topic)
-        {
-            self.consumer.seek(index, partition.end);
-        }
+        Reader { consumer, partitions, is_bounded: false, arena: BytesMut::new(), refusal: None }
     }
 
     /// Ignores all records from these offsets on.
-    pub fn stop_at(&mut self, ends: &SortedMap<TopicPartition, Offset>) {
+    pub fn stop_at(&mut self, ends: &Offsets) {
         self.is_bounded = true;
         for Partition { tp, end, unread, unresolved, .. } in &mut self.partitions {
             *end = ends.get(tp).copied().unwrap_or(*end);
@@ -141,18 +123,13 @@ impl Reader {
         held_up
     }
 
-    /// Returns true after [`Reader::stop_at`].
-    pub fn is_bounded(&self) -> bool {
-        self.is_bounded
-    }
-
     /// Returns true if every record known to exist has been taken.
     pub fn is_drained(&self) -> bool {
         self.partitions.iter().all(|partition| partition.unread.is_empty()) && !self.awaits_records()
     }
 
     /// Takes the earliest record. It waits for partitions that are behind, so the order of fetches does not matter.
-    pub fn take(&mut self, time_of: impl Fn(&Fetched) -> i64) -> Option<Fetched> {
+    pub fn take(&mut self, time_of: &dyn Fn(&Fetched) -> i64) -> Option<Fetched> {
         if self.awaits_records() {
             return None;
         }

@@ -1,33 +1,39 @@
-//! Produces the commands and the inserted rows of all requests.
+//! Produces the commands and the inserted rows of all statements.
 
 use std::collections::VecDeque;
+use std::task::{Poll, ready};
 
-use trial_client::producer::{Producer, ProducerRecord, SendError};
-use trial_node::{ConnId, Input, Io, Now, Time};
+use trial_client::producer::{Producer, ProducerConfig, ProducerRecord, SendError};
+use trial_node::{ConnId, Io, Now, OpenError, Span, Time};
 use trial_sorted::SortedMap;
 use trial_sql::Insert;
 use trial_wire::ErrorCode;
 use trial_workloads::topic_name;
 
-use crate::PATIENCE;
-use crate::api::ApiError;
+use crate::{Caller, ExecError, ExecutorConfig};
 
 /// Names a record for [`Writer::outcome`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Ticket(u64);
+pub struct Ticket(u64);
 
+/// A producer that tells the outcome of each record.
 #[derive(Clone, Debug)]
-pub(crate) struct Writer {
+pub struct Writer {
     /// An unused producer to start from.
     fresh: Producer,
-    /// It connects with the first record.
+    /// It connects with the first record, so a session that only reads needs no right to write.
     current: Option<Producer>,
     /// Earlier producers that still have records.
     retired: Vec<Producer>,
+    /// Producers to close in the next step, whatever they still have.
+    abandoned: Vec<Producer>,
     /// By topic, so that a topic without metadata holds up no other.
     unsent: SortedMap<String, VecDeque<Unsent>>,
     awaited: SortedMap<Ticket, Awaited>,
     tickets: u64,
+    patience: Span,
+    /// Asks for a step at once.
+    has_work: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -39,59 +45,83 @@ struct Unsent {
 
 #[derive(Clone, Debug)]
 struct Awaited {
-    by: ConnId,
-    outcome: Option<Result<(), ErrorCode>>,
+    by: Caller,
+    outcome: Poll<Result<(), ErrorCode>>,
 }
 
 impl Writer {
-    pub fn new(fresh: Producer) -> Writer {
-        let (current, retired, unsent, awaited) = Default::default();
-        Writer { fresh, current, retired, unsent, awaited, tickets: 0 }
+    pub(crate) fn new(config: &ExecutorConfig) -> Result<Writer, OpenError> {
+        // A record is sent at once, has time for a second try, and fails within the executor's patience.
+        let patience_ms = config.patience.as_millis();
+        let mut producer = ProducerConfig::from_properties(&config.access.properties(&[
+            ("linger.ms", "0"),
+            ("request.timeout.ms", &(patience_ms / 2).to_string()),
+            ("delivery.timeout.ms", &patience_ms.to_string()),
+        ]))?;
+        producer.network.set_behavior(config.behavior);
+
+        Ok(Writer {
+            fresh: Producer::new(producer, config.writer_id.clone().into(), config.access.bootstrap.clone())?,
+            current: None,
+            retired: Vec::new(),
+            abandoned: Vec::new(),
+            unsent: SortedMap::new(),
+            awaited: SortedMap::new(),
+            tickets: 0,
+            patience: config.patience,
+            has_work: false,
+        })
     }
 
-    pub fn send(&mut self, now: Now, by: ConnId, insert: Insert) -> Ticket {
+    /// Queues a record.
+    pub fn send(&mut self, now: Now, by: Caller, insert: Insert) -> Ticket {
+        self.has_work = true;
         self.tickets += 1;
         let ticket = Ticket(self.tickets);
-        self.awaited.insert(ticket, Awaited { by, outcome: None });
+        self.awaited.insert(ticket, Awaited { by, outcome: Poll::Pending });
 
         let queue = self.unsent.entry(insert.topic.clone()).or_default();
-        queue.push_back(Unsent { insert, ticket, deadline: now.mono + PATIENCE });
+        queue.push_back(Unsent { insert, ticket, deadline: now.mono + self.patience });
         ticket
     }
 
     /// Takes the result of a record for `topic`, once it is known.
-    pub fn outcome(&mut self, ticket: Ticket, topic: &str) -> Option<Result<(), ApiError>> {
-        let outcome = self.awaited.get(&ticket)?.outcome?;
+    pub fn outcome(&mut self, ticket: Ticket, topic: &str) -> Poll<Result<(), ExecError>> {
+        let outcome = ready!(self.awaited.get(&ticket).map_or(Poll::Pending, |awaited| awaited.outcome));
         self.awaited.remove(&ticket);
-        Some(outcome.map_err(|code| ApiError::Refused {
+        Poll::Ready(outcome.map_err(|code| ExecError::Refused {
             action: format!("write to `{topic}`"),
             code,
             message: code.is_retriable().then(|| "the record may still arrive".to_owned()),
         }))
     }
 
-    /// Drops the results that a connection will not take.
-    pub fn forget(&mut self, conn: ConnId) {
-        self.awaited.retain(|_, awaited| awaited.by != conn);
+    /// Drops the results that a caller will not take.
+    pub(crate) fn forget(&mut self, caller: Caller) {
+        self.awaited.retain(|_, awaited| awaited.by != caller);
     }
 
     /// Goes on with a new producer. The old one would create a deleted topic again by asking for its metadata.
     pub fn renew(&mut self) {
+        self.has_work = true;
         self.retired.extend(self.current.take());
     }
 
-    pub fn owns(&self, conn: ConnId) -> bool {
-        self.current.iter().chain(&self.retired).any(|producer| producer.owns(conn))
+    /// Gives up on the records under way, so that none arrives long after its statement has failed.
+    pub fn abandon(&mut self) {
+        self.has_work = true;
+        self.unsent.clear();
+        self.awaited.clear();
+        self.abandoned.extend(self.current.take());
     }
 
-    pub fn handle(&mut self, now: Now, conn: ConnId, input: Input, io: &mut Io<'_>) {
-        if let Some(producer) = self.current.iter_mut().chain(&mut self.retired).find(|it| it.owns(conn)) {
-            producer.handle(now, input, io);
-        }
+    pub(crate) fn owner(&mut self, conn: ConnId) -> Option<&mut Producer> {
+        self.current.iter_mut().chain(&mut self.retired).find(|producer| producer.owns(conn))
     }
 
     /// Sends the records that are due. Returns true if there are new results.
-    pub fn poll(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+    pub(crate) fn poll(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        self.has_work = false;
         let mut outcomes = self.hand_over(now, io);
         for producer in self.current.iter_mut().chain(&mut self.retired) {
             producer.poll(now, io);
@@ -100,17 +130,22 @@ impl Writer {
                 outcomes.extend(report.tokens.iter().map(|token| (Ticket(token), outcome)));
             }
         }
-        for mut idle in self.retired.extract_if(.., |producer| producer.is_idle()) {
-            idle.close(ErrorCode::RequestTimedOut, io);
+        for mut done in
+            self.retired.extract_if(.., |producer| producer.is_idle()).chain(self.abandoned.drain(..))
+        {
+            done.close(ErrorCode::RequestTimedOut, io);
         }
 
         for (ticket, outcome) in &outcomes {
-            self.awaited.entry(*ticket).and_modify(|awaited| awaited.outcome = Some(*outcome));
+            self.awaited.entry(*ticket).and_modify(|awaited| awaited.outcome = Poll::Ready(*outcome));
         }
         !outcomes.is_empty()
     }
 
-    pub fn poll_timeout(&self) -> Option<Time> {
+    pub(crate) fn poll_timeout(&self) -> Option<Time> {
+        if self.has_work {
+            return Some(Time::ZERO);
+        }
         let deadlines = self.unsent.values().filter_map(|queue| Some(queue.front()?.deadline));
         self.current.iter().chain(&self.retired).filter_map(Producer::poll_timeout).chain(deadlines).min()
     }

@@ -1,7 +1,7 @@
 //! A server with ksqlDB's REST API, whose definitions live in a command topic.
 //!
 //! - `api` reads requests and writes ksqlDB's JSON. It changes nothing.
-//! - `node` is the process: its connections, and the `Engine` with the clients and queries that they share.
+//! - `node` is the process: its connections, and the `Engine` with the executor and the definitions that they share.
 //! - `exchange` has a state machine for each kind of request that must wait.
 //! - [`Ksql`] is the table `[ksql]` of a scenario, with its watcher.
 //!

@@ -4,10 +4,8 @@ use std::any::Any;
 
 use trial_node::{KafkaVersion, Now, Time};
 use trial_query::Instance;
-use trial_sorted::SortedMap;
 
-use crate::PromptError;
-use crate::console::Console;
+use crate::{Executor, NewTopic, PromptError};
 
 /// A cluster with the session's node attached. A method fails if the cluster or its engine does.
 pub trait Backend: Any {
@@ -15,10 +13,10 @@ pub trait Backend: Any {
     fn now(&self) -> Now;
 
     /// The node.
-    fn console(&self) -> &Console;
+    fn executor(&self) -> &Executor;
 
     /// The node, for giving it work between steps.
-    fn console_mut(&mut self) -> &mut Console;
+    fn executor_mut(&mut self) -> &mut Executor;
 
     /// Runs until the node has taken a step, or until `until`.
     fn step(&mut self, until: Time) -> Result<(), PromptError>;
@@ -43,12 +41,12 @@ pub trait Backend: Any {
 
     /// Returns false if no record can name a schema, because there is no registry or it has never been used.
     fn has_schemas(&self) -> bool {
-        !self.console().access.registry.is_empty()
+        !self.executor().config.access.registry.is_empty()
     }
 
-    /// Lists the running instances of an application.
-    fn instances(&self, application: &str) -> Vec<&Instance> {
-        Vec::from_iter(self.console().instance(application))
+    /// Returns the node, and the instances of a scenario's queries, which run in other nodes.
+    fn executor_and_others(&mut self) -> (&mut Executor, Vec<&Instance>) {
+        (self.executor_mut(), Vec::new())
     }
 
     /// Fails if the cluster lacks a service or an ACL that a statement needs. Clients would only stall.
@@ -58,10 +56,7 @@ pub trait Backend: Any {
 
     /// Creates a topic with the cluster's defaults for the settings that it refuses, and returns a note on
     /// each. Returns `None` if the cluster has no such policy.
-    fn create_as_allowed(
-        &mut self,
-        _topic: &trial_sql::StatementTopic,
-    ) -> Result<Option<Vec<String>>, PromptError> {
+    fn create_as_allowed(&mut self, _topic: &NewTopic) -> Result<Option<Vec<String>>, PromptError> {
         Ok(None)
     }
 
@@ -70,7 +65,7 @@ pub trait Backend: Any {
     fn prepare_application(
         &mut self,
         _group: &str,
-        _topics: &[InternalTopic],
+        _topics: &[NewTopic],
     ) -> Result<Vec<String>, PromptError> {
         Ok(Vec::new())
     }
@@ -95,17 +90,4 @@ pub struct Uses {
     pub groups: Vec<String>,
     /// Its transactional ids.
     pub transactional_ids: Vec<String>,
-}
-
-/// A repartition or changelog topic.
-#[derive(Clone, Debug)]
-pub struct InternalTopic {
-    /// Its name.
-    pub name: String,
-    /// The number of partitions.
-    pub partitions: i32,
-    /// Replicas per partition, or -1 for the cluster's default.
-    pub replication_factor: i16,
-    /// Topic configs, by their Kafka names.
-    pub configs: SortedMap<String, String>,
 }

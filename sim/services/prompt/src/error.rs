@@ -1,11 +1,9 @@
 //! The reasons why a statement fails.
 
+use trial_executor::ExecError;
 use trial_node::OpenError;
 use trial_sql::SqlError;
 use trial_streams::PartitionError;
-use trial_wire::ErrorCode;
-
-use crate::link::PATIENCE;
 
 /// The failure of a statement or of a session's start. A session can continue with the next statement.
 #[derive(Debug, thiserror::Error)]
@@ -18,6 +16,8 @@ pub enum PromptError {
     #[error(transparent)]
     Setting(#[from] OpenError),
     #[error(transparent)]
+    Exec(#[from] ExecError),
+    #[error(transparent)]
     Backend(Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
     OutOfMemory(Box<dyn std::error::Error + Send + Sync>),
@@ -25,20 +25,8 @@ pub enum PromptError {
     LeftBehind { left: Vec<String> },
     #[error("{context}: {error}")]
     At { context: String, error: Box<PromptError> },
-    #[error("cannot {action}: {why}")]
-    Refused { action: String, why: String },
-    #[error(
-        "cannot {action}: no progress for {PATIENCE}; look for a broker that is down, a missing ACL or an open transaction"
-    )]
-    Stuck { action: String },
-    #[error(
-        "query {id} does not commit within {PATIENCE}, so its results cannot be read; lower its commit.interval.ms"
-    )]
-    RareCommits { id: String },
     #[error("the queries never come to rest; look for one that feeds itself")]
     Restless,
-    #[error("query {id} has failed: {why}")]
-    QueryFailed { id: String, why: String },
     #[error("query {id} belongs to the scenario; change or stop it in its [[query]]")]
     NotOwned { id: String },
     #[error("query {id} runs on the ksqlDB port; change or stop it there")]
@@ -70,19 +58,7 @@ impl PromptError {
         PromptError::At { context, error: Box::new(self) }
     }
 
-    /// Reports a lack of progress, with the schema registry's `trouble` if that is the cause.
-    pub(crate) fn stuck(action: String, trouble: Option<&str>) -> PromptError {
-        match trouble {
-            Some(why) => PromptError::Refused { action, why: why.to_owned() },
-            None => PromptError::Stuck { action },
-        }
-    }
-
-    pub(crate) fn refused(action: &str, code: ErrorCode, message: Option<&str>) -> PromptError {
-        let name = trial_client::errors::name(code);
-        let why = message
-            .filter(|text| !text.is_empty())
-            .map_or(name.to_owned(), |text| format!("{text} ({name})"));
-        PromptError::Refused { action: action.to_owned(), why }
+    pub(crate) fn failed(action: String, why: String) -> PromptError {
+        ExecError::Failed { action, why }.into()
     }
 }

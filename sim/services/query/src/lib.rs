@@ -37,4 +37,5 @@ pub use schema_link::SchemaLink;
 pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group};
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
+pub use topics::internal_topic;
 pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};

@@ -1,11 +1,14 @@
 //! Finds the partition counts of a plan's topics and creates the internal ones.
 
-use trial_client::admin::{Admin, AdminCall, NewTopic};
+use std::task::Poll;
+
+use trial_client::admin::NewTopic;
 use trial_client::errors;
 use trial_client::network::TopicSlot;
+use trial_kit::wait::{Calls, Kafka, KafkaError};
 use trial_node::{Now, Span, Time, TopicPartition};
 use trial_streams::{PartitionCounts, PartitionError, Plan, PlanTopic, TopicId, TopicKind};
-use trial_wire::{ErrorCode, ResponseKind, TopicName};
+use trial_wire::TopicName;
 use trial_workloads::topic_name;
 
 use crate::Settings;
@@ -25,7 +28,9 @@ pub(crate) fn partition(plan: &Plan, topic: TopicId, partition: i32) -> TopicPar
 #[derive(Clone, Debug, Default)]
 pub(crate) struct TopicSetup {
     metadata_version: u64,
-    creating: bool,
+    /// The topics that are being created.
+    missing: Vec<NewTopic>,
+    calls: Calls,
     troubled_since: Option<Time>,
     /// A problem that has lasted, although it may still pass.
     pub problem: Option<String>,
@@ -36,21 +41,16 @@ impl TopicSetup {
     pub fn poll(
         &mut self,
         now: Now,
-        admin: &mut Admin,
+        kafka: &mut Kafka,
         plan: &Plan,
         settings: &Settings,
     ) -> Result<Option<PartitionCounts>, String> {
-        if let Some((_, answer)) = admin.answers().next() {
-            self.creating = false;
-            if let Some(refusal) = answer.ok().and_then(refusal) {
-                self.note(now, refusal);
-            }
-        }
-
-        let metadata = admin.metadata();
-        if self.creating {
+        self.create(now, kafka);
+        if !self.missing.is_empty() {
             return Ok(None);
         }
+
+        let metadata = kafka.admin.metadata();
         let last_seen = std::mem::replace(&mut self.metadata_version, metadata.version());
         if last_seen == metadata.version() {
             return Ok(None);
@@ -81,9 +81,22 @@ impl TopicSetup {
         if missing.is_empty() || settings.streams_group {
             return Ok(Some(counts));
         }
-        admin.call(now, AdminCall::CreateTopics(missing));
-        self.creating = true;
+        self.missing = missing;
+        self.create(now, kafka);
         Ok(None)
+    }
+
+    /// Makes one attempt to create the missing topics. A timeout is no problem to report, since an outage passes.
+    fn create(&mut self, now: Now, kafka: &mut Kafka) {
+        let Poll::Ready(result) = kafka.ask(now, &mut self.calls).create_topics(&self.missing) else {
+            return;
+        };
+        self.missing.clear();
+        self.calls.clear();
+
+        if let Err(error @ KafkaError::Refused { resource, .. }) = &result {
+            self.note(now, format!("cannot create internal topic {resource}: {error}"));
+        }
     }
 
     fn note(&mut self, now: Now, problem: String) {
@@ -99,7 +112,7 @@ fn missing_topics(
     existing: &dyn Fn(&str) -> Option<u32>,
 ) -> Result<Vec<NewTopic>, String> {
     let mut missing = Vec::new();
-    for (PlanTopic { name, kind, configs, .. }, &needed) in plan.topics().iter().zip(&counts.topics) {
+    for (topic @ PlanTopic { name, kind, .. }, &needed) in plan.topics().iter().zip(&counts.topics) {
         match existing(name) {
             Some(found) if found != needed && *kind != TopicKind::External => {
                 return Err(format!(
@@ -108,28 +121,21 @@ fn missing_topics(
                 ));
             }
             Some(_) => {}
-            None => {
-                let planned = configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
-                missing.push(NewTopic {
-                    name: topic_name(name),
-                    partitions: needed as i32,
-                    replication_factor: settings.replication_factor,
-                    assignments: Vec::new(),
-                    configs: planned.chain(settings.topic.clone()).collect(),
-                });
-            }
+            None => missing.push(internal_topic(topic, needed, settings)),
         }
     }
 
     Ok(missing)
 }
 
-fn refusal(response: ResponseKind) -> Option<String> {
-    let ResponseKind::CreateTopics(response) = response else { return None };
-    response.topics.iter().find_map(|topic| {
-        let error =
-            ErrorCode::try_from_code(topic.error_code).filter(|it| *it != ErrorCode::TopicAlreadyExists)?;
-        let why = topic.error_message.as_deref().unwrap_or(errors::name(error));
-        Some(format!("cannot create internal topic {}: {why}", topic.name.as_str()))
-    })
+/// Returns the request for a repartition or changelog topic.
+pub fn internal_topic(topic: &PlanTopic, partitions: u32, settings: &Settings) -> NewTopic {
+    let planned = topic.configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
+    NewTopic {
+        name: topic_name(&topic.name),
+        partitions: partitions.cast_signed(),
+        replication_factor: settings.replication_factor,
+        assignments: Vec::new(),
+        configs: planned.chain(settings.topic.clone()).collect(),
+    }
 }

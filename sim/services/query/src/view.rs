@@ -1,5 +1,6 @@
 //! Read-only snapshots of an instance.
 
+use trial_node::Time;
 use trial_streams::Counts;
 use trial_workloads::AssignedPartition;
 
@@ -16,6 +17,8 @@ pub struct InstanceView {
     pub state: InstanceState,
     /// True if it has processed records since its last commit.
     pub uncommitted: bool,
+    /// The time from which the next commit is due. Each commit moves it.
+    pub next_commit: Time,
     /// Its active and standby tasks.
     pub tasks: Vec<TaskView>,
     /// The first record that it could not decode or encode.

@@ -5,7 +5,8 @@ use std::ops::ControlFlow;
 use trial_net::engine::Driver;
 use trial_node::{Now, RunMark, Time};
 use trial_prompt::{
-    Access, Backend, CLIENT_ID, Console, InternalTopic, PromptError, PromptOptions, SqlSession, Uses,
+    Access, Backend, CLIENT_ID, Executor, NewTopic, PromptError, PromptOptions, SqlSession, Uses,
+    executor_config,
 };
 use trial_remote::{CLEANUP_PATIENCE, Needs, Remote, RemoteCluster, TopicSpec};
 use trial_sql::Catalog;
@@ -23,7 +24,7 @@ pub fn connect(cluster: RemoteCluster, options: PromptOptions) -> Result<SqlSess
 }
 
 struct Real {
-    driver: Driver<Console, Remote>,
+    driver: Driver<Executor, Remote>,
     host: HostId,
     cluster: RemoteCluster,
 }
@@ -36,11 +37,11 @@ impl Real {
             name: CLIENT_ID.to_owned(),
             ports: Vec::new(),
             profile: MachineProfile::default(),
-            config: Console::new(Access {
+            config: Executor::new(executor_config(Access {
                 bootstrap: address.bootstrap.clone(),
                 registry: address.registry_ports(),
                 login: address.security.client_configs(),
-            })?,
+            }))?,
         });
         driver.start(host, &mut Ignore);
         Ok(Real { driver, host, cluster })
@@ -52,12 +53,12 @@ impl Backend for Real {
         self.driver.clocks(self.host)
     }
 
-    fn console(&self) -> &Console {
-        self.driver.node(self.host).expect("the console never halts")
+    fn executor(&self) -> &Executor {
+        self.driver.node(self.host).expect("the executor never halts")
     }
 
-    fn console_mut(&mut self) -> &mut Console {
-        self.driver.node_mut(self.host).expect("the console never halts")
+    fn executor_mut(&mut self) -> &mut Executor {
+        self.driver.node_mut(self.host).expect("the executor never halts")
     }
 
     fn step(&mut self, until: Time) -> Result<(), PromptError> {
@@ -75,30 +76,19 @@ impl Backend for Real {
         self.cluster.admin().check_topics(&needs).map_err(PromptError::backend)
     }
 
-    fn create_as_allowed(
-        &mut self,
-        topic: &trial_sql::StatementTopic,
-    ) -> Result<Option<Vec<String>>, PromptError> {
-        let new = TopicSpec {
-            name: topic.name.clone(),
-            partitions: topic.partitions.try_into().unwrap_or(i32::MAX),
-            replication_factor: topic.replicas.map_or(-1, |replicas| replicas.try_into().unwrap_or(i16::MAX)),
-            configs: topic.configs.clone().into_iter().collect(),
-        };
-        self.cluster.admin().create_topics_as_allowed(&mut [new]).map(Some).map_err(PromptError::backend)
+    fn create_as_allowed(&mut self, topic: &NewTopic) -> Result<Option<Vec<String>>, PromptError> {
+        self.cluster
+            .admin()
+            .create_topics_as_allowed(&mut [spec_of(topic)])
+            .map(Some)
+            .map_err(PromptError::backend)
     }
 
-    fn prepare_application(
-        &mut self,
-        group: &str,
-        topics: &[InternalTopic],
-    ) -> Result<Vec<String>, PromptError> {
+    fn prepare_application(&mut self, group: &str, topics: &[NewTopic]) -> Result<Vec<String>, PromptError> {
         self.cluster.add_temporary_groups([group.to_owned()]);
-        let topics =
-            topics.iter().cloned().map(|InternalTopic { name, partitions, replication_factor, configs }| {
-                TopicSpec { name, partitions, replication_factor, configs: configs.into_iter().collect() }
-            });
-        self.cluster.create_temporary_topics(&mut Vec::from_iter(topics)).map_err(PromptError::backend)
+        self.cluster
+            .create_temporary_topics(&mut Vec::from_iter(topics.iter().map(spec_of)))
+            .map_err(PromptError::backend)
     }
 
     fn clean_up(&mut self) -> Result<(), PromptError> {
@@ -111,10 +101,19 @@ impl Backend for Real {
     }
 }
 
+fn spec_of(topic: &NewTopic) -> TopicSpec {
+    TopicSpec {
+        name: topic.name.to_string(),
+        partitions: topic.partitions,
+        replication_factor: topic.replication_factor,
+        configs: topic.configs.clone().into_iter().collect(),
+    }
+}
+
 struct OneStep;
 
-impl Observer<Console> for OneStep {
-    fn step(&mut self, _: Step<'_, Console>) -> ControlFlow<()> {
+impl Observer<Executor> for OneStep {
+    fn step(&mut self, _: Step<'_, Executor>) -> ControlFlow<()> {
         ControlFlow::Break(())
     }
 

@@ -5,7 +5,9 @@ use std::collections::VecDeque;
 use trial_node::{
     CloseReason, ConnId, Effect, Endpoint, Input, Io, KafkaVersion, Message, Node, Now, Span, Time,
 };
-use trial_prompt::{Access, Backend, CLIENT_ID, Console, PromptError, PromptOptions, SqlSession};
+use trial_prompt::{
+    Access, Backend, CLIENT_ID, Executor, PromptError, PromptOptions, SqlSession, executor_config,
+};
 use trial_query::{Instance, QueryNode};
 use trial_runner::{Detail, Run, RunError, RunOptions};
 use trial_scenarios::{CheckerSelection, Scenario, plan};
@@ -65,7 +67,7 @@ fn failed(error: RunError) -> PromptError {
 pub struct Simulated {
     run: Run,
     host: HostCore,
-    console: Console,
+    executor: Executor,
     /// `None` if the scenario has a registry.
     registry: Option<OwnRegistry>,
     connections: Vec<Connection>,
@@ -78,14 +80,14 @@ struct OwnRegistry {
     address: Endpoint,
     config: ServiceConfig,
     node: Option<ServiceNode>,
-    /// Those of the console. Both ends know them by the same id.
+    /// Those of the executor. Both ends know them by the same id.
     connections: SortedSet<ConnId>,
 }
 
 /// A node on the session's host.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Party {
-    Console,
+    Executor,
     Registry,
 }
 
@@ -128,7 +130,11 @@ impl Simulated {
         Ok(Simulated {
             run,
             host: HostCore::new(seed, CLIENT_ID.to_owned(), Vec::new(), wall_ms),
-            console: Console::new(Access { bootstrap, registry: endpoints, login: Default::default() })?,
+            executor: Executor::new(executor_config(Access {
+                bootstrap,
+                registry: endpoints,
+                login: Default::default(),
+            }))?,
             registry,
             connections: Vec::new(),
             inputs: VecDeque::new(),
@@ -158,7 +164,7 @@ impl Simulated {
             (Party::Registry, Some(OwnRegistry { node, config, .. })) => {
                 node.insert(ServiceNode::open(config.clone(), io, now)?).handle(now, input, io);
             }
-            _ => self.console.handle(now, input, io),
+            _ => self.executor.handle(now, input, io),
         }
         effects.into_iter().for_each(|effect| self.carry_out(party, effect));
         Ok(())
@@ -189,12 +195,12 @@ impl Simulated {
         }
     }
 
-    /// Carries out an effect between the console and the session's own registry, and returns any other.
+    /// Carries out an effect between the executor and the session's own registry, and returns any other.
     fn carry_out_locally(&mut self, party: Party, effect: Effect) -> Option<Effect> {
         let Some(OwnRegistry { address, connections, .. }) = &mut self.registry else { return Some(effect) };
-        let peer = if party == Party::Console { Party::Registry } else { Party::Console };
+        let peer = if party == Party::Executor { Party::Registry } else { Party::Executor };
         let input = match effect {
-            Effect::Connect { conn, to } if to == *address && party == Party::Console => {
+            Effect::Connect { conn, to } if to == *address && party == Party::Executor => {
                 connections.insert(conn);
                 self.inputs.push_back((party, Input::Connected { conn }));
                 Input::Accepted { conn, port: to.port }
@@ -236,7 +242,7 @@ impl Simulated {
     fn next_wake(&self) -> (Time, Party) {
         let registry = self.registry.as_ref().and_then(|own| own.node.as_ref()?.poll_timeout());
         let wake = |at: Option<Time>, party| (at.unwrap_or(Time::MAX), party);
-        wake(self.console.poll_timeout(), Party::Console).min(wake(registry, Party::Registry))
+        wake(self.executor.poll_timeout(), Party::Executor).min(wake(registry, Party::Registry))
     }
 }
 
@@ -245,12 +251,12 @@ impl Backend for Simulated {
         self.host.clock.now(self.run.now())
     }
 
-    fn console(&self) -> &Console {
-        &self.console
+    fn executor(&self) -> &Executor {
+        &self.executor
     }
 
-    fn console_mut(&mut self) -> &mut Console {
-        &mut self.console
+    fn executor_mut(&mut self) -> &mut Executor {
+        &mut self.executor
     }
 
     fn step(&mut self, until: Time) -> Result<(), PromptError> {
@@ -286,10 +292,8 @@ impl Backend for Simulated {
         self.registry.as_ref().is_none_or(|own| own.node.is_some())
     }
 
-    fn instances(&self, application: &str) -> Vec<&Instance> {
+    fn executor_and_others(&mut self) -> (&mut Executor, Vec<&Instance>) {
         let nodes = self.run.service_nodes().filter_map(|node| node.downcast());
-        let of_scenario =
-            nodes.flat_map(QueryNode::instances).filter(|it| it.plan().application_id() == application);
-        of_scenario.chain(self.console.instance(application)).collect()
+        (&mut self.executor, nodes.flat_map(QueryNode::instances).collect())
     }
 }

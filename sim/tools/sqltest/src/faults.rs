@@ -1,7 +1,7 @@
 //! The faults that a test meets, and the cluster that they strike.
 
 use trial_node::{KafkaVersion, Now, Rng, Time};
-use trial_prompt::{Backend, Console, PromptError};
+use trial_prompt::{Backend, Executor, PromptError};
 use trial_shell::Simulated;
 
 pub(crate) const BROKERS: u64 = 3;
@@ -111,12 +111,12 @@ impl Backend for Cluster {
         self.simulated.now()
     }
 
-    fn console(&self) -> &Console {
-        self.simulated.console()
+    fn executor(&self) -> &Executor {
+        self.simulated.executor()
     }
 
-    fn console_mut(&mut self) -> &mut Console {
-        self.simulated.console_mut()
+    fn executor_mut(&mut self) -> &mut Executor {
+        self.simulated.executor_mut()
     }
 
     fn step(&mut self, until: Time) -> Result<(), PromptError> {
@@ -126,7 +126,9 @@ impl Backend for Cluster {
         if self.armed.extract_if(.., |id| run.fired(*id).is_some()).count() > 0 {
             self.has_struck = true;
             if self.is_crash {
-                self.console_mut().restart_instances();
+                for instance in self.executor_mut().instances.values_mut() {
+                    *instance = instance.restarted();
+                }
             }
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use trial_prompt::PromptError;
+use trial_prompt::{ExecError, PromptError};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_sql::{Assertion, Catalog, ExpectedRow, Row, Source};
 use trial_text::format::counted;
@@ -61,9 +61,8 @@ impl From<PromptError> for Stop {
                 details: error.excerpt().lines().map(str::to_owned).collect(),
                 ..Stop::refused(error.message.clone())
             },
-            cause @ (PromptError::Stuck { .. }
+            cause @ (PromptError::Exec(ExecError::Stuck { .. } | ExecError::RareCommits { .. })
             | PromptError::Restless
-            | PromptError::RareCommits { .. }
             | PromptError::OutOfMemory(_)
             | PromptError::Backend(_)) => {
                 Stop { kind: StopKind::Unfinished, ..Stop::refused(cause.to_string()) }

@@ -1,6 +1,7 @@
 //! The endpoints that tell about the server, from memory.
 
 use serde_json::{Value as Json, json};
+use trial_kit::http::Target;
 use trial_query::Settings;
 use trial_wire::http::{HttpResponse, StatusCode};
 
@@ -12,23 +13,23 @@ use crate::{PORT, SERVICE_ID};
 /// The release of ksqlDB whose API this is. Clients choose their features by it.
 const VERSION: &str = "8.0.0";
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Subject {
     Info,
     Metadata,
     ClusterId,
     ClusterStatus,
-    Property(String),
+    Property,
     Commands,
-    Command(String),
+    Command,
 }
 
-pub(crate) fn answer(engine: &Engine, subject: &Subject) -> Result<HttpResponse, ApiError> {
+pub(crate) fn answer(engine: &Engine, subject: Subject, target: &Target) -> Result<HttpResponse, ApiError> {
     let history = &engine.commands.history;
     let body = match subject {
         Subject::Info => json!({ "KsqlServerInfo": {
             "version": VERSION,
-            "kafkaClusterId": engine.cluster.id,
+            "kafkaClusterId": engine.executor.cluster.id,
             "ksqlServiceId": SERVICE_ID,
             "serverStatus": if engine.commands.is_outdated() { "DEGRADED" } else { "RUNNING" },
         }}),
@@ -36,11 +37,12 @@ pub(crate) fn answer(engine: &Engine, subject: &Subject) -> Result<HttpResponse,
         Subject::ClusterId => cluster_id(engine),
         Subject::ClusterStatus => json!({ "clusterStatus": { address(engine): {
             "hostAlive": true,
-            "lastStatusUpdateMs": engine.now.wall_ms,
+            "lastStatusUpdateMs": engine.now().wall_ms,
             "activeStandbyPerQuery": {},
-            "hostStoreLags": { "stateStoreLags": {}, "updateTimeMs": engine.now.wall_ms },
+            "hostStoreLags": { "stateStoreLags": {}, "updateTimeMs": engine.now().wall_ms },
         }}}),
-        Subject::Property(name) => {
+        Subject::Property => {
+            let name = target.segment("{name}").unwrap_or_default();
             check_not_fixed(name)?;
             Settings::check_name(name)?;
             true.into()
@@ -49,7 +51,8 @@ pub(crate) fn answer(engine: &Engine, subject: &Subject) -> Result<HttpResponse,
             let statuses = history.iter().map(|applied| (applied.command.id.clone(), state(engine, applied)));
             json!({ "commandStatuses": Json::from_iter(statuses) })
         }
-        Subject::Command(id) => {
+        Subject::Command => {
+            let id = target.segments_from("{id..}").join("/");
             let is_meant = |applied: &&Applied| applied.command.id.replace('`', "") == id.replace('`', "");
             command_status(engine, history.iter().rfind(is_meant).ok_or(ApiError::NotFound)?)
         }
@@ -77,7 +80,7 @@ pub(crate) fn command_status(engine: &Engine, applied: &Applied) -> Json {
 }
 
 pub(super) fn address(engine: &Engine) -> String {
-    format!("{}:{PORT}", engine.host)
+    format!("{}:{PORT}", engine.executor.config.host)
 }
 
 fn state(engine: &Engine, applied: &Applied) -> &'static str {
@@ -89,6 +92,6 @@ fn state(engine: &Engine, applied: &Applied) -> &'static str {
 }
 
 fn cluster_id(engine: &Engine) -> Json {
-    let clusters = json!({ "kafka-cluster": engine.cluster.id, "ksql-cluster": SERVICE_ID });
+    let clusters = json!({ "kafka-cluster": engine.executor.cluster.id, "ksql-cluster": SERVICE_ID });
     json!({ "id": "", "scope": { "path": [], "clusters": clusters } })
 }

@@ -31,7 +31,7 @@ pub(super) fn all_queries(engine: &Engine) -> impl Iterator<Item = QueryFacts<'_
 
 impl<'a> QueryFacts<'a> {
     fn persistent(engine: &'a Engine, query: &'a Query) -> QueryFacts<'a> {
-        let failure = engine.queries.failure(&query.id);
+        let failure = engine.failure(&query.id);
         QueryFacts {
             id: &query.id,
             sql: &query.sql,
@@ -74,7 +74,8 @@ impl<'a> QueryFacts<'a> {
 
     pub fn description(&self, engine: &Engine) -> Json {
         let plan = self.plan.map(Plan::describe).unwrap_or_default();
-        let error = |why| json!({ "timestamp": engine.now.wall_ms, "errorMessage": why, "type": "UNKNOWN" });
+        let error =
+            |why| json!({ "timestamp": engine.now().wall_ms, "errorMessage": why, "type": "UNKNOWN" });
         json!({
             "id": self.id,
             "statementText": self.sql,
@@ -104,7 +105,7 @@ pub(super) fn source(engine: &Engine, source: &Source, extended: bool) -> Json {
     let readers = || queries().filter(|query| query.sources.contains(&source.name));
     let writers = queries().filter(|query| query.sink.name == source.name);
     let summary = |query| QueryFacts::persistent(engine, query).summary();
-    let replicas = engine.cluster.replicas(&source.topic);
+    let replicas = engine.executor.cluster.replicas(&source.topic);
     let is_header = |column: &RowColumn| source.is_header(&column.name);
 
     json!({

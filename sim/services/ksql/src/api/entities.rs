@@ -56,7 +56,7 @@ pub(crate) fn shown(
             ("queryDescription", json!({ "queryDescription": query.description(engine) }))
         }
         (Outline::ShowTopics, Statement::Show(Listing { rows, .. })) => {
-            let topic = |row: &Vec<String>| json!({ "name": row[0], "replicaInfo": engine.cluster.replicas(&row[0]) });
+            let topic = |row: &Vec<String>| json!({ "name": row[0], "replicaInfo": engine.executor.cluster.replicas(&row[0]) });
             ("kafka_topics", json!({ "topics": Json::from_iter(rows.iter().map(topic)) }))
         }
         (Outline::ShowFunctions, Statement::Show(Listing { rows, .. })) => {

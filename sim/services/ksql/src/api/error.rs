@@ -1,7 +1,8 @@
 //! The reasons why a request fails, with ksqlDB's codes.
 
 use serde_json::{Value as Json, json};
-use trial_client::errors;
+use trial_executor::ExecError;
+use trial_kit::http::RouteError;
 use trial_node::OpenError;
 use trial_sql::SqlError;
 use trial_streams::PartitionError;
@@ -45,8 +46,6 @@ pub(crate) enum ApiError {
     CommandTooLarge { kib: usize },
     #[error("{max} persistent queries are running, which is the limit; TERMINATE one")]
     TooManyPersistentQueries { max: usize },
-    #[error("cannot {action}: {}", in_words(*code, message.as_deref()))]
-    Refused { action: String, code: ErrorCode, message: Option<String> },
     #[error("send SELECT and PRINT to /query-stream or /query")]
     QueryEndpoint,
     #[error("{max} push queries are running, which is the limit; close one")]
@@ -61,10 +60,8 @@ pub(crate) enum ApiError {
     #[error("{max} requests are in progress, which is the limit; try again later")]
     Busy { max: usize },
 
-    #[error("query {id} has failed: {why}")]
-    QueryFailed { id: String, why: String },
-    #[error("cannot {action}: no answer within {PATIENCE}; look for a server that is down, or a missing ACL")]
-    Stuck { action: String },
+    #[error(transparent)]
+    Exec(#[from] ExecError),
     #[error(
         "a later version of Trial has written to the command topic; use that version to change definitions"
     )]
@@ -77,9 +74,10 @@ pub(crate) enum ApiError {
     ShuttingDown,
 }
 
-fn in_words(code: ErrorCode, message: Option<&str>) -> String {
-    let name = errors::name(code);
-    message.filter(|text| !text.is_empty()).map_or(name.to_owned(), |text| format!("{text} ({name})"))
+impl From<RouteError> for ApiError {
+    fn from(error: RouteError) -> ApiError {
+        if error == RouteError::NotFound { ApiError::NotFound } else { ApiError::WrongMethod }
+    }
 }
 
 impl From<OpenError> for ApiError {
@@ -89,18 +87,23 @@ impl From<OpenError> for ApiError {
 }
 
 impl ApiError {
+    /// Reports that the server's patience is over. `action` completes "cannot ...".
+    pub fn stuck(action: &str) -> ApiError {
+        ExecError::Stuck { action: action.to_owned(), patience: PATIENCE }.into()
+    }
+
     /// Returns ksqlDB's `error_code`, which starts with the HTTP status.
     pub fn code(&self) -> u16 {
         use ApiError::*;
         match self {
             Json(_) | MissingField(_) | TooMany { .. } | AnswerTooLarge { .. } => 40000,
             Property(_) | FixedProperty(_) | UnknownQuery(_) | Row(_) => 40000,
-            Refused {
-                code: ErrorCode::TopicAuthorizationFailed | ErrorCode::GroupAuthorizationFailed,
-                ..
-            } => 40301,
-            Refused { code, .. } if code.is_retriable() => 50000,
-            Sql(_) | Partitions(_) | RunScript | NoQuery | ReadOnlyTopic(_) | Refused { .. } => 40001,
+            Exec(ExecError::Refused { code, .. }) => match code {
+                ErrorCode::TopicAuthorizationFailed | ErrorCode::GroupAuthorizationFailed => 40301,
+                _ if code.is_retriable() => 50000,
+                _ => 40001,
+            },
+            Sql(_) | Partitions(_) | RunScript | NoQuery | ReadOnlyTopic(_) => 40001,
             CommandTooLarge { .. } | TooManyPersistentQueries { .. } | StatementInVariable => 40001,
             QueryEndpoint => 40002,
             TooManyPushQueries { .. } => 40003,
@@ -108,7 +111,7 @@ impl ApiError {
             WrongMethod => 40500,
             NotAcceptable(_) => 40600,
             Busy { .. } => 42900,
-            QueryFailed { .. } | Stuck { .. } | Outdated => 50000,
+            Exec(_) | Outdated => 50000,
             CommandMissing(_) => 50301,
             NotReady => 50302,
             ShuttingDown => 50303,

@@ -6,12 +6,13 @@ pub(crate) mod entities;
 mod error;
 pub(crate) mod rows;
 
-use percent_encoding::percent_decode_str;
 use serde::Deserialize;
 use serde_json::Value as Json;
+use trial_kit::http::{self, response, without_byte_order_mark};
 use trial_sorted::SortedMap;
-use trial_wire::http::{HeaderValue, HttpRequest, HttpResponse, Method, StatusCode, header};
+use trial_wire::http::{HttpRequest, HttpResponse, StatusCode, header};
 
+use self::about::Subject;
 pub(crate) use self::error::ApiError;
 
 pub(crate) const JSON: &str = "application/json";
@@ -22,7 +23,7 @@ pub(crate) const MORE: &str = "/more";
 /// The most properties, and the most variables, in one request.
 const SETTINGS_MAX: usize = 1_000;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Route {
     Ksql,
     Query,
@@ -31,38 +32,26 @@ pub(crate) enum Route {
     CloseQuery,
     More,
     Healthcheck,
-    About(about::Subject),
+    About(Subject),
 }
 
-impl Route {
-    pub fn of(request: &HttpRequest) -> Result<Route, ApiError> {
-        use about::Subject;
-
-        let path = request.target.split('?').next().unwrap_or_default();
-        let decoded = |text: &str| percent_decode_str(text).decode_utf8_lossy().into_owned();
-        let segments = Vec::from_iter(path.split('/').filter(|segment| !segment.is_empty()));
-        let (method, route) = match segments[..] {
-            ["ksql"] => (Method::POST, Route::Ksql),
-            ["query"] => (Method::POST, Route::Query),
-            ["query-stream"] => (Method::POST, Route::QueryStream),
-            ["inserts-stream"] => (Method::POST, Route::InsertsStream),
-            ["close-query"] => (Method::POST, Route::CloseQuery),
-            ["more"] => (Method::GET, Route::More),
-            ["healthcheck"] => (Method::GET, Route::Healthcheck),
-            [] | ["info"] => (Method::GET, Route::About(Subject::Info)),
-            ["v1", "metadata"] => (Method::GET, Route::About(Subject::Metadata)),
-            ["v1", "metadata", "id"] => (Method::GET, Route::About(Subject::ClusterId)),
-            ["clusterStatus"] => (Method::GET, Route::About(Subject::ClusterStatus)),
-            ["is_valid_property", name] => (Method::GET, Route::About(Subject::Property(decoded(name)))),
-            ["status"] => (Method::GET, Route::About(Subject::Commands)),
-            ["status", ..] => {
-                (Method::GET, Route::About(Subject::Command(decoded(&segments[1..].join("/")))))
-            }
-            _ => return Err(ApiError::NotFound),
-        };
-        if request.method == method { Ok(route) } else { Err(ApiError::WrongMethod) }
-    }
-}
+pub(crate) static ROUTES: &[http::Route<Route>] = trial_kit::routes! {
+    POST "ksql" => Route::Ksql,
+    POST "query" => Route::Query,
+    POST "query-stream" => Route::QueryStream,
+    POST "inserts-stream" => Route::InsertsStream,
+    POST "close-query" => Route::CloseQuery,
+    GET "more" => Route::More,
+    GET "healthcheck" => Route::Healthcheck,
+    GET "" => Route::About(Subject::Info),
+    GET "info" => Route::About(Subject::Info),
+    GET "v1/metadata" => Route::About(Subject::Metadata),
+    GET "v1/metadata/id" => Route::About(Subject::ClusterId),
+    GET "clusterStatus" => Route::About(Subject::ClusterStatus),
+    GET "is_valid_property/{name}" => Route::About(Subject::Property),
+    GET "status" => Route::About(Subject::Commands),
+    GET "status/{id..}" => Route::About(Subject::Command),
+};
 
 /// The body of any request. The endpoints name the same things differently, and each takes both names.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -107,10 +96,6 @@ fn as_texts<'a>(
     if texts.len() > SETTINGS_MAX { Err(ApiError::TooMany { what, max: SETTINGS_MAX }) } else { Ok(texts) }
 }
 
-pub(crate) fn without_byte_order_mark(body: &[u8]) -> &[u8] {
-    body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body)
-}
-
 /// Picks the media type that the request prefers. The first of `offered` is the default.
 pub(crate) fn negotiate(request: &HttpRequest, offered: &[&'static str]) -> Result<&'static str, ApiError> {
     let accept = request.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok());
@@ -131,10 +116,4 @@ pub(crate) fn negotiate(request: &HttpRequest, offered: &[&'static str]) -> Resu
 
 pub(crate) fn json_response(status: StatusCode, body: String) -> HttpResponse {
     response(status, JSON, body)
-}
-
-pub(crate) fn response(status: StatusCode, media_type: &'static str, body: String) -> HttpResponse {
-    let mut response = HttpResponse::new(status, body);
-    response.headers.insert(header::CONTENT_TYPE, HeaderValue::from_static(media_type));
-    response
 }

@@ -1,6 +1,7 @@
 //! Writes the rows of a query in the three layouts of ksqlDB.
 
 use serde_json::{Value as Json, json};
+use trial_executor::{Ending, Fetched};
 use trial_streams::{RowColumn, Type, Value};
 
 use super::{ApiError, DELIMITED, JSON, KSQL_V1};
@@ -26,12 +27,6 @@ impl Layout {
             Layout::Objects => KSQL_V1,
         }
     }
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Ending {
-    Complete,
-    Limit,
 }
 
 #[derive(Clone, Debug)]
@@ -96,7 +91,18 @@ impl RowWriter {
         }
     }
 
-    pub fn item(&mut self, text: &str) {
+    /// Writes a record for PRINT.
+    pub fn record(&mut self, record: &Fetched, key: Option<String>, value: Option<String>) {
+        let time = Value::Timestamp(record.timestamp).to_string().replace('-', "/").replace('T', " ");
+        let [key, value] =
+            [key, value].map(|text| text.map_or("<null>".to_owned(), |text| text.replace('\n', "\\n")));
+        self.item(&format!(
+            "rowtime: {time} Z, key: {key}, value: {value}, partition: {}",
+            record.tp.partition
+        ));
+    }
+
+    fn item(&mut self, text: &str) {
         let Separators { before, after } = self.separators();
         self.unsent.extend([before, text, after]);
     }

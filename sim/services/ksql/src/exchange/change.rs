@@ -7,8 +7,9 @@ use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use serde_json::json;
+use trial_executor::{COMMAND_TOPIC, Caller, Command, ExecError, Ticket, TopicEnd, internal_topics};
+use trial_kit::wait::{Calls, Offsets};
 use trial_node::{ConnId, Span, Time};
-use trial_prompt::{COMMAND_TOPIC, Command};
 use trial_sql::{Outline, Query, SourceKind, Statement, StatementTopic};
 use trial_streams::TopicKind;
 use trial_wire::ErrorCode;
@@ -16,7 +17,7 @@ use trial_wire::ErrorCode;
 use super::session::{Session, check_properties, check_writable, statement};
 use crate::PATIENCE;
 use crate::api::{ApiError, about, entities};
-use crate::node::{Calls, Engine, Event, LogEnd, Offsets, Ticket};
+use crate::node::{Engine, Event};
 
 const PERSISTENT_QUERIES_MAX: usize = 100;
 /// Leaves room in a record of 1 MiB.
@@ -43,10 +44,10 @@ enum Step {
     ListTopics,
     Compile,
     CreateTopic(StatementTopic),
-    /// Finds the offsets at which a new query starts. Each input has its partition count.
+    /// Finds the offsets at which a new query starts.
     FindStart {
         group: String,
-        inputs: Vec<(String, u32, LogEnd)>,
+        inputs: Vec<TopicEnd>,
     },
     CommitStart {
         group: String,
@@ -81,7 +82,7 @@ impl Change {
         Change {
             id,
             steps: [Step::AwaitTurn, Step::ListTopics, Step::Compile].into(),
-            deadline: engine.now.mono + PATIENCE,
+            deadline: engine.now().mono + PATIENCE,
             calls: Calls::default(),
             command: Command::default(),
             warnings: Vec::new(),
@@ -101,7 +102,7 @@ impl Change {
                 self.steps.push_front(step);
                 return Poll::Pending;
             }
-            self.deadline = engine.now.mono + PATIENCE;
+            self.deadline = engine.now().mono + PATIENCE;
         }
         engine.end_turn(conn);
         engine.events.push(Event::Defined(Box::new(self.command.clone())));
@@ -123,7 +124,7 @@ impl Change {
         sql: &str,
         step: &mut Step,
     ) -> Poll<Result<(), ApiError>> {
-        let now = engine.now;
+        let now = engine.now();
         match step {
             Step::AwaitTurn if engine.commands.is_outdated() => return Poll::Ready(Err(ApiError::Outdated)),
             Step::AwaitTurn if !engine.take_turn(conn) => {
@@ -132,18 +133,19 @@ impl Change {
             Step::AwaitTurn => {}
 
             Step::ListTopics => {
-                ready!(engine.cluster.list_topics(now, &mut self.calls))?;
+                ready!(engine.executor.cluster.list_topics(now, &mut self.calls))?;
                 session.prepare(engine);
             }
             Step::Compile => {
                 let compiled = ready!(session.execute(engine, sql))?;
                 self.plan(engine, session, sql, &compiled)?;
             }
-            Step::CreateTopic(topic) => ready!(engine.cluster.create_topic(now, &mut self.calls, topic))?,
+            Step::CreateTopic(topic) => {
+                ready!(engine.executor.cluster.create_topic(now, &mut self.calls, topic))?
+            }
 
             Step::FindStart { group, inputs } => {
-                let inputs = inputs.iter().map(|(topic, count, end)| (topic.as_str(), *count, *end));
-                let offsets = ready!(engine.cluster.offsets(now, &mut self.calls, inputs))?;
+                let offsets = ready!(engine.executor.cluster.offsets(now, &mut self.calls, inputs))?;
                 self.steps.push_front(Step::CommitStart {
                     group: group.clone(),
                     offsets,
@@ -152,10 +154,10 @@ impl Change {
             }
             Step::CommitStart { retry_at, .. } if now.mono < *retry_at => return Poll::Pending,
             Step::CommitStart { group, offsets, retry_at } => {
-                match ready!(engine.cluster.commit(now, &mut self.calls, group, offsets)) {
+                match ready!(engine.executor.cluster.commit(now, &mut self.calls, group, offsets)) {
                     _ if engine.commands.next_sequence() != self.command.sequence => self.start_over(),
                     // A terminated query had this id, and its session has not ended.
-                    Err(ApiError::Refused { code: ErrorCode::UnknownMemberId, .. })
+                    Err(ExecError::Refused { code: ErrorCode::UnknownMemberId, .. })
                         if now.mono < self.deadline =>
                     {
                         *retry_at = now.mono + GROUP_RETRY;
@@ -166,9 +168,10 @@ impl Change {
             }
 
             Step::Write(ticket) => {
-                let ticket =
-                    *ticket.get_or_insert_with(|| engine.writer.send(now, conn, self.command.to_record()));
-                ready!(engine.writer.outcome(ticket, COMMAND_TOPIC).map_or(Poll::Pending, Poll::Ready))?;
+                let ticket = *ticket.get_or_insert_with(|| {
+                    engine.executor.writer.send(now, Caller::Request(conn), self.command.to_record())
+                });
+                ready!(engine.executor.writer.outcome(ticket, COMMAND_TOPIC))?;
             }
             Step::AwaitReplay => match engine.commands.history.get(self.command.sequence as usize) {
                 None => return self.wait(now.mono, "read the command back, so it may still take effect"),
@@ -182,9 +185,9 @@ impl Change {
             Step::AwaitStop => {}
             Step::DeleteTopics(names) => {
                 engine.close_push_queries(|query| query.topics.iter().any(|topic| names.contains(topic)));
-                engine.writer.renew();
+                engine.executor.writer.renew();
                 // The command stands, so the statement has succeeded.
-                let deleted = ready!(engine.cluster.delete_topics(now, &mut self.calls, names));
+                let deleted = ready!(engine.executor.cluster.delete_topics(now, &mut self.calls, names));
                 self.warnings.extend(deleted.err().map(|error| error.to_string()));
             }
         }
@@ -192,11 +195,7 @@ impl Change {
     }
 
     fn wait(&self, now: Time, action: &str) -> Poll<Result<(), ApiError>> {
-        if now < self.deadline {
-            Poll::Pending
-        } else {
-            Poll::Ready(Err(ApiError::Stuck { action: action.to_owned() }))
-        }
+        if now < self.deadline { Poll::Pending } else { Poll::Ready(Err(ApiError::stuck(action))) }
     }
 
     /// Compiles the statement again, because a command that had timed out has arrived ahead of it.
@@ -235,9 +234,9 @@ impl Change {
             }
             Statement::Drop { delete_topic, terminate, .. } => {
                 delete_topic.as_deref().map_or(Ok(()), check_writable)?;
-                internal_topics(engine, terminate).chain(delete_topic.clone()).collect()
+                topics_of(engine, terminate).chain(delete_topic.clone()).collect()
             }
-            Statement::Terminate(ids) => internal_topics(engine, ids).collect(),
+            Statement::Terminate(ids) => topics_of(engine, ids).collect(),
             _ => Vec::new(),
         };
 
@@ -267,7 +266,8 @@ impl Change {
             let sources = plan.sub_topologies().iter().flat_map(|part| &part.sources);
             let inputs = sources.filter(|id| plan.topic(**id).kind == TopicKind::External).map(|id| {
                 let topic = &plan.topic(*id).name;
-                (topic.clone(), counts.topics[id.0], session.start_of(&settings, &query.sources, topic))
+                let end = session.start_of(&settings, &query.sources, topic);
+                TopicEnd { topic: topic.clone(), partitions: counts.topics[id.0], end }
             });
             self.steps.push_back(Step::FindStart {
                 group: plan.application_id().to_owned(),
@@ -278,8 +278,6 @@ impl Change {
     }
 }
 
-fn internal_topics(engine: &Engine, query_ids: &[String]) -> impl Iterator<Item = String> {
-    let topics =
-        query_ids.iter().filter_map(|id| engine.commands.query(id)).flat_map(|query| query.plan.topics());
-    topics.filter(|topic| topic.kind != TopicKind::External).map(|topic| topic.name.clone())
+fn topics_of(engine: &Engine, query_ids: &[String]) -> impl Iterator<Item = String> {
+    query_ids.iter().filter_map(|id| engine.commands.query(id)).flat_map(|query| internal_topics(&query.plan))
 }

@@ -5,6 +5,9 @@ use std::task::{Poll, ready};
 
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value as Json, json};
+use trial_executor::{Caller, Ticket};
+use trial_kit::http;
+use trial_kit::wait::Calls;
 use trial_node::ConnId;
 use trial_service::stream;
 use trial_sql::SqlError;
@@ -13,7 +16,7 @@ use trial_wire::http::{HttpRequest, StatusCode};
 use super::Answer;
 use super::session::{Session, check_writable};
 use crate::api::{self, ApiError, Arguments, DELIMITED, JSON};
-use crate::node::{Calls, Engine, Event, Ticket};
+use crate::node::{Engine, Event};
 
 /// The most rows of one request that wait for Kafka.
 const IN_FLIGHT_MAX: usize = 10_000;
@@ -96,7 +99,7 @@ impl Inserts {
         let cuts_off = self.is_over && self.has_answered && !self.piece.is_last;
         let status = if cuts_off { StatusCode::BAD_REQUEST } else { StatusCode::OK };
         self.has_answered = true;
-        let response = api::response(
+        let response = http::response(
             status,
             if self.is_array { JSON } else { DELIMITED },
             std::mem::take(&mut self.unsent),
@@ -126,7 +129,7 @@ impl Inserts {
         let arguments = Arguments::read(first)?;
         let length = first.len();
         let written = arguments.target.as_deref().ok_or(ApiError::MissingField("target"))?;
-        ready!(engine.cluster.list_topics(engine.now, &mut self.calls))?;
+        ready!(engine.executor.cluster.list_topics(engine.executor.now, &mut self.calls))?;
 
         let mut session = Session::new(engine, &arguments)?;
         session.prepare(engine);
@@ -138,11 +141,11 @@ impl Inserts {
     }
 
     fn write_rows(&mut self, engine: &mut Engine, conn: ConnId, target: &mut Target) -> Poll<Option<Json>> {
-        while let Some(outcome) =
-            self.in_flight.front().and_then(|it| engine.writer.outcome(*it, &target.topic))
+        while let Some(ticket) = self.in_flight.front()
+            && let Poll::Ready(outcome) = engine.executor.writer.outcome(*ticket, &target.topic)
         {
             if let Err(error) = outcome {
-                return Poll::Ready(Some(error.to_json()));
+                return Poll::Ready(Some(ApiError::from(error).to_json()));
             }
             self.in_flight.pop_front();
             self.write(&json!({ "status": "ok", "seq": self.acknowledged }));
@@ -182,7 +185,11 @@ impl Inserts {
             check_writable(&insert.topic)?;
 
             self.piece.at += row.len();
-            self.in_flight.push_back(engine.writer.send(engine.now, conn, insert));
+            self.in_flight.push_back(engine.executor.writer.send(
+                engine.executor.now,
+                Caller::Request(conn),
+                insert,
+            ));
         }
         Poll::Ready(Ok(()))
     }
@@ -196,7 +203,7 @@ impl Inserts {
 impl Piece {
     fn of(request: &HttpRequest) -> Piece {
         Piece {
-            body: api::without_byte_order_mark(&request.body).to_vec(),
+            body: http::without_byte_order_mark(&request.body).to_vec(),
             at: 0,
             is_last: !stream::goes_on(request),
         }

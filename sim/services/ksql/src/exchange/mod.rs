@@ -1,15 +1,14 @@
 //! The requests that have to wait. Each is a state machine that is polled until it has an answer.
 
-mod catch_up;
 mod change;
 mod inserts;
-mod scan;
 mod script;
 mod select;
 mod session;
 
 use std::task::Poll;
 
+use trial_kit::wait::Calls;
 use trial_node::{ConnId, Span, Time};
 use trial_wire::http::HttpResponse;
 
@@ -18,7 +17,7 @@ pub(crate) use self::script::Script;
 pub(crate) use self::select::Select;
 pub(crate) use self::session::check_not_fixed;
 use crate::api::about;
-use crate::node::{Calls, Engine};
+use crate::node::Engine;
 
 /// The time in which a healthy cluster answers.
 const HEALTH_TIMEOUT: Span = Span::from_secs(5);
@@ -63,12 +62,12 @@ pub(crate) struct HealthCheck {
 
 impl HealthCheck {
     pub fn new(engine: &Engine) -> HealthCheck {
-        HealthCheck { calls: Calls::default(), deadline: engine.now.mono + HEALTH_TIMEOUT }
+        HealthCheck { calls: Calls::default(), deadline: engine.now().mono + HEALTH_TIMEOUT }
     }
 
     fn poll(&mut self, engine: &mut Engine) -> Option<HttpResponse> {
-        match engine.cluster.list_topics(engine.now, &mut self.calls) {
-            Poll::Pending if engine.now.mono < self.deadline => None,
+        match engine.executor.cluster.list_topics(engine.executor.now, &mut self.calls) {
+            Poll::Pending if engine.now().mono < self.deadline => None,
             listed => Some(about::health(engine, matches!(listed, Poll::Ready(Ok(()))))),
         }
     }

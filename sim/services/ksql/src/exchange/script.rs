@@ -4,6 +4,8 @@ use std::collections::VecDeque;
 use std::task::{Poll, ready};
 
 use serde_json::json;
+use trial_executor::{Caller, Ticket};
+use trial_kit::wait::Calls;
 use trial_node::{ConnId, Span, Time};
 use trial_sql::{Catalog, Outline, SqlError, Statement};
 use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
@@ -11,7 +13,7 @@ use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
 use super::change::{Change, command_id};
 use super::session::{Session, check_properties, check_writable, outline, statement};
 use crate::api::{ApiError, Arguments, entities, json_response};
-use crate::node::{Calls, Engine, Event, Ticket};
+use crate::node::{Engine, Event};
 
 const STATEMENTS_MAX: usize = 10_000;
 const ANSWER_MIB_MAX: usize = 16;
@@ -52,7 +54,7 @@ impl Script {
             session: Session::new(engine, &arguments)?,
             stage: Stage::AwaitingCommand {
                 sequence: arguments.command_sequence_number.unwrap_or(-1),
-                deadline: engine.now.mono + COMMAND_WAIT,
+                deadline: engine.now().mono + COMMAND_WAIT,
             },
             calls: Calls::default(),
             entities: Vec::new(),
@@ -81,7 +83,7 @@ impl Script {
             Stage::AwaitingCommand { sequence, deadline } => {
                 return if *sequence < engine.commands.next_sequence().cast_signed() {
                     Poll::Ready(Ok(Stage::ListingTopics))
-                } else if *deadline <= engine.now.mono {
+                } else if *deadline <= engine.now().mono {
                     Poll::Ready(Err(ApiError::CommandMissing(*sequence)))
                 } else {
                     Poll::Pending
@@ -89,7 +91,7 @@ impl Script {
             }
             Stage::ListingTopics => {
                 if self.needs_topics() {
-                    ready!(engine.cluster.list_topics(engine.now, &mut self.calls))?;
+                    ready!(engine.executor.cluster.list_topics(engine.executor.now, &mut self.calls))?;
                 }
                 return Poll::Ready(self.rehearse(engine).map(|()| Stage::Between));
             }
@@ -98,14 +100,15 @@ impl Script {
                 Statement::Insert(insert) => {
                     check_writable(&insert.topic)?;
                     let topic = insert.topic.clone();
-                    let ticket = engine.writer.send(engine.now, conn, insert);
+                    let ticket =
+                        engine.executor.writer.send(engine.executor.now, Caller::Request(conn), insert);
                     return Poll::Ready(Ok(Stage::Inserting { ticket, topic }));
                 }
                 Statement::Set { .. } => check_properties(engine, &self.session.catalog).map(|_| None)?,
                 done => entities::shown(engine, &self.session.catalog, sql, outline, &done),
             },
             Stage::Inserting { ticket, topic } => {
-                ready!(engine.writer.outcome(*ticket, topic).map_or(Poll::Pending, Poll::Ready))?;
+                ready!(engine.executor.writer.outcome(*ticket, topic))?;
                 engine.events.push(Event::InsertedRow);
                 None
             }

@@ -2,21 +2,27 @@
 
 use std::task::{Poll, ready};
 
-use trial_node::{ConnId, Time};
+use trial_executor::{Caller, CatchUp, Ending, ExecError, Scan, ScanItem, ScanStep};
+use trial_kit::http;
+use trial_kit::wait::Calls;
+use trial_node::{ConnId, Span, Time};
 use trial_query::Instance;
 use trial_service::stream;
-use trial_sql::{Outline, PullQuery, Statement};
+use trial_sql::{Outline, PullQuery, PushQuery, Statement};
 use trial_streams::{Context, Value};
 use trial_wire::http::{HttpRequest, StatusCode};
 
 use super::Answer;
-use super::catch_up::CatchUp;
-use super::scan::Scan;
-use super::session::{Session, outline};
+use super::session::{Session, check_properties, outline};
 use crate::PATIENCE;
-use crate::api::rows::{Ending, Layout, RowWriter};
+use crate::api::rows::{Layout, RowWriter};
 use crate::api::{self, ApiError, Arguments, DELIMITED, JSON, KSQL_V1, Route};
-use crate::node::{Calls, Engine, Event};
+use crate::node::{Engine, Event, OpenPushQuery};
+
+/// `ksql.max.push.queries`.
+const PUSH_QUERIES_MAX: usize = 100;
+/// After this time, a pull query gets the rows as they are.
+const CATCH_UP_MAX: Span = Span::from_secs(10);
 
 #[derive(Clone, Debug)]
 pub(crate) struct Select {
@@ -35,19 +41,28 @@ pub(crate) struct Select {
 enum Stage {
     ListingTopics(Calls),
     Compiling,
+    /// Waits for the queries that feed the next stage.
+    CatchingUp {
+        queries: CatchUp,
+        deadline: Time,
+        next: Box<Stage>,
+    },
     Pulling {
         query: Box<PullQuery>,
-        catch_up: CatchUp,
         deadline: Time,
     },
-    Scanning(Box<Scan>),
+    /// PRINT has no query.
+    Scanning {
+        scan: Box<Scan>,
+        query: Option<Box<PushQuery>>,
+    },
     /// All rows are known, and wait for the client.
     Sending(std::vec::IntoIter<Vec<Value>>),
 }
 
 impl Select {
-    pub fn new(engine: &mut Engine, route: &Route, request: &HttpRequest) -> Result<Select, ApiError> {
-        let is_older = *route == Route::Query;
+    pub fn new(engine: &mut Engine, route: Route, request: &HttpRequest) -> Result<Select, ApiError> {
+        let is_older = route == Route::Query;
         let offered = if is_older { [KSQL_V1, JSON, DELIMITED] } else { [DELIMITED, JSON, KSQL_V1] };
         let layout = match api::negotiate(request, &offered)? {
             DELIMITED => Layout::Delimited,
@@ -62,7 +77,7 @@ impl Select {
         let number = engine.next_statement();
         Ok(Select {
             // The time keeps an id from before a restart from closing a new query.
-            id: format!("{}_{}", engine.now.wall_ms, number),
+            id: format!("{}_{}", engine.now().wall_ms, number),
             sql: statement.text().to_owned(),
             session: Session::new(engine, &arguments)?,
             stage: Stage::ListingTopics(Calls::default()),
@@ -89,7 +104,7 @@ impl Select {
         }
 
         let body = std::mem::take(&mut self.writer.unsent);
-        let mut response = api::response(StatusCode::OK, self.writer.layout.media_type(), body);
+        let mut response = http::response(StatusCode::OK, self.writer.layout.media_type(), body);
         if progress.is_pending() {
             stream::continue_at(&mut response, api::MORE);
         }
@@ -100,7 +115,7 @@ impl Select {
         loop {
             self.stage = match &mut self.stage {
                 Stage::ListingTopics(calls) => {
-                    ready!(engine.cluster.list_topics(engine.now, calls))?;
+                    ready!(engine.executor.cluster.list_topics(engine.executor.now, calls))?;
                     self.session.prepare(engine);
                     if outline(&self.session.catalog, &self.sql)? != Outline::Query {
                         return Poll::Ready(Err(ApiError::NoQuery));
@@ -111,16 +126,24 @@ impl Select {
                     let statement = ready!(self.session.execute(engine, &self.sql))?;
                     self.begin(engine, conn, statement)?
                 }
-                Stage::Pulling { query, catch_up, deadline } => {
-                    ready!(catch_up.poll(engine));
+                Stage::CatchingUp { queries, deadline, next } => {
+                    // As in ksqlDB, a query upstream that has failed or lags does not fail the SELECT.
+                    while engine.now().mono < *deadline
+                        && ready!(queries.poll(&mut engine.executor, &[])).is_err()
+                    {}
+                    Stage::clone(next)
+                }
+                Stage::Pulling { query, deadline } => {
                     let rows = ready!(look_up(engine, query, *deadline))?;
                     self.writer.begin(&format!("query_{}", self.id), &query.columns, false);
                     Stage::Sending(rows.into_iter())
                 }
-                Stage::Scanning(scan) => match ready!(scan.poll(engine, conn, &mut self.writer))? {
-                    (ending, rows) if rows.is_empty() => return Poll::Ready(Ok(ending)),
-                    (_, rows) => Stage::Sending(rows.into_iter()),
-                },
+                Stage::Scanning { scan, query } => {
+                    match ready!(read(engine, conn, scan, query.as_deref(), &mut self.writer))? {
+                        Ending::Complete => Stage::Sending(scan.final_rows().into_iter()),
+                        Ending::Limit => return Poll::Ready(Ok(Ending::Limit)),
+                    }
+                }
                 Stage::Sending(rows) => {
                     while !self.writer.is_full() {
                         let Some(row) = rows.next() else { return Poll::Ready(Ok(Ending::Complete)) };
@@ -133,35 +156,108 @@ impl Select {
     }
 
     fn begin(&self, engine: &mut Engine, conn: ConnId, statement: Statement) -> Result<Stage, ApiError> {
-        let now = engine.now.mono;
+        let now = engine.now().mono;
         let catalog = &self.session.catalog;
-        let scan = match statement {
+        let cluster = &engine.executor.cluster;
+        let all = Vec::from_iter(catalog.queries().map(|query| (query.id.as_str(), &*query.plan)));
+        let after =
+            |queries, next| Stage::CatchingUp { queries, deadline: now + CATCH_UP_MAX, next: Box::new(next) };
+
+        let (scan, query) = match statement {
             Statement::Pull(query) => {
                 let topic = catalog.source(&query.table).map(|table| table.topic.as_str());
-                let catch_up = CatchUp::new(now, catalog, topic.as_slice(), false);
-                return Ok(Stage::Pulling { query: Box::new(query), catch_up, deadline: now + PATIENCE });
+                let writers = CatchUp::of_writers(&all, topic.as_slice()).for_store();
+                return Ok(after(
+                    writers,
+                    Stage::Pulling { query: Box::new(query), deadline: now + PATIENCE },
+                ));
             }
-            Statement::Push(query) => Scan::select(engine, &self.session, &self.id, &query)?,
+            Statement::Push(query) => {
+                let id = format!("{}_{}", if query.until_end { "query" } else { "transient" }, self.id);
+                let settings = check_properties(engine, catalog)?;
+                let start_of = |topic: &str| self.session.start_of(&settings, &query.sources, topic);
+                (Scan::select(id, cluster, &query, &settings, &start_of)?, Some(Box::new(query)))
+            }
             Statement::Print(_) if !self.may_print => return Err(ApiError::NotAcceptable(DELIMITED)),
-            Statement::Print(print) => Scan::print(engine, &self.session, &self.id, print),
+            Statement::Print(print) => {
+                (Scan::print(format!("print_{}", self.id), cluster, catalog, print, true), None)
+            }
             _ => return Err(ApiError::NoQuery),
         };
-        scan.register(engine, conn, &self.sql)?;
-        Ok(Stage::Scanning(Box::new(scan)))
+
+        let scan = Box::new(scan);
+        if !scan.follows {
+            return Ok(after(CatchUp::of_writers(&all, &scan.topics()), Stage::Scanning { scan, query }));
+        }
+        if engine.push_queries.len() >= PUSH_QUERIES_MAX {
+            return Err(ApiError::TooManyPushQueries { max: PUSH_QUERIES_MAX });
+        }
+        let topics = scan.topics().into_iter().map(str::to_owned).collect();
+        engine
+            .push_queries
+            .insert(conn, OpenPushQuery { id: scan.id.clone(), sql: self.sql.clone(), topics });
+        Ok(Stage::Scanning { scan, query })
     }
+}
+
+/// Writes a scan's rows for as long as the client takes them.
+fn read(
+    engine: &mut Engine,
+    conn: ConnId,
+    scan: &mut Scan,
+    query: Option<&PushQuery>,
+    writer: &mut RowWriter,
+) -> Poll<Result<Ending, ExecError>> {
+    let caller = Caller::Request(conn);
+    if !writer.has_begun {
+        ready!(scan.open(&mut engine.executor, caller))?;
+        // A client that has the header gets every later record, because the start is fixed by now.
+        match query {
+            Some(query) => writer.begin(&scan.id, &query.columns, scan.follows),
+            None => writer.begin_text(),
+        }
+    }
+    if scan.follows && !engine.push_queries.contains_key(&conn) {
+        return Poll::Ready(Ok(Ending::Complete));
+    }
+
+    while !writer.is_full() {
+        let step = scan.step(&mut engine.executor, caller, &mut |item| match (item, query) {
+            (ScanItem::Row(values), _) => writer.row(values),
+            (ScanItem::Tombstone { key, .. }, Some(query)) => writer.tombstone(&query.keys.cells(key)),
+            (ScanItem::Printed { record, key, value }, _) => writer.record(record, key, value),
+            // The API has no place for warnings.
+            _ => {}
+        })?;
+
+        match step {
+            ScanStep::Advanced => {}
+            ScanStep::Ended(ending) => return Poll::Ready(Ok(ending)),
+            // A push query gets the missing records later. A pull query would lack them.
+            ScanStep::Stalled(error) if !scan.follows => return Poll::Ready(Err(error)),
+            ScanStep::HeldBack(partition) if !scan.follows => {
+                let why = format!(
+                    "an open transaction holds back records of {partition}; try again when it has ended"
+                );
+                return Poll::Ready(Err(ExecError::QueryFailed { id: scan.id.clone(), why }));
+            }
+            _ => break,
+        }
+    }
+    Poll::Pending
 }
 
 /// Reads a table's rows from the stores of its query.
 fn look_up(engine: &Engine, pull: &PullQuery, deadline: Time) -> Poll<Result<Vec<Vec<Value>>, ApiError>> {
-    let instances = Vec::from_iter(engine.queries.instance(&pull.query));
+    let instances = Vec::from_iter(engine.executor.instances.get(&pull.query));
     if let Some(entries) = Instance::lookup(&instances, &pull.store, pull.keys.as_deref()) {
-        return Poll::Ready(Ok(pull.rows(entries, &Context::at(engine.now.wall_ms))));
+        return Poll::Ready(Ok(pull.rows(entries, &Context::at(engine.now().wall_ms))));
     }
 
     let is_terminated = engine.commands.query(&pull.query).is_none();
-    match engine.queries.failure(&pull.query).or(is_terminated.then(|| "it was terminated".to_owned())) {
-        Some(why) => Poll::Ready(Err(ApiError::QueryFailed { id: pull.query.clone(), why })),
-        None if engine.now.mono < deadline => Poll::Pending,
-        None => Poll::Ready(Err(ApiError::Stuck { action: format!("read {}", pull.table) })),
+    match engine.failure(&pull.query).or(is_terminated.then(|| "it was terminated".to_owned())) {
+        Some(why) => Poll::Ready(Err(ExecError::QueryFailed { id: pull.query.clone(), why }.into())),
+        None if engine.now().mono < deadline => Poll::Pending,
+        None => Poll::Ready(Err(ApiError::stuck(&format!("read {}", pull.table)))),
     }
 }

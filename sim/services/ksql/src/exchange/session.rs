@@ -1,8 +1,9 @@
 //! A request's own copy of the catalog, with its properties and variables.
 
-use std::task::Poll;
+use std::task::{Poll, ready};
 
 use trial_client::consumer::ResetPolicy;
+use trial_executor::{ExecError, LogEnd, sets_offset_reset};
 use trial_node::Time;
 use trial_query::Settings;
 use trial_sql::{
@@ -11,7 +12,7 @@ use trial_sql::{
 
 use crate::PATIENCE;
 use crate::api::{ApiError, Arguments};
-use crate::node::{Engine, LogEnd};
+use crate::node::Engine;
 
 /// Parts of the names of properties that say who and where the server is. Some have secrets as values, which must not
 /// reach the command topic.
@@ -53,8 +54,8 @@ impl Session {
             self.catalog.redefine(engine.commands.catalog());
             self.sequence = engine.commands.next_sequence();
         }
-        self.catalog.set_topics(engine.cluster.partition_counts());
-        self.catalog.set_clock(engine.now.wall_ms);
+        self.catalog.set_topics(engine.executor.cluster.partition_counts());
+        self.catalog.set_clock(engine.now().wall_ms);
         self.catalog.set_statement_number(engine.next_statement());
         self.schemas.clear();
     }
@@ -70,20 +71,12 @@ impl Session {
         mut attempt: impl FnMut(&mut Catalog) -> Result<T, SqlError>,
     ) -> Poll<Result<T, ApiError>> {
         loop {
-            if let Some((request, deadline)) = self.asked.take() {
-                let Some(answer) = engine.registry.take_answer(&request) else {
-                    if deadline <= engine.now.mono {
-                        engine.registry.cancel(&request);
-                        return Poll::Ready(Err(ApiError::Stuck {
-                            action: "ask the schema registry".to_owned(),
-                        }));
-                    }
-                    // Another request may have taken the answer to the same question.
-                    engine.registry.ask(request.clone());
-                    self.asked = Some((request, deadline));
-                    return Poll::Pending;
-                };
-                let answer = match answer {
+            if let Some((request, deadline)) = self.asked.clone() {
+                let result = ready!(engine.executor.ask_registry(&request, deadline));
+                self.asked = None;
+
+                let action = "ask the schema registry".to_owned();
+                let answer = match result.map_err(|why| ExecError::Failed { action, why })? {
                     SchemaAnswer::NoRegistry(_) => SchemaAnswer::NoRegistry(ADD_REGISTRY.to_owned()),
                     other => other,
                 };
@@ -94,8 +87,8 @@ impl Session {
             match attempt(&mut self.catalog) {
                 Err(SqlError { request: Some(request), .. }) => {
                     // An answer that is there already was left by a client that has gone, and may be old.
-                    engine.registry.take_answer(&request);
-                    self.asked = Some((*request, engine.now.mono + PATIENCE));
+                    engine.executor.registry.take_answer(&request);
+                    self.asked = Some((*request, engine.now().mono + PATIENCE));
                 }
                 result => return Poll::Ready(result.map_err(ApiError::from)),
             }
@@ -105,8 +98,7 @@ impl Session {
     /// Says where a new query starts to read a topic. By default, as in ksqlDB, it reads a table from its start and
     /// only the new records of a stream.
     pub fn start_of(&self, settings: &Settings, sources: &[String], topic: &str) -> LogEnd {
-        let mut names = self.catalog.properties().keys();
-        let reads_all = if names.any(|name| Settings::standard_name(name).ends_with("auto.offset.reset")) {
+        let reads_all = if sets_offset_reset(&self.catalog) {
             settings.consumer.reset_policy != ResetPolicy::Latest
         } else {
             let mut sources = sources.iter().filter_map(|name| self.catalog.source(name));
@@ -148,7 +140,7 @@ pub(super) fn check_properties(engine: &Engine, catalog: &Catalog) -> Result<Set
             )));
         }
     }
-    Ok(engine.config.settings(catalog.properties())?)
+    Ok(engine.queries.settings(&engine.executor, catalog.properties())?)
 }
 
 pub(crate) fn check_not_fixed(name: &str) -> Result<(), ApiError> {

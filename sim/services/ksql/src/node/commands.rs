@@ -1,16 +1,19 @@
 //! Creates the command topic and replays it.
+//!
+//! Only the reader is the topic's own. The executor's clients create and write it, so this is no `TopicLog`.
 
 use std::task::{Poll, ready};
 
-use trial_node::{Now, Span, Time};
-use trial_prompt::{Access, COMMAND_TOPIC, Command, Definitions, Reader, Replayed};
+use trial_executor::{
+    Access, COMMAND_TOPIC, Command, Definitions, ExecError, Executor, LogEnd, Replayed, TopicEnd,
+};
+use trial_kit::log::{LogReader, Partitions};
+use trial_kit::wait::Calls;
+use trial_node::{Input, Io, Now, Offset, OpenError, Span, Time};
 use trial_sorted::SortedMap;
 use trial_sql::{Catalog, Query, SourceKind, SqlError, Statement, StatementTopic};
-use trial_streams::Framing;
 use trial_wire::ErrorCode;
-
-use super::cluster::{Calls, Cluster, LogEnd};
-use crate::api::ApiError;
+use trial_workloads::{conn_of, topic_name};
 
 /// The pause after a failed step of the start.
 const RETRY: Span = Span::from_millis(200);
@@ -31,7 +34,9 @@ pub(crate) struct CommandTopic {
     pub history: Vec<Applied>,
     /// The last failure of the start.
     pub holdup: Option<String>,
-    pub reader: Option<Reader>,
+    reader: LogReader,
+    /// True if `history` has grown since the last poll.
+    has_replayed: bool,
     definitions: Definitions,
     /// The place in `history` of the command that last started each query.
     origins: SortedMap<String, usize>,
@@ -46,23 +51,24 @@ enum Phase {
     Listing,
     Creating,
     FindingEnd,
-    Loading,
+    Loading { end: Offset },
     Loaded,
 }
 
 impl CommandTopic {
-    pub fn new(replicas: u16) -> CommandTopic {
-        CommandTopic {
+    pub fn new(access: &Access, replicas: u16) -> Result<CommandTopic, OpenError> {
+        Ok(CommandTopic {
             history: Vec::new(),
             holdup: None,
-            reader: None,
+            reader: LogReader::new(access.consumer()?, &[topic_name(COMMAND_TOPIC)], Partitions::First),
+            has_replayed: false,
             definitions: Definitions::default(),
             origins: SortedMap::new(),
             phase: Phase::Listing,
             calls: Calls::default(),
             retry_at: Some(Time::ZERO),
             replicas,
-        }
+        })
     }
 
     /// Returns true once it has replayed everything that was written before it started.
@@ -93,33 +99,62 @@ impl CommandTopic {
         Some(&self.history[*self.origins.get(id)?].command)
     }
 
-    /// Goes on with the start, and replays what has been read. Returns true if anything has changed.
-    pub fn poll(&mut self, now: Now, cluster: &mut Cluster, access: &Access) -> bool {
-        let before = (self.phase, self.history.len());
-        self.retry_at.take_if(|at| *at <= now.mono);
+    /// Takes an input of the reader's connections, and ignores any other.
+    pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
+        if conn_of(&input).is_some_and(|conn| self.reader.owns(conn)) {
+            self.read(now, input, io);
+        }
+    }
+
+    /// Steps the reader if it is due, and returns true if so.
+    pub fn wake(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        let is_due = self.reader_timeout().is_some_and(|at| at <= now.mono);
+        if is_due {
+            self.read(now, Input::Timeout, io);
+        }
+        is_due
+    }
+
+    /// Goes on with the start. Returns true if anything has changed since the last call.
+    pub fn poll(&mut self, executor: &mut Executor) -> bool {
+        let now = executor.now.mono;
+        let before = self.phase;
+        self.retry_at.take_if(|at| *at <= now);
         if self.retry_at.is_none()
-            && let Poll::Ready(Err(error)) = self.start(now, cluster, access)
+            && let Poll::Ready(Err(error)) = self.start(executor)
         {
             self.holdup = Some(error.to_string());
-            self.retry_at = Some(now.mono + RETRY);
+            self.retry_at = Some(now + RETRY);
         }
-
-        while let Some(record) = self.reader.as_mut().and_then(|reader| reader.take(|_| 0)) {
-            if let Replayed::Applied { command, result } = self.definitions.replay(record.value.as_deref()) {
-                self.note(*command, *result);
-            }
-        }
-        if self.phase == Phase::Loading && self.reader.as_ref().is_some_and(Reader::is_drained) {
-            self.phase = Phase::Loaded;
-        }
-        before != (self.phase, self.history.len())
+        std::mem::take(&mut self.has_replayed) || self.phase != before
     }
 
     pub fn poll_timeout(&self) -> Option<Time> {
-        self.retry_at.or(self.reader.as_ref().and_then(Reader::poll_timeout))
+        self.retry_at.or(self.reader_timeout())
     }
 
-    fn start(&mut self, now: Now, cluster: &mut Cluster, access: &Access) -> Poll<Result<(), ApiError>> {
+    /// The reader rests until the topic exists, or a broker might create it with the wrong configs.
+    fn reader_timeout(&self) -> Option<Time> {
+        self.reader.poll_timeout().filter(|_| matches!(self.phase, Phase::Loading { .. } | Phase::Loaded))
+    }
+
+    fn read(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
+        let mut replayed = Vec::new();
+        self.reader.handle(now, input, io);
+        self.reader.replay(now, &mut |_, record| replayed.push(self.definitions.replay(record.value)));
+        self.reader.poll(now, io);
+
+        for effect in replayed {
+            if let Replayed::Applied { command, result } = effect {
+                self.note(*command, *result);
+                self.has_replayed = true;
+            }
+        }
+    }
+
+    fn start(&mut self, executor: &mut Executor) -> Poll<Result<(), ExecError>> {
+        let now = executor.now;
+        let cluster = &mut executor.cluster;
         loop {
             self.phase = match self.phase {
                 Phase::Listing => {
@@ -130,18 +165,19 @@ impl CommandTopic {
                     let topic = self.topic();
                     match ready!(cluster.create_topic(now, &mut self.calls, &topic)) {
                         // Somebody else may yet create it for a user who may only use it.
-                        Err(ApiError::Refused { code: ErrorCode::TopicAuthorizationFailed, .. }) => {}
+                        Err(ExecError::Refused { code: ErrorCode::TopicAuthorizationFailed, .. }) => {}
                         other => other?,
                     }
                     Phase::FindingEnd
                 }
                 Phase::FindingEnd => {
-                    let ends =
-                        ready!(cluster.offsets(now, &mut self.calls, [(COMMAND_TOPIC, 1, LogEnd::Latest)]))?;
-                    self.reader = Some(Reader::new(access, &ends, true, |_| Framing::default())?);
-                    Phase::Loading
+                    let latest =
+                        TopicEnd { topic: COMMAND_TOPIC.to_owned(), partitions: 1, end: LogEnd::Latest };
+                    let ends = ready!(cluster.offsets(now, &mut self.calls, &[latest]))?;
+                    Phase::Loading { end: ends.into_values().next().unwrap_or_default() }
                 }
-                Phase::Loading | Phase::Loaded => return Poll::Ready(Ok(())),
+                Phase::Loading { end } if self.reader.position(0) >= Some(end) => Phase::Loaded,
+                Phase::Loading { .. } | Phase::Loaded => return Poll::Ready(Ok(())),
             };
         }
     }

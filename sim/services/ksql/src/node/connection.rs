@@ -2,12 +2,13 @@
 
 use std::collections::VecDeque;
 
+use trial_kit::http::Target;
 use trial_node::{ConnId, Io, Time};
 use trial_wire::http::{HttpRequest, HttpResponse, StatusCode};
 
 use super::{Engine, Event};
 use crate::PATIENCE;
-use crate::api::{ApiError, Arguments, Route, about};
+use crate::api::{ApiError, Arguments, ROUTES, Route, about};
 use crate::exchange::{Answer, Exchange, HealthCheck, Inserts, Script, Select};
 
 /// The most requests in progress, open streams included.
@@ -66,7 +67,7 @@ impl Connection {
     fn next_response(&mut self, engine: &mut Engine, others: usize) -> Option<HttpResponse> {
         if !self.owes_answer {
             let (came, _) = self.requests.front()?;
-            if !engine.commands.is_loaded() && engine.now.mono < *came + PATIENCE {
+            if !engine.commands.is_loaded() && engine.now().mono < *came + PATIENCE {
                 return None;
             }
             let (_, request) = self.requests.pop_front()?;
@@ -95,8 +96,9 @@ impl Connection {
         request: &HttpRequest,
         others: usize,
     ) -> Result<Option<HttpResponse>, ApiError> {
-        let route = Route::of(request)?;
-        match (&route, &mut self.exchange) {
+        let mut target = Target::new(&request.target);
+        let route = *target.route(&request.method, ROUTES)?;
+        match (route, &mut self.exchange) {
             (Route::More, Some(Exchange::Select(_))) => return Ok(None),
             (Route::InsertsStream, Some(Exchange::Inserts(inserts))) => {
                 inserts.take_piece(request);
@@ -108,7 +110,7 @@ impl Connection {
         }
 
         self.exchange = Some(match route {
-            Route::About(subject) => return about::answer(engine, &subject).map(Some),
+            Route::About(subject) => return about::answer(engine, subject, &target).map(Some),
             Route::CloseQuery => return close_query(engine, request).map(Some),
             Route::More => return Err(ApiError::NotFound),
             _ if others >= EXCHANGES_MAX => return Err(ApiError::Busy { max: EXCHANGES_MAX }),
@@ -116,7 +118,7 @@ impl Connection {
             Route::Ksql => Exchange::Script(Box::new(Script::new(engine, request)?)),
             Route::InsertsStream => Exchange::Inserts(Box::new(Inserts::new(request)?)),
             Route::Query | Route::QueryStream => {
-                Exchange::Select(Box::new(Select::new(engine, &route, request)?))
+                Exchange::Select(Box::new(Select::new(engine, route, request)?))
             }
         });
         Ok(None)

@@ -1,20 +1,14 @@
-//! The clients, definitions and queries that all requests share. Requests give it work, and it does the I/O.
+//! The executor, definitions and queries that all requests share.
 
-use trial_client::admin::AdminConfig;
-use trial_client::producer::{Producer, ProducerConfig};
-use trial_node::{ConnId, Input, Io, Now, OpenError, Time};
-use trial_prompt::{Command, Reader};
-use trial_query::SchemaLink;
+use trial_client::timeout;
+use trial_executor::{Caller, Command, Executor, ExecutorConfig};
+use trial_node::{ConnId, Input, Io, Node, Now, OpenError, Time};
+use trial_query::InstanceState;
 use trial_sorted::SortedMap;
-use trial_wire::StrBytes;
-use trial_workloads::App;
 
 use super::queries::Queries;
-use super::{Cluster, CommandTopic, ServerConfig, Writer};
-
-/// Settings under which a row is sent at once, and fails within the server's patience.
-const PRODUCER: [(&str, &str); 3] =
-    [("linger.ms", "0"), ("request.timeout.ms", "15000"), ("delivery.timeout.ms", "30000")];
+use super::{CommandTopic, ServerConfig};
+use crate::PATIENCE;
 
 /// Something that the server did, for the watcher.
 #[derive(Clone, Debug)]
@@ -36,17 +30,9 @@ pub(crate) struct OpenPushQuery {
 
 #[derive(Clone)]
 pub(crate) struct Engine {
-    pub host: String,
-    pub config: ServerConfig,
-    /// The time of the current step.
-    pub now: Now,
-    pub cluster: Cluster,
-    pub writer: Writer,
-    pub registry: SchemaLink,
+    pub executor: Executor,
     pub commands: CommandTopic,
     pub queries: Queries,
-    /// The consumers of SELECT and PRINT, by the connection of the request.
-    pub readers: SortedMap<ConnId, Reader>,
     /// A push query ends when it finds its entry gone.
     pub push_queries: SortedMap<ConnId, OpenPushQuery>,
     /// The events of the last step.
@@ -54,40 +40,45 @@ pub(crate) struct Engine {
     pub is_shutting_down: bool,
     /// The request whose turn it is to change definitions.
     changing: Option<ConnId>,
-    retired_readers: Vec<Reader>,
     statements: i64,
     /// True if a request may be able to go on.
     has_news: bool,
 }
 
 impl Engine {
-    pub fn new(config: ServerConfig, now: Now) -> Result<Engine, OpenError> {
-        let ServerConfig { host, access, behavior, .. } = &config;
-        let client_id = |client: &str| StrBytes::from_string(format!("{host}-{client}"));
-
-        let mut admin = AdminConfig::from_properties(&access.login)?;
-        admin.network.set_behavior(*behavior);
-        let mut producer = ProducerConfig::from_properties(&access.properties(&PRODUCER))?;
-        producer.network.set_behavior(*behavior);
-
+    pub fn new(config: ServerConfig) -> Result<Engine, OpenError> {
+        let ServerConfig { host, access, behavior, command_replicas, session_timeout } = config;
         Ok(Engine {
-            host: host.clone(),
-            now,
-            cluster: Cluster::new(admin, client_id("admin"), access)?,
-            writer: Writer::new(Producer::new(producer, client_id("writer"), access.bootstrap.clone())?),
-            registry: SchemaLink::new(access.registry.clone()),
-            commands: CommandTopic::new(config.command_replicas),
-            queries: Queries::default(),
-            readers: SortedMap::new(),
+            commands: CommandTopic::new(&access, command_replicas)?,
+            executor: Executor::new(ExecutorConfig {
+                admin_id: format!("{host}-admin"),
+                writer_id: format!("{host}-writer"),
+                host,
+                access,
+                behavior,
+                patience: PATIENCE,
+            })?,
+            queries: Queries::new(session_timeout),
             push_queries: SortedMap::new(),
             events: Vec::new(),
             is_shutting_down: false,
             changing: None,
-            retired_readers: Vec::new(),
             statements: 0,
             has_news: false,
-            config,
         })
+    }
+
+    /// Returns the time of the current step.
+    pub fn now(&self) -> Now {
+        self.executor.now
+    }
+
+    /// Returns the reason why a persistent query does not run.
+    pub fn failure(&self, id: &str) -> Option<String> {
+        match self.executor.instances.get(id).map(|instance| instance.view().state) {
+            Some(InstanceState::Failed(why)) => Some(why),
+            _ => self.queries.unstartable.get(id).cloned(),
+        }
     }
 
     /// Returns a number that no earlier statement of this process has had.
@@ -108,7 +99,9 @@ impl Engine {
     /// Ends the push queries that `is_meant` picks. Returns false if there is none.
     pub fn close_push_queries(&mut self, is_meant: impl Fn(&OpenPushQuery) -> bool) -> bool {
         let closed = Vec::from_iter(self.push_queries.extract_if(.., |_, query| is_meant(query)));
-        self.retired_readers.extend(closed.iter().filter_map(|(conn, _)| self.readers.remove(conn)));
+        for (conn, _) in &closed {
+            self.executor.release(Caller::Request(*conn));
+        }
         self.has_news |= !closed.is_empty();
         !closed.is_empty()
     }
@@ -116,65 +109,37 @@ impl Engine {
     /// Frees all that the exchange on `conn` has held.
     pub fn release(&mut self, conn: ConnId) {
         self.end_turn(conn);
-        self.writer.forget(conn);
         self.push_queries.remove(&conn);
-        self.retired_readers.extend(self.readers.remove(&conn));
+        self.executor.release(Caller::Request(conn));
     }
 
-    /// Hands an input to the client that owns its connection.
-    pub fn route(&mut self, conn: ConnId, input: Input, io: &mut Io<'_>) {
-        let now = self.now;
-        let mut readers = self.commands.reader.iter_mut().chain(self.readers.values_mut());
-        if let Some(instance) = self.queries.owner(conn) {
-            instance.step(now, Some(input), io);
-        } else if let Some(reader) = readers.find(|reader| reader.owns(conn)) {
-            reader.step(now, Some(input), io);
-        } else if self.cluster.admin.owns(conn) {
-            self.cluster.admin.handle(now, input, io);
-        } else if self.writer.owns(conn) {
-            self.writer.handle(now, conn, input, io);
-        } else if self.registry.owns(conn) {
-            self.registry.step(now, Some(input), io);
+    /// Hands an input to the client that owns its connection, if one does.
+    pub fn route(&mut self, input: Input, io: &mut Io<'_>) {
+        if let Some(input) = self.executor.offer(input, io) {
+            self.commands.handle(self.executor.now, input, io);
         }
     }
 
     /// Does the work that is due. Returns true if a request may be able to go on.
     pub fn poll(&mut self, io: &mut Io<'_>) -> bool {
-        let now = self.now;
-        let is_due = |at: Option<Time>| at.is_some_and(|at| at <= now.mono);
+        let Engine { executor, commands, queries, .. } = self;
         let mut has_news = std::mem::take(&mut self.has_news);
+        has_news |= commands.wake(executor.now, io);
+        has_news |= executor.poll(io);
 
-        self.retired_readers.drain(..).for_each(|reader| reader.close(io));
-        for reader in self.commands.reader.iter_mut().chain(self.readers.values_mut()) {
-            if is_due(reader.poll_timeout()) {
-                reader.step(now, None, io);
-                has_news = true;
-            }
-        }
-        if is_due(self.registry.poll_timeout()) {
-            self.registry.step(now, None, io);
-            has_news = true;
-        }
-        self.readers.values_mut().for_each(|reader| reader.resolve(&mut self.registry));
-        has_news |= self.writer.poll(now, io);
-        has_news |= self.cluster.poll(now, io);
-
-        let has_replayed = self.commands.poll(now, &mut self.cluster, &self.config.access);
-        let has_changed = self.queries.poll(now, &self.commands, io) || has_replayed;
-        if has_changed && self.commands.is_loaded() && !self.is_shutting_down {
-            self.queries.follow(now, &self.commands, &self.config);
+        let has_replayed = commands.poll(executor);
+        let has_changed = queries.remove_stopped(executor, commands, io) || has_replayed;
+        if has_changed && commands.is_loaded() && !self.is_shutting_down {
+            queries.follow(executor, commands);
         }
         has_news || has_changed
     }
 
     pub fn poll_timeout(&self) -> Option<Time> {
-        let own = [
-            self.cluster.admin.poll_timeout(),
-            self.writer.poll_timeout(),
-            self.registry.poll_timeout(),
+        timeout::first([
+            self.executor.poll_timeout(),
             self.commands.poll_timeout(),
-            self.queries.poll_timeout(),
-        ];
-        self.readers.values().map(Reader::poll_timeout).chain(own).flatten().min()
+            self.queries.poll_timeout(&self.executor),
+        ])
     }
 }

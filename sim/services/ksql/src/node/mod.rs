@@ -3,24 +3,19 @@
 //! Each step hands its input to a client or a connection, lets the engine work, lets every request go as far as it
 //! can, and lets the engine send what they have asked for.
 
-mod cluster;
 mod commands;
 mod connection;
 mod engine;
 mod queries;
-mod writer;
 
 use trial_client::timeout;
+use trial_executor::Access;
 use trial_node::{Behavior, ConnId, HaltReason, Input, Io, Node, Now, OpenError, Signal, Span, Time};
-use trial_prompt::{Access, query_settings};
-use trial_query::Settings;
 use trial_sorted::SortedMap;
 
-pub(crate) use self::cluster::{Calls, Cluster, LogEnd, Offsets};
 pub(crate) use self::commands::{Applied, CommandTopic};
 use self::connection::Connection;
 pub(crate) use self::engine::{Engine, Event, OpenPushQuery};
-pub(crate) use self::writer::{Ticket, Writer};
 
 /// The longest time between two looks at the deadlines of waiting requests.
 const TICK: Span = Span::from_millis(100);
@@ -38,21 +33,6 @@ pub(crate) struct ServerConfig {
     pub session_timeout: Span,
 }
 
-impl ServerConfig {
-    /// Returns the settings of a query whose statement has these properties.
-    pub fn settings(&self, properties: &SortedMap<String, String>) -> Result<Settings, OpenError> {
-        let session_ms = self.session_timeout.as_millis();
-        let own = [
-            // A static member takes its own place after a crash, instead of waiting for its old session to end.
-            ("main.consumer.group.instance.id", "query".to_owned()),
-            ("session.timeout.ms", session_ms.to_string()),
-            ("heartbeat.interval.ms", (session_ms / 3).min(3_000).to_string()),
-        ];
-        let own = own.map(|(name, value)| (name.to_owned(), value));
-        query_settings(&self.access, own.into_iter().chain(properties.clone()))
-    }
-}
-
 #[derive(Clone)]
 pub(crate) struct Server {
     pub engine: Engine,
@@ -65,9 +45,9 @@ pub(crate) struct Server {
 impl Node for Server {
     type Config = ServerConfig;
 
-    fn open(config: ServerConfig, _: &mut Io<'_>, now: Now) -> Result<Server, OpenError> {
+    fn open(config: ServerConfig, _: &mut Io<'_>, _: Now) -> Result<Server, OpenError> {
         Ok(Server {
-            engine: Engine::new(config, now)?,
+            engine: Engine::new(config)?,
             connections: SortedMap::new(),
             wake_at: None,
             halt_at: None,
@@ -75,7 +55,7 @@ impl Node for Server {
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        self.engine.now = now;
+        self.engine.executor.now = now;
         self.engine.events.clear();
         self.take(input, io);
 
@@ -98,7 +78,7 @@ impl Node for Server {
 
 impl Server {
     fn take(&mut self, input: Input, io: &mut Io<'_>) {
-        let now = self.engine.now;
+        let now = self.engine.now();
         match input {
             Input::HttpRequest { conn, request } => {
                 self.connections
@@ -109,18 +89,14 @@ impl Server {
             Input::Closed { conn, .. } if self.connections.contains_key(&conn) => {
                 self.connections.entry(conn).and_modify(|connection| connection.close(&mut self.engine));
             }
-            Input::Connected { conn }
-            | Input::Closed { conn, .. }
-            | Input::Response { conn, .. }
-            | Input::HttpResponse { conn, .. } => self.engine.route(conn, input, io),
             // A Kafka client has the wrong port.
             Input::Request { conn, .. } => io.close(conn),
             Input::Signal(Signal::Terminate) => {
                 self.halt_at.get_or_insert(now.mono + SHUTDOWN_MAX);
                 self.engine.is_shutting_down = true;
-                self.engine.queries.stop(now);
+                self.engine.queries.stop(&mut self.engine.executor);
             }
-            _ => {}
+            _ => self.engine.route(input, io),
         }
     }
 }

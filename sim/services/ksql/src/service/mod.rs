@@ -5,8 +5,8 @@ mod watcher;
 use std::sync::Arc;
 
 use serde::Deserialize;
+use trial_executor::{Access, COMMAND_TOPIC};
 use trial_node::{Endpoint, Span};
-use trial_prompt::{Access, COMMAND_TOPIC};
 use trial_service::{
     Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceHost, Spanned,
     WatchOptions, Watcher,

@@ -1,15 +1,15 @@
 //! Holds the server to the definitions that it has acknowledged.
 
 use serde::{Deserialize, Serialize};
+use trial_executor::{COMMAND_TOPIC, Command};
 use trial_node::{Pending, Property, PropertyInfo, ServiceProperty, Symptom, Time, TopicPartition};
-use trial_prompt::{COMMAND_TOPIC, Command};
 use trial_query::InstanceState;
 use trial_reports::layout::{Block, Section, Summary};
 use trial_reports::{Presentation, ReservationKind, RunRecord, ServiceRecord, Work, draw::TimeAxis};
 use trial_service::{CauseScope, Findings, RunView, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_text::format::counted;
 
-use super::Ksql;
+use super::{HOST, Ksql};
 use crate::node::{Engine, Event, Server};
 
 const LOST_DEFINITION: Property = Property::Service(&ServiceProperty {
@@ -63,26 +63,25 @@ impl Watcher for KsqlWatcher {
     }
 
     fn pending(&self, run: &dyn RunView) -> Vec<Pending> {
-        let Some(engine @ Engine { host, commands, .. }) = healthy_server(run) else { return Vec::new() };
+        let Some(Engine { executor, commands, .. }) = healthy_server(run) else { return Vec::new() };
         if !commands.is_loaded() {
             let loading =
-                Pending::new(Symptom::ServiceStarting, format!("{host} is still loading {COMMAND_TOPIC}"));
+                Pending::new(Symptom::ServiceStarting, format!("{HOST} is still loading {COMMAND_TOPIC}"));
             return vec![commands.holdup.iter().fold(loading, Pending::because)];
         }
 
         // A query that has failed is the client's business, and a served cluster's input never ends.
         let starting = commands.catalog().queries().filter(|query| {
-            let state = engine.queries.instance(&query.id).map(|instance| instance.view().state);
+            let state = executor.instances.get(&query.id).map(|instance| instance.view().state);
             matches!(state, Some(InstanceState::Starting | InstanceState::Rebalancing))
         });
         let summaries =
-            starting.map(|query| format!("query {} is still starting or restoring on {host}", query.id));
+            starting.map(|query| format!("query {} is still starting or restoring on {HOST}", query.id));
         summaries.map(|summary| Pending::new(Symptom::ServiceRebalancing, summary)).collect()
     }
 
     fn violations(&mut self, run: &dyn RunView, _is_drained: bool) -> Vec<ServiceViolation> {
-        let Some(Engine { host, commands, .. }) = healthy_server(run).filter(|it| it.commands.is_loaded())
-        else {
+        let Some(Engine { commands, .. }) = healthy_server(run).filter(|it| it.commands.is_loaded()) else {
             return Vec::new();
         };
         let is_lost = |command: &Command| {
@@ -98,7 +97,7 @@ impl Watcher for KsqlWatcher {
             at: *at,
             causes: CauseScope::Partition(TopicPartition::new(COMMAND_TOPIC, 0)),
             evidence: vec![
-                format!("at {}, {host} acknowledged the command {}", at.in_words(), command.id),
+                format!("at {}, {HOST} acknowledged the command {}", at.in_words(), command.id),
                 format!(
                     "it lacks {}, of which this is the first",
                     counted(lost.len() as u64, "acknowledged command")
@@ -126,12 +125,13 @@ fn healthy_server(run: &dyn RunView) -> Option<&Engine> {
     process.node.downcast::<Server>().map(|server| &server.engine)
 }
 
-fn failures(Engine { host, commands, queries, .. }: &Engine) -> Vec<String> {
+fn failures(engine: &Engine) -> Vec<String> {
+    let commands = &engine.commands;
     let of_commands = commands.history.iter().filter(|applied| applied.has_failed);
     let of_commands =
-        of_commands.map(|it| format!("{host} cannot replay the command {}: {}", it.command.id, it.message));
+        of_commands.map(|it| format!("{HOST} cannot replay the command {}: {}", it.command.id, it.message));
     let of_queries = commands.catalog().queries().filter_map(|query| {
-        Some(format!("query {} has failed on {host}: {}", query.id, queries.failure(&query.id)?))
+        Some(format!("query {} has failed on {HOST}: {}", query.id, engine.failure(&query.id)?))
     });
     of_commands.chain(of_queries).collect()
 }

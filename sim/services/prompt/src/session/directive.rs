@@ -70,7 +70,7 @@ impl SqlSession {
     /// # Errors
     /// If the file cannot be read or a statement fails.
     pub fn run_script(&mut self, file: &str) -> Result<AfterScript, PromptError> {
-        let refused = |why| PromptError::Refused { action: format!("run {file}"), why };
+        let refused = |why| PromptError::failed(format!("run {file}"), why);
         if self.script_depth == SCRIPT_DEPTH_MAX {
             return Err(refused(format!("scripts nest at most {SCRIPT_DEPTH_MAX} deep")));
         }

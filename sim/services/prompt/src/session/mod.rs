@@ -2,12 +2,10 @@
 
 mod directive;
 mod persistent;
-mod print;
 mod scan;
 mod select;
 mod served;
 mod settings;
-mod settle;
 mod testing;
 
 use std::sync::Arc;
@@ -24,9 +22,6 @@ use crate::output::ResultWriter;
 use crate::{OutputFormat, PromptError, Terminal};
 pub use directive::is_complete;
 use directive::{Directive, HELP};
-pub use print::source_on;
-pub use settings::query_settings;
-pub use settle::positions;
 pub use testing::ReadOffsets;
 
 /// The settings of a [`SqlSession`].
@@ -106,7 +101,7 @@ impl SqlSession {
     }
 
     fn run_scenario(&mut self, at: Option<Span>) -> Result<(), PromptError> {
-        while at.is_none() && !self.link.cluster.is_load_over() {
+        while at.is_none() && !self.link.backend.is_load_over() {
             self.link.step(Time::MAX)?;
         }
         self.link.run_until(Time::ZERO + at.unwrap_or_default())
@@ -117,7 +112,7 @@ impl SqlSession {
         let PromptOptions { terminal, format, read_script, interrupt, is_attended, idle, duration, .. } =
             options;
         SqlSession {
-            link: Link { cluster, interrupt, is_closing: false, topics: SortedMap::new() },
+            link: Link { backend: cluster, interrupt, is_closing: false },
             output: ResultWriter::new(format, terminal),
             plans: catalog.queries().map(|query| (query.id.clone(), Plan::clone(&query.plan))).collect(),
             catalog,
@@ -158,7 +153,7 @@ impl SqlSession {
 
     /// Returns the virtual time of a simulated cluster.
     pub fn simulated_time(&self) -> Option<Time> {
-        self.link.cluster.is_simulated().then(|| self.link.now())
+        self.link.backend.is_simulated().then(|| self.link.now())
     }
 
     /// Lets the persistent queries run. On a real cluster, call this while waiting for input.
@@ -174,7 +169,7 @@ impl SqlSession {
     /// # Errors
     /// If one of them has failed or is stuck.
     pub fn catch_up(&mut self) -> Result<(), PromptError> {
-        let result = self.settle(self.own_queries());
+        let result = self.settle(&self.own_queries());
         self.warn_of_skipped_records();
         result
     }
@@ -190,7 +185,7 @@ impl SqlSession {
 
         self.link.is_closing = true;
         let terminated = self.terminate(&self.own_queries());
-        self.link.cluster.clean_up().and(terminated)
+        self.link.backend.clean_up().and(terminated)
     }
 
     fn execute(&mut self, text: &StatementText<'_>) -> Result<AfterScript, PromptError> {
@@ -214,9 +209,9 @@ impl SqlSession {
                 self.adopt_served_definitions()?;
                 self.has_begun = true;
             }
-            self.catalog.set_topics(self.link.topics.clone());
+            self.catalog.set_topics(self.link.cluster().partition_counts());
         }
-        self.catalog.set_clock(self.link.cluster.now().wall_ms);
+        self.catalog.set_clock(self.link.backend.now().wall_ms);
         self.prepare_test_catalog();
 
         let before = self.catalog.clone();
@@ -263,7 +258,7 @@ impl SqlSession {
         match statement {
             Statement::CreateSource { source, create_topic } => {
                 let create_topic = create_topic.map(|topic| self.topic_under_test(topic));
-                create_topic.map_or(Ok(()), |topic| self.create_topic(topic))?;
+                create_topic.map_or(Ok(()), |topic| self.create_topic(&topic))?;
                 self.output
                     .say(&format!("Created {} {} on the topic {}", source.kind, source.name, source.topic));
             }
@@ -273,7 +268,7 @@ impl SqlSession {
             Statement::Push(query) => self.push(&query)?,
             Statement::Pull(query) => self.pull(&query)?,
             Statement::Insert(insert) => self.insert(insert, inserted_into)?,
-            Statement::Print(print) => self.print(&print)?,
+            Statement::Print(print) => self.print(print)?,
             Statement::Show(listing) => self.output.listing(listing),
             Statement::Describe { columns, details } => {
                 for (name, value) in &details {

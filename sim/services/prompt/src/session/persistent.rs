@@ -1,25 +1,30 @@
 //! Starts and stops persistent queries. Each has one instance, in the session's own process.
 
-use crate::Uses;
-use trial_node::Behavior;
-use trial_query::{Instance, InstanceConfig, transactional_id};
-use trial_sql::{Query, Source, StatementTopic};
+use std::task::Poll;
+
+use trial_executor::{CLIENT_ID, CatchUp, ExecError, LogEnd, internal_topics};
+use trial_query::{Instance, internal_topic, transactional_id};
+use trial_sql::{Query, StatementTopic};
 use trial_streams::{PartitionCounts, Plan, TopicKind};
 use trial_workloads::App;
 
 use super::SqlSession;
-use crate::PromptError;
-use crate::console::CLIENT_ID;
+use crate::link::PATIENCE;
+use crate::{PromptError, Uses};
 
 impl SqlSession {
+    /// Lists the id and the plan of each persistent query.
+    pub(super) fn queries(&self) -> Vec<(&str, &Plan)> {
+        self.plans.iter().map(|(id, plan)| (id.as_str(), plan)).collect()
+    }
+
     /// Lists the ids of the queries that this session started.
     pub(super) fn own_queries(&self) -> Vec<String> {
-        self.plans.keys().filter(|id| self.owns(id)).cloned().collect()
+        self.link.backend.executor().instances.keys().cloned().collect()
     }
 
     pub(super) fn owns(&self, id: &str) -> bool {
-        let instances = &self.link.cluster.console().instances;
-        self.plans.get(id).is_some_and(|plan| instances.contains_key(plan.application_id()))
+        self.link.backend.executor().instances.contains_key(id)
     }
 
     pub(super) fn start(
@@ -31,21 +36,13 @@ impl SqlSession {
         let plan = Plan::clone(&query.plan);
         let sink = sink.map(|topic| self.topic_under_test(topic));
         let new = |name: &str| sink.as_ref().filter(|topic| topic.name == name).map(|topic| topic.partitions);
-        let counts = plan.partition_counts(|name| self.link.topics.get(name).copied().or(new(name)))?;
+        let counts = plan.partition_counts(|name| self.link.cluster().partition_count(name).or(new(name)))?;
         let needs = self.needs(&plan)?;
-        self.link.cluster.check(&needs)?;
+        self.link.backend.check(&needs)?;
 
-        let instance = Instance::new(InstanceConfig {
-            plan: plan.clone(),
-            settings: self.settings()?,
-            name: CLIENT_ID.to_owned(),
-            bootstrap: self.link.cluster.console().access.bootstrap.clone(),
-            registry: self.link.cluster.console().access.registry.clone(),
-            behavior: Behavior::default(),
-            audited: false,
-        })?;
+        let instance = self.link.backend.executor().config.instance(&plan, self.settings()?)?;
         if sink.is_none() && replaces.is_none() && query.creates_sink {
-            self.warn_if_written(&query.sink)?;
+            self.warn_if_written(&query.sink.topic)?;
         }
 
         let is_new = replaces.is_none();
@@ -53,17 +50,17 @@ impl SqlSession {
             // The successor takes over the offsets and the changelogs.
             Some(id) if id == query.id && self.owns(&id) => {
                 self.settle_unless_failed(&id)?;
-                self.stop(std::slice::from_ref(&plan))?;
+                self.stop(&[id])?;
             }
             other => self.finish(other.as_slice())?,
         }
 
-        sink.map_or(Ok(()), |topic| self.create_topic(topic))?;
+        sink.map_or(Ok(()), |topic| self.create_topic(&topic))?;
         self.create_internal_topics(&plan, &counts)?;
         self.start_under_test(&plan, is_new)?;
-        self.link.work().instances.insert(plan.application_id().to_owned(), instance);
+        self.link.work().instances.insert(query.id.clone(), instance);
         self.plans.insert(query.id.clone(), plan);
-        if let Err(error) = self.await_start(&query.id) {
+        if let Err(error) = self.link.catch_up(CatchUp::of_start(&query.id, &query.plan)) {
             if let Err(also) = self.terminate(std::slice::from_ref(&query.id)) {
                 self.output.warn(&also.to_string());
             }
@@ -77,7 +74,7 @@ impl SqlSession {
         Ok(())
     }
 
-    pub(super) fn create_topic(&mut self, topic: StatementTopic) -> Result<(), PromptError> {
+    pub(super) fn create_topic(&mut self, topic: &StatementTopic) -> Result<(), PromptError> {
         for note in self.link.create_topic(topic)? {
             self.output.warn(&note);
         }
@@ -89,19 +86,15 @@ impl SqlSession {
         let settings = self.settings()?;
         let mut missing = Vec::new();
         for (topic, partitions) in plan.topics().iter().zip(&counts.topics) {
-            if topic.kind == TopicKind::External || self.link.topics.contains_key(&topic.name) {
-                continue;
+            if topic.kind != TopicKind::External && self.link.cluster().partition_count(&topic.name).is_none()
+            {
+                missing.push(internal_topic(topic, *partitions, &settings));
             }
-            let configs = topic.configs.iter().map(|(name, value)| ((*name).to_owned(), value.clone()));
-            missing.push(crate::InternalTopic {
-                name: topic.name.clone(),
-                partitions: partitions.cast_signed(),
-                replication_factor: settings.replication_factor,
-                configs: configs.chain(settings.topic.clone()).collect(),
-            });
         }
 
-        for note in self.link.prepare_application(plan.application_id(), &missing)? {
+        let notes = self.link.backend.prepare_application(plan.application_id(), &missing);
+        self.link.check_interrupt()?;
+        for note in notes? {
             self.output.warn(&note);
         }
         Ok(())
@@ -119,8 +112,9 @@ impl SqlSession {
         })
     }
 
-    fn warn_if_written(&mut self, Source { topic, partitions, .. }: &Source) -> Result<(), PromptError> {
-        if self.link.end_offsets(&[(topic.clone(), *partitions)])?.values().any(|end| end.0 > 0) {
+    fn warn_if_written(&mut self, topic: &str) -> Result<(), PromptError> {
+        let end = self.link.cluster().end_of(topic, LogEnd::Latest);
+        if self.link.offsets(&[end])?.values().any(|end| end.0 > 0) {
             self.output.warn(&format!(
                 "the topic `{topic}` has been written before; the query adds its output to that"
             ));
@@ -132,7 +126,7 @@ impl SqlSession {
     pub(super) fn finish(&mut self, ids: &[String]) -> Result<(), PromptError> {
         if let Some(id) = ids.iter().find(|id| self.plans.contains_key(*id) && !self.owns(id)) {
             let id = id.clone();
-            let is_simulated = self.link.cluster.is_simulated();
+            let is_simulated = self.link.backend.is_simulated();
             return Err(if is_simulated { PromptError::NotOwned { id } } else { PromptError::Served { id } });
         }
         ids.iter().try_for_each(|id| self.settle_unless_failed(id))?;
@@ -144,11 +138,17 @@ impl SqlSession {
         Ok(())
     }
 
+    /// Waits for these queries, each after those that feed it.
+    pub(super) fn settle(&mut self, ids: &[String]) -> Result<(), PromptError> {
+        let queries = CatchUp::of_queries(&self.queries(), ids);
+        self.link.catch_up(queries)
+    }
+
     /// Waits for a query, and only warns if it has failed. Ctrl-C at a prompt cuts the wait short.
     pub(super) fn settle_unless_failed(&mut self, id: &str) -> Result<(), PromptError> {
-        match self.settle(vec![id.to_owned()]) {
+        match self.settle(&[id.to_owned()]) {
             Err(PromptError::Interrupted) if self.is_attended => Ok(()),
-            Err(error @ (PromptError::QueryFailed { .. } | PromptError::Stuck { .. })) => {
+            Err(error @ PromptError::Exec(ExecError::QueryFailed { .. } | ExecError::Stuck { .. })) => {
                 self.output.warn(&error.to_string());
                 Ok(())
             }
@@ -164,35 +164,37 @@ impl SqlSession {
         }
 
         let groups: Vec<_> = plans.iter().map(|plan| plan.application_id().to_owned()).collect();
-        let internal = plans.iter().flat_map(Plan::topics).filter(|topic| topic.kind != TopicKind::External);
-
-        let stopped = self.stop(&plans);
-        let deleted = self.link.delete_topics(internal.map(|topic| topic.name.clone()).collect());
-        stopped.and(deleted).and(self.link.cluster.delete_groups(&groups)).map_err(|error| {
+        let stopped = self.stop(ids);
+        let deleted = self.link.delete_topics(plans.iter().flat_map(internal_topics).collect());
+        stopped.and(deleted).and(self.link.backend.delete_groups(&groups)).map_err(|error| {
             error.at(format!("the groups and internal topics of {} may remain", groups.join(", ")))
         })
     }
 
-    fn stop(&mut self, plans: &[Plan]) -> Result<(), PromptError> {
-        let is_among = |instance: &Instance| {
-            plans.iter().any(|plan| plan.application_id() == instance.plan().application_id())
-        };
-        let now = self.link.cluster.now();
-        for instance in self.link.work().instances.values_mut().filter(|it| is_among(it)) {
+    fn stop(&mut self, ids: &[String]) -> Result<(), PromptError> {
+        let now = self.link.backend.now();
+        for (_, instance) in self.link.work().instances.iter_mut().filter(|(id, _)| ids.contains(id)) {
             instance.stop(now);
         }
 
-        let stopped = self.link.wait("stop the query", |cluster| {
-            cluster.console().instances.values().filter(|it| is_among(it)).all(App::is_stopped).then_some(())
+        let stopped = self.link.block_on(|executor, _| {
+            if ids.iter().filter_map(|id| executor.instances.get(id)).all(App::is_stopped) {
+                Poll::Ready(Ok(()))
+            } else if executor.now.mono < now.mono + PATIENCE {
+                Poll::Pending
+            } else {
+                Poll::Ready(Err(ExecError::Stuck { action: "stop the query".to_owned(), patience: PATIENCE }))
+            }
         });
-        self.link.work().instances.retain(|_, instance| !is_among(instance));
+        self.link.work().instances.retain(|id, _| !ids.contains(id));
         stopped
     }
 
     /// Tells once per query that it has skipped a record, and once that it could not compute a result.
     pub(super) fn warn_of_skipped_records(&mut self) {
+        let (executor, others) = self.link.backend.executor_and_others();
         for (id, plan) in &self.plans {
-            let instances = self.link.cluster.instances(plan.application_id());
+            let instances = executor.instances_of(plan, &others);
             let views =
                 Vec::from_iter(instances.into_iter().filter(|it| !it.is_stopped()).map(Instance::view));
             if let Some(failure) = views.iter().find_map(|view| view.first_failure.as_ref())

@@ -1,25 +1,32 @@
-//! Pull and push queries.
+//! Prints the results of SELECT and PRINT.
 
 use trial_client::consumer::ResetPolicy;
 use trial_client::producer::partition_for_key;
+use trial_executor::{LogEnd, Scan, ScanItem};
 use trial_query::Instance;
-use trial_sql::{Caveat, PullQuery, PushQuery};
-use trial_streams::{Context, Framing, KnownSchemas, Record, RecordError, Value};
+use trial_sql::{Caveat, Print, PullQuery, PushQuery};
+use trial_streams::{Context, Record, RowColumn, Type, Value};
 use trial_text::format::counted;
 
 use super::SqlSession;
-use super::scan::{RecordSink, Scan};
-use crate::console::Fetched;
-use crate::output::ResultWriter;
-use crate::{PromptError, PushResults, ResultRow};
+use crate::PromptError;
+use crate::link::PATIENCE;
+
+const PRINT_COLUMNS: [(&str, Type); 5] = [
+    ("ROWTIME", Type::Timestamp),
+    ("PARTITION", Type::Int),
+    ("OFFSET", Type::BigInt),
+    ("KEY", Type::String),
+    ("VALUE", Type::String),
+];
 
 impl SqlSession {
     /// Reads a table from the stores of its query.
     pub(super) fn pull(&mut self, query: &PullQuery) -> Result<(), PromptError> {
-        self.settle(vec![query.query.clone()])?;
+        self.settle(std::slice::from_ref(&query.query))?;
         let mut records = self.lookup(&query.table, &query.query, &query.store, query.keys.as_deref())?;
 
-        let context = Context::at(self.link.cluster.now().wall_ms);
+        let context = Context::at(self.link.backend.now().wall_ms);
         let of_table = self.remove_incomplete(query, &mut records)?;
         for caveat in of_table.into_iter().chain(query.caveat(&records, &context)) {
             self.output.warn(&caveat.to_string());
@@ -46,16 +53,20 @@ impl SqlSession {
         keys: Option<&[Value]>,
     ) -> Result<Vec<Record>, PromptError> {
         let asked = self.link.now();
-        let application = self.plans.get(id).map_or("", |plan| plan.application_id());
-        let found = self.link.wait(&format!("read {table}"), |cluster| {
-            Instance::lookup(&cluster.instances(application), store, keys)
-        });
-        let records = found.map_err(|error| match error {
-            PromptError::Stuck { action } => {
-                PromptError::Refused { action, why: format!("query {id} is not running") }
+        let records = loop {
+            let (executor, others) = self.link.backend.executor_and_others();
+            let instances = self.plans.get(id).map(|plan| executor.instances_of(plan, &others));
+            match instances.and_then(|instances| Instance::lookup(&instances, store, keys)) {
+                Some(records) => break records,
+                None if self.link.now() < asked + PATIENCE => self.link.step(asked + PATIENCE)?,
+                None => {
+                    return Err(PromptError::failed(
+                        format!("read {table}"),
+                        format!("query {id} is not running"),
+                    ));
+                }
             }
-            other => other,
-        })?;
+        };
 
         if asked < self.link.now() {
             let waited = self.link.now().since(asked);
@@ -82,7 +93,7 @@ impl SqlSession {
         if !store.is_partitioned_by_key() {
             return Ok(query.table_caveat.clone());
         }
-        let counts = plan.partition_counts(|name| self.link.topics.get(name).copied())?;
+        let counts = plan.partition_counts(|name| self.link.cluster().partition_count(name))?;
         let tasks = counts.tasks[store.sub_topology] as usize;
         let partition_of =
             |key: &Value| partition_for_key(&store.partition_key(key).unwrap_or_default(), tasks);
@@ -93,68 +104,68 @@ impl SqlSession {
 
     pub(super) fn push(&mut self, query: &PushQuery) -> Result<(), PromptError> {
         let settings = self.settings()?;
-        let rows = PushResults::new(query, |name| self.link.topics.get(name).copied())?;
-        let scan = Scan {
-            topics: rows.inputs(),
-            from_start: query.until_end || settings.consumer.reset_policy != ResetPolicy::Latest,
-            follows: !query.until_end,
-            limit: query.limit,
+        let start = if settings.consumer.reset_policy == ResetPolicy::Latest {
+            LogEnd::Latest
+        } else {
+            LogEnd::Earliest
         };
-
-        let mut results = Results {
-            rows,
-            fails_on_undecodable: settings.fail_on_undecodable,
-            skipped: 0,
-            has_failed: false,
-        };
+        let scan = Scan::select("SELECT".to_owned(), self.link.cluster(), query, &settings, &|_| start)?;
 
         if let Some(caveat) = &query.caveat {
             self.output.warn(&caveat.to_string());
         }
         self.output.begin(query.columns.clone());
-        self.scan(&scan, &mut results)?;
-        results.finish(&mut self.output);
-        Ok(())
-    }
-}
-
-struct Results {
-    rows: PushResults,
-    fails_on_undecodable: bool,
-    skipped: u64,
-    /// True once the user knows that a result could not be computed.
-    has_failed: bool,
-}
-
-impl RecordSink for Results {
-    fn framing(&self, topic: &str) -> Framing {
-        self.rows.framing(topic)
+        self.print_rows(scan)
     }
 
-    fn set_schemas(&mut self, schemas: &KnownSchemas) {
-        self.rows.set_schemas(schemas);
+    pub(super) fn print(&mut self, print: Print) -> Result<(), PromptError> {
+        let has_schemas = self.link.backend.has_schemas();
+        self.output.begin(PRINT_COLUMNS.map(|(name, ty)| RowColumn::new(name, ty)).into());
+        self.print_rows(Scan::print(
+            "PRINT".to_owned(),
+            self.link.cluster(),
+            &self.catalog,
+            print,
+            has_schemas,
+        ))
     }
 
-    fn time_of(&self, record: &Fetched) -> i64 {
-        self.rows.event_time(record)
-    }
-
-    fn accept(
-        &mut self,
-        record: &Fetched,
-        wall_ms: i64,
-        output: &mut ResultWriter,
-    ) -> Result<(), PromptError> {
-        self.rows.process(record, wall_ms).or_else(|error| self.skip(&error, output))?;
-        if let Some(failure) = self.rows.tasks.first_failure.as_ref().filter(|_| !self.has_failed) {
-            output.warn_of_failure("the SELECT", failure);
-            self.has_failed = true;
+    fn print_rows(&mut self, mut scan: Scan) -> Result<(), PromptError> {
+        let mut skipped = 0;
+        self.scan(&mut scan, &mut |item, output| {
+            match item {
+                ScanItem::Row(values) => output.row(values),
+                ScanItem::Tombstone { key, window } => output.tombstone(&key_in_words(key, window)),
+                ScanItem::Printed { record, key, value } => {
+                    let time = Value::Timestamp(record.timestamp);
+                    output.row(&[
+                        time,
+                        record.tp.partition.into(),
+                        record.offset.into(),
+                        key.into(),
+                        value.into(),
+                    ]);
+                }
+                ScanItem::Skipped(error) => {
+                    if skipped == 0 {
+                        output.warn(&format!("{error}; the query skips such records"));
+                    }
+                    skipped += 1;
+                }
+                ScanItem::Uncomputable(failure) => output.warn_of_failure("the SELECT", failure),
+                ScanItem::Record(_) => {}
+            }
+            Ok(())
+        })?;
+        for row in scan.final_rows() {
+            self.output.row(&row);
         }
 
-        self.rows.drain(|row| match row {
-            ResultRow::Values(values) => output.row(values),
-            ResultRow::Tombstone { key, window } => output.tombstone(&key_in_words(key, window)),
-        });
+        let dropped = [(skipped, "record", "skipped"), (scan.late_records(), "late record", "dropped")];
+        let remarks = dropped.iter().filter(|(count, ..)| *count > 0);
+        self.output.end_with(&String::from_iter(
+            remarks.map(|(count, noun, fate)| format!("; {} {fate}", counted(*count, noun))),
+        ));
         Ok(())
     }
 }
@@ -162,30 +173,4 @@ impl RecordSink for Results {
 /// Names a key, with the start of its window, which ends every encoded window.
 fn key_in_words(key: &Value, window: &[u8]) -> String {
     window.last_chunk().map_or(key.to_string(), |start| format!("{key}@{}", i64::from_be_bytes(*start)))
-}
-
-impl Results {
-    fn skip(&mut self, error: &RecordError, output: &mut ResultWriter) -> Result<(), PromptError> {
-        if self.fails_on_undecodable && matches!(error, RecordError::Undecodable { .. }) {
-            return Err(PromptError::QueryFailed { id: "SELECT".to_owned(), why: error.to_string() });
-        }
-        if self.skipped == 0 {
-            output.warn(&format!("{error}; the query skips such records"));
-        }
-        self.skipped += 1;
-        Ok(())
-    }
-
-    fn finish(mut self, output: &mut ResultWriter) {
-        for row in self.rows.finish() {
-            output.row(&row);
-        }
-
-        let dropped =
-            [(self.skipped, "record", "skipped"), (self.rows.tasks.late(), "late record", "dropped")];
-        let remarks = dropped.iter().filter(|(count, ..)| *count > 0);
-        output.end_with(&String::from_iter(
-            remarks.map(|(count, noun, fate)| format!("; {} {fate}", counted(*count, noun))),
-        ));
-    }
 }

@@ -2,20 +2,12 @@
 
 use trial_client::properties::invalid;
 use trial_metadata::config::{ConfigError, ConfigScope};
-use trial_node::{Behavior, OpenError};
+use trial_node::Behavior;
 use trial_query::{Settings, VersionNeed};
 
 use super::SqlSession;
-use crate::{Access, PromptError};
+use crate::PromptError;
 
-/// Settings under which every update appears, and soon. SET overrides them.
-const DEFAULTS: [(&str, &str); 5] = [
-    ("commit.interval.ms", "100"),
-    ("statestore.cache.max.bytes", "0"),
-    ("linger.ms", "5"),
-    ("isolation.level", "read_committed"),
-    ("internal.leave.group.on.close", "true"),
-];
 /// The start of the settings that are configs of internal topics.
 const TOPIC_PREFIX: &str = "topic.";
 /// Topic configs that Kafka had before 4.0. They can look like misspellings of today's.
@@ -30,25 +22,11 @@ enum SettingEffect {
     Unknown,
 }
 
-/// Returns the settings of a query with these properties. Of two for one setting, the later counts.
-///
-/// # Errors
-/// If a name or a value is invalid.
-pub fn query_settings(
-    access: &Access,
-    set: impl IntoIterator<Item = (String, String)>,
-) -> Result<Settings, OpenError> {
-    let mut properties = access.properties(&DEFAULTS);
-    properties.extend(set.into_iter().map(|(name, value)| (Settings::standard_name(&name), value)));
-    Settings::from_properties(&properties)
-}
-
 impl SqlSession {
     pub(super) fn settings(&self) -> Result<Settings, PromptError> {
-        let settings =
-            query_settings(&self.link.cluster.console().access, self.catalog.properties().clone())?;
+        let settings = self.link.backend.executor().config.settings(self.catalog.properties().clone())?;
         if let Some(VersionNeed { key, since, why }) =
-            self.link.cluster.kafka().and_then(|it| settings.unmet_in(it))
+            self.link.backend.kafka().and_then(|it| settings.unmet_in(it))
         {
             let fix = format!("start the prompt with --kafka {since} or later, or remove the setting");
             return Err(invalid(key, format!("{why}; {fix}")).into());
@@ -62,7 +40,7 @@ impl SqlSession {
         let standard = Settings::standard_name(name);
         let effect = match standard.strip_prefix(TOPIC_PREFIX) {
             Some(config) => {
-                topic_config_effect(config, settings.topic.get(config), self.link.cluster.is_simulated())?
+                topic_config_effect(config, settings.topic.get(config), self.link.backend.is_simulated())?
             }
             None if settings.ignored.contains(&standard) => SettingEffect::Ignored,
             None => SettingEffect::Obeyed,

@@ -4,17 +4,14 @@
 //! - The catalog sees each topic as it was declared, while all topics really have the same number of partitions.
 //! - A query does not read the rows from before its start.
 
+use trial_executor::{Scan, ScanItem, positions, sets_offset_reset};
 use trial_node::{Offset, Span, TopicPartition};
-use trial_query::{InstanceState, Settings};
+use trial_query::InstanceState;
 use trial_sorted::{Sort, SortedMap};
 use trial_sql::{Catalog, Insert, Row, SchemaAnswer, SchemaRequest, Source, StatementTopic, StoredSchema};
-use trial_streams::{Framing, Plan};
+use trial_streams::Plan;
 
-use super::scan::{RecordSink, Scan};
-use super::settle::{positions, sized};
 use super::{PromptOptions, SqlSession};
-use crate::console::Fetched;
-use crate::output::ResultWriter;
 use crate::{Backend, PromptError};
 
 /// The most times that [`SqlSession::come_to_rest`] finds new work.
@@ -50,7 +47,7 @@ impl SqlSession {
 
     /// Returns the cluster that the session was opened with.
     pub fn backend_mut(&mut self) -> &mut dyn Backend {
-        &mut *self.link.cluster
+        &mut *self.link.backend
     }
 
     /// Sets the time of a test's next statements, which is also the default for `ROWTIME`.
@@ -60,7 +57,7 @@ impl SqlSession {
 
     /// Returns a topic's numbers of partitions and replicas, as a test has declared them.
     pub fn declared_topic(&self, name: &str) -> Option<[u32; 2]> {
-        let partitions = *self.link.topics.get(name)?;
+        let partitions = self.link.cluster().partition_count(name)?;
         Some(self.test.as_ref().and_then(|test| test.declared.get(name).copied()).unwrap_or([partitions, 1]))
     }
 
@@ -74,17 +71,16 @@ impl SqlSession {
     /// # Errors
     /// If one of them has failed or is stuck, or if they keep feeding each other.
     pub fn come_to_rest(&mut self) -> Result<(), PromptError> {
-        let mut inputs = SortedMap::new();
+        let mut inputs = Vec::new();
         for plan in self.plans.values() {
-            inputs.extend(self.inputs(plan)?);
+            inputs.extend(self.link.cluster().inputs(plan)?);
         }
-        let inputs = Vec::from_iter(inputs);
 
         for _ in 0..ROUNDS_MAX {
             self.catch_up()?;
             // The ends count only if nothing was written while they were looked up.
             let before = self.resting_positions();
-            let ends = self.link.end_offsets(&inputs)?;
+            let ends = self.link.offsets(&inputs)?;
             let after = self.resting_positions().filter(|after| before.as_ref() == Some(after));
             if after.is_some_and(|after| after.iter().all(|(tp, position)| Some(position) >= ends.get(tp))) {
                 return Ok(());
@@ -99,15 +95,22 @@ impl SqlSession {
     /// # Errors
     /// If the cluster does not answer, or a record cannot be decoded.
     pub fn read_rows(&mut self, source: &Source, read: &mut ReadOffsets) -> Result<Vec<Row>, PromptError> {
-        let topics =
-            Vec::from_iter(self.link.topics.get(&source.topic).map(|count| (source.topic.clone(), *count)));
-        let mut unread = Unread { read, framing: source.framing(), records: Vec::new() };
-        self.scan(&Scan { topics, from_start: true, follows: false, limit: None }, &mut unread)?;
+        let mut unread = Vec::new();
+        let mut scan = Scan::records(self.link.cluster(), &source.topic, source.framing());
+        self.scan(&mut scan, &mut |item, _| {
+            let ScanItem::Record(record) = item else { return Ok(()) };
+            let next = read.0.entry(record.tp.partition).or_default();
+            if record.offset >= *next {
+                *next = record.offset + 1;
+                unread.push(record.clone());
+            }
+            Ok(())
+        })?;
 
         // A merge by time would restore an order between partitions that no consumer is promised.
-        unread.records.stable_sort_by_key(|record| record.tp.partition);
-        let schemas = self.link.cluster.console().schemas();
-        let rows = unread.records.iter().map(|record| {
+        unread.stable_sort_by_key(|record| record.tp.partition);
+        let schemas = self.link.backend.executor().registry.schemas();
+        let rows = unread.iter().map(|record| {
             let row = source.row(
                 record.key.as_deref(),
                 record.value.as_deref(),
@@ -115,10 +118,7 @@ impl SqlSession {
                 &record.headers,
                 schemas,
             );
-            row.map_err(|why| PromptError::Refused {
-                action: format!("read a record of {}", source.name),
-                why,
-            })
+            row.map_err(|why| PromptError::failed(format!("read a record of {}", source.name), why))
         });
         rows.collect()
     }
@@ -146,7 +146,7 @@ impl SqlSession {
         match self.link.ask_registry(request)? {
             SchemaAnswer::Found { schema, .. } => Ok(Some(schema)),
             SchemaAnswer::Refused(why) | SchemaAnswer::NoRegistry(why) => {
-                Err(PromptError::Refused { action: "look for a schema".to_owned(), why })
+                Err(PromptError::failed("look for a schema".to_owned(), why))
             }
             _ => Ok(None),
         }
@@ -155,7 +155,7 @@ impl SqlSession {
     /// Lists each query's position in each of its inputs, unless one of them is busy.
     fn resting_positions(&self) -> Option<Vec<(TopicPartition, Offset)>> {
         let mut all = Vec::new();
-        for instance in self.link.cluster.console().instances.values() {
+        for instance in self.link.backend.executor().instances.values() {
             let view = instance.view();
             let mut inputs = view.tasks.iter().flat_map(|task| &task.inputs);
             if view.state != InstanceState::Running
@@ -169,18 +169,13 @@ impl SqlSession {
         Some(all)
     }
 
-    /// Lists the topics that a plan reads, with their partition counts.
-    fn inputs(&self, plan: &Plan) -> Result<Vec<(String, u32)>, PromptError> {
-        let counts = plan.partition_counts(|name| self.link.topics.get(name).copied())?;
-        Ok(sized(plan, &counts, plan.sub_topologies().iter().flat_map(|part| &part.sources)))
-    }
-
     /// Shows a test's catalog the declared topics and the test's clock.
     pub(super) fn prepare_test_catalog(&mut self) {
         let Some(test) = &self.test else { return };
-        let declared =
-            self.link.topics.keys().filter_map(|name| Some((name.clone(), self.declared_topic(name)?[0])));
-        let declared = Vec::from_iter(declared);
+        let declared = self.link.cluster().partition_counts().map(|(name, real)| {
+            let partitions = test.declared.get(&name).map_or(real, |[partitions, _]| *partitions);
+            (name, partitions)
+        });
         self.catalog.set_clock(test.clock_ms);
         self.catalog.set_topics(declared);
     }
@@ -196,7 +191,7 @@ impl SqlSession {
         let Some(test) = &self.test else { return insert };
         // Records without a key would stick to the first producer's partition.
         if insert.key.is_none() && test.partitions > 1 {
-            self.link.work().writer.reset();
+            self.link.work().writer.renew();
         }
         Insert { timestamp: insert.timestamp.or(Some(test.clock_ms)), ..insert }
     }
@@ -207,35 +202,18 @@ impl SqlSession {
         let Some(test) = &mut self.test else { return Ok(()) };
         test.has_run_at_least_once |= !exactly_once;
 
-        let mut names = self.catalog.properties().keys();
-        if !is_new || names.any(|name| Settings::standard_name(name).ends_with("auto.offset.reset")) {
+        if !is_new || sets_offset_reset(&self.catalog) {
             return Ok(());
         }
-        let mut inputs = self.inputs(plan)?;
-        inputs.retain(|(topic, _)| self.link.topics.contains_key(topic));
-        let mut ends = self.link.end_offsets(&inputs)?;
+        let mut inputs = self.link.cluster().inputs(plan)?;
+        inputs.retain(|input| self.link.cluster().partition_count(&input.topic).is_some());
+        let mut ends = self.link.offsets(&inputs)?;
         ends.retain(|_, end| end.0 > 0);
-        if ends.is_empty() { Ok(()) } else { self.link.commit_offsets(plan.application_id(), ends) }
-    }
-}
-
-struct Unread<'a> {
-    read: &'a mut ReadOffsets,
-    framing: Framing,
-    records: Vec<Fetched>,
-}
-
-impl RecordSink for Unread<'_> {
-    fn framing(&self, _topic: &str) -> Framing {
-        self.framing
-    }
-
-    fn accept(&mut self, record: &Fetched, _: i64, _: &mut ResultWriter) -> Result<(), PromptError> {
-        let next = self.read.0.entry(record.tp.partition).or_default();
-        if record.offset >= *next {
-            *next = record.offset + 1;
-            self.records.push(record.clone());
+        if ends.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        self.link.block_on(|executor, calls| {
+            executor.cluster.commit(executor.now, calls, plan.application_id(), &ends)
+        })
     }
 }

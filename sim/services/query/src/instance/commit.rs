@@ -171,7 +171,7 @@ impl Instance {
             if self.config.plan.topic(TopicId(self.consumer.partition(index).0.0)).kind
                 == TopicKind::Repartition
             {
-                self.admin.call(now, AdminCall::DeleteRecords(self.input_partition(index), offset));
+                self.kafka.admin.call(now, AdminCall::DeleteRecords(self.input_partition(index), offset));
             }
         }
     }

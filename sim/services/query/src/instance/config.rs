@@ -3,6 +3,7 @@
 use trial_client::admin::{Admin, AdminConfig};
 use trial_client::consumer::Consumer;
 use trial_client::producer::Producer;
+use trial_kit::wait::Kafka;
 use trial_node::{Behavior, Endpoint, OpenError};
 use trial_streams::Plan;
 use trial_wire::StrBytes;
@@ -38,7 +39,7 @@ impl InstanceConfig {
         StrBytes::from_string(format!("{}-{client}", self.name))
     }
 
-    pub(super) fn admin(&self) -> Result<Admin, OpenError> {
+    pub(super) fn admin(&self) -> Result<Kafka, OpenError> {
         let given = &self.settings.admin;
         let mut config =
             AdminConfig { network: given.network.clone(), api_timeout: given.default_api_timeout, via: None };
@@ -47,7 +48,7 @@ impl InstanceConfig {
         for name in topics::names(&self.plan) {
             admin.metadata_mut().add_topic(&name);
         }
-        Ok(admin)
+        Ok(Kafka::new(admin))
     }
 
     pub(super) fn producer(&self) -> Result<Producer, OpenError> {

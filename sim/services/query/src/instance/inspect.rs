@@ -26,6 +26,7 @@ impl Instance {
                 .or_else(|| self.creation_problem())
                 .map_or_else(|| self.state(), InstanceState::Failed),
             uncommitted: self.is_uncommitted(),
+            next_commit: self.session.commit_at,
             tasks: self.tasks.values().map(|local| self.task_view(local)).collect(),
             first_error: self.first_error.clone(),
             registry_trouble: self.link.trouble().map(str::to_owned),
@@ -45,11 +46,6 @@ impl Instance {
     /// Returns the plan that it runs.
     pub fn plan(&self) -> &Plan {
         &self.config.plan
-    }
-
-    /// Returns the time from which the next commit is due. Each commit moves it.
-    pub fn next_commit(&self) -> Time {
-        self.session.commit_at
     }
 
     /// Reads some keys of a store, or all, from an application's instances; from a standby only where no task is

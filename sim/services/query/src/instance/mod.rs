@@ -9,8 +9,8 @@ mod rebalance;
 mod restore;
 mod streams_group;
 
-use trial_client::admin::{Admin, CallId};
 use trial_client::consumer::{Consumer, ConsumerEvent};
+use trial_kit::wait::Kafka;
 use trial_node::{ConnId, DecisionPace, Input, Io, Now, OpenError, ProducerId, Span, Time};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Emitted, PartitionCounts, TopicId};
@@ -41,7 +41,7 @@ const ACCEPTED: &str = "this config was accepted when the instance was made";
 pub struct Instance {
     pub(crate) config: InstanceConfig,
     phase: Phase,
-    admin: Admin,
+    kafka: Kafka,
     consumer: Consumer,
     reader: ChangelogReader,
     collector: Collector,
@@ -91,7 +91,7 @@ struct ConsumerSession {
     commit: Option<Commit>,
     commit_at: Time,
     purge_at: Time,
-    end_lookups: SortedMap<CallId, (TaskId, TopicId)>,
+    end_lookups: Vec<restore::EndLookup>,
     producer_id: Option<ProducerId>,
 }
 
@@ -103,7 +103,7 @@ impl Instance {
     pub fn new(config: InstanceConfig) -> Result<Instance, OpenError> {
         Ok(Instance {
             phase: Phase::Starting(TopicSetup::default()),
-            admin: config.admin()?,
+            kafka: config.admin()?,
             consumer: config.main_consumer()?,
             reader: ChangelogReader::new(config.restore_consumer()?),
             collector: Collector::new(config.producer()?),
@@ -139,7 +139,7 @@ impl Instance {
             }
             Some(conn) if self.reader.consumer.owns(conn) => self.reader.consumer.handle(now, input, io),
             Some(conn) if self.link.owns(conn) => self.link.step(now, Some(input), io),
-            _ => self.admin.handle(now, input, io),
+            _ => drop(self.kafka.offer(now, input, io)),
         }
     }
 
@@ -151,7 +151,7 @@ impl Instance {
                 if !self.link.register(self.config.plan.subjects()).map_err(Interruption::Fatal)? {
                     return Ok(());
                 }
-                let counts = setup.poll(now, &mut self.admin, &self.config.plan, &self.config.settings);
+                let counts = setup.poll(now, &mut self.kafka, &self.config.plan, &self.config.settings);
                 if let Some(counts) = counts.map_err(Interruption::Fatal)? {
                     self.join(now, io, counts);
                     return self.work(now, io);
@@ -241,8 +241,8 @@ impl Instance {
         } else {
             self.consumer.disconnect(io);
             self.consumer = self.config.main_consumer().expect(ACCEPTED);
-            self.admin.close(io);
-            self.admin = self.config.admin().expect(ACCEPTED);
+            self.kafka.close(io);
+            self.kafka = self.config.admin().expect(ACCEPTED);
             self.phase = Phase::Starting(TopicSetup::default());
         }
     }
@@ -252,7 +252,7 @@ impl Instance {
             self.directory.save(now.mono, io, local);
         }
         self.link.close(io);
-        self.admin.close(io);
+        self.kafka.close(io);
         self.consumer.disconnect(io);
         self.reader.consumer.disconnect(io);
         self.collector.producer.close(ErrorCode::RequestTimedOut, io);
@@ -269,7 +269,7 @@ impl Instance {
         for consumer in self.consumers() {
             consumer.poll(now, io);
         }
-        self.admin.poll(now, io);
+        self.kafka.poll(now, io);
         self.collector.producer.poll(now, io);
         if let Some(id) = self.collector.producer.id()
             && self.session.producer_id.replace(id) != Some(id)
@@ -279,7 +279,7 @@ impl Instance {
         let has_news =
             self.consumer.has_events() || self.has_left(now.mono) || self.collector.producer.has_deliveries();
         let others = [
-            self.admin.poll_timeout(),
+            self.kafka.poll_timeout(),
             self.collector.producer.poll_timeout(),
             self.link.poll_timeout().map(|at| at.max(now.mono)),
             self.next_timer(now.mono),
@@ -314,7 +314,7 @@ impl App for Instance {
         self.consumer.owns(conn)
             || self.collector.producer.owns(conn)
             || self.reader.consumer.owns(conn)
-            || self.admin.owns(conn)
+            || self.kafka.owns(conn)
             || self.link.owns(conn)
     }
 

@@ -219,7 +219,7 @@ impl Instance {
                 local.tenure = None;
                 self.reader.follow(local);
                 self.session.inputs.retain(|_, (task, _)| *task != local.id);
-                self.session.end_lookups.retain(|_, (task, _)| *task != local.id);
+                self.session.end_lookups.retain(|lookup| lookup.task != local.id);
             }
         }
         self.consumer.revoked(now);

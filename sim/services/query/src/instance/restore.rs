@@ -1,17 +1,34 @@
 //! Brings a newly active task from its committed offsets and changelogs to the point where it can process.
 
-use trial_client::admin::{AdminCall, OffsetCall};
+use std::task::Poll;
+
 use trial_client::consumer::Consumer;
+use trial_kit::wait::{Answer, Calls, Kafka, KafkaError};
 use trial_node::{Decision, DecisionEffect, Io, Now, Offset, TraceEvent};
-use trial_streams::TopicId;
+use trial_streams::{Plan, TopicId};
 use trial_wire::list_offsets::LATEST;
-use trial_wire::{ErrorCode, ResponseKind};
 
 use super::{Instance, Interruption};
 use crate::commit_metadata::CommitMetadata;
 use crate::journal::Entry;
 use crate::task::{LocalTask, TaskStage};
 use crate::{TaskId, TaskRole, topics};
+
+/// The search for the end of a task's changelog or input.
+#[derive(Clone, Debug)]
+pub(super) struct EndLookup {
+    pub task: TaskId,
+    topic: TopicId,
+    calls: Calls,
+}
+
+impl EndLookup {
+    fn poll(&mut self, now: Now, kafka: &mut Kafka, plan: &Plan) -> Answer<Offset> {
+        kafka
+            .ask(now, &mut self.calls)
+            .offset(&topics::partition(plan, self.topic, self.task.partition), LATEST)
+    }
+}
 
 fn last_commit(consumer: &Consumer, local: &LocalTask) -> Option<CommitMetadata> {
     local.inputs().iter().find_map(|input| CommitMetadata::parse(consumer.commit_metadata(input.index)))
@@ -75,29 +92,30 @@ impl Instance {
     }
 
     fn look_up_end(&mut self, now: Now, task: TaskId, topic: TopicId) {
-        let tp = topics::partition(&self.config.plan, topic, task.partition);
-        let call = self.admin.call(now, AdminCall::Offsets(OffsetCall::List(tp, LATEST)));
-        self.session.end_lookups.insert(call, (task, topic));
+        let mut lookup = EndLookup { task, topic, calls: Calls::default() };
+        if lookup.poll(now, &mut self.kafka, &self.config.plan).is_pending() {
+            self.session.end_lookups.push(lookup);
+        }
     }
 
     fn collect_end_offsets(&mut self, now: Now, io: &mut Io<'_>) -> Result<(), Interruption> {
-        for (call, answer) in Vec::from_iter(self.admin.answers()) {
-            let Some((task, topic)) = self.session.end_lookups.remove(&call) else { continue };
-            let listed = match &answer {
-                Ok(ResponseKind::ListOffsets(response)) => {
-                    response.topics.first().and_then(|it| it.partitions.first())
+        let answered = self.session.end_lookups.extract_if(.., |lookup| !lookup.calls.are_open(&self.kafka));
+        for mut lookup in Vec::from_iter(answered) {
+            let EndLookup { task, topic, .. } = lookup;
+            let listed = match lookup.poll(now, &mut self.kafka, &self.config.plan) {
+                Poll::Ready(Ok(end)) if end != Offset::UNKNOWN => end,
+                Poll::Ready(Err(KafkaError::Refused { code, .. })) => {
+                    return Err(Interruption::Refused(Some(topic), code));
                 }
-                _ => None,
-            };
-            let Some((listed, local)) = listed.zip(self.tasks.get_mut(&task)) else {
-                self.look_up_end(now, task, topic);
-                continue;
+                // A task waits for as long as its partition has no leader.
+                _ => {
+                    self.look_up_end(now, task, topic);
+                    continue;
+                }
             };
 
-            if let Some(error) = ErrorCode::try_from_code(listed.error_code) {
-                return Err(Interruption::Refused(Some(topic), error));
-            }
-            if local.changelogs.iter().any(|it| it.topic == topic && it.committed_end.0 > listed.offset) {
+            let Some(local) = self.tasks.get_mut(&task) else { continue };
+            if local.changelogs.iter().any(|it| it.topic == topic && it.committed_end > listed) {
                 let what = format!("task {task} waits up to task.timeout.ms for committed changelog records");
                 io.trace(TraceEvent::ClientError { what });
             }
@@ -109,7 +127,7 @@ impl Instance {
                 .map(|it| (it.topic, &mut it.listed_end));
             let ends = local.changelogs.iter_mut().map(|it| (it.topic, &mut it.listed_end)).chain(inputs);
             for (_, end) in ends.filter(|(of, _)| *of == topic) {
-                *end = Some(Offset(listed.offset));
+                *end = Some(listed);
             }
         }
         Ok(())
