@@ -17,6 +17,8 @@ mod local_tasks;
 mod push_results;
 mod reader;
 mod scan;
+#[cfg(test)]
+mod tests;
 mod writer;
 
 pub use catch_up::{CatchUp, positions};

@@ -12,6 +12,8 @@ mod api;
 mod exchange;
 mod node;
 mod service;
+#[cfg(test)]
+mod tests;
 
 use trial_node::Span;
 
