@@ -1,17 +1,18 @@
 //! Adds workers and connectors to a scenario, with the settings that Trial acts on.
 
 use trial_connect::task::{self, TaskSettings};
-use trial_connect::{ConnectDeployment, WorkerSettings};
+use trial_connect::{ConnectDeployment, WorkerSettings, wrong_connector};
 use trial_connector::{Validation, has_placeholder, is_harmless};
 use trial_node::Span;
 use trial_scenarios::Scenario;
 use trial_scenarios::server_properties::Configs;
 use trial_scenarios::write::DraftSection;
 use trial_sorted::SortedSet;
+use trial_text::format::counted;
 
 use super::tables::Databases;
 use super::{ConnectSetup, Connector, Workers, may_be_copied};
-use crate::description::{counted, listed};
+use crate::description::first_few;
 use crate::write::Outline;
 
 /// The most connectors in a scenario. Each is checked together with those before it.
@@ -75,23 +76,24 @@ pub(crate) fn add_to(outline: &mut Outline, setup: ConnectSetup, notes: &mut Vec
         }
     };
 
-    let added =
-        connectors.into_iter().filter_map(|connector| add_connector(outline, connector, &settings, notes));
+    let mut own_notes = Vec::new();
+    let added = connectors.into_iter().filter_map(|it| add_connector(outline, it, &settings, &mut own_notes));
     let added = Vec::from_iter(added);
     if added.is_empty() {
-        // What was assumed for them no longer matters.
-        notes.retain(|note| note.starts_with("left out the connector"));
+        // What was assumed for them no longer matters, only why each was left out.
+        *notes = own_notes;
         notes.push("left out Connect: the files have no connector that can run".to_owned());
         return false;
     }
 
-    outline.add_to_summary(&counted(added.len(), "connector"));
+    notes.append(&mut own_notes);
+    outline.add_to_summary(&counted(added.len() as u64, "connector"));
     let read_topics = Vec::from_iter(added.iter().flat_map(task::topics_of));
     if !read_topics.is_empty() {
         notes.push(format!(
             "sinks get only what the imported sources write; if something else writes to {}, add a [[workload]] \
              in its format",
-            listed(&read_topics)
+            first_few(&read_topics)
         ));
     }
     true
@@ -121,7 +123,7 @@ fn one_cluster(setup: ConnectSetup, notes: &mut Vec<String>) -> (Workers, Vec<Co
     if !others.is_empty() {
         let why =
             format!("a scenario has one cluster of workers, with up to {CONNECTORS_MAX} imported connectors");
-        notes.push(format!("left out ({why}): {}", listed(&others)));
+        notes.push(format!("left out ({why}): {}", first_few(&others)));
     }
     (workers, connectors)
 }
@@ -160,13 +162,14 @@ fn add_connector(
     let validation = task::validate(&connector.config, settings);
     let mut config =
         usable(&name, connector.config, &connector.replaced, &validation, &mut own_notes, &mut not_obeyed);
+    let mistake = wrong_connector(&config, settings).into_iter().next();
     config.remove("name");
 
     let auto_restart = connector.is_restarted.then_some(RECONCILIATION);
     outline.sections.push(DraftSection::connector(&name, auto_restart, &config));
     if let Err(why) = read(outline) {
         outline.sections.pop();
-        let why = why.strip_prefix(&format!("connector {name}: ")).unwrap_or(&why);
+        let why = mistake.map_or(why, |(_, what)| what);
         notes.push(format!("left out the connector {name}: {why}"));
         return None;
     }
