@@ -77,7 +77,7 @@ mod tests {
     #[test]
     fn ranges_are_read_with_both_ends() {
         assert_eq!(range("1-50"), Ok(Range { first: 1, last: 50 }));
-        assert_eq!(seeds("50"), range("1-50"));
+        assert_eq!(seeds("50"), Ok(Range { first: 1, last: 50 }));
         for wrong in ["5", "7-3", "a-b", "1..5", ""] {
             assert!(range(wrong).unwrap_err().contains("as in 1-50"), "{wrong}");
         }
