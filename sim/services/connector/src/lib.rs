@@ -12,7 +12,6 @@ mod error;
 mod harmless;
 mod machine;
 mod offset;
-mod pattern;
 mod plugin;
 mod record;
 mod settings;
@@ -28,11 +27,11 @@ pub use machine::{
     Connector, Errant, FixedTasks, Machine, MetricSink, PutResult, SinkOffsets, SinkTask, SourceTask,
 };
 pub use offset::{SourceOffset, SourceOffsets, SourcePartition};
-pub use pattern::Pattern;
 pub use plugin::{ConnectorType, Plugin, Plugins};
 pub use record::{Acknowledged, Data, Header, Record, SinkRecord, SourceRecord};
 pub use settings::{Definition, SettingType, Settings, Validation, has_placeholder, with_prefix};
 pub use transform::Transforms;
+pub use trial_java::WholePattern;
 
 /// The release of Debezium that its connectors and its transform follow.
 pub const DEBEZIUM_RELEASE: &str = "3.6.0.Final";

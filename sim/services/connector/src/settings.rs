@@ -7,7 +7,7 @@ use std::str::FromStr;
 use trial_node::Span;
 use trial_sorted::SortedMap;
 
-use crate::{ConnectError, Pattern, Properties};
+use crate::{ConnectError, Properties, WholePattern};
 
 /// Returns the settings that start with `prefix`, without it.
 pub fn with_prefix(config: &Properties, prefix: &str) -> Properties {
@@ -276,8 +276,14 @@ impl<'a> Settings<'a> {
     }
 
     /// Reads a regular expression, if it is set and valid.
-    pub fn pattern(&mut self, name: &str) -> Option<Pattern> {
-        Pattern::new(self.optional(name)?).map_err(|why| self.invalid(name, why)).ok()
+    pub fn pattern(&mut self, name: &str) -> Option<WholePattern> {
+        let text = self.optional(name)?;
+        self.compile(name, text)
+    }
+
+    /// Compiles a regular expression that is a part of the setting `name`, or else notes why it is invalid.
+    pub fn compile(&mut self, name: &str, text: &str) -> Option<WholePattern> {
+        WholePattern::new(text).map_err(|why| self.invalid(name, format!("Invalid regex: {why}"))).ok()
     }
 
     fn full_name(&self, name: &str) -> String {

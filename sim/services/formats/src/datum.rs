@@ -8,8 +8,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use num_bigint::BigInt;
 use serde_json::Value;
+use trial_java::json::Json;
 
-use crate::json::Json;
 use crate::{calendar, decimal};
 
 /// The value of a record, or a part of it.

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use trial_java::json::{DEPTH_MAX, JsonError, JsonProblem};
+
 use crate::SchemaType;
 
 /// Reason for refusing a schema.
@@ -60,6 +62,16 @@ impl SchemaError {
     }
 }
 
+impl From<JsonError<'_>> for SchemaError {
+    fn from(JsonError { text, at, problem }: JsonError<'_>) -> SchemaError {
+        match problem {
+            JsonProblem::TooDeep => SchemaError::Limit(Limit::Depth),
+            JsonProblem::TrailingText => SchemaError::syntax(text, at, "expected the end of the schema"),
+            _ => SchemaError::syntax(text, at, problem),
+        }
+    }
+}
+
 /// Checks a name by the rule that Avro and Protobuf share.
 pub(crate) fn check_identifier(name: &str) -> Result<(), String> {
     let starts_well = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
@@ -95,7 +107,7 @@ impl Limit {
     pub const fn max(self) -> usize {
         match self {
             Limit::Bytes => 4 << 20,
-            Limit::Depth => 200,
+            Limit::Depth => DEPTH_MAX,
             Limit::References => 500,
             Limit::Name => 512,
             Limit::Fields => 50_000,

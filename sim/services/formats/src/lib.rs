@@ -48,7 +48,6 @@ mod decimal;
 mod dice;
 mod error;
 mod infer;
-mod json;
 mod json_schema;
 mod protobuf;
 mod record;

@@ -2,16 +2,20 @@
 
 use chrono::{DateTime, Datelike, NaiveDateTime, Timelike};
 
-use super::{Piece, names, pieces, shorten};
-use crate::functions::zone::{HOUR_MS, MINUTE_MS, Zone};
+use super::zone::{HOUR_MS, MINUTE_MS, Zone};
+use super::{Dialect, Piece, names, pieces, shorten};
 
 /// Formats an instant with a checked pattern. Returns `None` beyond the year 262,142.
 pub fn format(ms: i64, pattern: &str, zone: &Zone) -> Option<String> {
+    format_in(Dialect::DateTimeFormatter, ms, pattern, zone)
+}
+
+pub(super) fn format_in(dialect: Dialect, ms: i64, pattern: &str, zone: &Zone) -> Option<String> {
     let offset_ms = zone.offset_ms(ms);
     let time = DateTime::from_timestamp_millis(ms.checked_add(offset_ms)?)?.naive_utc();
 
     let mut out = String::new();
-    for piece in pieces(pattern) {
+    for piece in pieces(pattern, dialect) {
         match piece {
             Piece::Literal(c) => out.push(c),
             Piece::Field('z', _) => {
@@ -19,15 +23,17 @@ pub fn format(ms: i64, pattern: &str, zone: &Zone) -> Option<String> {
             }
             Piece::Field('V', _) => out += zone.region().unwrap_or(&offset_name(zone, offset_ms)),
             Piece::Field(letter @ ('X' | 'x' | 'Z'), width) => out += &offset(offset_ms, letter, width),
-            Piece::Field(letter, width) => out += &field(time, letter, width)?,
+            Piece::Field(letter, width) => out += &field(time, letter, width, dialect)?,
             Piece::OptionalStart | Piece::OptionalEnd => {}
         }
     }
     Some(out)
 }
 
-fn field(time: NaiveDateTime, letter: char, width: usize) -> Option<String> {
+fn field(time: NaiveDateTime, letter: char, width: usize, dialect: Dialect) -> Option<String> {
     let number = match letter {
+        'y' if dialect == Dialect::SimpleDateFormat && width != 2 => time.year_ce().1,
+        'S' if dialect == Dialect::SimpleDateFormat => time.nanosecond() / 1_000_000,
         'y' => return Some(year(time.year_ce().1.into(), width)),
         'u' => return Some(year(time.year().into(), width)),
         'G' => 1 + u32::from(time.year_ce().0),

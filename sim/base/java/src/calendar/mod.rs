@@ -1,13 +1,21 @@
-//! Formats and parses times with the patterns of Java's `DateTimeFormatter`.
+//! Formats and parses times with the patterns of Java's `DateTimeFormatter` and `SimpleDateFormat`, in English.
+//!
+//! Instants are milliseconds since 1970. Dates come from `chrono`, because `jiff` ends with the year 9999, and zones from `jiff`.
 
 mod format;
 mod parse;
+mod simple;
+mod zone;
 
 pub use format::format;
 pub use parse::{parse, parse_date, parse_iso, parse_iso_date, parse_leniently, parse_time};
+pub use simple::SimpleDateFormat;
+pub use zone::Zone;
 
 const LETTERS: &str = "GyuQqMLdDEaHkhKmsSnAVXxZz";
+/// The pattern letters for the parts of a date.
 pub const DATE_LETTERS: &str = "GyuQqMLdDE";
+/// The pattern letters for the parts of a time of day.
 pub const TIME_LETTERS: &str = "aHkhKmsSnA";
 const MONTHS: [&str; 12] = [
     "January",
@@ -28,6 +36,14 @@ const ERAS: [&str; 2] = ["BC", "AD"];
 const HALVES: [&str; 2] = ["AM", "PM"];
 const QUARTERS: [&str; 4] = ["Q1", "Q2", "Q3", "Q4"];
 
+/// The class of Java that a pattern is written for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Dialect {
+    DateTimeFormatter,
+    /// It has no optional sections and no names of one letter, and its `S` counts milliseconds.
+    SimpleDateFormat,
+}
+
 #[derive(Clone, Copy)]
 enum Piece {
     Literal(char),
@@ -37,7 +53,7 @@ enum Piece {
     OptionalEnd,
 }
 
-fn pieces(pattern: &str) -> impl Iterator<Item = Piece> + Clone {
+fn pieces(pattern: &str, dialect: Dialect) -> impl Iterator<Item = Piece> + Clone {
     let mut chars = pattern.chars().peekable();
     let mut quoted = false;
     std::iter::from_fn(move || {
@@ -47,10 +63,17 @@ fn pieces(pattern: &str) -> impl Iterator<Item = Piece> + Clone {
             quoted = !quoted;
         }
         Some(match c {
+            '[' | ']' if dialect == Dialect::SimpleDateFormat => Piece::Literal(c),
             '[' if !quoted => Piece::OptionalStart,
             ']' if !quoted => Piece::OptionalEnd,
             _ if quoted || !c.is_ascii_alphabetic() => Piece::Literal(c),
-            _ => Piece::Field(c, 1 + std::iter::from_fn(|| chars.next_if_eq(&c)).count()),
+            _ => {
+                let width = 1 + std::iter::from_fn(|| chars.next_if_eq(&c)).count();
+                match dialect {
+                    Dialect::DateTimeFormatter => Piece::Field(c, width),
+                    Dialect::SimpleDateFormat => Piece::Field(c, width.min(simple::width_max(c))),
+                }
+            }
         })
     })
 }
@@ -60,7 +83,7 @@ pub fn check(pattern: &str) -> Result<(), String> {
     if pattern.matches('\'').count() % 2 == 1 {
         return Err("a quote in the pattern is not closed".into());
     }
-    pieces(pattern).try_for_each(|piece| {
+    pieces(pattern, Dialect::DateTimeFormatter).try_for_each(|piece| {
         let Piece::Field(letter, width) = piece else { return Ok(()) };
         let is_supported = match letter {
             'a' => width == 1,
@@ -87,7 +110,7 @@ pub fn check(pattern: &str) -> Result<(), String> {
 /// Tells whether a pattern needs only fields with these letters. An optional section needs none.
 pub fn needs_only(pattern: &str, letters: &str) -> bool {
     let mut depth = 0;
-    pieces(pattern).all(|piece| {
+    pieces(pattern, Dialect::DateTimeFormatter).all(|piece| {
         match piece {
             Piece::OptionalStart => depth += 1,
             Piece::OptionalEnd => depth -= 1,

@@ -3,10 +3,9 @@
 use std::ops::RangeInclusive;
 
 use chrono::{Datelike, Days, NaiveDate, NaiveTime};
-use trial_streams::value::DAY_MS;
 
-use super::{DATE_LETTERS, Piece, TIME_LETTERS, names, pieces, shorten};
-use crate::functions::zone::{HOUR_MS, MINUTE_MS, Zone, offset_of};
+use super::zone::{DAY_MS, HOUR_MS, MINUTE_MS, Zone, offset_of};
+use super::{DATE_LETTERS, Dialect, Piece, TIME_LETTERS, names, pieces, shorten};
 
 const ISO: &str = "yyyy[-MM][-dd]['T'][HH][:mm][:ss][.][SSSSSSSSS][SSSSSSSS][SSSSSSS][SSSSSS][SSSSS][SSSS][SSS][SS][S][XXX][X][z]";
 
@@ -18,25 +17,25 @@ pub fn parse_iso(text: &str) -> Option<i64> {
 /// Like [`parse_iso`], but refuses a day that its month does not have.
 pub fn parse_iso_date(text: &str) -> Option<i64> {
     let text = text.replacen(' ', "T", 1);
-    let reading = read(&text, ISO, false)?;
+    let reading = read(&text, ISO)?;
     let day = reading.date()?.day();
     reading.get('d').is_none_or(|written| written == i64::from(day)).then(|| reading.instant(&Zone::UTC))?
 }
 
 /// Returns the instant that `text` names. Missing fields are those of midnight on 1 January 1970.
 pub fn parse(text: &str, pattern: &str, zone: &Zone) -> Option<i64> {
-    read(text, pattern, false)?.instant(zone)
+    read(text, pattern)?.instant(zone)
 }
 
 /// Returns the start of the day that `text` names in full.
 pub fn parse_date(text: &str, pattern: &str) -> Option<i64> {
-    let reading = read(text, pattern, false).filter(Reading::has_full_date)?;
+    let reading = read(text, pattern).filter(Reading::has_full_date)?;
     Some(start_ms(reading.date()?) + reading.time_ms()? / DAY_MS * DAY_MS)
 }
 
 /// Returns the time of day that `text` names. It must have an hour and no date.
 pub fn parse_time(text: &str, pattern: &str) -> Option<i64> {
-    let reading = read(text, pattern, false)?;
+    let reading = read(text, pattern)?;
     let has_hour = reading.has_any("HkA") || (reading.has_any("hK") && reading.has_any("a"));
     let has_gap =
         (reading.has_any("sS") && !reading.has_any("m")) || (reading.has_any("S") && !reading.has_any("s"));
@@ -45,11 +44,22 @@ pub fn parse_time(text: &str, pattern: &str) -> Option<i64> {
 
 /// Parses as `PARSE_DATE` does, which uses Java's old, lenient calendar: numbers need no leading zeros, too large
 /// ones carry over, and text after the date is ignored. A year of two digits is at most 20 years ahead of `now_ms`.
-pub fn parse_leniently(text: &str, pattern: &str, now_ms: impl FnOnce() -> i64) -> Option<i64> {
-    let reading = read(text, pattern, true)?;
+pub fn parse_leniently(text: &str, pattern: &str, now_ms: &dyn Fn() -> i64) -> Option<i64> {
+    let first_year = || Some(chrono::DateTime::from_timestamp_millis(now_ms())?.year() - 80);
+    parse_leniently_in(Dialect::DateTimeFormatter, text, pattern, &first_year)
+}
+
+/// A year of two digits lies in the century from `first_year` on.
+pub(super) fn parse_leniently_in(
+    dialect: Dialect,
+    text: &str,
+    pattern: &str,
+    first_year: &dyn Fn() -> Option<i32>,
+) -> Option<i64> {
+    let reading = read_in(dialect, text, pattern, true)?;
     let mut year = reading.get('y').or(reading.get('u')).unwrap_or(1970);
-    if year < 100 && pieces(pattern).any(|piece| matches!(piece, Piece::Field('y', 1 | 2))) {
-        let first = i64::from(chrono::DateTime::from_timestamp_millis(now_ms())?.year()) - 80;
+    if year < 100 && pieces(pattern, dialect).any(|piece| matches!(piece, Piece::Field('y', 1 | 2))) {
+        let first = i64::from(first_year()?);
         year = first + (year - first).rem_euclid(100);
     }
     if reading.get('G') == Some(1) {
@@ -60,7 +70,7 @@ pub fn parse_leniently(text: &str, pattern: &str, now_ms: impl FnOnce() -> i64) 
     let month =
         NaiveDate::from_ymd_opt(months.div_euclid(12).try_into().ok()?, months.rem_euclid(12) as u32 + 1, 1)?;
     let days = reading.get('d').or(reading.get('D')).unwrap_or(1) - 1;
-    let local_ms = start_ms(month) + days * DAY_MS + reading.time_ms()?;
+    let local_ms = start_ms(month) + days * DAY_MS + reading.lenient_time_ms();
     Some(reading.zone.unwrap_or(Zone::UTC).instant(local_ms - reading.offset_ms.unwrap_or(0), false))
 }
 
@@ -68,12 +78,17 @@ fn start_ms(date: NaiveDate) -> i64 {
     date.and_time(NaiveTime::MIN).and_utc().timestamp_millis()
 }
 
-fn read<'a>(text: &'a str, pattern: &str, lenient: bool) -> Option<Reading<'a>> {
+fn read<'a>(text: &'a str, pattern: &str) -> Option<Reading<'a>> {
+    read_in(Dialect::DateTimeFormatter, text, pattern, false)
+}
+
+fn read_in<'a>(dialect: Dialect, text: &'a str, pattern: &str, lenient: bool) -> Option<Reading<'a>> {
     let mut reading = Some(Reading { rest: text, lenient, ..Reading::default() });
-    let mut pieces = pieces(pattern);
+    let mut pieces = pieces(pattern, dialect);
     let mut before_optional = Vec::new();
     while let Some(piece) = pieces.next() {
         let step = |so_far: &mut Reading| match piece {
+            Piece::Literal(c) if dialect == Dialect::SimpleDateFormat && !so_far.rest.starts_with(c) => None,
             Piece::Literal(c) => so_far.eat(c.encode_utf8(&mut [0; 4])).then_some(()),
             Piece::Field(letter, width) => so_far.field(letter, width, pieces.clone()),
             Piece::OptionalStart | Piece::OptionalEnd => Some(()),
@@ -126,6 +141,8 @@ impl Reading<'_> {
         mut following: impl Iterator<Item = Piece>,
     ) -> Option<()> {
         let number = match (letter, digits_of(letter, width)) {
+            // The old classes read a zone's name here too, but not the `Z` of ISO 8601.
+            ('Z', _) if self.lenient && !self.rest.starts_with(['+', '-', 'Z']) => return self.zone('z'),
             ('X' | 'x' | 'Z', _) => return self.offset(letter, width),
             ('V' | 'z', _) => return self.zone(letter),
             (_, None) => self.name(names(letter, width)?, width)?,
@@ -197,13 +214,14 @@ impl Reading<'_> {
         let is_negative = self.eat("-");
         let hours = (is_negative || self.eat("+")).then(|| self.number(2..=2, 0))??;
 
+        let has_only_hours = self.lenient && width == 1;
         let mut part = || {
             let before = self.rest;
             let number = (!matches!(width, 3 | 5) || self.eat(":")).then(|| self.number(2..=2, 0)).flatten();
             self.rest = if number.is_some() { self.rest } else { before };
             number
         };
-        let minutes = part().or((width == 1).then_some(0))?;
+        let minutes = if has_only_hours { 0 } else { part().or((width == 1).then_some(0))? };
         let seconds = (width >= 4).then(part).flatten().unwrap_or(0);
         self.offset_ms = Some(offset_of([hours, minutes, seconds].map(i64::from), is_negative)?);
         Some(())
@@ -287,6 +305,17 @@ impl Reading<'_> {
         let agrees =
             |(letter, number): &(char, u32)| self.get(*letter).is_none_or(|it| it == i64::from(*number));
         derived.iter().all(agrees).then_some(date)
+    }
+
+    /// Adds up the time of day. A number that is too large carries over.
+    fn lenient_time_ms(&self) -> i64 {
+        let from_zero = |letter, last| self.get(letter).map(|hour| if hour == last { 0 } else { hour });
+        let of_half = self.get('K').or(from_zero('h', 12)).unwrap_or(0);
+        let afternoon = if self.get('a') == Some(2) { 12 } else { 0 };
+        let hour = self.get('H').or(from_zero('k', 24)).unwrap_or(of_half + afternoon);
+
+        let [minute, second, ms] = ['m', 's', 'S'].map(|letter| self.get(letter).unwrap_or(0));
+        hour * HOUR_MS + minute * MINUTE_MS + second * 1000 + ms
     }
 
     /// Returns the time since midnight, which is a whole day for 24:00.

@@ -4,10 +4,10 @@
 
 use jiff::Timestamp;
 use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneDatabase};
-use trial_streams::value::DAY_MS;
 
 pub(super) const MINUTE_MS: i64 = 60_000;
 pub(super) const HOUR_MS: i64 = 60 * MINUTE_MS;
+pub(super) const DAY_MS: i64 = 24 * HOUR_MS;
 /// The calendar repeats after 400 years.
 const CYCLE_MS: i64 = 146_097 * DAY_MS;
 
@@ -36,17 +36,22 @@ const ABBREVIATIONS: [(&str, &str, &str); 21] = [
     ("NZST", "NZDT", "Pacific/Auckland"),
 ];
 
+/// A time zone, like Java's `ZoneId`.
 #[derive(Clone, Debug)]
 pub enum Zone {
-    /// An offset, and the `UTC`, `GMT` or `UT` before it in its name.
+    /// An offset that never changes.
     Fixed {
+        /// Positive east of Greenwich.
         offset_ms: i64,
+        /// The `UTC`, `GMT` or `UT` before the offset in its name.
         prefix: &'static str,
     },
+    /// A region of the IANA database.
     Region(TimeZone),
 }
 
 impl Zone {
+    /// The default zone.
     pub const UTC: Zone = Zone::Fixed { offset_ms: 0, prefix: "UTC" };
 
     /// Parses a region, or an offset such as `+02:00`, `-0530` or `GMT+2`.

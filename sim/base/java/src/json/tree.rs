@@ -1,18 +1,18 @@
-//! JSON that keeps the order of its keys and the spelling of its numbers.
-//!
-//! Both are part of a schema's identity in a registry. `serde_json` keeps them only with features that would
-//! change every other crate of the workspace.
+//! A JSON value in memory.
 
-use std::fmt;
+use std::fmt::{self, Write};
 
 use indexmap::IndexMap;
 
-use crate::{Limit, RecordError, SchemaError};
+use super::{JsonError, JsonProblem, JsonReader};
 
-pub(crate) type Object = IndexMap<String, Json>;
+/// The members of an object, in their order.
+pub type Object = IndexMap<String, Json>;
 
+/// A JSON value. A number keeps its spelling.
+#[allow(missing_docs, reason = "JSON's own kinds")]
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Json {
+pub enum Json {
     Null,
     Bool(bool),
     Number(String),
@@ -22,24 +22,22 @@ pub(crate) enum Json {
 }
 
 impl Json {
-    /// Reads one value. Comments are skipped, as in Avro's Java parser, and of two equal keys the later wins.
-    pub fn parse(text: &str) -> Result<Json, SchemaError> {
-        Reader { text, at: 0, is_schema: true }.whole()
+    /// Reads a text that is one value. Of two equal keys the later wins.
+    pub fn parse(text: &str) -> Result<Json, JsonError<'_>> {
+        read_all(JsonReader::new(text))
     }
 
-    /// Reads the value of a record, which cannot have comments.
-    pub fn parse_record(bytes: &[u8]) -> Result<Json, RecordError> {
-        let text = str::from_utf8(bytes).map_err(|_| RecordError::damaged("the text is not UTF-8"))?;
-        Reader { text, at: 0, is_schema: false }.whole().map_err(|error| match error {
-            SchemaError::Limit(limit) => RecordError::damaged(format!("the JSON {limit}")),
-            error => RecordError::damaged(error),
-        })
+    /// Like [`Json::parse`], but skips comments, as Avro's parser of schemas does.
+    pub fn parse_with_comments(text: &str) -> Result<Json, JsonError<'_>> {
+        read_all(JsonReader::with_comments(text))
     }
 
+    /// Makes an object.
     pub fn object<const N: usize>(members: [(&str, Json); N]) -> Json {
         Json::Object(members.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
     }
 
+    /// Makes a number.
     pub fn number(number: impl ToString) -> Json {
         Json::Number(number.to_string())
     }
@@ -52,6 +50,7 @@ impl Json {
         self
     }
 
+    /// Returns the text of a string.
     pub fn as_str(&self) -> Option<&str> {
         match self {
             Json::String(text) => Some(text),
@@ -59,6 +58,7 @@ impl Json {
         }
     }
 
+    /// Returns the items of an array.
     pub fn as_array(&self) -> Option<&[Json]> {
         match self {
             Json::Array(items) => Some(items),
@@ -66,6 +66,7 @@ impl Json {
         }
     }
 
+    /// Returns the members of an object.
     pub fn as_object(&self) -> Option<&Object> {
         match self {
             Json::Object(object) => Some(object),
@@ -73,6 +74,7 @@ impl Json {
         }
     }
 
+    /// Returns a number, if it fits `T`.
     pub fn as_number<T: std::str::FromStr>(&self) -> Option<T> {
         match self {
             Json::Number(text) => text.parse().ok(),
@@ -81,7 +83,7 @@ impl Json {
     }
 
     /// Calls `change` for every value, the innermost first.
-    pub fn change_each(&mut self, change: &impl Fn(&mut Json)) {
+    pub fn change_each(&mut self, change: &dyn Fn(&mut Json)) {
         match self {
             Json::Array(items) => items.iter_mut().for_each(|item| item.change_each(change)),
             Json::Object(object) => object.values_mut().for_each(|value| value.change_each(change)),
@@ -106,7 +108,7 @@ impl From<&str> for Json {
     }
 }
 
-/// Writes the value without white space, and escapes as Jackson does.
+/// Writes the value without white space.
 impl fmt::Display for Json {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let comma = |index| if index == 0 { "" } else { "," };
@@ -114,7 +116,7 @@ impl fmt::Display for Json {
             Json::Null => f.write_str("null"),
             Json::Bool(value) => value.fmt(f),
             Json::Number(text) => f.write_str(text),
-            Json::String(text) => write_string(f, text),
+            Json::String(text) => Quoted(text).fmt(f),
             Json::Array(items) => {
                 f.write_str("[")?;
                 for (index, item) in items.iter().enumerate() {
@@ -125,9 +127,7 @@ impl fmt::Display for Json {
             Json::Object(object) => {
                 f.write_str("{")?;
                 for (index, (key, value)) in object.iter().enumerate() {
-                    f.write_str(comma(index))?;
-                    write_string(f, key)?;
-                    write!(f, ":{value}")?;
+                    write!(f, "{}{}:{value}", comma(index), Quoted(key))?;
                 }
                 f.write_str("}")
             }
@@ -135,136 +135,62 @@ impl fmt::Display for Json {
     }
 }
 
-fn write_string(f: &mut fmt::Formatter<'_>, text: &str) -> fmt::Result {
-    use fmt::Write;
+/// Prints a text as a JSON string, with Jackson's escapes.
+pub struct Quoted<'a>(pub &'a str);
 
-    f.write_char('"')?;
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => write!(f, "\\{c}")?,
-            '\n' => f.write_str("\\n")?,
-            '\r' => f.write_str("\\r")?,
-            '\t' => f.write_str("\\t")?,
-            '\u{8}' => f.write_str("\\b")?,
-            '\u{c}' => f.write_str("\\f")?,
-            '\0'..' ' => write!(f, "\\u{:04X}", u32::from(c))?,
-            _ => f.write_char(c)?,
+impl fmt::Display for Quoted<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_char('"')?;
+        for c in self.0.chars() {
+            match c {
+                '"' | '\\' => write!(f, "\\{c}")?,
+                '\n' => f.write_str("\\n")?,
+                '\r' => f.write_str("\\r")?,
+                '\t' => f.write_str("\\t")?,
+                '\u{8}' => f.write_str("\\b")?,
+                '\u{c}' => f.write_str("\\f")?,
+                '\0'..' ' => write!(f, "\\u{:04X}", u32::from(c))?,
+                _ => f.write_char(c)?,
+            }
         }
+        f.write_char('"')
     }
-    f.write_char('"')
 }
 
-struct Reader<'a> {
-    text: &'a str,
-    at: usize,
-    is_schema: bool,
+fn read_all(mut reader: JsonReader<'_>) -> Result<Json, JsonError<'_>> {
+    let value = read(&mut reader)?;
+    if reader.peek().is_some() { Err(reader.error(JsonProblem::TrailingText)) } else { Ok(value) }
 }
 
-impl<'a> Reader<'a> {
-    fn whole(mut self) -> Result<Json, SchemaError> {
-        let value = self.value(0)?;
-        match self.peek() {
-            None => Ok(value),
-            Some(_) if self.is_schema => Err(self.error("expected the end of the schema")),
-            Some(_) => Err(self.error("expected the end of the record")),
-        }
-    }
+fn read<'a>(reader: &mut JsonReader<'a>) -> Result<Json, JsonError<'a>> {
+    let first = reader.peek();
+    let no_value = reader.error(JsonProblem::NoValue);
 
-    fn value(&mut self, depth: usize) -> Result<Json, SchemaError> {
-        match self.peek() {
-            Some(b'"') => self.string().map(Json::String),
-            Some(b'[') => self.array(depth + 1),
-            Some(b'{') => self.object(depth + 1),
-            _ => self.word(),
-        }
-    }
-
-    fn array(&mut self, depth: usize) -> Result<Json, SchemaError> {
-        Limit::Depth.check(depth)?;
-        self.at += 1;
-
-        let mut items = Vec::new();
-        while !self.take(b']') {
-            if !items.is_empty() && !self.take(b',') {
-                return Err(self.error("expected `,` or `]`"));
+    Ok(match first {
+        Some(b'"') => Json::String(reader.string()?.into_owned()),
+        Some(b'[') => {
+            let mut items = Vec::new();
+            reader.open(b'[')?;
+            while reader.next_item()? {
+                items.push(read(reader)?);
             }
-            items.push(self.value(depth)?);
+            Json::Array(items)
         }
-        Ok(Json::Array(items))
-    }
-
-    fn object(&mut self, depth: usize) -> Result<Json, SchemaError> {
-        Limit::Depth.check(depth)?;
-        self.at += 1;
-
-        let mut object = Object::new();
-        while !self.take(b'}') {
-            if !object.is_empty() && !self.take(b',') {
-                return Err(self.error("expected `,` or `}`"));
+        Some(b'{') => {
+            let mut object = Object::new();
+            reader.open(b'{')?;
+            while let Some(name) = reader.next_name()? {
+                object.insert(name.into_owned(), read(reader)?);
             }
-            if self.peek() != Some(b'"') {
-                return Err(self.error("expected a key in double quotes"));
-            }
-            let key = self.string()?;
-            if !self.take(b':') {
-                return Err(self.error("expected `:`"));
-            }
-            object.insert(key, self.value(depth)?);
+            Json::Object(object)
         }
-        Ok(Json::Object(object))
-    }
-
-    fn string(&mut self) -> Result<String, SchemaError> {
-        let mut strings = serde_json::Deserializer::from_str(self.rest()).into_iter();
-        let Some(Ok(text)) = strings.next() else {
-            return Err(self.error("this string is not closed on its line, or has an invalid escape"));
-        };
-
-        self.at += strings.byte_offset();
-        Ok(text)
-    }
-
-    fn word(&mut self) -> Result<Json, SchemaError> {
-        let length =
-            self.rest().bytes().take_while(|b| b.is_ascii_alphanumeric() || b"+-.".contains(b)).count();
-        let value = match &self.rest()[..length] {
+        _ => match reader.raw()? {
             "null" => Json::Null,
             "true" => Json::Bool(true),
             "false" => Json::Bool(false),
-            word if word.parse::<serde_json::Number>().is_ok() => Json::Number(word.to_owned()),
-            _ => return Err(self.error("expected a JSON value")),
-        };
-
-        self.at += length;
-        Ok(value)
-    }
-
-    fn take(&mut self, expected: u8) -> bool {
-        let found = self.peek() == Some(expected);
-        self.at += usize::from(found);
-        found
-    }
-
-    /// Skips white space and comments, and returns the next byte.
-    fn peek(&mut self) -> Option<u8> {
-        loop {
-            let rest = self.rest();
-            self.at += match rest.as_bytes() {
-                [b' ' | b'\t' | b'\r' | b'\n', ..] => 1,
-                [b'/', b'/', ..] if self.is_schema => rest.find('\n').unwrap_or(rest.len()),
-                [b'/', b'*', ..] if self.is_schema => {
-                    rest[2..].find("*/").map_or(rest.len(), |length| length + 4)
-                }
-                bytes => return bytes.first().copied(),
-            };
-        }
-    }
-
-    fn rest(&self) -> &'a str {
-        &self.text[self.at..]
-    }
-
-    fn error(&self, reason: &str) -> SchemaError {
-        SchemaError::syntax(self.text, self.at, reason)
-    }
+            // Jackson reads 1e999 as infinity. Code that computes with a tree's numbers expects finite ones.
+            number if number.parse().is_ok_and(f64::is_finite) => Json::Number(number.to_owned()),
+            _ => return Err(no_value),
+        },
+    })
 }

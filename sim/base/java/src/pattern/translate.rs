@@ -5,6 +5,8 @@
 
 use trial_sorted::SortedMap;
 
+use super::Extent;
+
 const NESTING_MAX: usize = 50;
 const LINE_ENDS: &str = r"\n\r\x{85}\x{2028}\x{2029}";
 /// Holds except in the middle of a CRLF.
@@ -51,14 +53,20 @@ pub struct RegexTranslation {
     pub has_unicode_reference: bool,
 }
 
-pub fn translate(java: &str) -> Result<RegexTranslation> {
+pub(super) fn translate(java: &str, extent: Extent) -> Result<RegexTranslation> {
     let unquoted = unquote(java);
-    let mut reader = Reader { rest: &unquoted, ..Reader::default() };
-    let pattern = reader.alternatives()?;
-    if !reader.rest.is_empty() {
+    let mut translator = Translator { rest: &unquoted, extent, ..Translator::default() };
+    let pattern = translator.alternatives()?;
+    if !translator.rest.is_empty() {
         return Err("a `)` has no `(`; write \\) for the character itself".into());
     }
-    Ok(RegexTranslation { pattern, names: reader.names, has_unicode_reference: reader.has_unicode_reference })
+
+    let pattern = if extent == Extent::Whole { format!(r"\A(?:{pattern})\z") } else { pattern };
+    Ok(RegexTranslation {
+        pattern,
+        names: translator.names,
+        has_unicode_reference: translator.has_unicode_reference,
+    })
 }
 
 /// Replaces each `\Q...\E` with its characters, escaped.
@@ -103,8 +111,9 @@ enum Member {
 }
 
 #[derive(Default)]
-struct Reader<'a> {
+struct Translator<'a> {
     rest: &'a str,
+    extent: Extent,
     flags: Flags,
     groups: usize,
     names: SortedMap<String, usize>,
@@ -112,7 +121,7 @@ struct Reader<'a> {
     depth: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> Translator<'a> {
     fn alternatives(&mut self) -> Result<String> {
         let mut out = String::new();
         while let Some(next) = self.peek().filter(|next| *next != ')') {
@@ -146,11 +155,19 @@ impl<'a> Reader<'a> {
             '.' => format!("[^{line_ends}]"),
             '^' if multiline => format!(r"(?:(?<![^{line_ends}]){outside_crlf}(?!\z))"),
             '^' => r"\A".into(),
+            // Without a look-ahead, the usual `^name$` is matched in linear time.
+            '$' if self.is_at_end_of_whole() => String::new(),
             '$' if multiline => format!("(?:(?![^{line_ends}]){outside_crlf})"),
             '$' => self.end_of_last_line(),
             '\\' => self.escape()?,
             other => self.literal(other.into())?,
         })
+    }
+
+    fn is_at_end_of_whole(&self) -> bool {
+        self.extent == Extent::Whole
+            && self.depth == 0
+            && (self.rest.is_empty() || self.rest.starts_with('|'))
     }
 
     fn repeat(&mut self, atom: String) -> Result<String> {

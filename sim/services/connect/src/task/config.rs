@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use trial_connector::{
-    ConnectError, ConnectorType, Context, Converter, ConverterRole, Pattern, Plugin, Plugins, Properties,
-    Settings, TaskId, Transforms,
+    ConnectError, ConnectorType, Context, Converter, ConverterRole, Plugin, Plugins, Properties, Settings,
+    TaskId, Transforms, WholePattern,
 };
 use trial_node::Span;
 
@@ -165,7 +165,7 @@ impl SourceSettings {
 #[derive(Clone, Debug)]
 pub(super) struct SinkSettings {
     pub topics: Vec<String>,
-    pub pattern: Option<Pattern>,
+    pub pattern: Option<WholePattern>,
     pub dead_letter_topic: Option<String>,
     pub dead_letter_replication: i16,
     pub has_context_headers: bool,

@@ -3,7 +3,7 @@
 use trial_client::NewTopic;
 use trial_client::admin::{Admin, AdminCall, CallId, RawCall, Recipient};
 use trial_client::network::{Metadata, TopicSlot};
-use trial_connector::{ConnectError, Pattern, Settings};
+use trial_connector::{ConnectError, Settings, WholePattern};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
 use trial_sorted::SortedMap;
 use trial_wire::messages::MetadataRequest;
@@ -22,8 +22,8 @@ pub(super) struct CreationGroups {
 
 #[derive(Clone, Debug)]
 struct CreationGroup {
-    include: Vec<Pattern>,
-    exclude: Vec<Pattern>,
+    include: Vec<WholePattern>,
+    exclude: Vec<WholePattern>,
     template: NewTopic,
 }
 
@@ -54,7 +54,7 @@ impl CreationGroups {
 
     /// Returns the topic as its first group defines it, if there are groups.
     pub fn new_topic(&self, name: &TopicName) -> Option<NewTopic> {
-        let matches = |patterns: &[Pattern]| patterns.iter().any(|pattern| pattern.matches(name));
+        let matches = |patterns: &[WholePattern]| patterns.iter().any(|pattern| pattern.matches(name));
         let group = self.groups.iter().find(|group| matches(&group.include) && !matches(&group.exclude));
         let template = group.map(|group| &group.template).or(self.default.as_ref())?;
         Some(NewTopic { name: name.clone(), ..template.clone() })
@@ -82,12 +82,9 @@ fn read_template(settings: &mut Settings<'_>, default: &NewTopic) -> NewTopic {
     NewTopic { configs, ..template(partitions, replication_factor) }
 }
 
-fn read_patterns(settings: &mut Settings<'_>, name: &str) -> Vec<Pattern> {
+fn read_patterns(settings: &mut Settings<'_>, name: &str) -> Vec<WholePattern> {
     let texts = settings.list(name, "");
-    texts
-        .iter()
-        .filter_map(|text| Pattern::new(text).map_err(|why| settings.invalid(name, why)).ok())
-        .collect()
+    texts.iter().filter_map(|text| settings.compile(name, text)).collect()
 }
 
 /// Returns true if the brokers have said that a topic does not exist.

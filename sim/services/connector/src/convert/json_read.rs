@@ -1,13 +1,12 @@
 //! Reads JSON with its keys in order, and gives it the types of a schema.
 
-use std::fmt;
 use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use num_bigint::BigInt;
-use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use trial_formats::{Datum, Field, Shape};
+use trial_java::json::{JsonError, JsonReader};
 
 use super::json_schema::MAX_SCALE;
 use crate::ConnectError;
@@ -17,74 +16,56 @@ const KEYS_SEARCHED: usize = 100;
 
 /// Reads the first value. Like Jackson, it ignores what follows, and reads no bytes as null.
 pub(super) fn parse(bytes: &[u8]) -> Result<Datum, ConnectError> {
-    match serde_json::Deserializer::from_slice(bytes).into_iter().next() {
-        None => Ok(Datum::Null),
-        Some(Ok(Parsed(datum))) => Ok(datum),
-        Some(Err(error)) => Err(ConnectError::data(format!(
-            "Converting byte[] to Kafka Connect data failed due to serialization error: {error}"
-        ))),
+    if bytes.trim_ascii().is_empty() {
+        return Ok(Datum::Null);
     }
+
+    let text = bytes.utf8_chunks().next().map_or("", |chunk| chunk.valid());
+    read(&mut JsonReader::new(text)).map_err(|error| {
+        // The reason goes into dead letters and statuses. Recorded sessions have it in the words of `serde_json`.
+        let worded = serde_json::from_slice::<serde_json::Value>(bytes).err();
+        let why = worded.map_or_else(|| error.to_string(), |worded| worded.to_string());
+        ConnectError::data(format!(
+            "Converting byte[] to Kafka Connect data failed due to serialization error: {why}"
+        ))
+    })
 }
 
-struct Parsed(Datum);
-
-impl<'de> Deserialize<'de> for Parsed {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Parsed, D::Error> {
-        deserializer.deserialize_any(DatumVisitor).map(Parsed)
-    }
-}
-
-struct DatumVisitor;
-
-impl<'de> Visitor<'de> for DatumVisitor {
-    type Value = Datum;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("JSON")
-    }
-
-    fn visit_unit<E>(self) -> Result<Datum, E> {
-        Ok(Datum::Null)
-    }
-
-    fn visit_bool<E>(self, flag: bool) -> Result<Datum, E> {
-        Ok(Datum::Bool(flag))
-    }
-
-    fn visit_i64<E>(self, number: i64) -> Result<Datum, E> {
-        Ok(Datum::Int(number))
-    }
-
-    fn visit_u64<E>(self, number: u64) -> Result<Datum, E> {
-        Ok(number.try_into().map_or(Datum::UInt(number), Datum::Int))
-    }
-
-    fn visit_f64<E>(self, number: f64) -> Result<Datum, E> {
-        Ok(Datum::Double(number))
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<Datum, E> {
-        Ok(Datum::Text(text.to_owned()))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut access: A) -> Result<Datum, A::Error> {
-        let mut items = Vec::new();
-        while let Some(Parsed(item)) = access.next_element()? {
-            items.push(item);
-        }
-        Ok(Datum::List(items))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut access: A) -> Result<Datum, A::Error> {
-        let mut fields: Vec<(Arc<str>, Datum)> = Vec::new();
-        while let Some((key, Parsed(value))) = access.next_entry::<String, _>()? {
-            match fields.iter_mut().take(KEYS_SEARCHED).find(|(name, _)| **name == *key) {
-                Some((_, earlier)) => *earlier = value,
-                None => fields.push((key.into(), value)),
+fn read<'a>(reader: &mut JsonReader<'a>) -> Result<Datum, JsonError<'a>> {
+    Ok(match reader.peek() {
+        Some(b'"') => Datum::Text(reader.string()?.into_owned()),
+        Some(b'{') => read_object(reader)?,
+        Some(b'[') => {
+            let mut items = Vec::new();
+            reader.open(b'[')?;
+            while reader.next_item()? {
+                items.push(read(reader)?);
             }
+            Datum::List(items)
         }
-        Ok(Datum::Record(fields))
+        _ => match reader.raw()? {
+            "null" => Datum::Null,
+            "true" => Datum::Bool(true),
+            "false" => Datum::Bool(false),
+            number => {
+                let integer = number.parse().map(Datum::Int).or_else(|_| number.parse().map(Datum::UInt));
+                integer.unwrap_or_else(|_| Datum::Double(number.parse().unwrap_or_default()))
+            }
+        },
+    })
+}
+
+fn read_object<'a>(reader: &mut JsonReader<'a>) -> Result<Datum, JsonError<'a>> {
+    let mut fields: Vec<(Arc<str>, Datum)> = Vec::new();
+    reader.open(b'{')?;
+    while let Some(key) = reader.next_name()? {
+        let value = read(reader)?;
+        match fields.iter_mut().take(KEYS_SEARCHED).find(|(name, _)| **name == *key) {
+            Some((_, earlier)) => *earlier = value,
+            None => fields.push((key.into(), value)),
+        }
     }
+    Ok(Datum::Record(fields))
 }
 
 /// Gives parsed JSON the type `shape`. As in Kafka, a value that is no number reads as 0, and no flag as false.

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use trial_formats::{Datum, Field, Shape, TimeUnit};
+use trial_java::json::Quoted;
 use trial_wire::java_double;
 
 use crate::ConnectError;
@@ -141,7 +142,7 @@ pub(super) fn enclosed<T>(
 
 pub(super) fn quote(text: &str, out: &mut String) {
     if text.bytes().any(|byte| byte < b' ' || byte == b'"' || byte == b'\\') {
-        push(out, serde_json::Value::from(text));
+        push(out, Quoted(text));
     } else {
         out.extend(["\"", text, "\""]);
     }

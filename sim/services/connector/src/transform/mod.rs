@@ -1,7 +1,6 @@
 //! Single message transforms and their predicates (KIP-66, KIP-585).
 
 mod cast;
-mod date_format;
 mod debezium;
 mod fields;
 mod headers;

@@ -1,6 +1,6 @@
 //! The conditions under which a transform applies.
 
-use crate::{Pattern, Record, Settings};
+use crate::{Record, Settings, WholePattern};
 
 type Reader = fn(&mut Settings<'_>) -> Option<Predicate>;
 
@@ -20,7 +20,7 @@ pub(super) const CLASSES: [(&str, Reader); 3] = [
 pub(super) enum Predicate {
     HasHeader(String),
     IsTombstone,
-    TopicMatches(Pattern),
+    TopicMatches(WholePattern),
 }
 
 impl Predicate {

@@ -2,9 +2,10 @@
 
 use std::sync::Arc;
 
+use trial_java::Pattern;
+use trial_java::calendar::SimpleDateFormat;
 use trial_wire::TopicName;
 
-use super::date_format::DateFormat;
 use super::{Apply, Side};
 use crate::{ConnectError, Settings};
 
@@ -14,15 +15,18 @@ pub(super) fn filter(_: &mut Settings<'_>, _: Side) -> Apply {
 
 pub(super) fn regex_router(settings: &mut Settings<'_>, _: Side) -> Apply {
     settings.required("regex");
-    let pattern = settings.pattern("regex");
+    let whole = settings.pattern("regex");
+    // Kafka tests the whole name, but then replaces the first match, which can be shorter.
+    let patterns = whole.and_then(|whole| Some((Pattern::new(whole.as_str()).ok()?, whole)));
     let replacement = settings.required("replacement").to_owned();
 
     Arc::new(move |record, _| {
-        let replaced =
-            pattern.as_ref().map_or(Ok(None), |pattern| pattern.replace(&record.topic, &replacement));
-        if let Some(topic) =
-            replaced.map_err(|why| ConnectError::of_class("java.lang.IllegalArgumentException", why))?
+        if let Some((pattern, whole)) = &patterns
+            && whole.matches(&record.topic)
         {
+            let topic = pattern.replace(&record.topic, &replacement, 1).map_err(|why| {
+                ConnectError::of_class("java.lang.IllegalArgumentException", why.to_string())
+            })?;
             record.topic = checked(topic)?;
         }
         Ok(true)
@@ -31,7 +35,7 @@ pub(super) fn regex_router(settings: &mut Settings<'_>, _: Side) -> Apply {
 
 pub(super) fn timestamp_router(settings: &mut Settings<'_>, _: Side) -> Apply {
     let template = settings.text("topic.format", "${topic}-${timestamp}");
-    let format = DateFormat::new(&settings.text("timestamp.format", "yyyyMMdd"));
+    let format = SimpleDateFormat::new(&settings.text("timestamp.format", "yyyyMMdd"));
     let format = format.map_err(|why| settings.invalid("timestamp.format", why)).unwrap_or_default();
 
     Arc::new(move |record, _| {

@@ -1,8 +1,8 @@
 //! `TimestampConverter`, which moves a time between numbers, strings and Connect's types.
 
 use trial_formats::{Datum, Shape, TimeUnit};
+use trial_java::calendar::SimpleDateFormat;
 
-use super::date_format::DateFormat;
 use super::object::{Member, Object};
 use super::{Apply, Side};
 use crate::{ConnectError, Data, Settings};
@@ -21,7 +21,7 @@ enum Target {
 
 struct Conversion {
     target: Target,
-    format: Option<DateFormat>,
+    format: Option<SimpleDateFormat>,
     /// The unit of a Unix time, in nanoseconds.
     unit: i128,
 }
@@ -66,8 +66,9 @@ impl Conversion {
                 "TimestampConverter requires format option to be specified when using string timestamps",
             );
         }
-        let format = pattern
-            .and_then(|pattern| DateFormat::new(pattern).map_err(|why| settings.invalid("format", why)).ok());
+        let format = pattern.and_then(|pattern| {
+            SimpleDateFormat::new(pattern).map_err(|why| settings.invalid("format", why)).ok()
+        });
         Conversion { target, format, unit: settings.choice("unix.precision", &units) }
     }
 

@@ -1,7 +1,7 @@
 //! The reader of configs, patterns and offsets.
 
 use serde_json::json;
-use trial_connector::{Cluster, Environment, Pattern, Settings, SourcePartition};
+use trial_connector::{Cluster, Environment, Settings, SourcePartition};
 
 use crate::properties;
 
@@ -28,15 +28,6 @@ fn one_pass_finds_every_mistake_and_what_has_no_effect() {
             "Invalid value -1 for configuration a.size: Value must be at least 1",
         ]
     );
-}
-
-#[test]
-fn a_pattern_matches_whole_names_and_replaces_as_java_does() {
-    let pattern = Pattern::new("a|(?<db>\\w+)\\.(\\w+)").unwrap();
-    assert!(pattern.matches("a") && !pattern.matches("ab"));
-    assert_eq!(pattern.replace("shop.orders", "$2_${db}\\$$10"), Ok(Some("orders_shop$shop0".to_owned())));
-    assert_eq!(pattern.replace("shop.orders", "$3"), Err("No group 3".to_owned()));
-    assert!(Pattern::new("a)(b").is_err());
 }
 
 #[test]

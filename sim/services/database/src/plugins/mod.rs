@@ -9,8 +9,8 @@ pub(crate) mod sink;
 use std::sync::Arc;
 
 use trial_connector::{
-    ConnectError, Connector, ConnectorType, Context, DEBEZIUM_RELEASE, FixedTasks, Pattern, Plugin, Plugins,
-    Properties, Settings, SinkTask, SourceOffsets, SourceTask, Validation,
+    ConnectError, Connector, ConnectorType, Context, DEBEZIUM_RELEASE, FixedTasks, Plugin, Plugins,
+    Properties, Settings, SinkTask, SourceOffsets, SourceTask, Validation, WholePattern,
 };
 use trial_service::ScenarioView;
 
@@ -243,14 +243,9 @@ fn database_at(settings: &mut Settings<'_>, name: &str, address: &str, catalog: 
 }
 
 /// Reads a list of regular expressions, which match in any letter case.
-fn patterns(settings: &mut Settings<'_>, name: &str) -> Vec<Pattern> {
+fn patterns(settings: &mut Settings<'_>, name: &str) -> Vec<WholePattern> {
     let texts = settings.list(name, "");
-    // The first attempt makes an error point into the user's own text.
-    let compile = |text: &String| {
-        let pattern = Pattern::new(text).and_then(|_| Pattern::new(&format!("(?i){text}")));
-        pattern.map_err(|why| settings.invalid(name, why)).ok()
-    };
-    texts.iter().filter_map(compile).collect()
+    texts.iter().filter_map(|text| settings.compile(name, &format!("(?i){text}"))).collect()
 }
 
 /// Names a table's schema: its own, or the one that an entry of a connector's table list gives it.

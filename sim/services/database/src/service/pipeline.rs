@@ -7,7 +7,9 @@ use std::sync::Arc;
 
 use trial_connect::task::{dead_letter_topic, sink_group, topics_of};
 use trial_connect::{ConnectDeployment, DeclaredConnector, ExactlyOnce, WorkerSettings};
-use trial_connector::{ConnectError, Pattern, Properties, Record, Settings, SourcePartition, Transforms};
+use trial_connector::{
+    ConnectError, Properties, Record, Settings, SourcePartition, Transforms, WholePattern,
+};
 use trial_node::{Offset, Span};
 use trial_service::{Deployment, ScenarioView};
 use trial_sorted::SortedMap;
@@ -68,7 +70,7 @@ pub(crate) struct Sink {
     pub is_tolerant: bool,
     pub has_transforms: bool,
     topics: Vec<String>,
-    pattern: Option<Pattern>,
+    pattern: Option<WholePattern>,
     transforms: Transforms,
 }
 

@@ -1,8 +1,8 @@
 //! Writes a [`Shape`] as an Avro schema, in the way of Kafka Connect's converter.
 
+use trial_java::json::Json;
 use trial_sorted::{SortedMap, SortedSet};
 
-use crate::json::Json;
 use crate::{Datum, Field, SchemaError, Shape, TimeUnit};
 
 const DEFAULT_NAME: &str = "io.confluent.connect.avro.ConnectDefault";

@@ -1,9 +1,10 @@
 //! Checks that the default of each field has the field's type.
 
+use trial_java::json::Json;
+
 use super::{AvroSchema, Kind, NodeId, Primitive};
 use crate::SchemaError;
 use crate::comparison::{Effort, TooComplex};
-use crate::json::Json;
 
 impl AvroSchema {
     pub(super) fn check_defaults(&self) -> Result<(), SchemaError> {

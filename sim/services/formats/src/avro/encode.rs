@@ -1,12 +1,12 @@
 //! Writes a value in Avro's binary encoding.
 
 use indexmap::IndexMap;
+use trial_java::json::Json;
 use trial_sorted::Sort;
 
 use super::logical::Logical;
 use super::{AvroSchema, Field, Kind, Node, NodeId, Primitive};
 use crate::comparison::Effort;
-use crate::json::Json;
 use crate::record::put_zigzag;
 use crate::{Datum, RecordError};
 

@@ -1,9 +1,9 @@
 //! Avro's logical types, and Kafka Connect's way to write maps.
 
 use num_bigint::Sign;
+use trial_java::json::Json;
 
 use super::{AvroSchema, Kind, Node, NodeId, Primitive};
-use crate::json::Json;
 use crate::{Datum, RecordError, TimeUnit, decimal};
 
 #[derive(Clone, Copy)]

@@ -18,11 +18,10 @@ use std::ops::Index;
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
+use trial_java::json::{Json, Object};
 
 pub use compatibility::AvroProblem;
 pub(crate) use connect::schema_of;
-
-use crate::json::{Json, Object};
 
 pub(crate) struct AvroSchema {
     nodes: Vec<Node>,

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use indexmap::{IndexMap, IndexSet};
+use trial_java::json::{Json, Object};
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::{AvroSchema, Field, Kind, Name, Naming, Node, NodeId, Primitive};
 use crate::error::check_identifier;
-use crate::json::{Json, Object};
 use crate::{Limit, SchemaError};
 
 const TYPE_KEYS: [&str; 10] =
@@ -24,11 +24,11 @@ impl AvroSchema {
 
         let mut seen = SortedSet::new();
         for reference in references.filter(|text| seen.insert(*text)) {
-            parser.node(&Json::parse(reference)?, &no_space)?;
+            parser.node(&Json::parse_with_comments(reference)?, &no_space)?;
         }
 
         let first_own = parser.nodes.len();
-        let root = parser.node(&Json::parse(text)?, &no_space)?;
+        let root = parser.node(&Json::parse_with_comments(text)?, &no_space)?;
         if let Some(node) = parser.nodes.iter().find(|node| node.kind == Kind::Undefined) {
             return Err(SchemaError::Unresolved { name: node.branch_name() });
         }

@@ -3,10 +3,10 @@
 //! A named type is defined where it first appears. Types from references appear only by name.
 
 use indexmap::IndexSet;
+use trial_java::json::{Json, Object};
 use trial_sorted::SortedSet;
 
 use super::{AvroSchema, Field, Kind, Name, Naming, Node, NodeId, Primitive};
-use crate::json::{Json, Object};
 use crate::{Limit, SchemaError};
 
 impl AvroSchema {
@@ -30,7 +30,8 @@ impl AvroSchema {
         let mut printer = Printer::new(self, false);
         let text = printer.print();
         Limit::Depth.check(printer.deepest)?;
-        Json::parse(&text).map(drop)
+        Json::parse(&text)?;
+        Ok(())
     }
 }
 

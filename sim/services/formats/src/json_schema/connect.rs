@@ -1,7 +1,8 @@
 //! Writes a [`Shape`] as a JSON Schema, in the way of Kafka Connect's converter.
 
+use trial_java::json::{Json, Object};
+
 use super::view::LOGICAL;
-use crate::json::{Json, Object};
 use crate::{Field, SchemaError, Shape};
 
 pub(crate) fn schema_of(shape: &Shape) -> Result<Json, SchemaError> {

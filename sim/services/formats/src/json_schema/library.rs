@@ -7,9 +7,9 @@ use std::error::Error;
 
 use jsonschema::{Draft, Retrieve, Uri};
 use serde_json::Value;
+use trial_java::json::Json;
 
 use super::{JsonSchema, Kind, Node, NodeId};
-use crate::json::Json;
 
 /// The most `$ref`s. The time to compile them grows faster than their number.
 const REFS_MAX: usize = 500;

@@ -3,6 +3,7 @@
 //! Definitions that no `$ref` uses are not read.
 
 use indexmap::IndexMap;
+use trial_java::json::{Json, Object};
 use trial_sorted::{SortedMap, SortedSet};
 
 use super::notes::Notes;
@@ -13,7 +14,6 @@ use super::{
     sorted_text,
 };
 use crate::SchemaError;
-use crate::json::{Json, Object};
 
 /// The keywords that imply a type, apart from bounds.
 const FAMILIES: [(&str, &[&str]); 4] = [

@@ -24,6 +24,7 @@ use std::ops::Index;
 use std::sync::OnceLock;
 
 use indexmap::{IndexMap, IndexSet};
+use trial_java::json::Json;
 use trial_sorted::SortedSet;
 
 pub(crate) use connect::schema_of;
@@ -34,7 +35,6 @@ use self::notes::Notes;
 use self::pattern::Pattern;
 use self::view::View;
 use crate::SchemaError;
-use crate::json::Json;
 
 pub(crate) struct JsonSchema {
     document: Json,
@@ -54,9 +54,9 @@ impl JsonSchema {
         text: &str,
         references: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Result<JsonSchema, SchemaError> {
-        let document = Json::parse(text)?;
+        let document = Json::parse_with_comments(text)?;
         let references: Vec<_> = references
-            .map(|(name, text)| Ok((name, Json::parse(text)?)))
+            .map(|(name, text)| Ok((name, Json::parse_with_comments(text)?)))
             .collect::<Result<_, SchemaError>>()?;
 
         let nodes = load::load(&document, &references)?;

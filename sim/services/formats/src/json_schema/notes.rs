@@ -2,9 +2,10 @@
 
 use std::sync::LazyLock;
 
+use trial_java::json::Json;
+
 use super::place::Place;
 use super::{Content, Node, Others};
-use crate::json::Json;
 
 /// Keywords beside which Trial cannot tell which properties or items have been evaluated.
 const APPLICATORS: [&str; 9] =

@@ -3,12 +3,12 @@
 use std::rc::Rc;
 
 use fancy_regex::{Error, Expr, ParseError};
+use trial_java::json::Json;
 use trial_sorted::SortedSet;
 
 use super::resources::Scope;
 use super::{BOUNDS, Bound};
 use crate::SchemaError;
-use crate::json::Json;
 
 /// A path stops growing at this length, since each value below it would hold a copy.
 const MAX_PATH: usize = 160;

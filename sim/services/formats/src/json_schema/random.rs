@@ -1,12 +1,12 @@
 //! Makes up values for a JSON Schema. It builds a value from the simple rules, and tries again if another refuses it.
 
 use indexmap::IndexSet;
+use trial_java::json::{Json, Object};
 use trial_sorted::SortedSet;
 
 use super::validate::Validator;
 use super::{Combinator, Content, JsonSchema, Kind, Node, NodeId, ROOT, random_scalars};
 use crate::dice::{Dice, Generator};
-use crate::json::{Json, Object};
 use crate::{Datum, RecordError};
 
 const ATTEMPTS: usize = 16;

@@ -1,9 +1,10 @@
 //! Makes up numbers and strings within the bounds of several schemas.
 
+use trial_java::json::Json;
+
 use super::view::LOGICAL;
 use super::{Kind, Node};
 use crate::dice::Dice;
-use crate::json::Json;
 use crate::{RecordError, decimal};
 
 /// Returns the least and the greatest count that the keywords `min{suffix}` and `max{suffix}` allow.

@@ -2,9 +2,9 @@
 
 use std::rc::Rc;
 
+use trial_java::json::{Json, Object};
 use trial_sorted::SortedMap;
 
-use crate::json::{Json, Object};
 use crate::{Limit, SchemaError};
 
 /// Stands for the drafts' own schemas, which a `$ref` may name without a reference.

@@ -4,6 +4,7 @@
 //! and tells which branch of a union a value belongs to.
 
 use indexmap::IndexSet;
+use trial_java::json::{Json, Object};
 use trial_sorted::SortedSet;
 
 use super::library::Compiled;
@@ -12,7 +13,6 @@ use super::{
     sorted_text,
 };
 use crate::comparison::Effort;
-use crate::json::{Json, Object};
 use crate::{Datum, RecordError};
 
 type Checked = Result<(), RecordError>;

@@ -2,12 +2,12 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD_PAD_INDIFFERENT;
+use trial_java::json::{Json, Object};
 
 use super::validate::Validator;
 use super::view::{BRANCH, View};
 use super::{JsonSchema, NodeId, ROOT};
 use crate::comparison::Effort;
-use crate::json::{Json, Object};
 use crate::{Datum, RecordError, Shape, decimal};
 
 impl JsonSchema {

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use indexmap::IndexMap;
+use trial_java::json::Json;
 
 use super::{Combinator, Content, JsonSchema, Kind, Node, NodeId, ObjectRules, ROOT};
 use crate::comparison::{Effort, TooComplex};
-use crate::json::Json;
 use crate::shape::count_type;
 use crate::{Datum, Field, Shape, TimeUnit};
 

@@ -2,8 +2,9 @@
 
 use std::fmt;
 
+use trial_java::json::{Json, JsonProblem};
+
 use super::{Codec, Input, MAGIC, RecordError, Style};
-use crate::json::Json;
 use crate::schema::Model;
 use crate::{Datum, Problem, Schema, SchemaError, Shape, protobuf};
 
@@ -86,7 +87,7 @@ impl<'a> Frame<'a> {
         match (writer.model(), reader.schema.model()) {
             (Model::Avro(writer), Model::Avro(reader)) => writer.decode(self.value(), reader, Style::Typed),
             (Model::Json(_), Model::Json(reader)) => {
-                let json = Json::parse_record(self.value())?;
+                let json = parse_json(self.value())?;
                 reader.validate(&json)?;
                 reader.to_datum(&json)
             }
@@ -113,7 +114,7 @@ impl<'a> Frame<'a> {
     /// Avro's unions have tags. Protobuf's JSON is canonical and includes zeros, but `Any` shows its two fields.
     pub fn to_native_json(&self, writer: &Schema) -> Result<String, RecordError> {
         match writer.model() {
-            Model::Json(_) => Ok(Json::parse_record(self.value())?.to_string()),
+            Model::Json(_) => Ok(parse_json(self.value())?.to_string()),
             _ => Ok(self.decode_in(Style::Native, writer)?.to_json()),
         }
     }
@@ -130,7 +131,7 @@ impl<'a> Frame<'a> {
     fn decode_in(&self, style: Style, writer: &Schema) -> Result<Datum, RecordError> {
         match writer.model() {
             Model::Avro(schema) => schema.decode(self.value(), schema, style),
-            Model::Json(schema) => schema.to_datum(&Json::parse_record(self.value())?),
+            Model::Json(schema) => schema.to_datum(&parse_json(self.value())?),
             Model::Protobuf(file) => {
                 let (message, value) = self.message(file)?;
                 protobuf::decode(&message, value, style)
@@ -152,4 +153,15 @@ impl<'a> Frame<'a> {
         let message = file.read_indexes(&mut input)?;
         Ok((message, self.apart.unwrap_or(input.rest)))
     }
+}
+
+fn parse_json(bytes: &[u8]) -> Result<Json, RecordError> {
+    let text = str::from_utf8(bytes).map_err(|_| RecordError::damaged("the text is not UTF-8"))?;
+    Json::parse(text).map_err(|error| match error.problem {
+        JsonProblem::TooDeep => RecordError::damaged(error.problem),
+        JsonProblem::TrailingText => {
+            RecordError::damaged(SchemaError::syntax(error.text, error.at, "expected the end of the record"))
+        }
+        _ => RecordError::damaged(SchemaError::from(error)),
+    })
 }

@@ -2,7 +2,7 @@
 
 mod names;
 
-use trial_connector::{Pattern, Settings};
+use trial_connector::{Settings, WholePattern};
 use trial_node::Span;
 
 pub use self::names::{CHECKPOINT_FILTERS, ConfigUse, config_use, is_unobeyed};
@@ -81,7 +81,7 @@ pub struct FlowSettings {
     pub tasks_max: usize,
     topics: Filter,
     groups: Filter,
-    excluded_configs: Option<Pattern>,
+    excluded_configs: Option<WholePattern>,
     copies_heartbeats: bool,
 }
 
@@ -173,8 +173,8 @@ impl FlowSettings {
 /// Lets a name through if one list of patterns has it and the other does not.
 #[derive(Clone, Debug)]
 struct Filter {
-    include: Option<Pattern>,
-    exclude: Option<Pattern>,
+    include: Option<WholePattern>,
+    exclude: Option<WholePattern>,
 }
 
 impl Filter {
@@ -191,14 +191,14 @@ impl Filter {
 }
 
 /// Reads regular expressions with commas between them. An empty list matches nothing.
-fn patterns(given: &mut Settings<'_>, name: &str, default: &str) -> Option<Pattern> {
+fn patterns(given: &mut Settings<'_>, name: &str, default: &str) -> Option<WholePattern> {
     let list = Some(given.list(name, default)).filter(|list| !list.is_empty())?;
-    Pattern::new(&list.join("|"))
-        .map_err(|why| given.invalid(name, format!("{why}; .* matches any name")))
+    WholePattern::new(&list.join("|"))
+        .map_err(|why| given.invalid(name, format!("Invalid regex: {why}; .* matches any name")))
         .ok()
 }
 
-fn matches(pattern: &Option<Pattern>, name: &str) -> bool {
+fn matches(pattern: &Option<WholePattern>, name: &str) -> bool {
     pattern.as_ref().is_some_and(|pattern| pattern.matches(name))
 }
 

@@ -3,9 +3,12 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::de::{Error, MapAccess, SeqAccess, Visitor};
+use serde::de::Error;
 use serde::{Deserialize, Deserializer};
-use serde_json::Value;
+use serde_json::{Number, Value};
+use trial_java::json::Json;
+
+use super::ApiError;
 
 /// A number, flag or word that may come with or without quotes.
 #[derive(Clone, Copy, Debug)]
@@ -22,63 +25,23 @@ impl<'de, T: FromStr<Err: fmt::Display>> Deserialize<'de> for Loose<T> {
     }
 }
 
-/// Any JSON value, without spaces. Unlike a [`Value`], it keeps the order of its keys, on which the partition of a
-/// record's key depends.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct JsonText(pub String);
+/// Reads a body again, for the keys and values of its records. Unlike a [`Value`], the result keeps the order of an
+/// object's members, on which the partition of a key depends.
+pub(crate) fn ordered(body: &[u8]) -> Result<Json, ApiError> {
+    let text = str::from_utf8(body).map_err(|_| ApiError::bad("the body is not UTF-8"))?;
+    let mut json = Json::parse(text).map_err(|error| ApiError::bad(error.to_string()))?;
 
-impl<'de> Deserialize<'de> for JsonText {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<JsonText, D::Error> {
-        deserializer.deserialize_any(Printer).map(JsonText)
-    }
+    // The proxy writes a number's value, not its spelling.
+    json.change_each(&|value| {
+        if let Some(number) = value.as_number::<Number>() {
+            *value = Json::number(number);
+        }
+    });
+    Ok(json)
 }
 
-struct Printer;
-
-impl<'de> Visitor<'de> for Printer {
-    type Value = String;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("any JSON value")
-    }
-
-    fn visit_unit<E>(self) -> Result<String, E> {
-        Ok("null".to_owned())
-    }
-
-    fn visit_bool<E>(self, flag: bool) -> Result<String, E> {
-        Ok(flag.to_string())
-    }
-
-    fn visit_i64<E>(self, number: i64) -> Result<String, E> {
-        Ok(number.to_string())
-    }
-
-    fn visit_u64<E>(self, number: u64) -> Result<String, E> {
-        Ok(number.to_string())
-    }
-
-    fn visit_f64<E>(self, number: f64) -> Result<String, E> {
-        Ok(Value::from(number).to_string())
-    }
-
-    fn visit_str<E>(self, text: &str) -> Result<String, E> {
-        Ok(Value::from(text).to_string())
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut array: A) -> Result<String, A::Error> {
-        let mut items = Vec::new();
-        while let Some(JsonText(item)) = array.next_element()? {
-            items.push(item);
-        }
-        Ok(format!("[{}]", items.join(",")))
-    }
-
-    fn visit_map<A: MapAccess<'de>>(self, mut object: A) -> Result<String, A::Error> {
-        let mut members = Vec::new();
-        while let Some((JsonText(name), JsonText(value))) = object.next_entry()? {
-            members.push(format!("{name}:{value}"));
-        }
-        Ok(format!("{{{}}}", members.join(",")))
-    }
+/// Returns a member that `serde` has found before. That also takes an array for a struct, which Jackson does not.
+pub(crate) fn member<'a>(json: &'a Json, name: &str) -> Result<&'a Json, ApiError> {
+    let found = json.as_object().and_then(|object| object.get(name));
+    found.ok_or_else(|| ApiError::bad(format!("expected an object with \"{name}\"")))
 }

@@ -8,6 +8,6 @@ mod request;
 pub(crate) use trial_service::http::{encode, response};
 
 pub(crate) use self::error::ApiError;
-pub(crate) use self::json::{JsonText, Loose};
+pub(crate) use self::json::{Loose, member, ordered};
 pub(crate) use self::media::{Format, JSON, Media, V2};
 pub(crate) use self::request::Request;

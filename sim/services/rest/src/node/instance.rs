@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use regex::Regex;
 use trial_client::admin::{AdminCall, RawCall, Recipient};
 use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_client::errors;
 use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_java::WholePattern;
 use trial_node::{Now, Offset, Span, Time, TopicPartition};
 use trial_sorted::{Sort, SortedMap};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
@@ -31,7 +31,7 @@ pub(crate) struct InstanceOptions {
 pub(crate) enum Interest {
     None,
     Topics,
-    Pattern { pattern: Regex, match_at: Time },
+    Pattern { pattern: WholePattern, match_at: Time },
     Assignment,
 }
 

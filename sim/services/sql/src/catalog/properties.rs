@@ -2,12 +2,12 @@
 
 use std::ops::RangeInclusive;
 
+use trial_java::calendar::{self, Zone};
 use trial_streams::{Record, Schema, Type, WindowKind};
 
 use super::Catalog;
 use crate::error::{Mistake, Result, bail, ensure};
 use crate::expr::Slot;
-use crate::functions::{Zone, calendar};
 use crate::syntax::{Name, WithProperty, unit_ms};
 
 /// The properties of every `CREATE`.

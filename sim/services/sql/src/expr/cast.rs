@@ -1,10 +1,9 @@
 //! `CAST`.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
+use trial_java::calendar;
 use trial_streams::value::{DAY_MS, Rounding};
 use trial_streams::{Decimal, Type, Value};
-
-use crate::functions::calendar;
 
 pub fn can_cast(from: &Type, to: &Type) -> bool {
     match (from, to) {

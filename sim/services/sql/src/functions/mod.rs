@@ -4,7 +4,6 @@
 //! `NULL` is a proper result returns that as a value.
 
 mod aggregate;
-pub mod calendar;
 mod collections;
 mod encodings;
 mod json;
@@ -15,20 +14,18 @@ mod strings;
 mod times;
 mod uri;
 mod urls;
-mod zone;
 
 use std::cell::Cell;
 use std::fmt::Display;
-use std::sync::Arc;
 
+use trial_java::Pattern;
+use trial_java::calendar::{self, Zone};
 use trial_streams::{Record, Type, Value};
 
 use crate::error::{Mistake, Result, suggestion};
 use crate::expr::{Expr, Iteration, quoted};
 pub use aggregate::{Aggregate, AggregateKind};
-use regex::Regex;
 use signature::{Function, Kind, function};
-pub use zone::Zone;
 
 /// The longest string or array that a function makes out of a number.
 pub const LENGTH_MAX: usize = 1_000_000;
@@ -120,7 +117,7 @@ pub fn lookup(name: &str, at: usize) -> Result<FunctionDefinition> {
 pub struct ScalarCall {
     function: &'static Function,
     /// The regular expression, if it is a literal.
-    regex: Option<Arc<Regex>>,
+    regex: Option<Pattern>,
 }
 
 impl ScalarCall {
@@ -152,7 +149,7 @@ pub struct Args<'a> {
     record: &'a Record,
     /// Tells apart one record's calls from the same place: the exploded row, and the lambda calls so far.
     turn: [usize; 2],
-    regex: Option<&'a Arc<Regex>>,
+    regex: Option<&'a Pattern>,
     /// The reason for a failure.
     why: Cell<Option<String>>,
 }
@@ -198,8 +195,8 @@ impl Args<'_> {
         self.get(index).map(Value::items)
     }
 
-    fn regex(&self, index: usize) -> Option<Arc<Regex>> {
-        self.regex.cloned().or_else(|| self.check(Regex::new(self.str(index)?)).map(Arc::new))
+    fn regex(&self, index: usize) -> Option<Pattern> {
+        self.regex.cloned().or_else(|| self.check(regex::compile(self.str(index)?)))
     }
 
     fn time_format(&self, index: usize) -> Option<&str> {

@@ -1,10 +1,9 @@
 //! The signatures of scalar functions, and the choice between overloads.
 
-use std::sync::Arc;
-
+use trial_java::calendar::{self, Zone};
 use trial_streams::{Type, Value};
 
-use super::{Args, FunctionDefinition, Regex, ScalarCall, Zone, calendar};
+use super::{Args, FunctionDefinition, ScalarCall, regex};
 use crate::bind::coerce::{common_type, convert, spells_time};
 use crate::error::{Mistake, Result};
 use crate::expr::{Expr, Op};
@@ -176,7 +175,7 @@ impl ScalarCall {
 
     fn prepare(&mut self, kind: Kind, literal: &str) -> std::result::Result<(), String> {
         match kind {
-            Kind::Pattern => self.regex = Some(Arc::new(Regex::new(literal)?)),
+            Kind::Pattern => self.regex = Some(regex::compile(literal)?),
             Kind::TimeFormat => calendar::check(literal)?,
             Kind::TimeZone => _ = Zone::parse(literal)?,
             _ => {}

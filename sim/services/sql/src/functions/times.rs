@@ -1,10 +1,11 @@
 //! Functions on dates and times.
 
+use trial_java::calendar;
 use trial_streams::Value;
 use trial_streams::value::DAY_MS;
 
 use super::Kind::*;
-use super::{Args, Function, calendar, function, of};
+use super::{Args, Function, function, of};
 
 pub(super) static FUNCTIONS: &[Function] = &[
     function("CONVERT_TZ", &[Timestamp, TimeZone, TimeZone], Timestamp, convert_zone),
@@ -75,7 +76,7 @@ fn parse(args: &Args) -> Option<i64> {
 
 fn parse_date(args: &Args) -> Option<Value> {
     let now_ms = || args.record.context.wall_ms();
-    let ms = parsed(args, calendar::parse_leniently(args.str(0)?, args.time_format(1)?, now_ms))?;
+    let ms = parsed(args, calendar::parse_leniently(args.str(0)?, args.time_format(1)?, &now_ms))?;
     args.require(ms % DAY_MS == 0, "a date has no time of day; use PARSE_TIMESTAMP")?;
     date(ms)
 }

@@ -1,48 +1,44 @@
 //! The `JSON` format.
-//!
-//! The reader is our own because a `DECIMAL` needs every digit of a number, and a `STRING` column that holds an
-//! object needs its members in order. `serde_json` keeps neither without features that change all its users.
 
 use std::borrow::Cow;
 
-use super::{DEPTH_MAX, DecodeError, excerpt, scalar};
+use trial_java::json::{JsonError, JsonProblem, JsonReader};
+
+use super::{DecodeError, excerpt, scalar};
 use crate::value::{Decimal, RowColumn, Type, Value};
 
 type Result<T> = std::result::Result<T, DecodeError>;
 
 /// Decodes a document as a value of `ty`, with ksqlDB's coercions.
 pub fn decode(text: &str, ty: &Type) -> Result<Value> {
-    Reader::new(text).value(ty)
+    read(&mut JsonReader::new(text), ty)
 }
 
 /// Splits an object into its names and the text of their values.
 pub fn members(text: &str) -> Option<Vec<(Cow<'_, str>, &str)>> {
+    let mut reader = JsonReader::new(text);
     let mut members = Vec::new();
-    let read =
-        Reader::new(text).object(&mut |reader, name| reader.raw().map(|raw| members.push((name, raw))));
-    read.ok().map(|()| members)
+    reader.open(b'{').ok()?;
+    while let Some(name) = reader.next_name().ok()? {
+        members.push((name, reader.raw().ok()?));
+    }
+    Some(members)
 }
 
 /// Splits an array into the text of its elements.
 pub fn elements(text: &str) -> Option<Vec<&str>> {
+    let mut reader = JsonReader::new(text);
     let mut elements = Vec::new();
-    let read = Reader::new(text).sequence(b"[]", &mut |reader| reader.raw().map(|raw| elements.push(raw)));
-    read.ok().map(|()| elements)
+    reader.open(b'[').ok()?;
+    while reader.next_item().ok()? {
+        elements.push(reader.raw().ok()?);
+    }
+    Some(elements)
 }
 
 /// Checks a document and removes its white space.
 pub fn compact(text: &str) -> Option<String> {
-    let mut reader = Reader::new(Reader::new(text).raw().ok()?);
-    let mut out = String::new();
-    while let Some(byte) = reader.peek() {
-        if byte == b'"' {
-            out.push_str(reader.raw().ok()?);
-        } else {
-            out.push(byte.into());
-            reader.at += 1;
-        }
-    }
-    Some(out)
+    JsonReader::new(text).compact().ok()
 }
 
 pub(crate) fn encode(value: &Value, ty: &Type, out: &mut Vec<u8>) {
@@ -85,155 +81,66 @@ fn write_string(text: &str, out: &mut Vec<u8>) {
     serde_json::to_writer(out, text).expect("writing to memory cannot fail");
 }
 
-struct Reader<'a> {
-    text: &'a str,
-    at: usize,
-    depth: usize,
+fn read(reader: &mut JsonReader<'_>, ty: &Type) -> Result<Value> {
+    match (reader.peek(), ty) {
+        (Some(b'{'), Type::Struct(fields)) => read_row(reader, fields),
+        (Some(b'{'), Type::Map(_, item)) => {
+            let mut entries = Vec::new();
+            reader.open(b'{')?;
+            while let Some(key) = reader.next_name()? {
+                entries.push(((*key).into(), read(reader, item)?));
+            }
+            Ok(Value::map(entries))
+        }
+        (Some(b'{'), Type::String) => Ok(reader.compact()?.into()),
+        (Some(b'['), Type::Array(item)) => read_array(reader, item),
+        (Some(b'['), Type::String) => Ok(read_array(reader, ty)?.to_string().into()),
+        (Some(b'"'), _) if *ty != Type::Boolean => {
+            let text = reader.string()?;
+            scalar::parse(&text, ty).ok_or_else(|| DecodeError::mismatch(ty, &format!("\"{text}\"")))
+        }
+        _ => {
+            let raw = reader.raw()?;
+            parse_word(raw, ty).ok_or_else(|| DecodeError::mismatch(ty, raw))
+        }
+    }
 }
 
-impl<'a> Reader<'a> {
-    fn new(text: &'a str) -> Self {
-        Reader { text: text.strip_prefix('\u{feff}').unwrap_or(text), at: 0, depth: 0 }
+fn read_array(reader: &mut JsonReader<'_>, item: &Type) -> Result<Value> {
+    let mut items = Vec::new();
+    reader.open(b'[')?;
+    while reader.next_item()? {
+        items.push(read(reader, item)?);
     }
+    Ok(Value::Array(items.into()))
+}
 
-    fn value(&mut self, ty: &Type) -> Result<Value> {
-        match (self.peek(), ty) {
-            (Some(b'{'), Type::Struct(fields)) => self.row(fields),
-            (Some(b'{'), Type::Map(_, item)) => {
-                let mut entries = Vec::new();
-                self.object(&mut |reader, key| {
-                    reader.value(item).map(|value| entries.push(((*key).into(), value)))
-                })?;
-                Ok(Value::map(entries))
-            }
-            (Some(b'{'), Type::String) => Ok(compact(self.raw()?).into()),
-            (Some(b'['), Type::Array(item)) => self.array(item),
-            (Some(b'['), Type::String) => Ok(self.array(ty)?.to_string().into()),
-            (Some(b'"'), _) if *ty != Type::Boolean => {
-                let text = self.string()?;
-                scalar::parse(&text, ty).ok_or_else(|| DecodeError::mismatch(ty, &format!("\"{text}\"")))
-            }
-            _ => {
-                let raw = self.raw()?;
-                parse_word(raw, ty).ok_or_else(|| DecodeError::mismatch(ty, raw))
-            }
+/// Reads a struct. A member fills the field of exactly its name, or else that of its name in upper case.
+fn read_row(reader: &mut JsonReader<'_>, fields: &[RowColumn]) -> Result<Value> {
+    let mut row = Value::row(fields.iter().map(|_| Value::Null));
+    let values = row.items_mut();
+
+    reader.open(b'{')?;
+    while let Some(name) = reader.next_name()? {
+        let exact = fields.iter().position(|field| field.name == name);
+        let folded = || fields.iter().position(|field| is_upper_case_of(&field.name, &name));
+        let Some(index) = exact.or_else(|| folded().filter(|index| values[*index].is_null())) else {
+            reader.raw()?;
+            continue;
+        };
+        let field = &fields[index];
+        values[index] = read(reader, &field.ty).map_err(|error| error.in_field(&field.name))?;
+    }
+    Ok(row)
+}
+
+impl From<JsonError<'_>> for DecodeError {
+    #[cold]
+    fn from(error: JsonError<'_>) -> DecodeError {
+        match error.problem {
+            JsonProblem::TooDeep => DecodeError::TooDeep,
+            _ => DecodeError::Json { at: error.at, text: excerpt(error.text) },
         }
-    }
-
-    fn array(&mut self, item: &Type) -> Result<Value> {
-        let mut items = Vec::new();
-        self.sequence(b"[]", &mut |reader| reader.value(item).map(|value| items.push(value)))?;
-        Ok(Value::Array(items.into()))
-    }
-
-    /// Reads a struct. A member fills the field of exactly its name, or else that of its name in upper case.
-    fn row(&mut self, fields: &[RowColumn]) -> Result<Value> {
-        let mut row = Value::row(fields.iter().map(|_| Value::Null));
-        let values = row.items_mut();
-        self.object(&mut |reader, name| {
-            let exact = fields.iter().position(|field| field.name == name);
-            let folded = || fields.iter().position(|field| is_upper_case_of(&field.name, &name));
-            let Some(index) = exact.or_else(|| folded().filter(|index| values[*index].is_null())) else {
-                return reader.raw().map(drop);
-            };
-            let field = &fields[index];
-            values[index] = reader.value(&field.ty).map_err(|error| error.in_field(&field.name))?;
-            Ok(())
-        })?;
-        Ok(row)
-    }
-
-    /// Checks and skips a value, and returns its text.
-    fn raw(&mut self) -> Result<&'a str> {
-        let first = self.peek();
-        let start = self.at;
-        match first {
-            Some(b'{') => self.object(&mut |reader, _| reader.raw().map(drop))?,
-            Some(b'[') => self.sequence(b"[]", &mut |reader| reader.raw().map(drop))?,
-            Some(b'"') => drop(self.string()?),
-            _ => {
-                let in_word = |byte: &u8| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'-' | b'.');
-                let rest = &self.text[start..];
-                let word = &rest[..rest.bytes().take_while(in_word).count()];
-                if !is_number(word) && !matches!(word, "null" | "true" | "false") {
-                    return Err(self.invalid());
-                }
-                self.at += word.len();
-            }
-        }
-        Ok(&self.text[start..self.at])
-    }
-
-    fn object(&mut self, member: &mut dyn FnMut(&mut Self, Cow<'a, str>) -> Result<()>) -> Result<()> {
-        self.sequence(b"{}", &mut |reader| {
-            let name = reader.string()?;
-            reader.expect(b':')?;
-            member(reader, name)
-        })
-    }
-
-    fn sequence(
-        &mut self,
-        brackets: &[u8; 2],
-        element: &mut dyn FnMut(&mut Self) -> Result<()>,
-    ) -> Result<()> {
-        self.expect(brackets[0])?;
-        self.depth += 1;
-        if self.depth > DEPTH_MAX {
-            return Err(DecodeError::TooDeep);
-        }
-        if self.peek() != Some(brackets[1]) {
-            element(self)?;
-            while self.peek() == Some(b',') {
-                self.at += 1;
-                element(self)?;
-            }
-        }
-        self.depth -= 1;
-        self.expect(brackets[1])
-    }
-
-    fn string(&mut self) -> Result<Cow<'a, str>> {
-        self.expect(b'"')?;
-        let start = self.at;
-        let mut end = self.at;
-        let mut escaped = false;
-        loop {
-            match self.text.as_bytes().get(end) {
-                Some(b'"') => break,
-                Some(b'\\') => (end, escaped) = (end + 2, true),
-                Some(_) => end += 1,
-                None => return Err(self.invalid()),
-            }
-        }
-        self.at = end + 1;
-        if escaped {
-            return serde_json::from_str(&self.text[start - 1..=end])
-                .map(Cow::Owned)
-                .map_err(|_| self.invalid());
-        }
-        Ok(Cow::Borrowed(&self.text[start..end]))
-    }
-
-    fn expect(&mut self, byte: u8) -> Result<()> {
-        if self.peek() != Some(byte) {
-            return Err(self.invalid());
-        }
-        self.at += 1;
-        Ok(())
-    }
-
-    /// Skips white space and returns the next byte.
-    fn peek(&mut self) -> Option<u8> {
-        let bytes = self.text.as_bytes();
-        while bytes.get(self.at)?.is_ascii_whitespace() {
-            self.at += 1;
-        }
-        Some(bytes[self.at])
-    }
-
-    fn invalid(&self) -> DecodeError {
-        DecodeError::Json { at: self.at, text: excerpt(self.text) }
     }
 }
 
@@ -243,12 +150,6 @@ pub(super) fn is_upper_case_of(upper: &str, name: &str) -> bool {
             && upper.bytes().eq(name.bytes().map(|byte| byte.to_ascii_uppercase()));
     }
     upper == name.to_uppercase()
-}
-
-fn is_number(word: &str) -> bool {
-    let digits = word.strip_prefix('-').unwrap_or(word);
-    digits.starts_with(|c: char| c.is_ascii_digit())
-        && (digits.bytes().all(|byte| byte.is_ascii_digit()) || digits.parse::<f64>().is_ok())
 }
 
 /// Converts a number, a boolean or `null`. Integer types drop a fraction.

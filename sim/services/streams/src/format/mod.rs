@@ -18,7 +18,7 @@ pub use datum::{branch_field, field_of, is_oneof};
 pub use subject::Subject;
 
 /// The deepest nesting in a record, which bounds the stack that decoding needs.
-pub(crate) const DEPTH_MAX: usize = 200;
+pub(crate) const DEPTH_MAX: usize = trial_java::json::DEPTH_MAX;
 
 /// A serialization format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

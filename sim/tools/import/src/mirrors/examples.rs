@@ -7,7 +7,8 @@ const NAMES_MAX: usize = 3;
 pub(super) fn names(list: Option<&String>, fallback: &str, admits: impl Fn(&str) -> bool) -> Vec<String> {
     let patterns = list.into_iter().flat_map(|list| list.split([',', '|']));
     let guesses = patterns.filter_map(|pattern| {
-        let plain = pattern.trim().replace("\\.", "\0").replace(['^', '$', '(', ')', '\\'], "");
+        let unquoted = pattern.trim().replace(r"\Q", "").replace(r"\E", "");
+        let plain = unquoted.replace("\\.", "\0").replace(['^', '$', '(', ')', '\\'], "");
         let filled = |filling: &str| plain.replace(".*", filling).replace(".+", fallback).replace('\0', ".");
         let is_tidy = |name: &String| !name.starts_with(['.', '-', '_']) && !name.ends_with(['.', '-', '_']);
         let fits = |name: &String| trial_scenarios::is_topic_name(name) && admits(name);
@@ -34,6 +35,7 @@ mod tests {
             (".*", "sample"),
             ("orders, payments.*", "orders payments"),
             (r"^prod\..*", "prod.sample"),
+            (r"\Qshop.orders\E", "shop.orders"),
             ("(a|b|c|d)", "a b c"),
             ("[a-z]+", "sample"),
         ] {

@@ -1,6 +1,6 @@
 //! Reads an exporter's config: the JMX exporter's file, a ConfigMap that holds one, or Strimzi's `Kafka` resource.
 
-use regex::Regex;
+use trial_java::{PatternError, WholePattern};
 use trial_text::yaml::{Yaml, YamlValue};
 
 use super::Source;
@@ -98,9 +98,9 @@ fn embedded(resources: &[Yaml], key: Option<&str>) -> Result<(String, Yaml), Pro
     Err(Problem { line: None, what })
 }
 
-fn allow_list(list: &Yaml) -> Result<Regex, Problem> {
+fn allow_list(list: &Yaml) -> Result<WholePattern, Problem> {
     let patterns = if list.is_set() { list.texts().join("|") } else { ALLOWED_BY_OPERATOR.to_owned() };
-    regex(&format!("^(?:{patterns})$"), list)
+    regex(&patterns, list)
 }
 
 fn jmx(config: &Yaml) -> Result<(Source, bool), Problem> {
@@ -171,12 +171,8 @@ fn rule(rule: &Yaml) -> Result<JmxRule, Problem> {
     })
 }
 
-fn regex(java: &str, at: &Yaml) -> Result<Regex, Problem> {
-    // Java reads an escaped angle bracket as itself, not as the edge of a word.
-    let pattern = java.split(r"\\").map(|part| part.replace(r"\<", "<").replace(r"\>", ">"));
-    Regex::new(&pattern.collect::<Vec<_>>().join(r"\\")).map_err(|error| {
-        let error = error.to_string();
-        let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
+fn regex(java: &str, at: &Yaml) -> Result<WholePattern, Problem> {
+    WholePattern::new(java).map_err(|(PatternError::Syntax(cause) | PatternError::Engine(cause))| {
         wrong(at, format!("Trial cannot use this pattern: {cause}; rewrite it in a copy of the file"))
     })
 }

@@ -1,6 +1,6 @@
 //! Applies a config of the JMX exporter to an attribute.
 
-use regex::{Captures, Regex};
+use trial_java::{Match, WholePattern};
 
 use super::beans::{Attribute, Role};
 use super::presets::without_rule;
@@ -24,7 +24,7 @@ pub(super) struct JmxConfig {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct JmxRule {
-    pub pattern: Option<Regex>,
+    pub pattern: Option<WholePattern>,
     pub name: Option<String>,
     pub labels: Vec<(String, String)>,
     pub value: Option<String>,
@@ -92,66 +92,45 @@ impl JmxRule {
         };
         let text = format!("{bean}{name}: {shown}");
         let captures = match &self.pattern {
-            Some(pattern) if !pattern.is_match(&text) => return None,
+            Some(pattern) if !pattern.matches(&text) => return None,
             Some(pattern) => pattern.captures(&text),
             None => None,
         };
         Some(self.series(&Attribute { name, ..attribute.clone() }, captures.as_ref()))
     }
 
-    fn series(&self, attribute: &Attribute, captures: Option<&Captures<'_>>) -> Option<Named> {
-        let fill =
-            |template: &str| captures.map_or(template.to_owned(), |captures| filled(template, captures));
+    fn series(&self, attribute: &Attribute, captures: Option<&Match<'_>>) -> Option<Named> {
+        let fill = |template: &str| filled(template, captures);
         let factor = self.factor.unwrap_or(1.0);
-        let value = match self.value.as_deref().map(fill) {
+        let value = match &self.value {
             None if attribute.role == Role::Text => return None,
-            Some(text) if text.trim() != ANY_NUMBER => {
-                Value::Fixed(text.trim().parse::<f64>().ok()? * factor)
-            }
-            _ => Value::Times(factor),
+            None => Value::Times(factor),
+            Some(template) => match fill(template)?.trim() {
+                ANY_NUMBER => Value::Times(factor),
+                text => Value::Fixed(text.parse::<f64>().ok()? * factor),
+            },
         };
 
         let named = match &self.name {
             None => without_rule(attribute),
             Some(name) => {
-                let labels = self.labels.iter().map(|(name, value)| (safe_name(&fill(name)), fill(value)));
+                let labels =
+                    self.labels.iter().map(|(name, value)| Some((safe_name(&fill(name)?), fill(value)?)));
+                let labels = labels.collect::<Option<Vec<_>>>()?.into_iter();
                 let labels = labels.filter(|(name, value)| !name.is_empty() && !value.is_empty());
-                Named { labels: labels.collect(), ..Named::new(&fill(name), []) }
+                Named { labels: labels.collect(), ..Named::new(&fill(name)?, []) }
             }
         };
         (!named.name.is_empty()).then_some(Named { value, is_counter: self.is_counter, ..named })
     }
 }
 
-/// Fills in a template as Java's `Matcher` does: `$12` is group 12 if there is one, else group 1 and a 2.
-fn filled(template: &str, captures: &Captures<'_>) -> String {
+/// Fills in the groups of a match. Java fails on a group that the pattern lacks, so the attribute gets no series.
+fn filled(template: &str, captures: Option<&Match<'_>>) -> Option<String> {
+    let Some(captures) = captures else { return Some(template.to_owned()) };
     let mut out = String::new();
-    let mut rest = template.chars().peekable();
-    while let Some(c) = rest.next() {
-        let group = match c {
-            '$' if rest.next_if_eq(&'{').is_some() => {
-                captures.name(&rest.by_ref().take_while(|c| *c != '}').collect::<String>())
-            }
-            '$' if rest.peek().is_some_and(char::is_ascii_digit) => {
-                let mut number = None;
-                while let Some(digit) = rest.peek().and_then(|c| c.to_digit(10)) {
-                    let longer = number.unwrap_or(0) * 10 + digit as usize;
-                    if number.is_some() && longer >= captures.len() {
-                        break;
-                    }
-                    number = Some(longer);
-                    rest.next();
-                }
-                number.and_then(|number| captures.get(number))
-            }
-            _ => {
-                out.extend(if c == '\\' { rest.next() } else { Some(c) });
-                None
-            }
-        };
-        out.extend(group.map(|group| group.as_str()));
-    }
-    out
+    captures.expand(template, &mut out).ok()?;
+    Some(out)
 }
 
 fn snake_case(name: &str) -> String {

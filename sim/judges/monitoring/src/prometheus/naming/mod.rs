@@ -16,7 +16,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
-use regex::Regex;
+use trial_java::WholePattern;
 use trial_scenarios::corpus::read_text;
 use trial_text::{folded, nearest};
 
@@ -80,7 +80,7 @@ enum Source {
     Preset(RuleSet),
     Config(JmxConfig),
     /// Strimzi's reporter with an allow list.
-    Allowed(Regex),
+    Allowed(WholePattern),
 }
 
 /// The major version of the JMX exporter.
@@ -242,7 +242,7 @@ impl Exporter {
                 RuleSet::Reporter
                     .name(attribute, self.generation)
                     .map(cased)
-                    .filter(|_| allowed.is_match(&listed))
+                    .filter(|_| allowed.matches(&listed))
             }
         }
     }

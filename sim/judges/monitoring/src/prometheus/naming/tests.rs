@@ -134,7 +134,7 @@ fn mistakes_get_their_cause() {
     }
     for (text, message) in [
         ("groups: []", "FILE: expected a config of the JMX exporter"),
-        ("rules:\n- pattern: a\n- pattern: '(a'", "FILE:3: Trial cannot use this pattern: unclosed group"),
+        ("rules:\n- pattern: a\n- pattern: '(a'", "FILE:3: Trial cannot use this pattern: a `(` has no `)`"),
         ("data:\n  a: |\n    rules:\n    - name: b", "FILE:4: a: a rule with labels needs a name"),
         ("includeObjectNames: [kafka]", "FILE:1: \"kafka\" is not an object name"),
     ] {

@@ -1,7 +1,7 @@
 //! Keeps a sink's consumer subscribed to `topics`, or to the topics that match `topics.regex`.
 
 use trial_client::consumer::Consumer;
-use trial_connector::{Pattern, Settings};
+use trial_connector::{Settings, WholePattern};
 use trial_node::{Now, Span, Time};
 use trial_sorted::Sort;
 use trial_wire::TopicName;
@@ -13,7 +13,7 @@ use crate::task::topics::{self, TopicAdmin};
 #[derive(Clone, Debug)]
 pub(super) struct Subscription {
     topics: Vec<TopicName>,
-    pattern: Option<Pattern>,
+    pattern: Option<WholePattern>,
     /// `metadata.max.age.ms`, after which a pattern finds new topics.
     list_interval: Span,
     /// The time to list the topics again; `None` while it waits for a list.

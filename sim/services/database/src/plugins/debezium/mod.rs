@@ -4,7 +4,7 @@ mod events;
 mod task;
 
 use serde_json::json;
-use trial_connector::{Pattern, Record, Settings, SourceOffset, SourcePartition, has_placeholder};
+use trial_connector::{Record, Settings, SourceOffset, SourcePartition, WholePattern, has_placeholder};
 use trial_formats::TimeUnit;
 use trial_node::Span;
 
@@ -231,8 +231,8 @@ fn capture_tables(
 
 /// An `include.list` with its `exclude.list`.
 struct Filter {
-    included: Vec<Pattern>,
-    excluded: Vec<Pattern>,
+    included: Vec<WholePattern>,
+    excluded: Vec<WholePattern>,
 }
 
 impl Filter {
@@ -247,7 +247,7 @@ impl Filter {
     }
 
     fn passes(&self, name: &str) -> bool {
-        let is_in = |list: &[Pattern]| list.iter().any(|pattern| pattern.matches(name));
+        let is_in = |list: &[WholePattern]| list.iter().any(|pattern| pattern.matches(name));
         (self.included.is_empty() || is_in(&self.included)) && !is_in(&self.excluded)
     }
 }

@@ -1,7 +1,7 @@
 //! Selects the tables of a JDBC source, and checks the columns by which it polls them.
 
 use serde_json::json;
-use trial_connector::{Pattern, Settings, SourcePartition};
+use trial_connector::{Settings, SourcePartition, WholePattern};
 use trial_wire::{StrBytes, TopicName};
 
 use super::{Mode, PolledTable};
@@ -37,8 +37,8 @@ pub(super) fn select(
     let unwanted = settings.list("table.blacklist", "");
     let [included_texts, excluded_texts] = [INCLUDED, EXCLUDED]
         .map(|name| if vendor == Vendor::Confluent { settings.list(name, "") } else { Vec::new() });
-    let included = Vec::from_iter(included_texts.iter().filter_map(|it| compile(settings, INCLUDED, it)));
-    let excluded = Vec::from_iter(excluded_texts.iter().filter_map(|it| compile(settings, EXCLUDED, it)));
+    let included = Vec::from_iter(included_texts.iter().filter_map(|it| settings.compile(INCLUDED, it)));
+    let excluded = Vec::from_iter(excluded_texts.iter().filter_map(|it| settings.compile(EXCLUDED, it)));
 
     let old = first_set(settings, OLD);
     if let Some(query) = query {
@@ -61,7 +61,7 @@ pub(super) fn select(
         // SQL ignores the letter case of a name, but the lists do not.
         let is_same = |other: &str| other == name || (query.is_some() && other.eq_ignore_ascii_case(name));
         let is_named = |list: &[String]| list.iter().any(|entry| is_same(simple_name(entry)));
-        let is_matched = |list: &[Pattern]| list.iter().any(|it| it.matches(&full_name));
+        let is_matched = |list: &[WholePattern]| list.iter().any(|it| it.matches(&full_name));
         let is_wanted =
             (named.is_empty() && included.is_empty()) || is_named(&named) || is_matched(&included);
         if !is_wanted || is_named(&unwanted) || is_matched(&excluded) {
@@ -90,10 +90,6 @@ pub(super) fn select(
         settings.error(name, nothing_to_read(catalog, database) + hint);
     }
     tables
-}
-
-fn compile(settings: &mut Settings<'_>, name: &str, text: &str) -> Option<Pattern> {
-    Pattern::new(text).map_err(|why| settings.invalid(name, why)).ok()
 }
 
 /// Reads all of `names`, and returns the first that is set.
@@ -167,7 +163,7 @@ impl Columns {
         let entries = settings.list(self.mapping, "");
         let own = entries.iter().filter_map(|entry| {
             let (pattern, columns) = entry.split_once(':')?;
-            compile(settings, self.mapping, pattern.trim())?.matches(full_name).then_some(columns)
+            settings.compile(self.mapping, pattern.trim())?.matches(full_name).then_some(columns)
         });
 
         let [columns] = Vec::from_iter(own)[..] else {

@@ -10,7 +10,7 @@ use trial_workloads::topic_name;
 
 use self::schema::{Resolved, SchemaChoice};
 use super::{Progress, kafka};
-use crate::http::{ApiError, Format, JsonText, Request};
+use crate::http::{ApiError, Format, Request};
 use crate::node::{Call, Event, JobId, NewRecord, Placed, Step, Stop, Wait};
 
 /// The most records in one request, or in one piece of a stream.
@@ -37,7 +37,8 @@ struct Draft {
 #[derive(Clone, Debug)]
 struct Part {
     encoding: Encoding,
-    data: Option<JsonText>,
+    /// JSON without white space.
+    data: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -206,7 +207,7 @@ impl Part {
             Encoding::Schema(index) => Some(&schemas[index].as_ref().map_err(Clone::clone)?.codec),
             Encoding::Plain(_) => None,
         };
-        let Some(JsonText(data)) = &self.data else { return Ok(None) };
+        let Some(data) = &self.data else { return Ok(None) };
         let string = || serde_json::from_str::<String>(data).ok();
         let wrong = |kind| ApiError::bad(format!("the {name} {data:.100} is not {kind}"));
 

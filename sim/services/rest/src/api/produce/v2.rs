@@ -1,13 +1,14 @@
 //! Produce in version 2: the media type names the format, and all records share their schemas.
 
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use trial_wire::http::StatusCode;
 
 use super::schema::{SchemaChoice, Source, Subject};
 use super::{Draft, Drafts, Encoding, Part, RECORDS_MAX, too_many_records};
 use crate::api::Progress;
-use crate::http::{ApiError, Format, JsonText, Loose, Request};
+use crate::http::{ApiError, Format, Loose, Request, member, ordered};
 use crate::node::{Call, Reply};
 
 #[derive(Deserialize)]
@@ -24,8 +25,8 @@ struct Body {
 #[serde(deny_unknown_fields)]
 struct Record {
     partition: Option<Loose<i32>>,
-    key: Option<JsonText>,
-    value: Option<JsonText>,
+    key: Option<IgnoredAny>,
+    value: Option<IgnoredAny>,
 }
 
 pub(crate) fn produce(call: &mut Call<'_>) -> Reply {
@@ -71,15 +72,17 @@ fn read(request: &Request) -> Result<Drafts, ApiError> {
     let mut drafts = Drafts { is_all_or_nothing: true, ..Drafts::default() };
     let keys = encoding(&mut drafts, format, true, body.key_schema_id, body.key_schema)?;
     let values = encoding(&mut drafts, format, false, body.value_schema_id, body.value_schema)?;
-    let part = |data: Option<JsonText>, encoding: Option<Encoding>, missing: ApiError| match (data, encoding)
-    {
-        (None, _) => Ok(None),
-        (data, Some(encoding)) => Ok(Some(Part { encoding, data })),
-        (_, None) => Err(missing),
-    };
 
-    for Record { partition, key, value } in body.records {
-        let parts = [part(key, keys, ApiError::NoKeySchema)?, part(value, values, ApiError::NoValueSchema)?];
+    let json = ordered(request.bytes())?;
+    let written = member(&json, "records")?.as_array().unwrap_or_default();
+    for (Record { partition, key, value }, json) in body.records.into_iter().zip(written) {
+        let part = |name, encoding: Option<Encoding>, missing: ApiError| -> Result<Part, ApiError> {
+            Ok(Part { encoding: encoding.ok_or(missing)?, data: Some(member(json, name)?.to_string()) })
+        };
+        let parts = [
+            key.map(|_| part("key", keys, ApiError::NoKeySchema)).transpose()?,
+            value.map(|_| part("value", values, ApiError::NoValueSchema)).transpose()?,
+        ];
         let partition = partition.map(|Loose(partition)| partition).or(in_path);
         drafts.records.push(Ok(Draft { partition, parts, ..Draft::default() }));
     }

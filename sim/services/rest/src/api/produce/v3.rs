@@ -4,6 +4,7 @@ use jiff::Timestamp;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Deserializer, Value, json};
+use trial_java::json::Json;
 use trial_service::stream::goes_on;
 use trial_sorted::SortedSet;
 use trial_wire::http::StatusCode;
@@ -11,7 +12,7 @@ use trial_wire::http::StatusCode;
 use super::schema::{SchemaChoice, Source, Subject};
 use super::{Draft, Drafts, Encoding, Part, RECORDS_MAX, Results, from_base64, too_many_records};
 use crate::api::v3::Cluster;
-use crate::http::{self, ApiError, Format, JSON, JsonText, Loose, Request};
+use crate::http::{self, ApiError, Format, JSON, Loose, Request, member, ordered};
 use crate::node::{Call, Reply};
 
 /// The most entries of a batch (`api.v3.produce.batch.maximum.entries`).
@@ -48,7 +49,7 @@ struct Data {
     schema_id: Option<Loose<u32>>,
     schema_version: Option<Loose<u32>>,
     schema: Option<String>,
-    data: Option<JsonText>,
+    data: Option<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -88,10 +89,11 @@ fn read_stream(request: &Request) -> Result<Drafts, ApiError> {
             return Err(too_many_records());
         }
         let end = values.byte_offset();
-        let record = value.and_then(|_| serde_json::from_slice::<Record>(&request.bytes()[start..end]));
+        let bytes = &request.bytes()[start..end];
+        let record = value.and_then(|_| serde_json::from_slice::<Record>(bytes));
         start = end;
         let draft = record.map_err(|error| ApiError::bad(format!("{:.500}", error.to_string())));
-        let draft = draft.and_then(|record| record.draft(&mut drafts.schemas));
+        let draft = draft.and_then(|record| record.draft(&ordered(bytes)?, &mut drafts.schemas));
         drafts.records.push(draft);
     }
     Ok(drafts)
@@ -119,13 +121,15 @@ fn read_batch(request: &Request) -> Result<Drafts, ApiError> {
         return Err(ApiError::InvalidBatch("Each entry of a batch needs an id of its own.".to_owned()));
     }
 
+    let json = ordered(request.bytes())?;
+    let entries = entries.into_iter().zip(member(&json, "entries")?.as_array().unwrap_or_default());
     let mut drafts = Drafts::default();
-    drafts.records = entries.into_iter().map(|entry| entry.draft(&mut drafts.schemas)).collect();
+    drafts.records = entries.map(|(entry, json)| entry.draft(json, &mut drafts.schemas)).collect();
     Ok(drafts)
 }
 
 impl Record {
-    fn draft(self, schemas: &mut Vec<SchemaChoice>) -> Result<Draft, ApiError> {
+    fn draft(self, json: &Json, schemas: &mut Vec<SchemaChoice>) -> Result<Draft, ApiError> {
         let timestamp = self.timestamp.map(|Loose(time)| time.as_millisecond());
         if timestamp.is_some_and(|millis| millis < 0) {
             return Err(ApiError::bad("a timestamp cannot be before 1970"));
@@ -139,15 +143,16 @@ impl Record {
             headers.push((name, value));
         }
 
-        let key = self.key.map(|data| data.part(true, schemas)).transpose()?;
-        let value = self.value.map(|data| data.part(false, schemas)).transpose()?;
+        let key = self.key.map(|data| data.part(member(json, "key")?, true, schemas)).transpose()?;
+        let value = self.value.map(|data| data.part(member(json, "value")?, false, schemas)).transpose()?;
         let partition = self.partition_id.map(|Loose(partition)| partition);
         Ok(Draft { partition, timestamp, headers, parts: [key, value] })
     }
 }
 
 impl Data {
-    fn part(self, is_key: bool, schemas: &mut Vec<SchemaChoice>) -> Result<Part, ApiError> {
+    fn part(self, json: &Json, is_key: bool, schemas: &mut Vec<SchemaChoice>) -> Result<Part, ApiError> {
+        let data = self.data.map(|_| member(json, "data")).transpose()?.map(Json::to_string);
         let subject = match (self.subject, self.subject_name_strategy) {
             (Some(_), Some(_)) => return Err(ApiError::bad("give either subject or subject_name_strategy")),
             (name, strategy) => name.map(Subject::Named).or(strategy.map(|Loose(strategy)| strategy)),
@@ -162,7 +167,7 @@ impl Data {
                 return Err(ApiError::bad(what));
             }
             (Some(Loose(format)), None, None, None) if subject.is_none() => {
-                return Ok(Part { encoding: Encoding::Plain(format), data: self.data });
+                return Ok(Part { encoding: Encoding::Plain(format), data });
             }
             (Some(Loose(format)), ..) => {
                 return Err(ApiError::bad(format!(
@@ -182,7 +187,7 @@ impl Data {
             return Err(ApiError::Payload(format!("A request can name at most {SCHEMAS_MAX} schemas.")));
         }
         schemas.extend((index == schemas.len()).then_some(choice));
-        Ok(Part { encoding: Encoding::Schema(index), data: self.data })
+        Ok(Part { encoding: Encoding::Schema(index), data })
     }
 }
 

@@ -1,9 +1,9 @@
 //! Creates and deletes consumer instances, and gives them partitions.
 
-use regex::RegexBuilder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::consumer::ConsumerConfig;
+use trial_java::WholePattern;
 use trial_node::{Span, Time};
 use trial_wire::Uuid;
 
@@ -147,10 +147,7 @@ fn subscribe_to_topics(call: &mut Call<'_>, names: &[String]) -> Reply {
 }
 
 fn subscribe_to_pattern(call: &mut Call<'_>, pattern: &str) -> Reply {
-    let compile = |pattern: &str| RegexBuilder::new(pattern).size_limit(PATTERN_BYTES_MAX).build();
-    // Java matches whole names. The first try keeps a stray bracket from undoing that.
-    let pattern = compile(&kafka::text(pattern)?).and_then(|_| compile(&format!("^(?:{pattern})$")));
-    let pattern = pattern
+    let pattern = WholePattern::within(&kafka::text(pattern)?, PATTERN_BYTES_MAX)
         .map_err(|error| ApiError::Payload(format!("Invalid topic_pattern: {:.500}", error.to_string())))?;
 
     let instance = instance(call)?;

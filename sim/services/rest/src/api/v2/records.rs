@@ -112,7 +112,7 @@ fn match_pattern(call: &mut Call<'_>) -> Step<()> {
     if let Interest::Pattern { pattern, match_at } = &mut instance.interest {
         *match_at = now + MATCH_EVERY;
         let matching =
-            topics.into_iter().map(|topic| topic.name).filter(|name| pattern.is_match(name)).collect();
+            topics.into_iter().map(|topic| topic.name).filter(|name| pattern.matches(name)).collect();
         instance.subscribe(matching);
     }
     Ok(())
