@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 use trial_connector::{SourceOffset, SourcePartition};
+use trial_kit::follow::{Follower, Leader, LogEvent};
 use trial_node::view::{BrokerView, LogRecordView};
-use trial_node::{Disk, LeaderEpoch, Offset, ProducerId, Time};
+use trial_node::{Disk, Offset, Time};
 use trial_sorted::SortedMap;
-use trial_wire::{ControlType, Uuid};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::row::Revision;
@@ -29,7 +29,7 @@ pub(super) struct ConnectState {
 #[derive(Clone, Debug)]
 struct Topic {
     content: Content,
-    partitions: SortedMap<i32, PartitionLog>,
+    partitions: SortedMap<i32, (Follower, PartitionLog)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,10 +46,8 @@ pub(super) struct PartitionLog {
     pub records: Vec<Noted>,
     /// The offset after the highest of them.
     pub end_of_records: i64,
-    topic_id: Uuid,
-    epoch: Option<LeaderEpoch>,
-    read_to: Offset,
-    open: SortedMap<ProducerId, Vec<Uncommitted>>,
+    /// The records whose transactions have not ended.
+    open: SortedMap<Offset, Uncommitted>,
 }
 
 /// The facts about one record.
@@ -77,10 +75,8 @@ enum Uncommitted {
 impl Logs {
     pub fn read(&mut self, now: Time, pipeline: &Pipeline, broker: &dyn BrokerView, disk: &mut dyn Disk) {
         for &id in broker.changed_replicas() {
-            let leader =
-                broker.replica(id).or_else(|| broker.lost_replica(id)).filter(|replica| replica.leader);
-            let Some(leader) = leader else { continue };
-            let name = leader.topic.as_str();
+            let Some(leader) = Leader::of(broker, id) else { continue };
+            let name = leader.replica.topic.as_str();
             if !self.topics.contains_key(name) {
                 self.topics.insert(
                     name.to_owned(),
@@ -92,31 +88,8 @@ impl Logs {
                 continue;
             };
 
-            let log = topic.partitions.entry(id.partition).or_default();
-            if log.topic_id != id.topic_id {
-                *log = PartitionLog { topic_id: id.topic_id, ..PartitionLog::default() };
-            }
-            if Some(leader.leader_epoch) < log.epoch {
-                continue;
-            }
-            log.epoch = Some(leader.leader_epoch);
-            if leader.log_end_offset < log.read_to {
-                log.truncate(leader.log_end_offset);
-            }
-            if leader.high_watermark <= log.read_to {
-                continue;
-            }
-
-            // A log that cannot be read now is read at its next change, or on the next leader.
-            let read = broker.records(disk, id, log.read_to, &mut |record| {
-                if (log.read_to..leader.high_watermark).contains(&record.offset) {
-                    log.read_to = Offset(record.offset.0 + 1);
-                    log.append(now, topic.content, &record, &mut self.connect);
-                }
-            });
-            if read.is_ok() {
-                log.read_to = leader.high_watermark;
-            }
+            let (follower, log) = topic.partitions.entry(id.partition).or_default();
+            follower.read(&leader, disk, &mut |event| log.note(now, topic.content, event, &mut self.connect));
         }
     }
 
@@ -128,14 +101,14 @@ impl Logs {
         let topics =
             self.topics.iter().filter(move |(name, topic)| topic.content == Content::Rows && is_wanted(name));
         topics.flat_map(|(name, topic)| {
-            topic.partitions.iter().map(move |(index, log)| (name.as_str(), *index, log))
+            topic.partitions.iter().map(move |(index, (_, log))| (name.as_str(), *index, log))
         })
     }
 
     /// Lists the committed records of a topic, each with its partition.
     pub fn records(&self, topic: &str) -> impl Iterator<Item = (i32, &Noted)> + use<'_> {
         let partitions = self.topics.get(topic).into_iter().flat_map(|topic| &topic.partitions);
-        partitions.flat_map(|(index, log)| log.records.iter().map(move |record| (*index, record)))
+        partitions.flat_map(|(index, (_, log))| log.records.iter().map(move |record| (*index, record)))
     }
 }
 
@@ -154,23 +127,20 @@ fn content_of(topic: &str, pipeline: &Pipeline) -> Content {
 }
 
 impl PartitionLog {
-    fn append(
-        &mut self,
-        now: Time,
-        content: Content,
-        record: &LogRecordView<'_>,
-        connect: &mut ConnectState,
-    ) {
-        if record.control {
-            let ended = self.open.remove(&record.producer_id).unwrap_or_default();
-            if record.key.map(ControlType::of_key) == Some(Ok(ControlType::Commit)) {
-                ended.into_iter().for_each(|it| self.commit(it, connect));
+    fn note(&mut self, now: Time, content: Content, event: LogEvent<'_>, connect: &mut ConnectState) {
+        match event {
+            LogEvent::Record(record) => match parse(now, content, record) {
+                Some(parsed) if record.transactional => drop(self.open.insert(record.offset, parsed)),
+                Some(parsed) => self.commit(parsed, connect),
+                None => {}
+            },
+            LogEvent::Decided { offset, is_commit } => {
+                if let Some(parsed) = self.open.remove(&offset).filter(|_| is_commit) {
+                    self.commit(parsed, connect);
+                }
             }
-        } else if let Some(parsed) = parse(now, content, record) {
-            match record.transactional {
-                true => self.open.entry(record.producer_id).or_default().push(parsed),
-                false => self.commit(parsed, connect),
-            }
+            LogEvent::Truncated(end) => self.truncate(end),
+            LogEvent::Recreated => self.truncate(Offset::ZERO),
         }
     }
 
@@ -189,12 +159,9 @@ impl PartitionLog {
 
     /// Forgets the records that a new leader lacks.
     fn truncate(&mut self, end: Offset) {
-        self.read_to = end;
         self.records.retain(|record| record.offset < end.0);
         self.end_of_records = self.records.iter().map(|record| record.offset + 1).max().unwrap_or(0);
-        for open in self.open.values_mut() {
-            open.retain(|record| !matches!(record, Uncommitted::Row(noted) if noted.offset >= end.0));
-        }
+        self.open.retain(|offset, _| *offset < end);
     }
 }
 

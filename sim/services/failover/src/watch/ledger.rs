@@ -1,12 +1,12 @@
 //! Notes what became of each record: who wrote it, which logs hold it, and which groups read it.
 
-use trial_node::view::{BrokerView, LogRecordView};
+use trial_kit::follow::{Follower, Leader, LogEvent};
+use trial_node::view::BrokerView;
 use trial_node::{
-    ClientEvent, Disk, GroupEvent, LeaderEpoch, Offset, ProducerId, RecordId, Time, TopicPartition,
-    TransactionEvent, TransactionOutcome,
+    ClientEvent, Disk, GroupEvent, Offset, RecordId, Time, TopicPartition, TransactionEvent,
+    TransactionOutcome,
 };
 use trial_sorted::SortedMap;
-use trial_wire::ControlType;
 
 /// The index of a record in [`Ledger::records`].
 pub(super) type RecordIndex = u32;
@@ -72,11 +72,7 @@ pub(super) struct Log {
     pub entries: Vec<Stored>,
     /// True if a leader has lacked records that were committed.
     pub has_lost_records: bool,
-    /// The offset up to which `entries` is complete, and the epoch of the leader that showed it.
-    end: Offset,
-    epoch: LeaderEpoch,
-    /// The offsets of the entries in each open transaction.
-    open: SortedMap<ProducerId, Vec<Offset>>,
+    follower: Follower,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -212,35 +208,11 @@ impl Ledger {
         is_followed: impl Fn(&str) -> bool,
     ) {
         for &id in broker.changed_replicas() {
-            let leader = broker.replica(id).filter(|it| it.leader && is_followed(it.topic.as_str()));
-            let Some(leader) = leader else { continue };
-            let index = self
-                .log_index(cluster, &TopicPartition { topic: leader.topic.clone(), partition: id.partition });
-            let log = &mut self.logs[index as usize];
-            if leader.leader_epoch < log.epoch {
-                continue;
-            }
-
-            log.epoch = leader.leader_epoch;
-            if leader.log_end_offset < log.end {
-                log.has_lost_records = true;
-                log.end = leader.log_end_offset;
-                log.entries.truncate(log.entries.partition_point(|it| it.offset < leader.log_end_offset));
-            }
-            if leader.high_watermark <= log.end {
-                continue;
-            }
-
-            let known = log.entries.len();
-            let read = broker.records(disk, id, log.end, &mut |record| {
-                if record.offset < leader.high_watermark {
-                    log.add(at, &record, record.id.and_then(|id| find(&self.producers, id)));
-                }
-            });
-            // A log that cannot be read now is read at its next change, or on the next leader.
-            match read {
-                Ok(()) => log.end = leader.high_watermark,
-                Err(_) => log.entries.truncate(known),
+            if let Some(leader) = Leader::of(broker, id).filter(|it| is_followed(it.replica.topic.as_str())) {
+                let partition =
+                    TopicPartition { topic: leader.replica.topic.clone(), partition: id.partition };
+                let index = self.log_index(cluster, &partition);
+                self.logs[index as usize].read(at, &leader, disk, &self.producers);
             }
         }
     }
@@ -252,9 +224,7 @@ impl Ledger {
                 partition: partition.clone(),
                 entries: Vec::new(),
                 has_lost_records: false,
-                end: Offset::ZERO,
-                epoch: LeaderEpoch::NONE,
-                open: SortedMap::new(),
+                follower: Follower::default(),
             });
             self.logs.len() as LogIndex - 1
         })
@@ -271,21 +241,31 @@ impl Log {
         self.entries.iter().filter(|it| !it.is_aborted)
     }
 
-    /// Takes the next record of the partition, with its index if a workload sent it.
-    fn add(&mut self, at: Time, seen: &LogRecordView<'_>, index: Option<RecordIndex>) {
-        if seen.control {
-            let is_abort = seen.key.map(ControlType::of_key) == Some(Ok(ControlType::Abort));
-            for offset in self.open.remove(&seen.producer_id).unwrap_or_default() {
-                if let Ok(place) = self.entries.binary_search_by_key(&offset, |it| it.offset) {
-                    self.entries[place].is_aborted = is_abort;
+    /// Notes the new records that workloads have sent.
+    fn read(
+        &mut self,
+        at: Time,
+        leader: &Leader<'_>,
+        disk: &mut dyn Disk,
+        producers: &SortedMap<u32, Producer>,
+    ) {
+        self.follower.read(leader, disk, &mut |event| match event {
+            LogEvent::Record(seen) => {
+                if let Some(record) = seen.id.and_then(|id| find(producers, id)) {
+                    self.entries.push(Stored { offset: seen.offset, at, record, is_aborted: false });
                 }
             }
-        } else if let Some(record) = index {
-            self.entries.push(Stored { offset: seen.offset, at, record, is_aborted: false });
-            if seen.transactional {
-                self.open.entry(seen.producer_id).or_default().push(seen.offset);
+            LogEvent::Decided { offset, is_commit } => {
+                if let Ok(place) = self.entries.binary_search_by_key(&offset, |it| it.offset) {
+                    self.entries[place].is_aborted = !is_commit;
+                }
             }
-        }
+            LogEvent::Truncated(end) => {
+                self.has_lost_records = true;
+                self.entries.retain(|it| it.offset < end);
+            }
+            LogEvent::Recreated => self.has_lost_records |= !std::mem::take(&mut self.entries).is_empty(),
+        });
     }
 
     fn record_at(&self, offset: Offset) -> Option<RecordIndex> {

@@ -2,18 +2,15 @@
 
 use std::sync::Arc;
 
-use trial_node::view::{BrokerView, LogRecordView, ReplicaView};
+use trial_kit::follow::{Follower, Leader, LogEvent};
+use trial_node::view::{BrokerView, LogRecordView};
 use trial_node::{Disk, Offset, Time, TopicIdPartition, TopicPartition};
 use trial_sorted::SortedMap;
-use trial_wire::ControlType;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::ledger::{Ledger, Seen};
-use super::tail::{Continuity, Tail};
 use crate::record::LagSeries;
 use crate::{Checkpoint, Flow, Side};
-
-type Logs<'a, 'b> = (&'a dyn BrokerView, &'b mut dyn Disk);
 
 #[derive(Clone, Debug)]
 pub(super) struct FlowWatch {
@@ -23,7 +20,7 @@ pub(super) struct FlowWatch {
     pub pairs: Vec<Pair>,
     /// The indexes of the pairs, by the names of their copies.
     by_copy: SortedMap<TopicPartition, usize>,
-    checkpoints_tail: Tail,
+    checkpoints_follower: Follower,
     pub checkpoints: Vec<SeenCheckpoint>,
     /// The last translated offset of each group in each pair.
     translated: SortedMap<(String, usize), Offset>,
@@ -45,7 +42,7 @@ enum Role {
 pub(super) struct Pair {
     pub source: TopicPartition,
     pub copy: TopicPartition,
-    tails: [Tail; 2],
+    followers: [Follower; 2],
     pub ledger: Ledger,
     /// Its part of [`FlowWatch::waiting`].
     waiting: u64,
@@ -67,7 +64,7 @@ impl FlowWatch {
             roles: Default::default(),
             pairs: Vec::new(),
             by_copy: SortedMap::new(),
-            checkpoints_tail: Tail::default(),
+            checkpoints_follower: Follower::default(),
             checkpoints: Vec::new(),
             translated: SortedMap::new(),
             lag: LagSeries::default(),
@@ -83,16 +80,15 @@ impl FlowWatch {
                 continue;
             }
 
-            let replica = broker.replica(id).or_else(|| broker.lost_replica(id));
-            let Some(leader) = replica.filter(|replica| replica.leader) else { continue };
-            match known.unwrap_or_else(|| self.cast(side, id, &leader.topic.0)) {
+            let Some(leader) = Leader::of(broker, id) else { continue };
+            match known.unwrap_or_else(|| self.cast(side, id, &leader.replica.topic.0)) {
                 Role::Unrelated => {}
-                Role::Checkpoints => self.read_checkpoints(at, (broker, disk), id, &leader),
+                Role::Checkpoints => self.read_checkpoints(at, &leader, disk),
                 Role::InPair(index) => {
                     let pair = &mut self.pairs[index];
                     match side {
-                        Side::Source => pair.read_source(at, &self.flow, (broker, disk), id, &leader),
-                        Side::Target => pair.read_copy(at, &self.flow, (broker, disk), id, &leader),
+                        Side::Source => pair.read_source(at, &self.flow, &leader, disk),
+                        Side::Target => pair.read_copy(at, &self.flow, &leader, disk),
                     }
 
                     self.waiting -= std::mem::replace(&mut pair.waiting, pair.ledger.lag());
@@ -129,24 +125,15 @@ impl FlowWatch {
         let copy = TopicPartition::new(self.flow.settings.remote_topic(&source.topic), source.partition);
         *self.by_copy.entry(copy.clone()).or_insert_with(|| {
             let ledger = Ledger::new(self.flow.reads_committed);
-            self.pairs.push(Pair { source, copy, tails: Default::default(), ledger, waiting: 0 });
+            self.pairs.push(Pair { source, copy, followers: Default::default(), ledger, waiting: 0 });
             self.pairs.len() - 1
         })
     }
 
-    fn read_checkpoints(
-        &mut self,
-        at: Time,
-        logs: Logs<'_, '_>,
-        id: TopicIdPartition,
-        leader: &ReplicaView<'_>,
-    ) {
-        if self.checkpoints_tail.follow(id, leader).is_none() {
-            return;
-        }
-
-        self.checkpoints_tail.read(logs, id, leader.high_watermark, |record| {
-            let content = record.key.zip(record.value).filter(|_| !record.control);
+    fn read_checkpoints(&mut self, at: Time, leader: &Leader<'_>, disk: &mut dyn Disk) {
+        self.checkpoints_follower.read(leader, disk, &mut |event| {
+            let LogEvent::Record(record) = event else { return };
+            let content = record.key.zip(record.value);
             if let Some(checkpoint) = content.and_then(|(key, value)| Checkpoint::decode(key, value))
                 && let Some(&pair) = self.by_copy.get(&checkpoint.partition)
             {
@@ -161,61 +148,35 @@ impl FlowWatch {
 }
 
 impl Pair {
-    fn read_source(
-        &mut self,
-        at: Time,
-        flow: &Flow,
-        logs: Logs<'_, '_>,
-        id: TopicIdPartition,
-        leader: &ReplicaView<'_>,
-    ) {
-        let Pair { tails: [tail, _], ledger, .. } = self;
-        match tail.follow(id, leader) {
-            None => return,
-            Some(Continuity::Whole) => {}
-            Some(Continuity::Recreated) => ledger.source_lost(Offset::ZERO),
-            Some(Continuity::Truncated(offset)) => {
+    fn read_source(&mut self, at: Time, flow: &Flow, leader: &Leader<'_>, disk: &mut dyn Disk) {
+        let Pair { followers: [follower, _], ledger, .. } = self;
+        if follower.ignores(leader) {
+            return;
+        }
+
+        follower.read(leader, disk, &mut |event| match event {
+            LogEvent::Record(record) => ledger.source_record(at, seen(record, flow)),
+            LogEvent::Decided { offset, is_commit } => ledger.source_decided(offset, is_commit),
+            LogEvent::Recreated => ledger.source_lost(Offset::ZERO),
+            LogEvent::Truncated(offset) => {
                 ledger.source_lost(offset);
                 ledger.is_source_truncated = true;
             }
-        }
-
-        tail.read(logs, id, leader.high_watermark, |record| match record.control {
-            true => ledger.source_marker(record.producer_id, is_commit(record)),
-            false => ledger.source_record(at, seen(record, flow)),
         });
-        ledger.source_starts_at(at, leader.earliest_offset(), at < flow.start);
-        ledger.is_compacted |= leader.compacted;
+        ledger.source_starts_at(at, leader.replica.earliest_offset(), at < flow.start);
+        ledger.is_compacted |= leader.replica.compacted;
     }
 
-    fn read_copy(
-        &mut self,
-        at: Time,
-        flow: &Flow,
-        logs: Logs<'_, '_>,
-        id: TopicIdPartition,
-        leader: &ReplicaView<'_>,
-    ) {
-        let Pair { tails: [_, tail], ledger, .. } = self;
-        match tail.follow(id, leader) {
-            None => return,
-            Some(Continuity::Whole) => {}
-            Some(Continuity::Recreated) => ledger.has_reused_offsets = true,
-            Some(Continuity::Truncated(offset)) => ledger.target_lost(at, offset),
-        }
-
-        tail.read(logs, id, leader.high_watermark, |record| {
-            if record.control {
-                ledger.target_marker(at, record.producer_id, is_commit(record));
-            } else if record.transactional == flow.is_exactly_once {
-                ledger.target_record(at, seen(record, flow));
-            }
+    fn read_copy(&mut self, at: Time, flow: &Flow, leader: &Leader<'_>, disk: &mut dyn Disk) {
+        let Pair { followers: [_, follower], ledger, .. } = self;
+        follower.read(leader, disk, &mut |event| match event {
+            LogEvent::Record(record) if record.transactional != flow.is_exactly_once => {}
+            LogEvent::Record(record) => ledger.target_record(at, seen(record, flow)),
+            LogEvent::Decided { offset, is_commit } => ledger.target_decided(at, offset, is_commit),
+            LogEvent::Recreated => ledger.has_reused_offsets = true,
+            LogEvent::Truncated(offset) => ledger.target_lost(at, offset),
         });
     }
-}
-
-fn is_commit(marker: &LogRecordView<'_>) -> bool {
-    marker.key.map(ControlType::of_key) == Some(Ok(ControlType::Commit))
 }
 
 fn seen(record: &LogRecordView<'_>, flow: &Flow) -> Seen {
@@ -230,6 +191,6 @@ fn seen(record: &LogRecordView<'_>, flow: &Flow) -> Seen {
     Seen {
         offset: record.offset,
         content: [record.key, record.value].into_iter().fold(identity, hash),
-        transaction: record.transactional.then_some(record.producer_id),
+        is_transactional: record.transactional,
     }
 }

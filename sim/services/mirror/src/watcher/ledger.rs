@@ -2,7 +2,7 @@
 //!
 //! It sees only the two logs. A record of the target that equals none of the source is somebody else's.
 
-use trial_node::{Offset, ProducerId, Span, Time};
+use trial_node::{Offset, Span, Time};
 use trial_sorted::{SortedMap, SortedSet};
 
 /// A record that has come below its partition's high watermark.
@@ -11,8 +11,7 @@ pub(super) struct Seen {
     pub offset: Offset,
     /// A hash of all that a copy keeps.
     pub content: u64,
-    /// The producer, if the record is part of a transaction.
-    pub transaction: Option<ProducerId>,
+    pub is_transactional: bool,
 }
 
 /// A record of the source.
@@ -48,8 +47,9 @@ pub(super) struct Ledger {
     /// True if the mirror leaves out aborted records.
     reads_committed: bool,
     pub originals: Vec<Original>,
-    open_on_source: SortedMap<ProducerId, Vec<usize>>,
-    open_on_target: SortedMap<ProducerId, Vec<Seen>>,
+    /// The originals and the copies whose transactions have not ended.
+    open_on_source: SortedMap<Offset, usize>,
+    open_on_target: SortedMap<Offset, Seen>,
     /// The indexes of the aborted originals, ascending.
     aborted: Vec<usize>,
     /// The originals by content. It is filled only when a copy is not the one that was due.
@@ -88,25 +88,21 @@ impl Ledger {
         Ledger { reads_committed, ..Ledger::default() }
     }
 
-    pub fn source_record(&mut self, at: Time, Seen { offset, content, transaction }: Seen) {
-        if let Some(producer) = transaction {
-            self.open_on_source.entry(producer).or_default().push(self.originals.len());
+    pub fn source_record(&mut self, at: Time, Seen { offset, content, is_transactional }: Seen) {
+        if is_transactional {
+            self.open_on_source.insert(offset, self.originals.len());
         }
-        let fate = if transaction.is_some() { Fate::InTransaction } else { Fate::Committed };
+        let fate = if is_transactional { Fate::InTransaction } else { Fate::Committed };
         self.originals.push(Original { offset, at, content, fate, copies: None });
     }
 
-    pub fn source_marker(&mut self, producer: ProducerId, is_commit: bool) {
-        for index in self.open_on_source.remove(&producer).unwrap_or_default() {
-            let fate = &mut self.originals[index].fate;
-            if *fate != Fate::InTransaction {
-                continue;
-            }
+    pub fn source_decided(&mut self, offset: Offset, is_commit: bool) {
+        let open = self.open_on_source.remove(&offset);
+        let Some(index) = open.filter(|index| self.originals[*index].fate != Fate::Excused) else { return };
 
-            *fate = if is_commit { Fate::Committed } else { Fate::Aborted };
-            if !is_commit {
-                self.aborted.insert(self.aborted.partition_point(|other| *other < index), index);
-            }
+        self.originals[index].fate = if is_commit { Fate::Committed } else { Fate::Aborted };
+        if !is_commit {
+            self.aborted.insert(self.aborted.partition_point(|other| *other < index), index);
         }
     }
 
@@ -142,7 +138,6 @@ impl Ledger {
     pub fn target_lost(&mut self, at: Time, offset: Offset) {
         self.has_reused_offsets = true;
         self.target_truncated_at.get_or_insert(at);
-        self.open_on_target.values_mut().for_each(|open| open.retain(|copy| copy.offset < offset));
         for original in &mut self.originals {
             let kept = original.copies.filter(|(first, _)| *first < offset);
             original.copies = kept.map(|(first, last)| (first, if last < offset { last } else { first }));
@@ -150,14 +145,15 @@ impl Ledger {
     }
 
     pub fn target_record(&mut self, at: Time, copy: Seen) {
-        match copy.transaction {
-            Some(producer) => self.open_on_target.entry(producer).or_default().push(copy),
-            None => self.copied(at, copy),
+        if copy.is_transactional {
+            self.open_on_target.insert(copy.offset, copy);
+        } else {
+            self.copied(at, copy);
         }
     }
 
-    pub fn target_marker(&mut self, at: Time, producer: ProducerId, is_commit: bool) {
-        for copy in self.open_on_target.remove(&producer).filter(|_| is_commit).unwrap_or_default() {
+    pub fn target_decided(&mut self, at: Time, offset: Offset, is_commit: bool) {
+        if let Some(copy) = self.open_on_target.remove(&offset).filter(|_| is_commit) {
             self.copied(at, copy);
         }
     }

@@ -4,7 +4,6 @@ mod figures;
 mod flow;
 mod ledger;
 pub(crate) mod properties;
-mod tail;
 #[cfg(test)]
 mod tests;
 mod verdict;

@@ -1,14 +1,14 @@
 //! Feeds a ledger logs that no working mirror writes.
 
-use trial_node::{Offset, ProducerId, Span, Time, TopicPartition};
+use trial_node::{Offset, Span, Time, TopicPartition};
 
 use super::flow::SeenCheckpoint;
 use super::ledger::{Ledger, Seen};
 use super::verdict::first_skipping;
 use crate::Checkpoint;
 
-fn seen(offset: usize, content: char, transaction: Option<i64>) -> Seen {
-    Seen { offset: Offset(offset as i64), content: content as u64, transaction: transaction.map(ProducerId) }
+fn seen(offset: usize, content: char, is_transactional: bool) -> Seen {
+    Seen { offset: Offset(offset as i64), content: content as u64, is_transactional }
 }
 
 /// Builds the ledger of two logs with a letter for each record.
@@ -17,8 +17,11 @@ fn ledger(source: &str, target: &str) -> Ledger {
     source
         .chars()
         .enumerate()
-        .for_each(|(offset, it)| ledger.source_record(Time::ZERO, seen(offset, it, None)));
-    target.chars().enumerate().for_each(|(offset, it)| ledger.target_record(Time(7), seen(offset, it, None)));
+        .for_each(|(offset, it)| ledger.source_record(Time::ZERO, seen(offset, it, false)));
+    target
+        .chars()
+        .enumerate()
+        .for_each(|(offset, it)| ledger.target_record(Time(7), seen(offset, it, false)));
     ledger
 }
 
@@ -51,10 +54,10 @@ fn records_of_others_and_equal_originals_make_no_trouble() {
 fn an_aborted_record_counts_only_if_its_copy_is_committed() {
     let run = |reads_committed, commits_copy| {
         let mut ledger = Ledger::new(reads_committed);
-        ledger.source_record(Time::ZERO, seen(0, 'a', Some(1)));
-        ledger.source_marker(ProducerId(1), false);
-        ledger.target_record(Time::ZERO, seen(0, 'a', Some(2)));
-        ledger.target_marker(Time::ZERO, ProducerId(2), commits_copy);
+        ledger.source_record(Time::ZERO, seen(0, 'a', true));
+        ledger.source_decided(Offset(0), false);
+        ledger.target_record(Time::ZERO, seen(0, 'a', true));
+        ledger.target_decided(Time::ZERO, Offset(0), commits_copy);
         (ledger.revealed().count(), ledger.lag())
     };
     assert_eq!([run(false, true), run(false, false), run(true, false)], [(1, 0), (0, 1), (0, 0)]);

@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
+use trial_kit::follow::{Follower, Leader, LogEvent};
 use trial_node::view::{BrokerView, LogRecordView};
-use trial_node::{Disk, DiskError, Offset, ProducerId};
-use trial_sorted::SortedMap;
+use trial_node::{Disk, Offset, ProducerId};
+use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Plan, Store, StoreId, TopicId};
-use trial_wire::{ControlType, Uuid};
 
 use crate::inputs::{Arena, PartitionRecord};
 use crate::journal::InputHeaders;
@@ -17,12 +17,11 @@ pub(super) struct Logs(pub SortedMap<String, SortedMap<i32, PartitionLog>>);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PartitionLog {
-    topic_id: Option<Uuid>,
+    follower: Follower,
     pub recreated: bool,
-    end: Offset,
     pub records: Vec<Written>,
-    /// The indexes of the records in each open transaction.
-    open: SortedMap<ProducerId, Vec<usize>>,
+    /// The offsets that a second record got after a loss. Journals name inputs by offset, so the first one stays.
+    reused: SortedSet<Offset>,
     arena: Arena,
 }
 
@@ -35,22 +34,14 @@ pub(super) struct Written {
 }
 
 impl Logs {
-    pub fn read(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        for &tp in broker.changed_replicas() {
-            let Some(replica) = broker.replica(tp).or_else(|| broker.lost_replica(tp)) else { continue };
-            let Some(topic) = self.0.get_mut(replica.topic.as_str()) else { continue };
-            let log = topic.entry(tp.partition).or_default();
-            let end = replica.high_watermark;
-            log.recreated |= *log.topic_id.get_or_insert(tp.topic_id) != tp.topic_id;
-            if end > log.end && !log.recreated {
-                broker.records(disk, tp, std::mem::replace(&mut log.end, end), &mut |record| {
-                    if record.offset < end {
-                        log.append(&record);
-                    }
-                })?;
+    pub fn read(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) {
+        for &id in broker.changed_replicas() {
+            if let Some(leader) = Leader::of(broker, id)
+                && let Some(topic) = self.0.get_mut(leader.replica.topic.as_str())
+            {
+                topic.entry(id.partition).or_default().read(&leader, disk);
             }
         }
-        Ok(())
     }
 
     pub fn set_headers(&mut self, plan: &Plan, input: &InputHeaders) {
@@ -89,26 +80,36 @@ impl Logs {
 }
 
 impl PartitionLog {
-    fn append(&mut self, view: &LogRecordView<'_>) {
-        if view.control {
-            for index in self.open.remove(&view.producer_id).unwrap_or_default() {
-                self.records[index].committed =
-                    view.key.map(ControlType::of_key) == Some(Ok(ControlType::Commit));
+    fn read(&mut self, leader: &Leader<'_>, disk: &mut dyn Disk) {
+        let PartitionLog { follower, recreated, records, reused, arena } = self;
+        follower.read(leader, disk, &mut |event| match event {
+            _ if *recreated => {}
+            LogEvent::Recreated => *recreated = true,
+            LogEvent::Truncated(_) => {}
+            LogEvent::Record(view)
+                if records.last().is_some_and(|last| view.offset <= last.record.offset) =>
+            {
+                reused.insert(view.offset);
             }
-            return;
-        }
-        if view.transactional {
-            self.open.entry(view.producer_id).or_default().push(self.records.len());
-        }
-        let key = self.arena.copy(view.key);
-        let value = self.arena.copy(view.value);
-        let record = PartitionRecord {
-            offset: view.offset,
-            timestamp: view.timestamp,
-            key,
-            value,
-            headers: Box::default(),
-        };
-        self.records.push(Written { record, producer: view.producer_id, committed: !view.transactional });
+            LogEvent::Record(view) => records.push(copy(view, arena)),
+            LogEvent::Decided { offset, is_commit } => {
+                if !reused.contains(&offset)
+                    && let Ok(index) = records.binary_search_by_key(&offset, |it| it.record.offset)
+                {
+                    records[index].committed = is_commit;
+                }
+            }
+        });
     }
+}
+
+fn copy(view: &LogRecordView<'_>, arena: &mut Arena) -> Written {
+    let record = PartitionRecord {
+        offset: view.offset,
+        timestamp: view.timestamp,
+        key: arena.copy(view.key),
+        value: arena.copy(view.value),
+        headers: Box::default(),
+    };
+    Written { record, producer: view.producer_id, committed: !view.transactional }
 }
