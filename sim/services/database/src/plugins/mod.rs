@@ -5,6 +5,8 @@ pub(crate) mod link;
 mod needs;
 pub(crate) mod polling;
 pub(crate) mod sink;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 

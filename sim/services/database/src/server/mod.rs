@@ -4,6 +4,8 @@ mod load;
 mod queries;
 mod store;
 mod targets;
+#[cfg(test)]
+pub(crate) mod tests;
 mod wal;
 
 use std::ops::Range;
