@@ -1,4 +1,4 @@
-//! The reader of configs, patterns and offsets.
+//! The reader of configs, and offsets.
 
 use serde_json::json;
 use trial_connector::{Cluster, Environment, Settings, SourcePartition};

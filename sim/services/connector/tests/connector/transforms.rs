@@ -1,6 +1,7 @@
 //! Each transform on records with and without schemas.
 
 use trial_connector::{Data, Record, Settings, Transforms};
+use trial_java::answers::{self, PatternCase};
 use trial_node::Offset;
 use trial_wire::TopicName;
 
@@ -195,5 +196,27 @@ fn each_mistake_is_reported_at_its_setting() {
     for (steps, setting, expected) in cases {
         let errors = Settings::validate(&properties(&chain(steps)), Transforms::read).errors;
         assert!(errors[&format!("transforms.t0.{setting}")][0].contains(expected), "{errors:?}");
+    }
+}
+
+#[test]
+fn a_routers_pattern_has_javas_answers() {
+    for PatternCase { pattern, topic, matches, marked } in answers::patterns() {
+        let mut config = properties(&chain("RegexRouter replacement=<$0>"));
+        config.insert("transforms.t0.regex".to_owned(), pattern.to_owned());
+        let routed = Settings::parse(&config, Transforms::read).ok().map(|transforms| {
+            let mut record = Record::new(TopicName(topic.into()), Data::Null, Data::Null);
+            assert!(transforms.apply(&mut record, None).is_ok());
+            record.topic.to_string()
+        });
+
+        // Only a name that matches as a whole is changed, and then only its first match.
+        let expected = marked.map(|marked| match marked.split_once('>') {
+            Some((first, rest)) if matches == Some(true) => {
+                format!("{first}>{}", rest.replace(['<', '>'], ""))
+            }
+            _ => topic.to_owned(),
+        });
+        assert_eq!(routed, expected, "{pattern}");
     }
 }

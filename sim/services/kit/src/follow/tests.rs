@@ -45,7 +45,7 @@ fn check(leaders: &[(u128, i32, &str, &str)]) {
         let read: &mut ReadLog<'_> = &mut |from, each| {
             for (offset, letter) in log.iter().enumerate().skip(from.0 as usize) {
                 match letter {
-                    b'?' => return Err(DiskError::Failed),
+                    b'?' => return Err(DiskError::NotFound { path: "log".to_owned() }),
                     b'_' => {}
                     _ => each(record(offset, letter)),
                 }

@@ -278,6 +278,16 @@ pub(crate) mod tests {
     }
 
     #[test]
+    fn patterns_have_javas_answers() {
+        // As in MirrorMaker, a comma ends a pattern.
+        for case in trial_java::answers::patterns().filter(|case| !case.pattern.contains(',')) {
+            let given = [("topics".to_owned(), case.pattern.to_owned())].into();
+            let filter = Settings::parse(&given, |given| Filter::read(given, "topics", ""));
+            assert_eq!(filter.ok().map(|filter| filter.admits(case.topic)), case.matches, "{case:?}");
+        }
+    }
+
+    #[test]
     fn a_wrong_value_is_refused_with_its_name() {
         let wrong = [
             ("topics", "*"),

@@ -51,7 +51,8 @@ impl Watcher for QueryWatcher {
     }
 
     fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        self.audit.broker_stepped(broker, disk)
+        self.audit.broker_stepped(broker, disk);
+        Ok(())
     }
 
     fn sample(&mut self, run: &dyn RunView) {
