@@ -2,7 +2,8 @@
 
 mod names;
 
-use trial_connector::{Settings, WholePattern};
+use trial_connector::Settings;
+use trial_java::WholePattern;
 use trial_node::Span;
 
 pub use self::names::{CHECKPOINT_FILTERS, ConfigUse, config_use, is_unobeyed};
