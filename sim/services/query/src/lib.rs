@@ -40,4 +40,5 @@ pub use service::{
 };
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
+pub use topics::internal_topic;
 pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};
