@@ -11,18 +11,19 @@ use anyhow::{Context, Error, Result, ensure};
 use trial_monitoring::prometheus::Monitoring;
 use trial_reports::RunRecord;
 use trial_runner::spec::{AlertSpec, ScenarioSource};
-use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, RunSpec};
+use trial_runner::{Capture, Detail, LIVE_SAMPLING, Preloaded, PreparedRun, ReadScenario, RunSpec};
 use trial_scenarios::footprint::Footprint;
 use trial_scenarios::secret::Mask;
-use trial_scenarios::{HttpService, RemovedFaults, Scenario};
+use trial_scenarios::{RemovedFaults, Scenario};
 use trial_server::session::{
     Journal, Password, Recorded, RecordingError, SessionEntry, SessionHeader, SessionOutcome,
 };
-use trial_server::{ServedCluster, ServedRun, Server, ServerStats};
+use trial_server::{ServedCluster, ServedRun, Server, ServerStats, file_relay};
 use trial_sorted::SortedMap;
 
 pub use self::args::ServeArgs;
 use self::ports::Ports;
+use crate::flags::strict;
 use crate::out::{complain, repeat, report, say};
 use crate::version::BUILD;
 use crate::{input, rerun};
@@ -88,7 +89,7 @@ pub fn serve(args: &ServeArgs) -> Result<bool> {
     }
 
     print_results(&record, html?, &stats, &RunSpec { session: args.record.clone(), ..spec });
-    args.strict.passed(&record)
+    strict::passed(args.options.strict, &record)
 }
 
 /// Describes the run, whose scenario has no secrets. Also returns the scenario as it was written.
@@ -100,9 +101,9 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
     };
     // The scenario's own file connectors are valid only with the relay.
     let text = if args.connect_files.is_some() { text + "\n[[connect_files]]\n" } else { text };
-    let written = Scenario::to_serve_as(args.variant.kafka, &path, &text)?;
+    let written = Scenario::to_serve_as(args.options.changes.kafka, &path, &text)?;
     ensure!(
-        args.connect_files.is_some() || written.file_relay().is_none(),
+        args.connect_files.is_some() || file_relay(&written).is_none(),
         "{path}: remove [connect_files], and name the folder with --connect-files DIR"
     );
     ensure!(
@@ -119,11 +120,11 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
 
     let mask = if args.record.is_some() { Mask::standing_in(&written.cluster.users) } else { written.mask() };
     let mut text = input::fit_share_state(&path, &written)?.as_ref().unwrap_or(&written).masked_text(&mask);
-    for service in HttpService::ALL {
-        if args.asks_for(service) && written.ports_of(service).is_empty() {
-            let name = service.name();
+    for service in written.known_services.with_ports() {
+        if args.asks_for(service) && written.ports_of(service.name).is_empty() {
+            let name = service.name;
             // Scenarios with a login and without Connect have always worked with --all.
-            if service == HttpService::Connect && written.has_sasl() && !args.names(service) {
+            if service.name == "connect" && written.has_sasl() && !args.names(service) {
                 complain!(
                     "note: --all leaves out Connect; to have it, add [connect] with a `user` to the scenario"
                 );
@@ -137,7 +138,14 @@ fn spec(args: &ServeArgs) -> Result<(RunSpec, Scenario)> {
         }
     }
     let source = ScenarioSource::Stored { path, text, removed_faults: RemovedFaults::default() };
-    Ok((RunSpec { variant: args.variant.variant(), ..RunSpec::new(source, args.seed) }, written))
+    Ok((
+        RunSpec {
+            variant: args.options.variant,
+            strict: args.options.strict,
+            ..RunSpec::new(source, args.seed)
+        },
+        written,
+    ))
 }
 
 /// Returns the parts of a cluster that decide how real clients log in.

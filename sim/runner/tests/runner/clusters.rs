@@ -1,7 +1,8 @@
 //! Several clusters in one file, and regions. The clusters have the same node ids and topics.
 
+use trial_reports::layout::ToHtml;
 use trial_reports::{LaneState, RunRecord, Verdict};
-use trial_runner::{Detail, Run, RunOptions};
+use trial_runner::{Detail, ReadScenario, Run, RunOptions};
 use trial_scenarios::Scenario;
 use trial_sorted::SortedSet;
 

@@ -2,6 +2,7 @@
 
 mod aimed;
 mod branch;
+mod caller;
 mod clusters;
 mod connect_api;
 mod counter;
@@ -9,12 +10,14 @@ mod decisions;
 mod disks;
 mod failover;
 mod fault_effects;
+mod http;
 mod ksql;
 mod loads;
 mod mirror;
 mod numbers;
 mod registry;
 mod rest;
+mod rooms;
 mod schemas;
 mod services;
 mod settings;

@@ -20,6 +20,7 @@ pub mod properties;
 mod pull;
 mod report;
 mod schema_link;
+pub mod secret;
 mod service;
 mod settings;
 mod state_directory;
@@ -34,7 +35,10 @@ pub use node::{QUERY_PORT, QueryNode, QueryNodeConfig, ServerConfig};
 pub use pull::{PullConfig, PullStats};
 pub use report::{PullRecord, QueryRecord, RestorationRecord, StoreRecord, TaskRecord, TopologyNode};
 pub use schema_link::SchemaLink;
-pub use service::{ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group};
+pub use service::{
+    ExpectedQuery, Queries, QueryEntry, catalogs, has_streams_group, initial_rows, keep_under_random_faults,
+};
 pub use settings::{Settings, VersionNeed};
 pub use task::TaskId;
+pub use topics::internal_topic;
 pub use view::{InstanceState, InstanceView, StoreView, TaskRole, TaskView};

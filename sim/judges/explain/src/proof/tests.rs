@@ -3,7 +3,7 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use trial_node::DecisionEffect;
-use trial_reports::{
+use trial_records::{
     Blame, CauseRole, DecidedSetting, FaultSpan, FaultWeight, Proof, RunEdit, Timeline, Trouble,
 };
 
@@ -73,7 +73,12 @@ impl MadeUp<'_> {
         });
 
         let scope = ProofScope { reruns_max, chains: 1, seeks_cures: true, has_other_seeds: true };
-        prove(&mut record, &Scenario::from_toml("s.toml", SCENARIO).unwrap(), scope, self);
+        prove(
+            &mut record,
+            &trial_scenarios::Services::default().read("s.toml", SCENARIO).unwrap(),
+            scope,
+            self,
+        );
         record.why.unwrap()
     }
 }
@@ -243,7 +248,7 @@ fn a_proof_that_is_cut_short_keeps_what_it_has() {
 #[test]
 fn a_service_that_lags_is_not_the_harm_of_a_cluster_without_a_leader() {
     use trial_node::{Pending, Property, Symptom};
-    use trial_reports::{ViolationFacts, ViolationRecord};
+    use trial_records::{ViolationFacts, ViolationRecord};
 
     let stuck = |symptom| {
         let violation = ViolationRecord {

@@ -1,12 +1,10 @@
 //! `[[connector]]` as a service of scenarios. It only holds the entries; the workers of `[connect]` run them.
 
-use std::sync::Arc;
-
 use trial_node::config::properties;
 use trial_node::{Span, Time};
 use trial_service::{
-    ConfigNames, Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service,
-    Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, Inventory, Manifest, Problem, Process, ScenarioView, Service, ServiceKind,
+    Spanned,
 };
 use trial_text::nearest;
 
@@ -38,6 +36,8 @@ impl Service for ConnectorEntries {
             is_own: |name| name.starts_with("errors.") || name == "tasks.max",
             standard: |name| name.trim().to_owned(),
         }),
+        kind: ServiceKind::Jobs { workers: super::Connect::MANIFEST.table },
+        reader: Some(crate::secret::connector),
         ..Manifest::new("connector", "connectors")
     };
 
@@ -122,7 +122,7 @@ impl Connectors {
 
 impl Deployment for Connectors {
     fn inventory(&self) -> Inventory {
-        Inventory::default()
+        Inventory { makes_load: !self.declared.is_empty(), ..Inventory::default() }
     }
 
     fn check(&self, scenario: &dyn ScenarioView) -> Vec<Problem> {
@@ -156,19 +156,5 @@ impl Deployment for Connectors {
 
     fn can_keep_data(&self) -> bool {
         true
-    }
-
-    fn watcher(self: Arc<Self>, _: WatchOptions) -> Box<dyn Watcher> {
-        Box::new(Unwatched)
-    }
-}
-
-/// The watcher of a service on which the workers' watcher reports.
-#[derive(Clone)]
-pub(crate) struct Unwatched;
-
-impl Watcher for Unwatched {
-    fn findings(&mut self, _: &dyn RunView) -> Findings {
-        Findings::default()
     }
 }

@@ -2,7 +2,6 @@
 
 mod check;
 mod connectors;
-mod file;
 mod reservations;
 mod suspects;
 mod table;
@@ -15,15 +14,12 @@ use trial_connector::{ConnectorType, Plugins, Properties, Settings, TaskId};
 use trial_node::Endpoint;
 use trial_node::config::properties;
 use trial_service::{
-    ConfigNames, Deployment, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView, Service,
-    ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
+    ConfigNames, Deployment, HttpPort, Inventory, JmxExporter, Manifest, Problem, Process, ScenarioView,
+    Service, ServiceHost, ServiceSuspect, Spanned, WatchOptions, Watcher,
 };
 
-use self::check::wrong_connector;
-pub use self::check::wrong_worker_properties;
-pub(crate) use self::connectors::Unwatched;
+pub use self::check::{wrong_connector, wrong_worker_properties};
 pub use self::connectors::{ConnectorEntries, Connectors};
-pub use self::file::ConnectorFile;
 use self::reservations::add_unobeyed;
 use self::table::{ConnectTable, ExpectedConnect};
 use self::watcher::ConnectWatcher;
@@ -64,6 +60,14 @@ impl Service for Connect {
         configs: Some(ConfigNames {
             is_own: |name| OWN_PROPERTIES.iter().any(|start| name.starts_with(start)),
             standard: property_name,
+        }),
+        reader: Some(crate::secret::worker),
+        port: Some(HttpPort {
+            usual: 8083,
+            variable: "KAFKA_CONNECT_URL",
+            count_key: Some("workers"),
+            parameters: "connectorsOnly expand forward includeTasks onlyFailed",
+            fields: "initial_state name offsets",
         }),
         ..Manifest::new("connect", "connect")
     };
@@ -232,7 +236,7 @@ impl Deployment for ConnectDeployment {
         let tasks = self.worker_config(scenario).tasks;
         for (from, connector) in self.connectors.placed().filter(|(_, connector)| !connector.name.is_empty())
         {
-            for (key, what) in wrong_connector(connector, &tasks) {
+            for (key, what) in wrong_connector(&connector.config, &tasks) {
                 let key = if connector.config.contains_key(&key) { key } else { String::new() };
                 problems.push(Problem::new(from, key, format!("connector {}: {what}", connector.name)));
             }

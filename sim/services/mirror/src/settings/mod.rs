@@ -2,7 +2,8 @@
 
 mod names;
 
-use trial_connector::{Pattern, Settings};
+use trial_connector::Settings;
+use trial_java::WholePattern;
 use trial_node::Span;
 
 pub use self::names::{CHECKPOINT_FILTERS, ConfigUse, config_use, is_unobeyed};
@@ -81,7 +82,7 @@ pub struct FlowSettings {
     pub tasks_max: usize,
     topics: Filter,
     groups: Filter,
-    excluded_configs: Option<Pattern>,
+    excluded_configs: Option<WholePattern>,
     copies_heartbeats: bool,
 }
 
@@ -173,8 +174,8 @@ impl FlowSettings {
 /// Lets a name through if one list of patterns has it and the other does not.
 #[derive(Clone, Debug)]
 struct Filter {
-    include: Option<Pattern>,
-    exclude: Option<Pattern>,
+    include: Option<WholePattern>,
+    exclude: Option<WholePattern>,
 }
 
 impl Filter {
@@ -191,14 +192,14 @@ impl Filter {
 }
 
 /// Reads regular expressions with commas between them. An empty list matches nothing.
-fn patterns(given: &mut Settings<'_>, name: &str, default: &str) -> Option<Pattern> {
+fn patterns(given: &mut Settings<'_>, name: &str, default: &str) -> Option<WholePattern> {
     let list = Some(given.list(name, default)).filter(|list| !list.is_empty())?;
-    Pattern::new(&list.join("|"))
-        .map_err(|why| given.invalid(name, format!("{why}; .* matches any name")))
+    WholePattern::new(&list.join("|"))
+        .map_err(|why| given.invalid(name, format!("Invalid regex: {why}; .* matches any name")))
         .ok()
 }
 
-fn matches(pattern: &Option<Pattern>, name: &str) -> bool {
+fn matches(pattern: &Option<WholePattern>, name: &str) -> bool {
     pattern.as_ref().is_some_and(|pattern| pattern.matches(name))
 }
 
@@ -275,6 +276,16 @@ pub(crate) mod tests {
         let flow = settings(&[("topics", "orders , (?!pay-test)pay.*")]).unwrap();
         let copied = ["orders", "orders2", "payments", "pay-test", "heartbeats"].map(|it| flow.copies(it));
         assert_eq!(copied, [true, false, true, false, true]);
+    }
+
+    #[test]
+    fn patterns_have_javas_answers() {
+        // As in MirrorMaker, a comma ends a pattern.
+        for case in trial_java::answers::patterns().filter(|case| !case.pattern.contains(',')) {
+            let given = [("topics".to_owned(), case.pattern.to_owned())].into();
+            let filter = Settings::parse(&given, |given| Filter::read(given, "topics", ""));
+            assert_eq!(filter.ok().map(|filter| filter.admits(case.topic)), case.matches, "{case:?}");
+        }
     }
 
     #[test]

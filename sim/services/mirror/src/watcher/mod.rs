@@ -4,7 +4,6 @@ mod figures;
 mod flow;
 mod ledger;
 pub(crate) mod properties;
-mod tail;
 #[cfg(test)]
 mod tests;
 mod verdict;
@@ -15,8 +14,8 @@ use std::sync::Arc;
 use trial_connect::{Worker, WorkersWatch};
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Offset, Pending, Symptom, Time, TopicPartition};
-use trial_reports::ReservationKind::{KnownDifference, NotJudged};
-use trial_reports::{Account, Reservation, ServiceRecord};
+use trial_records::ReservationKind::{KnownDifference, NotJudged};
+use trial_records::{Account, Reservation, ServiceRecord};
 use trial_service::{Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, Watcher};
 use trial_sorted::SortedMap;
 use trial_text::format::counted;

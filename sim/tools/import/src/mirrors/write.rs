@@ -6,14 +6,15 @@ use trial_node::Span;
 use trial_scenarios::server_properties::LeftOut;
 use trial_scenarios::write::{DraftSection, FaultTarget};
 use trial_sorted::Sort;
+use trial_text::format::counted;
 
 use super::{Flow, Mirroring, clusters, examples};
 use crate::connect::ConnectSetup;
-use crate::description::{Description, Group, Topic, counted, listed};
+use crate::description::{Description, Group, Topic, first_few};
 use crate::files::Sources;
 use crate::layout::Layout;
 use crate::write::{self, Outline};
-use crate::{FailingPart, ImportError, ImportOptions, Imported, topics};
+use crate::{FailingPart, ImportError, ImportOptions, Imported, sections, topics};
 
 /// One way, as between the coasts of a continent.
 const LATENCY: Span = Span::from_millis(35);
@@ -34,8 +35,8 @@ pub(crate) fn scenario(
     let settings = settings_of(main).map_err(|what| ImportError::new(main.name(), what))?;
     let summary = format!(
         "{}, mirrored {}",
-        counted(mirroring.sites.len(), "cluster"),
-        listed(&mirroring.flow_names())
+        counted(mirroring.sites.len() as u64, "cluster"),
+        first_few(&mirroring.flow_names())
     );
     let mut outline = Outline::new(sources.origin(), summary);
     outline.notes.extend(mirroring.notes.iter().cloned());
@@ -94,7 +95,7 @@ pub(crate) fn scenario(
 fn main_flow<'a>(mirroring: &'a Mirroring, options: &ImportOptions) -> Result<&'a Flow, ImportError> {
     let Some(FailingPart::Region(Some(wanted))) = &options.failure else { return Ok(&mirroring.flows[0]) };
     mirroring.flows.iter().find(|flow| flow.from.eq_ignore_ascii_case(wanted)).ok_or_else(|| {
-        let flows = listed(&mirroring.flow_names());
+        let flows = first_few(&mirroring.flow_names());
         ImportError::new("--fail", format!("no mirror copies from {wanted}; the files have {flows}"))
     })
 }
@@ -129,7 +130,7 @@ fn add_examples(
             let what = "found no topic that it copies; name one that fits its `topics` with --topic";
             return Err(ImportError::new(flow.name(), what));
         }
-        cluster.notes.push(format!("assumed these topics, each with 3 partitions: {}", listed(&names)));
+        cluster.notes.push(format!("assumed these topics, each with 3 partitions: {}", first_few(&names)));
         cluster.topics.extend(names.into_iter().map(|name| Topic {
             name,
             partitions: Some(3),
@@ -191,7 +192,7 @@ fn add_flows(outline: &mut Outline, mirroring: &Mirroring) {
         LATENCY.as_millis()
     ));
 
-    let mirror = |flow: &Flow| DraftSection::mirror(&flow.from, &flow.to, flow.workers, &flow.config);
+    let mirror = |flow: &Flow| sections::mirror(&flow.from, &flow.to, flow.workers, &flow.config);
     outline.sections.extend(mirroring.flows.iter().map(mirror));
 }
 
@@ -199,7 +200,7 @@ fn add_failover(outline: &mut Outline, flow: &Flow, settings: &FlowSettings, opt
     if options.no_load {
         return;
     }
-    outline.sections.push(DraftSection::failover(steady_at(settings), &flow.from, &flow.to, NOTICE));
+    outline.sections.push(sections::failover(steady_at(settings), &flow.from, &flow.to, NOTICE));
     outline.notes.push(format!(
         "assumed that clients move to {} {} s after the loss; edit `notice` in [[failover]]",
         flow.to,

@@ -1,0 +1,78 @@
+//! Builds the tables of the services that an import can find.
+
+use toml::Table;
+use trial_node::Span;
+use trial_scenarios::server_properties::Configs;
+use trial_scenarios::write::{DraftSection, Entry};
+use trial_sorted::SortedSet;
+
+/// A table of a simulated database.
+#[derive(Clone, Debug)]
+pub(crate) struct TableSpec {
+    /// Its name.
+    pub name: String,
+    /// The columns of its key, between commas.
+    pub key: String,
+    /// The database that has it.
+    pub database: String,
+    /// The column with the time of a row's last change, unless it has the default name.
+    pub timestamp: Option<String>,
+    /// More columns, which hold numbers.
+    pub columns: SortedSet<String>,
+    /// True if a source reads it. It then gets rows and a modest load.
+    pub is_read: bool,
+}
+
+/// A `[[mirror]]` for one way.
+pub(crate) fn mirror(from: &str, to: &str, workers: u32, config: &Configs) -> DraftSection {
+    let entries = vec![Entry::text("from", from), Entry::text("to", to), Entry::value("workers", workers)];
+    DraftSection::item("mirror", entries).with_config(config)
+}
+
+/// A `[[failover]]` of all clients.
+pub(crate) fn failover(at: Span, from: &str, to: &str, notice: Span) -> DraftSection {
+    let entries = vec![
+        Entry::span("at", at),
+        Entry::text("from", from),
+        Entry::text("to", to),
+        Entry::span("notice", notice),
+    ];
+    DraftSection::item("failover", entries)
+}
+
+/// `[connect]`.
+pub(crate) fn connect(workers: u32, config: &Configs) -> DraftSection {
+    DraftSection::single("connect", vec![Entry::value("workers", workers)]).with_config(config)
+}
+
+/// A `[[connector]]`.
+pub(crate) fn connector(name: &str, auto_restart: Option<Span>, config: &Configs) -> DraftSection {
+    let mut entries = vec![Entry::text("name", name)];
+    entries.extend(auto_restart.map(|delay| Entry::span("auto_restart", delay)));
+    DraftSection::item("connector", entries).with_config(config)
+}
+
+/// A `[[table]]`.
+pub(crate) fn table(table: &TableSpec) -> DraftSection {
+    let texts = [("name", &table.name), ("key", &table.key), ("database", &table.database)];
+    let mut entries = Vec::from(texts.map(|(key, text)| Entry::text(key, text)));
+    entries.extend(table.timestamp.iter().map(|column| Entry::text("timestamp", column)));
+
+    if !table.columns.is_empty() {
+        let columns = table.columns.iter().map(|column| (column.clone(), "long".into()));
+        entries.push(Entry::value("columns", Table::from_iter(columns)));
+    }
+    if table.is_read {
+        entries.extend([
+            Entry::value("rows", 100),
+            Entry::text("inserts", "10/s"),
+            Entry::text("updates", "5/s"),
+        ]);
+    }
+    DraftSection::item("table", entries)
+}
+
+/// `[registry]`, with its defaults.
+pub(crate) fn registry() -> DraftSection {
+    DraftSection::single("registry", Vec::new())
+}
