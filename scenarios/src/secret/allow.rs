@@ -108,7 +108,11 @@ impl Secrets for AllowList {
     }
 
     fn clusters(&self) -> Vec<&dyn ScenarioView> {
-        self.scenario.iter().flat_map(|it| it.each_cluster()).map(|cluster| cluster as _).collect()
+        self.scenario
+            .iter()
+            .flat_map(|it| it.each_cluster())
+            .map(|cluster| cluster as &dyn ScenarioView)
+            .collect()
     }
 
     fn kept(&self, reader: SettingsReader, name: &str, value: &str) -> String {
