@@ -53,7 +53,8 @@ impl Calls {
         self.made.iter().filter_map(Made::backoff_end).chain(self.paused_until).min()
     }
 
-    pub(super) fn rewind(&mut self, now: Now) {
+    /// Begins a run that goes through [`Kafka::resume`].
+    pub fn rewind(&mut self, now: Now) {
         self.made.retain(|made| made.backoff_end().is_none_or(|end| now.mono < end));
         self.last = 0;
         self.round = 0;
@@ -64,6 +65,17 @@ impl Calls {
         // Runs make their calls in the same order, so the one after the last is nearly always the match.
         let mut indexes = (self.last..self.made.len()).chain(0..self.last);
         indexes.find(|index| self.made[*index].round == self.round && self.made[*index].call == *call)
+    }
+}
+
+impl Kafka {
+    /// Clears `calls`, and at once drops the answers that their procedure has not taken.
+    pub fn forget(&mut self, calls: &mut Calls) {
+        for made in std::mem::take(calls).made {
+            if let CallState::Sent(id) = made.state {
+                self.awaited.remove(&id);
+            }
+        }
     }
 }
 

@@ -83,7 +83,7 @@ impl Kafka {
         self.resume(now, calls)
     }
 
-    /// Goes on with the run that [`Kafka::ask`] began, for a procedure that cannot hold on to its [`Ask`].
+    /// Goes on with the run that [`Calls::rewind`] began, for a procedure that cannot hold on to its [`Ask`].
     pub fn resume<'a>(&'a mut self, now: Now, calls: &'a mut Calls) -> Ask<'a> {
         Ask { now, kafka: self, calls }
     }
@@ -105,7 +105,7 @@ impl Kafka {
         loop {
             let outcome = procedure(&mut self.ask(now, calls));
             if outcome.is_ready() {
-                calls.clear();
+                self.forget(calls);
             }
             if !self.poll(now, io) || outcome.is_ready() {
                 return outcome;

@@ -3,12 +3,12 @@
 use std::task::{Poll, ready};
 
 use trial_client::admin::{AdminCall, OffsetCall, Recipient};
-use trial_node::{Offset, TopicPartition};
+use trial_node::{NodeId, Offset, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::StrBytes;
 use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use trial_wire::messages::{BrokerId, GroupId, ListOffsetsRequest, OffsetCommitRequest};
+use trial_wire::messages::{BrokerId, GroupId, ListGroupsRequest, ListOffsetsRequest, OffsetCommitRequest};
 
 use super::{Answer, Ask, KafkaError, all, raw};
 use crate::response;
@@ -63,6 +63,17 @@ impl Ask<'_> {
         let lookups =
             wanted.into_iter().map(|(tp, timestamp)| self.offset(&tp, timestamp).map_ok(|it| (tp, it)));
         all(lookups).map(Result::from_iter)
+    }
+
+    /// Lists the consumer groups that one broker coordinates.
+    pub fn consumer_groups(&mut self, broker: NodeId) -> Answer<Vec<StrBytes>> {
+        let call = raw(Recipient::Broker(broker), ListGroupsRequest::default());
+        let listed = response!(ListGroups, ready!(self.call(&call))?);
+        KafkaError::check("", listed.error_code, None)?;
+
+        // A group that only keeps offsets has no protocol type.
+        let groups = listed.groups.iter().filter(|it| ["", "consumer"].contains(&it.protocol_type.as_str()));
+        Poll::Ready(Ok(groups.map(|group| group.group_id.0.clone()).collect()))
     }
 
     /// Returns a group's committed offsets. A group that does not exist has none.
