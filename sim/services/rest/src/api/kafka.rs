@@ -1,45 +1,25 @@
 //! The questions to Kafka that several handlers share.
 
-use trial_client::admin::{AdminCall, OffsetCall, RawCall, Recipient};
+use trial_client::admin::{AdminCall, Recipient};
+use trial_kit::response;
+use trial_kit::wait::{GroupOffsets, Topic, all, metadata_call, raw};
 use trial_metadata::check_topic_name;
-use trial_node::{NodeId, Offset, Span, TopicPartition};
-use trial_sorted::{Sort, SortedMap};
+use trial_node::{NodeId, Span, TopicPartition};
+use trial_sorted::Sort;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_wire::messages::describe_configs_request::DescribeConfigsResource;
 use trial_wire::messages::describe_configs_response::DescribeConfigsResourceResult;
-use trial_wire::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use trial_wire::messages::metadata_request::MetadataRequestTopic;
-use trial_wire::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
-use trial_wire::messages::{
-    BrokerId, DescribeConfigsRequest, ListOffsetsRequest, MetadataRequest, MetadataResponse,
-};
-use trial_wire::{ErrorCode, RequestKind, StrBytes, TopicName};
+use trial_wire::messages::metadata_response::MetadataResponsePartition;
+use trial_wire::messages::{DescribeConfigsRequest, MetadataResponse};
+use trial_wire::{ErrorCode, StrBytes, TopicName};
 use trial_workloads::topic_name;
 
 use crate::http::{ApiError, Request};
 use crate::node::{Call, Step};
 
-/// Special timestamps of ListOffsets.
-pub(super) const LATEST: i64 = -1;
-pub(super) const EARLIEST: i64 = -2;
-
 /// A broker learns of a change a moment after the controller. These are the looks at it, and the pause after each.
 const LOOKS: usize = 10;
 const LOOK_PAUSE: Span = Span::from_millis(100);
-
-/// Unwraps a response of a known API.
-macro_rules! response {
-    ($api:ident, $response:expr) => {
-        match $response {
-            trial_wire::ResponseKind::$api(response) => response,
-            _ => unreachable!("the network client rejects a response of another API"),
-        }
-    };
-}
-pub(super) use response;
-
-pub(super) fn raw(to: Recipient, request: impl Into<RequestKind>) -> AdminCall {
-    AdminCall::Raw(Box::new(RawCall { to, request: request.into() }))
-}
 
 /// Prepares a client's text for a request to Kafka.
 pub(super) fn text(text: &str) -> Result<StrBytes, ApiError> {
@@ -53,20 +33,9 @@ pub(super) fn valid_topic(name: &str) -> Result<TopicName, ApiError> {
     check_topic_name(name).map(|()| topic_name(name)).map_err(ApiError::Payload)
 }
 
-fn metadata(topics: &[TopicName], may_create: bool) -> AdminCall {
-    let topics = topics.iter().map(|name| MetadataRequestTopic::default().with_name(Some(name.clone())));
-    let request = MetadataRequest::default().with_topics(Some(topics.collect()));
-    raw(Recipient::AnyBroker, request.with_allow_auto_topic_creation(may_create))
-}
-
-/// Asks for topics as Java's clients do, so that a broker with `auto.create.topics.enable` creates them.
-pub(crate) fn creating_metadata(topics: &[TopicName]) -> AdminCall {
-    metadata(topics, true)
-}
-
 /// Returns the cluster's id, its controller and its brokers in order.
 pub(super) fn cluster(call: &mut Call<'_>) -> Step<MetadataResponse> {
-    let mut cluster = response!(Metadata, call.kafka(&metadata(&[], false))?);
+    let mut cluster = response!(Metadata, call.kafka(&metadata_call(&[], false))?);
     cluster.brokers.stable_sort_by_key(|broker| broker.node_id);
     Ok(cluster)
 }
@@ -77,24 +46,13 @@ pub(super) fn broker(call: &mut Call<'_>, id: i32) -> Step<NodeId> {
     Ok(is_there.then_some(NodeId(id)).ok_or_else(|| ApiError::NotFound(format!("Broker {id}")))?)
 }
 
-/// A topic, with its partitions in order.
-pub(super) struct Topic {
-    pub name: TopicName,
-    pub is_internal: bool,
-    pub partitions: Vec<MetadataResponsePartition>,
-}
-
-impl Topic {
-    fn read(topic: MetadataResponseTopic) -> Topic {
-        let mut partitions = topic.partitions.to_vec();
-        partitions.stable_sort_by_key(|partition| partition.partition_index);
-        Topic { name: topic.name.unwrap_or_default(), is_internal: topic.is_internal, partitions }
-    }
-
-    pub fn partition(&self, request: &Request, index: i32) -> Result<&MetadataResponsePartition, ApiError> {
-        let found = self.partitions.iter().find(|partition| partition.partition_index == index);
-        found.ok_or_else(|| no_partition(request, &self.name, index))
-    }
+pub(super) fn partition<'t>(
+    request: &Request,
+    topic: &'t Topic,
+    index: i32,
+) -> Result<&'t MetadataResponsePartition, ApiError> {
+    let found = topic.partitions.iter().find(|partition| partition.partition_index == index);
+    found.ok_or_else(|| no_partition(request, &topic.name, index))
 }
 
 pub(super) fn no_partition(request: &Request, topic: &str, index: i32) -> ApiError {
@@ -114,9 +72,8 @@ fn no_topic(request: &Request) -> ApiError {
 
 /// Lists all topics but Kafka's internal ones, by name.
 pub(super) fn topics(call: &mut Call<'_>) -> Step<Vec<Topic>> {
-    let all = response!(Metadata, call.kafka(&AdminCall::ListTopics(None))?).topics;
-    let listed = all.into_iter().filter(|topic| topic.error_code == 0 && !topic.is_internal);
-    let mut topics = Vec::from_iter(listed.map(Topic::read));
+    let mut topics = call.ask(|ask| ask.topics())?.all;
+    topics.retain(|topic| !topic.is_internal);
     topics.stable_sort_by(|a, b| a.name.cmp(&b.name));
     Ok(topics)
 }
@@ -149,14 +106,7 @@ pub(super) fn topic_once(
 
 fn look_up(call: &mut Call<'_>, name: &str, may_create: bool) -> Step<Option<Topic>> {
     let Ok(name) = valid_topic(name) else { return Ok(None) };
-    let found = response!(Metadata, call.kafka(&metadata(&[name], may_create))?).topics.pop();
-    let Some(topic) = found else { return Ok(None) };
-
-    match ErrorCode::try_from_code(topic.error_code) {
-        None => Ok(Some(Topic::read(topic))),
-        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::LeaderNotAvailable) => Ok(None),
-        Some(error) => Err(ApiError::kafka(error).into()),
-    }
+    call.ask(|ask| ask.topic(&name, may_create))
 }
 
 /// Returns the partition that the path names, if it exists.
@@ -164,7 +114,7 @@ pub(super) fn partition_in_path(call: &mut Call<'_>) -> Step<TopicPartition> {
     let request = call.request;
     let partition = request.number("{partition}")?.unwrap_or_default();
     let topic = topic(call, request.name("{topic}"))?;
-    topic.partition(request, partition)?;
+    self::partition(request, &topic, partition)?;
     Ok(TopicPartition { topic: topic.name, partition })
 }
 
@@ -174,25 +124,11 @@ pub(super) fn list_offsets(
     wanted: &[(TopicPartition, i64)],
     read_committed: bool,
 ) -> Step<Vec<i64>> {
-    let calls = wanted.iter().map(|(tp, timestamp)| {
-        let partition =
-            ListOffsetsPartition::default().with_partition_index(tp.partition).with_timestamp(*timestamp);
-        let topic = ListOffsetsTopic::default().with_name(tp.topic.clone()).with_partitions(vec![partition]);
-        let request = ListOffsetsRequest::default()
-            .with_replica_id(BrokerId(-1))
-            .with_isolation_level(read_committed.into())
-            .with_topics(vec![topic]);
-        raw(Recipient::LeaderOf(tp.clone()), request)
-    });
-
-    let mut offsets = Vec::new();
-    for response in call.kafka_all(&Vec::from_iter(calls))? {
-        let topics = response!(ListOffsets, response).topics;
-        let found = topics.first().and_then(|topic| topic.partitions.first());
-        ApiError::check(found.map_or(0, |found| found.error_code), None)?;
-        offsets.push(found.map_or(-1, |found| found.offset));
-    }
-    Ok(offsets)
+    call.ask(|ask| {
+        let lookups =
+            wanted.iter().map(|(tp, timestamp)| ask.isolated_offset(tp, *timestamp, read_committed));
+        all(lookups.map(|lookup| lookup.map_ok(|offset| offset.0))).map(Result::from_iter)
+    })
 }
 
 /// Returns the first offset and the high watermark of a partition that exists.
@@ -201,26 +137,8 @@ pub(super) fn log_range(call: &mut Call<'_>, partition: &TopicPartition) -> Step
     Ok((offsets[0], offsets[1]))
 }
 
-/// Returns a group's committed offsets with their metadata.
-pub(super) fn committed(
-    call: &mut Call<'_>,
-    group: &str,
-) -> Step<SortedMap<TopicPartition, (Offset, StrBytes)>> {
-    let fetch = AdminCall::Offsets(OffsetCall::Fetch(text(group)?));
-    let mut offsets = SortedMap::new();
-
-    for group in response!(OffsetFetch, call.kafka(&fetch)?).groups {
-        ApiError::check(group.error_code, None)?;
-        for topic in group.topics {
-            for found in topic.partitions.into_iter().filter(|found| found.committed_offset >= 0) {
-                let partition =
-                    TopicPartition { topic: topic.name.clone(), partition: found.partition_index };
-                offsets
-                    .insert(partition, (Offset(found.committed_offset), found.metadata.unwrap_or_default()));
-            }
-        }
-    }
-    Ok(offsets)
+pub(super) fn committed(call: &mut Call<'_>, group: &str) -> Step<GroupOffsets> {
+    call.ask(|ask| ask.committed(group))
 }
 
 /// Something that has configs.

@@ -10,7 +10,6 @@ use trial_client::admin::AdminCall;
 use trial_kit::http::{Route, RouteError, head_as_get};
 use trial_kit::routes;
 
-pub(crate) use self::kafka::creating_metadata;
 use crate::http::{ApiError, Media, Request};
 use crate::node::{Call, Removed, Reply};
 

@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use trial_client::admin::CallError;
 use trial_client::errors;
 use trial_formats::SchemaError;
+use trial_kit::wait::KafkaError;
 use trial_node::TopicPartition;
 use trial_serdes::RegistryError;
 use trial_wire::http::{HttpResponse, StatusCode};
@@ -66,10 +67,22 @@ pub(crate) enum ApiError {
     #[error("{message}")]
     Kafka { error: ErrorCode, message: String },
     #[error("Kafka error: {0}")]
-    Call(#[from] CallError),
+    Call(CallError),
     /// A failure of a consumer or a commit that a repeated request would meet again.
     #[error("Kafka error: {0}")]
     Client(String),
+}
+
+impl From<KafkaError> for ApiError {
+    fn from(error: KafkaError) -> ApiError {
+        match error {
+            KafkaError::Call(error) => ApiError::Call(error),
+            KafkaError::Refused { code, message: Some(message), .. } => {
+                ApiError::Kafka { error: code, message }
+            }
+            KafkaError::Refused { code, .. } => ApiError::kafka(code),
+        }
+    }
 }
 
 impl ApiError {

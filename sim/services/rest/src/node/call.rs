@@ -1,13 +1,13 @@
 //! A request in progress.
 //!
-//! A handler reads like blocking code. Where it would block, it returns [`Stop::Wait`], and runs again from its top
-//! once the wait is over. A [`Call`] remembers what it has asked Kafka, so nothing is sent twice. Anything else
-//! that must not be repeated goes into its [`Progress`].
+//! A handler is a procedure of [`trial_kit::wait`]. It can wait for more than Kafka, so it names its [`Wait`], and runs
+//! again only once that is over. Work other than admin calls that must not be repeated goes into its [`Progress`].
 
 use std::task::Poll;
 
 use serde_json::Value;
-use trial_client::admin::{AdminCall, CallId};
+use trial_client::admin::AdminCall;
+use trial_kit::wait::{Answer, Ask, Calls};
 use trial_node::{Now, Rng, Span, Time};
 use trial_serdes::{RegistryError, Schemas};
 use trial_wire::ResponseKind;
@@ -69,18 +69,8 @@ pub(super) struct Exchange {
     /// True once the client has hung up.
     pub is_abandoned: bool,
     handler: Result<Handler, ApiError>,
-    asked: Vec<Asked>,
-    /// The ends of the handler's pauses.
-    pauses: Vec<Time>,
+    calls: Calls,
     progress: Progress,
-}
-
-#[derive(Clone, Debug)]
-struct Asked {
-    /// The number of pauses before it. After a pause, the same call is a new one.
-    round: usize,
-    call: AdminCall,
-    id: CallId,
 }
 
 /// One run of a handler.
@@ -90,9 +80,7 @@ pub(crate) struct Call<'a> {
     pub backend: &'a mut Backend,
     pub rng: &'a mut Rng,
     pub progress: &'a mut Progress,
-    asked: &'a mut Vec<Asked>,
-    pauses: &'a mut Vec<Time>,
-    round: usize,
+    calls: &'a mut Calls,
 }
 
 impl Exchange {
@@ -102,15 +90,14 @@ impl Exchange {
             wait: Wait::Until(Time::ZERO),
             is_abandoned: false,
             handler,
-            asked: Vec::new(),
-            pauses: Vec::new(),
+            calls: Calls::default(),
             progress: Progress::None,
         }
     }
 
     pub fn is_ready(&self, now: Now, backend: &Backend) -> bool {
         match &self.wait {
-            Wait::Kafka => self.asked.iter().all(|asked| backend.answers[&asked.id].is_some()),
+            Wait::Kafka => !self.calls.are_open(&backend.kafka),
             Wait::Until(until) => *until <= now.mono,
             Wait::Registry { step } => *step != backend.registry_steps,
             Wait::Writer(job) => backend.writer.is_done(*job),
@@ -123,8 +110,9 @@ impl Exchange {
 
     /// Runs the handler, and returns the response unless it has to wait.
     pub fn run(&mut self, now: Now, backend: &mut Backend, rng: &mut Rng) -> Option<HttpResponse> {
-        let Exchange { request, handler, asked, pauses, progress, .. } = self;
-        let mut call = Call { request, now, backend, rng, progress, asked, pauses, round: 0 };
+        let Exchange { request, handler, calls, progress, .. } = self;
+        calls.rewind(now);
+        let mut call = Call { request, now, backend, rng, progress, calls };
 
         let response = match handler.clone().map_err(Stop::Failed).and_then(|handle| handle(&mut call)) {
             Ok(response) => response,
@@ -134,38 +122,27 @@ impl Exchange {
                 return None;
             }
         };
-        for asked in &self.asked {
-            backend.answers.remove(&asked.id);
-        }
+        backend.kafka.forget(&mut self.calls);
         Some(response)
     }
 }
 
 impl Call<'_> {
     /// Sends a call without waiting for it, so that several are under way at once.
-    pub fn start(&mut self, call: &AdminCall) -> CallId {
-        let round = self.round;
-        if let Some(asked) = self.asked.iter().find(|asked| asked.round == round && asked.call == *call) {
-            return asked.id;
-        }
+    pub fn start(&mut self, call: &AdminCall) {
+        self.backend.kafka.resume(self.now, self.calls).start(call);
+    }
 
-        let id = self.backend.admin.call(self.now, call.clone());
-        self.backend.answers.insert(id, None);
-        self.asked.push(Asked { round, call: call.clone(), id });
-        id
+    pub fn ask<T>(&mut self, ask: impl FnOnce(&mut Ask<'_>) -> Answer<T>) -> Step<T> {
+        match ask(&mut self.backend.kafka.resume(self.now, self.calls)) {
+            Poll::Ready(answer) => Ok(answer?),
+            Poll::Pending => Err(Stop::Wait(Wait::Kafka)),
+        }
     }
 
     /// Returns Kafka's response. The errors inside it are for the caller.
     pub fn kafka(&mut self, call: &AdminCall) -> Step<ResponseKind> {
-        let id = self.start(call);
-        Ok(self.backend.answers[&id].clone().ok_or(Stop::Wait(Wait::Kafka))??)
-    }
-
-    pub fn kafka_all(&mut self, calls: &[AdminCall]) -> Step<Vec<ResponseKind>> {
-        for call in calls {
-            self.start(call);
-        }
-        calls.iter().map(|call| self.kafka(call)).collect()
+        self.ask(|ask| ask.call(call).map_ok(Clone::clone))
     }
 
     pub fn registry<T>(
@@ -179,12 +156,10 @@ impl Call<'_> {
     }
 
     pub fn pause(&mut self, span: Span) -> Step<()> {
-        if self.round == self.pauses.len() {
-            self.pauses.push(self.now.mono + span);
+        match self.backend.kafka.resume(self.now, self.calls).pause(span) {
+            Poll::Ready(()) => Ok(()),
+            Poll::Pending => Err(Stop::Wait(Wait::Until(self.calls.poll_timeout().expect("it pauses")))),
         }
-        let until = self.pauses[self.round];
-        self.round += 1;
-        if until <= self.now.mono { Ok(()) } else { Err(Stop::Wait(Wait::Until(until))) }
     }
 
     pub fn ok(&self, body: &Value) -> Reply {

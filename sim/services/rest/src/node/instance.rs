@@ -3,14 +3,13 @@
 use std::collections::VecDeque;
 
 use regex::Regex;
-use trial_client::admin::{AdminCall, RawCall, Recipient};
+use trial_client::admin::AdminCall;
 use trial_client::consumer::{Consumer, ConsumerConfig, ConsumerEvent};
 use trial_client::errors;
 use trial_formats::{KEY_SCHEMA_HEADER, VALUE_SCHEMA_HEADER};
+use trial_kit::wait::{Committed, GroupOffsets, commit_call};
 use trial_node::{Now, Offset, Span, Time, TopicPartition};
 use trial_sorted::{Sort, SortedMap};
-use trial_wire::messages::offset_commit_request::{OffsetCommitRequestPartition, OffsetCommitRequestTopic};
-use trial_wire::messages::{GroupId, OffsetCommitRequest};
 use trial_wire::{StrBytes, TopicName};
 
 use crate::http::{ApiError, Format};
@@ -142,34 +141,15 @@ impl Instance {
     }
 
     /// Builds the commit of these offsets and their metadata, in the name of the consumer.
-    pub fn commit(&self, offsets: &SortedMap<TopicPartition, (Offset, Option<StrBytes>)>) -> AdminCall {
-        let mut topics: SortedMap<TopicName, Vec<_>> = SortedMap::new();
-        for (partition, (offset, metadata)) in offsets {
-            let committed = OffsetCommitRequestPartition::default()
-                .with_partition_index(partition.partition)
-                .with_committed_offset(offset.0)
-                .with_committed_metadata(Some(metadata.clone().unwrap_or_default()));
-            topics.entry(partition.topic.clone()).or_default().push(committed);
-        }
-        let topics = topics.into_iter().map(|(name, partitions)| {
-            OffsetCommitRequestTopic::default().with_name(name).with_partitions(partitions)
-        });
-
+    pub fn commit(&self, offsets: &GroupOffsets) -> AdminCall {
         let member = self.consumer.group_metadata().expect("every instance has a group");
-        let request = OffsetCommitRequest::default()
-            .with_group_id(GroupId(member.group_id.clone()))
-            .with_generation_id_or_member_epoch(member.generation)
-            .with_member_id(member.member_id)
-            .with_topics(topics.collect());
-        AdminCall::Raw(Box::new(RawCall {
-            to: Recipient::CoordinatorOf(member.group_id),
-            request: request.into(),
-        }))
+        commit_call(&member.group_id, Some((member.member_id, member.generation)), offsets)
     }
 
     /// Builds the commit of all positions, if it has any.
     pub fn commit_positions(&self) -> Option<AdminCall> {
-        let positions = self.positions().into_iter().map(|(partition, offset)| (partition, (offset, None)));
+        let plain = |offset| Committed { offset, metadata: StrBytes::new() };
+        let positions = self.positions().into_iter().map(|(partition, offset)| (partition, plain(offset)));
         Some(SortedMap::from_iter(positions)).filter(|it| !it.is_empty()).map(|it| self.commit(&it))
     }
 

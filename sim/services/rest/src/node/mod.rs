@@ -12,11 +12,12 @@ use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
-use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
+use trial_client::admin::{Admin, AdminConfig};
 use trial_client::network::NetworkConfig;
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
+use trial_kit::wait::{Kafka, metadata_call};
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, Offset, OpenError, Signal, Span, Time,
     TopicPartition,
@@ -24,8 +25,8 @@ use trial_node::{
 use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_service::stream;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::StrBytes;
 use trial_wire::http::{HttpRequest, HttpResponse};
-use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::conn_of;
 
 use self::call::Exchange;
@@ -95,15 +96,13 @@ pub(crate) struct Proxy {
 #[derive(Clone, Debug)]
 pub(crate) struct Backend {
     pub config: Arc<ProxyConfig>,
-    pub admin: Admin,
+    pub kafka: Kafka,
     pub writer: Writer,
     pub instances: Instances,
     pub registry: RegistryClient,
     pub cluster_id: Option<String>,
     /// The events of the last step.
     pub events: Vec<Event>,
-    /// The admin calls of the requests in progress, each with its answer once that has come.
-    answers: SortedMap<CallId, Option<Result<ResponseKind, CallError>>>,
     /// Counts the steps in which the registry's client may have learned something.
     registry_steps: u64,
 }
@@ -130,7 +129,7 @@ impl Node for Proxy {
             Some(Input::Request { conn, .. }) => io.close(conn),
             Some(Input::Signal(Signal::Terminate)) => {
                 self.halt_at.get_or_insert(now.mono + STOP_MAX);
-                self.backend.instances.close_all(now, &mut self.backend.admin);
+                self.backend.instances.close_all(now, &mut self.backend.kafka.admin);
             }
             _ => {}
         }
@@ -231,13 +230,12 @@ impl Backend {
 
         let administering = AdminConfig { network, api_timeout: ADMIN_TIMEOUT, via: None };
         Ok(Backend {
-            admin: Admin::new(administering, client_id("admin"), config.bootstrap.clone())?,
+            kafka: Kafka::new(Admin::new(administering, client_id("admin"), config.bootstrap.clone())?),
             writer: Writer::new(producing, client_id("producer"), config.bootstrap.clone())?,
             instances: Instances::new(config.clone()),
             registry: RegistryClient::new(RegistryConfig::new(config.registry.clone())),
             cluster_id: None,
             events: Vec::new(),
-            answers: SortedMap::new(),
             registry_steps: 0,
             config,
         })
@@ -248,9 +246,8 @@ impl Backend {
         let rest = self.registry.offer(now, input, io);
         self.registry_steps += u64::from(matches!(rest, None | Some(Input::Timeout)));
 
-        let input = rest?;
+        let input = self.kafka.offer(now, rest?, io)?;
         match conn_of(&input) {
-            Some(conn) if self.admin.owns(conn) => self.admin.handle(now, input, io),
             Some(conn) if self.writer.producer.owns(conn) => self.writer.producer.handle(now, input, io),
             Some(conn) => return self.instances.offer(now, conn, input, io),
             None => return Some(input),
@@ -259,25 +256,20 @@ impl Backend {
     }
 
     fn poll(&mut self, now: Now, io: &mut Io<'_>) {
-        self.instances.poll(now, io, &mut self.admin);
+        self.instances.poll(now, io, &mut self.kafka.admin);
         self.writer.poll(now, io);
         // Java's producer has a deleted topic created again.
         for topic in self.writer.take_vanished() {
-            self.admin.call(now, api::creating_metadata(&[topic]));
+            self.kafka.admin.call(now, metadata_call(&[topic], true));
         }
 
-        self.admin.poll(now, io);
-        for (id, answer) in self.admin.answers() {
-            if let Some(awaited) = self.answers.get_mut(&id) {
-                *awaited = Some(answer);
-            }
-        }
+        self.kafka.poll(now, io);
         self.registry.poll(now, io);
     }
 
     fn poll_timeout(&self) -> Option<Time> {
         timeout::first([
-            self.admin.poll_timeout(),
+            self.kafka.poll_timeout(),
             self.writer.poll_timeout(),
             self.instances.poll_timeout(),
             self.registry.poll_timeout(),

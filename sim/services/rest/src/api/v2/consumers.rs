@@ -4,6 +4,7 @@ use regex::RegexBuilder;
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::consumer::ConsumerConfig;
+use trial_kit::wait::metadata_call;
 use trial_node::{Span, Time};
 use trial_wire::Uuid;
 
@@ -133,7 +134,7 @@ pub(crate) fn subscribe(call: &mut Call<'_>) -> Reply {
 fn subscribe_to_topics(call: &mut Call<'_>, names: &[String]) -> Reply {
     check_count(names.len())?;
     let topics: Vec<_> = names.iter().map(|name| kafka::valid_topic(name)).collect::<Result<_, _>>()?;
-    let creation = kafka::creating_metadata(&topics);
+    let creation = metadata_call(&topics, true);
 
     let instance = instance(call)?;
     if !matches!(instance.interest, Interest::None | Interest::Topics) {
@@ -142,7 +143,7 @@ fn subscribe_to_topics(call: &mut Call<'_>, names: &[String]) -> Reply {
     instance.interest = Interest::Topics;
     instance.subscribe(topics);
 
-    call.backend.admin.call(call.now, creation);
+    call.backend.kafka.admin.call(call.now, creation);
     call.no_content()
 }
 
@@ -174,7 +175,7 @@ pub(crate) fn assign(call: &mut Call<'_>) -> Reply {
     check_unsubscribed(call)?;
 
     for partition in &partitions {
-        kafka::topic_to_use(call, &partition.topic)?.partition(call.request, partition.partition)?;
+        kafka::partition(call.request, &kafka::topic_to_use(call, &partition.topic)?, partition.partition)?;
     }
     let committed = kafka::committed(call, call.request.name("{group}"))?;
 
@@ -184,13 +185,13 @@ pub(crate) fn assign(call: &mut Call<'_>) -> Reply {
     let mut buffer = std::mem::take(&mut old.buffer);
     buffer.retain(|record| partitions.contains(&record.partition));
     if let Some(commit) = call.backend.instances.renew(call.now, &key(call.request))?.commit {
-        call.backend.admin.call(call.now, commit);
+        call.backend.kafka.admin.call(call.now, commit);
     }
 
     let new = instance(call)?;
     new.buffer = buffer;
     for partition in &partitions {
-        let committed = committed.get(partition).map(|(offset, _)| offset);
+        let committed = committed.get(partition).map(|it| &it.offset);
         new.assign(partition, positions.get(partition).or(committed).copied());
     }
     call.no_content()

@@ -5,13 +5,16 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::admin::AdminCall;
 use trial_client::errors;
+use trial_kit::response;
+use trial_kit::wait::Committed;
 use trial_node::{Offset, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_wire::ErrorCode;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 
 use super::{check_count, instance, partition, partition_json, partitions_in_body};
 use crate::api::Progress;
-use crate::api::kafka::{self, EARLIEST, LATEST, response};
+use crate::api::kafka;
 use crate::http::{ApiError, Loose};
 use crate::node::{Call, Reply, Step};
 
@@ -56,7 +59,7 @@ pub(crate) fn committed(call: &mut Call<'_>) -> Reply {
     let committed = kafka::committed(call, call.request.name("{group}"))?;
 
     let offsets = partitions.iter().filter_map(|partition| {
-        let (offset, metadata) = committed.get(partition)?;
+        let Committed { offset, metadata } = committed.get(partition)?;
         let mut found = partition_json(partition);
         found["offset"] = offset.0.into();
         found["metadata"] = metadata.as_str().into();
@@ -104,12 +107,13 @@ fn prepare_commit(call: &mut Call<'_>) -> Step<Option<AdminCall>> {
         let partition = partition(&named.topic, named.partition)?;
         // A client would retry an unknown partition until its timeout.
         if !assignment.contains_key(&partition) {
-            kafka::topic(call, &named.topic)?.partition(call.request, partition.partition)?;
+            kafka::partition(call.request, &kafka::topic(call, &named.topic)?, partition.partition)?;
         }
 
         // The client names the last record that it has read, and Kafka stores the next.
         let next = valid_offset(named.offset.0.saturating_add(1))?;
-        offsets.insert(partition, (next, named.metadata.as_deref().map(kafka::text).transpose()?));
+        let metadata = kafka::text(named.metadata.as_deref().unwrap_or_default())?;
+        offsets.insert(partition, Committed { offset: next, metadata });
     }
     Ok((!offsets.is_empty()).then_some(instance(call)?.commit(&offsets)))
 }

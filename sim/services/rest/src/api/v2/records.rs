@@ -96,7 +96,7 @@ fn begin(call: &mut Call<'_>) -> Step<Reading> {
 
     instance.used_until = instance.used_until.max(reading.until);
     if let Some(commit) = instance.auto_commit(now) {
-        call.backend.admin.call(call.now, commit);
+        call.backend.kafka.admin.call(call.now, commit);
     }
     Ok(reading)
 }

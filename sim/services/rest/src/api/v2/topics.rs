@@ -35,7 +35,7 @@ pub(crate) fn partitions(call: &mut Call<'_>) -> Reply {
 pub(crate) fn partition(call: &mut Call<'_>) -> Reply {
     let index = call.request.number("{partition}")?.unwrap_or_default();
     let topic = kafka::topic(call, call.request.name("{topic}"))?;
-    call.ok(&describe(topic.partition(call.request, index)?))
+    call.ok(&describe(kafka::partition(call.request, &topic, index)?))
 }
 
 pub(crate) fn offsets(call: &mut Call<'_>) -> Reply {

@@ -3,6 +3,8 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::admin::Recipient;
+use trial_kit::response;
+use trial_kit::wait::raw;
 use trial_security::acl::{AclOperation, AclPermission, PatternType, ResourceType};
 use trial_wire::http::{HttpResponse, StatusCode};
 use trial_wire::messages::create_acls_request::AclCreation;
@@ -10,7 +12,7 @@ use trial_wire::messages::delete_acls_request::DeleteAclsFilter;
 use trial_wire::messages::{CreateAclsRequest, DeleteAclsRequest, DescribeAclsRequest};
 
 use super::{Cluster, constant_name, list, located};
-use crate::api::kafka::{self, raw, response};
+use crate::api::kafka;
 use crate::http::{ApiError, Request, encode};
 use crate::node::{Call, Reply, Step};
 

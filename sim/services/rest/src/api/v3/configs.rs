@@ -2,13 +2,15 @@
 
 use serde::Deserialize;
 use serde_json::{Value, json};
+use trial_kit::response;
+use trial_kit::wait::raw;
 use trial_node::NodeId;
 use trial_wire::messages::IncrementalAlterConfigsRequest;
 use trial_wire::messages::describe_configs_response::DescribeConfigsResourceResult;
 use trial_wire::messages::incremental_alter_configs_request::{AlterConfigsResource, AlterableConfig};
 
 use super::{Cluster, list, list_or_item};
-use crate::api::kafka::{self, ConfigOwner, raw, response};
+use crate::api::kafka::{self, ConfigOwner};
 use crate::http::{ApiError, Loose};
 use crate::node::{Call, Reply, Step};
 

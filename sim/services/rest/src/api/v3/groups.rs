@@ -3,15 +3,17 @@
 use serde_json::{Value, json};
 use trial_client::admin::{AdminCall, OffsetCall, Recipient};
 use trial_client::consumer::decode_assignment;
+use trial_kit::response;
+use trial_kit::wait::{all, raw};
 use trial_node::{NodeId, TopicPartition};
 use trial_sorted::SortedSet;
 use trial_wire::messages::consumer_group_describe_response::DescribedGroup as ConsumerGroup;
 use trial_wire::messages::describe_groups_response::DescribedGroup as ClassicGroup;
-use trial_wire::messages::{ConsumerGroupDescribeRequest, DescribeGroupsRequest, GroupId, ListGroupsRequest};
+use trial_wire::messages::{ConsumerGroupDescribeRequest, DescribeGroupsRequest, GroupId};
 use trial_wire::{ErrorCode, ResponseKind, StrBytes};
 
 use super::{Cluster, constant_name, list, list_or_item, partitions};
-use crate::api::kafka::{self, raw, response};
+use crate::api::kafka;
 use crate::http::{ApiError, encode};
 use crate::node::{Call, Reply, Step, Stop};
 
@@ -121,16 +123,12 @@ pub(super) fn by_partition<'a>(
 /// Each broker knows only the groups that it coordinates.
 fn list_ids(call: &mut Call<'_>) -> Step<SortedSet<StrBytes>> {
     let brokers = kafka::cluster(call)?.brokers;
-    let calls =
-        brokers.iter().map(|it| raw(Recipient::Broker(NodeId(it.node_id.0)), ListGroupsRequest::default()));
+    let lists =
+        call.ask(|ask| all(brokers.iter().map(|it| ask.consumer_groups(NodeId(it.node_id.0)))).map(Ok))?;
 
     let mut ids = SortedSet::new();
-    for listed in call.kafka_all(&Vec::from_iter(calls))? {
-        let listed = response!(ListGroups, listed);
-        ApiError::check(listed.error_code, None)?;
-        let groups =
-            listed.groups.into_iter().filter(|group| PROTOCOL_TYPES.contains(&group.protocol_type.as_str()));
-        ids.extend(groups.map(|group| group.group_id.0));
+    for listed in lists {
+        ids.extend(listed?);
     }
     Ok(ids)
 }

@@ -2,10 +2,11 @@
 
 use serde_json::json;
 use trial_node::TopicPartition;
+use trial_wire::list_offsets::LATEST;
 
 use super::groups::{Group, Member, by_partition};
 use super::{Cluster, partitions};
-use crate::api::kafka::{self, LATEST};
+use crate::api::kafka;
 use crate::http::ApiError;
 use crate::node::{Call, Reply, Step};
 
@@ -86,7 +87,7 @@ fn measure(call: &mut Call<'_>, group: &Group) -> Step<Vec<Lag>> {
     Ok(committed
         .into_iter()
         .zip(ends)
-        .map(|((tp, (offset, _)), end)| Lag { tp, committed: offset.0, end })
+        .map(|((tp, it), end)| Lag { tp, committed: it.offset.0, end })
         .collect())
 }
 

@@ -2,11 +2,13 @@
 
 use serde_json::{Value, json};
 use trial_client::admin::Recipient;
+use trial_kit::response;
+use trial_kit::wait::raw;
 use trial_wire::messages::metadata_response::MetadataResponsePartition;
 use trial_wire::messages::{BrokerId, ListPartitionReassignmentsRequest};
 
 use super::{Cluster, list, list_or_item};
-use crate::api::kafka::{self, raw, response};
+use crate::api::kafka;
 use crate::http::ApiError;
 use crate::node::{Call, Reply};
 
@@ -52,7 +54,7 @@ pub(crate) fn replicas(call: &mut Call<'_>) -> Reply {
     let cluster = Cluster::in_path(call)?;
     let index = call.request.number("{partition}")?.unwrap_or_default();
     let topic = kafka::topic(call, call.request.name("{topic}"))?;
-    let partition = topic.partition(call.request, index)?;
+    let partition = kafka::partition(call.request, &topic, index)?;
 
     let replicas = partition.replica_nodes.iter();
     let replicas =

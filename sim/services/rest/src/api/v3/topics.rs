@@ -3,6 +3,8 @@
 use serde::Deserialize;
 use serde_json::{Value, json};
 use trial_client::admin::{AdminCall, Recipient};
+use trial_kit::response;
+use trial_kit::wait::{Topic, raw};
 use trial_sorted::SortedMap;
 use trial_wire::http::StatusCode;
 use trial_wire::messages::create_topics_request::{
@@ -12,7 +14,7 @@ use trial_wire::messages::delete_topics_request::DeleteTopicState;
 use trial_wire::messages::{BrokerId, CreateTopicsRequest, DeleteTopicsRequest};
 
 use super::{Cluster, list, located};
-use crate::api::kafka::{self, Topic, raw, response};
+use crate::api::kafka;
 use crate::http::{ApiError, Loose};
 use crate::node::{Call, Reply};
 
