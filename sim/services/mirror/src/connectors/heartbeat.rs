@@ -7,17 +7,17 @@ use trial_connector::{
 use trial_node::{Io, Now, Span, Time};
 use trial_wire::TopicName;
 
-use super::scheduler::{Answers, Calls, Jobs, OwnTopic, Rounds, Scheduled};
+use super::scheduler::{Admins, Job, Jobs, OwnTopic, Scheduled};
 use super::{Clients, own_record, topic_name};
 use crate::policy::HEARTBEATS;
 use crate::{FlowSettings, Heartbeat, Side};
 
 pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Connector>, ConnectError> {
     let settings = &clients.settings;
-    let topic = OwnTopic::new(Side::Target, HEARTBEATS.to_owned(), settings.heartbeats_replicas);
+    let topic = OwnTopic::new(Side::Target, HEARTBEATS, settings.heartbeats_replicas);
     let tasks = Vec::from_iter(settings.emit_heartbeats.map(|_| Properties::new()));
     let jobs = OneTask { tasks: Some(tasks), has_topic: false };
-    Ok(Scheduled::boxed(start, Rounds::new(clients, &[Side::Target], "heartbeats")?, Some(topic), jobs))
+    Ok(Scheduled::boxed(start, Admins::new(clients, &[Side::Target], "heartbeats")?, Some(topic), jobs))
 }
 
 /// Starts the task after the first attempt to create its topic.
@@ -28,7 +28,7 @@ struct OneTask {
 }
 
 impl Jobs for OneTask {
-    fn next_calls(&mut self, _: Time, _: Answers) -> Option<Calls> {
+    fn next_job(&mut self, _: Time) -> Option<Job<Self>> {
         self.has_topic = true;
         None
     }

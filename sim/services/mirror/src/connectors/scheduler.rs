@@ -1,27 +1,19 @@
 //! Runs periodic jobs that consist of admin calls, one job at a time.
+//!
+//! A job is a procedure of [`trial_kit::wait`]. One that fails waits for its next turn, as in Kafka.
 
-use trial_client::admin::{Admin, AdminCall, CallId, NewTopic, RawCall, Recipient};
+use std::task::{Poll, ready};
+
+use trial_client::admin::NewTopic;
 use trial_client::timeout;
 use trial_connector::{ConnectError, Connector, Machine, Properties};
+use trial_kit::wait::{Ask, Calls, Kafka, compacted_topic};
 use trial_node::{ConnId, Input, Io, Now, Span, Time};
-use trial_sorted::SortedMap;
-use trial_wire::{ErrorCode, RequestKind, ResponseKind};
-use trial_workloads::conn_of;
 
-use super::{Clients, topic_name};
+use super::Clients;
 use crate::Side;
 
 const CREATION_BACKOFF: Span = Span::from_secs(5);
-
-/// Calls that are sent together.
-pub(super) type Calls = Vec<(Side, AdminCall)>;
-
-/// The responses to [`Calls`], in their order. A call that timed out has none.
-pub(super) type Answers = Vec<Option<ResponseKind>>;
-
-pub(super) fn raw(to: Recipient, request: impl Into<RequestKind>) -> AdminCall {
-    AdminCall::Raw(Box::new(RawCall { to, request: request.into() }))
-}
 
 /// The timer of a job that repeats at a fixed rate.
 #[derive(Clone, Copy, Debug, Default)]
@@ -51,77 +43,80 @@ impl Every {
     }
 }
 
-/// Admin clients for a flow's clusters, which wait for one round of calls at a time.
+/// Admin clients for a flow's clusters, with the calls of the current job.
 #[derive(Clone, Debug)]
-pub(super) struct Rounds {
-    admins: Vec<(Side, Admin)>,
-    awaited: SortedMap<(usize, CallId), usize>,
-    answers: Answers,
+pub(super) struct Admins(Vec<SideAdmin>);
+
+#[derive(Clone, Debug)]
+struct SideAdmin {
+    side: Side,
+    kafka: Kafka,
+    calls: Calls,
 }
 
-impl Rounds {
-    pub fn new(clients: &Clients<'_>, sides: &[Side], role: &str) -> Result<Rounds, ConnectError> {
-        let admin =
-            |side: &Side| Ok((*side, clients.admin(*side, &format!("{role}-{}-admin", side.name()))?));
-        let admins = sides.iter().map(admin).collect::<Result<_, ConnectError>>()?;
-        Ok(Rounds { admins, awaited: SortedMap::new(), answers: Vec::new() })
+impl Admins {
+    pub fn new(clients: &Clients<'_>, sides: &[Side], role: &str) -> Result<Admins, ConnectError> {
+        let mut admins = Vec::new();
+        for &side in sides {
+            let kafka = Kafka::new(clients.admin(side, &format!("{role}-{}-admin", side.name()))?);
+            admins.push(SideAdmin { side, kafka, calls: Calls::default() });
+        }
+        Ok(Admins(admins))
     }
 
     pub fn owns(&self, conn: ConnId) -> bool {
-        self.admins.iter().any(|(_, admin)| admin.owns(conn))
+        self.0.iter().any(|admin| admin.kafka.owns(conn))
     }
 
     /// Takes an input of its own connections.
     pub fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
-        let owner =
-            conn_of(&input).and_then(|conn| self.admins.iter_mut().find(|(_, admin)| admin.owns(conn)));
-        if let Some((_, admin)) = owner {
-            admin.handle(now, input, io);
+        self.0.iter_mut().try_fold(input, |input, admin| admin.kafka.offer(now, input, io));
+    }
+
+    pub fn on(&mut self, now: Now, side: Side) -> Ask<'_> {
+        let admin = self.0.iter_mut().find(|admin| admin.side == side).expect("jobs name their sides");
+        admin.kafka.resume(now, &mut admin.calls)
+    }
+
+    /// Sends the calls. Returns true if none is open, so that the job can go on or the next one can begin.
+    pub fn poll(&mut self, now: Now, io: &mut Io<'_>) -> bool {
+        for admin in &mut self.0 {
+            admin.kafka.poll(now, io);
+        }
+        self.is_idle()
+    }
+
+    /// Forgets the calls of the last job.
+    pub fn clear(&mut self) {
+        for admin in &mut self.0 {
+            admin.kafka.forget(&mut admin.calls);
         }
     }
 
-    /// Whenever no call is open, gives `next` the last answers and sends the calls that it returns.
-    pub fn drive(&mut self, now: Now, io: &mut Io<'_>, mut next: impl FnMut(Answers) -> Option<Calls>) {
-        loop {
-            for (index, (_, admin)) in self.admins.iter_mut().enumerate() {
-                admin.poll(now, io);
-                for (id, answer) in admin.answers() {
-                    if let Some(place) = self.awaited.remove(&(index, id)) {
-                        self.answers[place] = answer.ok();
-                    }
-                }
-            }
-            if !self.awaited.is_empty() {
-                return;
-            }
-
-            let Some(calls) = next(std::mem::take(&mut self.answers)) else { return };
-            self.answers = vec![None; calls.len()];
-            for (place, (side, call)) in calls.into_iter().enumerate() {
-                let index =
-                    self.admins.iter().position(|(own, _)| *own == side).expect("jobs name their sides");
-                self.awaited.insert((index, self.admins[index].1.call(now, call)), place);
-            }
-        }
-    }
-
-    /// Returns when to drive it next, given the time of the next job. That job waits for the open calls.
+    /// Returns when to poll it next, given the time of the next job. That job waits for the open calls.
     pub fn poll_timeout(&self, next_job: Option<Time>) -> Option<Time> {
-        let clients = self.admins.iter().filter_map(|(_, admin)| admin.poll_timeout()).min();
-        timeout::first([clients, next_job.filter(|_| self.awaited.is_empty())])
+        let clients = self.0.iter().filter_map(|admin| admin.kafka.poll_timeout()).min();
+        timeout::first([clients, next_job.filter(|_| self.is_idle())])
     }
 
     pub fn close(&mut self, io: &mut Io<'_>) {
-        for (_, admin) in &mut self.admins {
-            admin.close(io);
+        for admin in &mut self.0 {
+            admin.kafka.close(io);
         }
+    }
+
+    fn is_idle(&self) -> bool {
+        !self.0.iter().any(|admin| admin.calls.are_open(&admin.kafka))
     }
 }
 
+/// One run of a job of `J`.
+pub(super) type Job<J> = fn(&mut J, Now, &mut Admins) -> Poll<()>;
+
 /// The work of a connector.
 pub(super) trait Jobs: Clone + Send + Sync + 'static {
-    /// Takes the answers to its last calls, and returns the next ones, or `None` while no job is due.
-    fn next_calls(&mut self, now: Time, answers: Answers) -> Option<Calls>;
+    /// Returns a job that is due.
+    fn next_job(&mut self, now: Time) -> Option<Job<Self>>;
 
     /// Returns when the next job is due.
     fn due(&self) -> Option<Time>;
@@ -137,30 +132,17 @@ pub(super) struct OwnTopic {
     topic: NewTopic,
     /// The time of the next attempt; `None` once the topic exists.
     due: Option<Time>,
-    is_asked: bool,
 }
 
 impl OwnTopic {
-    pub fn new(side: Side, name: String, replication_factor: i16) -> OwnTopic {
-        let configs = SortedMap::from([("cleanup.policy".to_owned(), "compact".to_owned())]);
-        let topic = NewTopic {
-            name: topic_name(name),
-            partitions: 1,
-            replication_factor,
-            assignments: Vec::new(),
-            configs,
-        };
-        OwnTopic { side, topic, due: Some(Time::ZERO), is_asked: false }
+    pub fn new(side: Side, name: &str, replication_factor: i16) -> OwnTopic {
+        OwnTopic { side, topic: compacted_topic(name, replication_factor), due: Some(Time::ZERO) }
     }
 
-    fn answered(&mut self, now: Time, answers: &Answers) {
-        // Without the right to create it, MirrorMaker assumes that somebody else has.
-        let settled =
-            [ErrorCode::TopicAlreadyExists, ErrorCode::TopicAuthorizationFailed].map(|it| it.code());
-        let is_settled = matches!(&answers[..], [Some(ResponseKind::CreateTopics(response))]
-            if response.topics.iter().all(|topic| topic.error_code == 0 || settled.contains(&topic.error_code)));
-        self.due = (!is_settled).then_some(now + CREATION_BACKOFF);
-        self.is_asked = false;
+    fn create(&mut self, now: Now, admins: &mut Admins) -> Poll<()> {
+        let created = ready!(admins.on(now, self.side).ensure_topics(std::slice::from_ref(&self.topic)));
+        self.due = created.is_err().then_some(now.mono + CREATION_BACKOFF);
+        Poll::Ready(())
     }
 }
 
@@ -168,21 +150,21 @@ impl OwnTopic {
 #[derive(Clone)]
 pub(super) struct Scheduled<J> {
     start: Time,
-    rounds: Rounds,
+    admins: Admins,
     own_topic: Option<OwnTopic>,
     jobs: J,
-    is_in_job: bool,
+    running: Option<Job<J>>,
 }
 
 impl<J: Jobs> Scheduled<J> {
-    pub fn boxed(start: Time, rounds: Rounds, own_topic: Option<OwnTopic>, jobs: J) -> Box<dyn Connector> {
-        Box::new(Scheduled { start, rounds, own_topic, jobs, is_in_job: false })
+    pub fn boxed(start: Time, admins: Admins, own_topic: Option<OwnTopic>, jobs: J) -> Box<dyn Connector> {
+        Box::new(Scheduled { start, admins, own_topic, jobs, running: None })
     }
 }
 
 impl<J: Jobs> Machine for Scheduled<J> {
     fn owns(&self, conn: ConnId) -> bool {
-        self.rounds.owns(conn)
+        self.admins.owns(conn)
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
@@ -190,30 +172,32 @@ impl<J: Jobs> Machine for Scheduled<J> {
             return;
         }
 
-        self.rounds.handle(now, input, io);
-        self.rounds.drive(now, io, |mut answers| {
-            if let Some(own) = self.own_topic.as_mut().filter(|own| own.is_asked) {
-                own.answered(now.mono, &std::mem::take(&mut answers));
-            }
-            let is_due = |own: &&mut OwnTopic| own.due.is_some_and(|due| due <= now.mono);
-            if let Some(own) = self.own_topic.as_mut().filter(is_due).filter(|_| !self.is_in_job) {
-                own.is_asked = true;
-                return Some(vec![(own.side, AdminCall::CreateTopics(vec![own.topic.clone()]))]);
+        self.admins.handle(now, input, io);
+        while self.admins.poll(now, io) {
+            if self.running.is_none() {
+                let missing =
+                    self.own_topic.as_mut().filter(|own| own.due.is_some_and(|due| due <= now.mono));
+                if missing.is_some_and(|own| own.create(now, &mut self.admins).is_pending()) {
+                    continue;
+                }
+                self.admins.clear();
+                self.running = self.jobs.next_job(now.mono);
             }
 
-            let calls = self.jobs.next_calls(now.mono, answers);
-            self.is_in_job = calls.is_some();
-            calls
-        });
+            let Some(job) = self.running else { break };
+            if job(&mut self.jobs, now, &mut self.admins).is_ready() {
+                self.running = None;
+            }
+        }
     }
 
     fn poll_timeout(&self) -> Option<Time> {
         let next_job = timeout::first([self.jobs.due(), self.own_topic.as_ref().and_then(|own| own.due)]);
-        self.rounds.poll_timeout(next_job).map(|at| at.max(self.start))
+        self.admins.poll_timeout(next_job).map(|at| at.max(self.start))
     }
 
     fn stop(&mut self, _: Now, io: &mut Io<'_>) {
-        self.rounds.close(io);
+        self.admins.close(io);
     }
 }
 

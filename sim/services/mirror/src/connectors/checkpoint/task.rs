@@ -3,6 +3,7 @@
 //! It first reads the checkpoints of earlier tasks, so that none goes backwards, and then the offset syncs.
 
 use std::sync::Arc;
+use std::task::Poll;
 
 use serde_json::json;
 use trial_client::timeout;
@@ -10,14 +11,15 @@ use trial_connector::{
     Acknowledged, ConnectError, Machine, MetricSink, SourcePartition, SourceRecord, SourceTask,
 };
 use trial_kit::log::{LogReader, Partitions};
+use trial_kit::wait::{Committed, GroupOffsets, all};
 use trial_node::{ConnId, Input, Io, Now, Time, TopicPartition};
 use trial_sorted::SortedMap;
 use trial_workloads::conn_of;
 
+use super::ASSIGNED_GROUPS;
 use super::group_sync::{Checkpoints, GroupSync};
 use super::store::SyncStore;
-use super::{ASSIGNED_GROUPS, Committed, committed, fetch_offsets};
-use crate::connectors::scheduler::{Every, Rounds};
+use crate::connectors::scheduler::{Admins, Every};
 use crate::connectors::statistic::Statistic;
 use crate::connectors::{Class, Clients, own_record, topic_name};
 use crate::{Checkpoint, FlowSettings, OffsetSync, Side};
@@ -38,7 +40,7 @@ pub(in crate::connectors) struct CheckpointTask {
     lacks_earlier: bool,
     syncs: LogReader,
     translator: Translator,
-    source: Rounds,
+    source: Admins,
     timer: Option<Every>,
     is_fetching: bool,
     group_sync: Option<GroupSync>,
@@ -56,11 +58,11 @@ struct Translator {
 
 impl Translator {
     /// Returns the checkpoints that say something new about a group, and remembers them.
-    fn update(&mut self, group: &str, mut offsets: Committed) -> Vec<Checkpoint> {
+    fn update(&mut self, group: &str, mut offsets: GroupOffsets) -> Vec<Checkpoint> {
         offsets.retain(|partition, _| self.settings.admits(&partition.topic));
 
         let mut new = Vec::new();
-        for (partition, (upstream, metadata)) in offsets {
+        for (partition, Committed { offset: upstream, metadata }) in offsets {
             let Some(downstream) = self.store.translate(&partition, upstream) else { continue };
             let partition =
                 TopicPartition::new(self.settings.remote_topic(&partition.topic), partition.partition);
@@ -68,6 +70,7 @@ impl Translator {
             // A checkpoint goes backwards only if its group has.
             let last = self.checkpoints.get(group).and_then(|known| known.get(&partition));
             if last.is_none_or(|last| upstream < last.upstream || downstream > last.downstream) {
+                let metadata = metadata.to_string();
                 let checkpoint =
                     Checkpoint { group: group.to_owned(), partition, upstream, downstream, metadata };
                 self.remember(checkpoint.clone());
@@ -109,7 +112,7 @@ impl CheckpointTask {
             )),
             lacks_earlier: false,
             syncs: LogReader::new(syncs, &[topic_name(settings.offset_syncs_topic())], Partitions::First),
-            source: Rounds::new(clients, &[Side::Source], "checkpoint")?,
+            source: Admins::new(clients, &[Side::Source], "checkpoint")?,
             timer: None,
             is_fetching: false,
             group_sync: settings.sync_group_offsets.map(|_| GroupSync::new(clients)).transpose()?,
@@ -153,18 +156,26 @@ impl CheckpointTask {
     fn emit(&mut self, now: Now, io: &mut Io<'_>) {
         let translator = &mut self.translator;
         let timer = self.timer.get_or_insert(Every::after(now.mono, translator.settings.emit_checkpoints));
-        self.source.drive(now, io, |answers| {
-            if std::mem::take(&mut self.is_fetching) && self.syncs.has_read_backlog() {
-                for (group, answer) in self.groups.iter().zip(answers) {
-                    let new = translator.update(group, committed(answer).unwrap_or_default());
-                    self.ready.extend(new.iter().map(|checkpoint| translator.record(checkpoint, now)));
-                }
+        while self.source.poll(now, io) {
+            // A paused task takes no checkpoints, so it makes no more.
+            self.is_fetching = self.is_fetching || (timer.fires(now.mono) && self.ready.is_empty());
+            if !self.is_fetching {
+                break;
             }
 
-            // A paused task takes no checkpoints, so it makes no more.
-            self.is_fetching = timer.fires(now.mono) && self.ready.is_empty();
-            self.is_fetching.then(|| fetch_offsets(Side::Source, &self.groups))
-        });
+            let mut source = self.source.on(now, Side::Source);
+            let Poll::Ready(fetched) = all(self.groups.iter().map(|it| source.committed(it))) else {
+                continue;
+            };
+            self.source.clear();
+            self.is_fetching = false;
+
+            for (group, offsets) in self.groups.iter().zip(fetched).filter(|_| self.syncs.has_read_backlog())
+            {
+                let new = translator.update(group, offsets.unwrap_or_default());
+                self.ready.extend(new.iter().map(|checkpoint| translator.record(checkpoint, now)));
+            }
+        }
     }
 
     fn reader(&self) -> &LogReader {
@@ -190,14 +201,14 @@ impl Machine for CheckpointTask {
     fn owns(&self, conn: ConnId) -> bool {
         self.reader().owns(conn)
             || self.source.owns(conn)
-            || self.group_sync.as_ref().is_some_and(|it| it.rounds.owns(conn))
+            || self.group_sync.as_ref().is_some_and(|it| it.admins.owns(conn))
     }
 
     fn handle(&mut self, now: Now, input: Input, io: &mut Io<'_>) {
         match (conn_of(&input), &mut self.group_sync) {
             (Some(conn), _) if self.source.owns(conn) => self.source.handle(now, input, io),
-            (Some(conn), Some(group_sync)) if group_sync.rounds.owns(conn) => {
-                group_sync.rounds.handle(now, input, io)
+            (Some(conn), Some(group_sync)) if group_sync.admins.owns(conn) => {
+                group_sync.admins.handle(now, input, io)
             }
             _ => self.read(now, input, io),
         }
@@ -240,7 +251,7 @@ impl Machine for CheckpointTask {
         }
         self.source.close(io);
         if let Some(group_sync) = &mut self.group_sync {
-            group_sync.rounds.close(io);
+            group_sync.admins.close(io);
         }
     }
 }
@@ -277,7 +288,8 @@ mod tests {
                     false,
                 );
             }
-            let offsets = Committed::from([(partition.clone(), (Offset(upstream), String::new()))]);
+            let committed = Committed { offset: Offset(upstream), metadata: "".into() };
+            let offsets = GroupOffsets::from([(partition.clone(), committed)]);
             translator.update("billing", offsets).pop().map(|checkpoint| checkpoint.downstream.0)
         };
 

@@ -1,21 +1,24 @@
 //! Copies the ACLs of topics, but gives nobody the right to write to a copy.
 
+use std::task::{Poll, ready};
+
 use trial_client::admin::{AdminCall, Recipient};
+use trial_kit::wait::raw;
+use trial_node::Now;
 use trial_security::acl::{AclOperation, AclPermission, PatternType, ResourceType};
 use trial_wire::messages::create_acls_request::AclCreation;
 use trial_wire::messages::describe_acls_response::{AclDescription, DescribeAclsResource};
 use trial_wire::messages::{CreateAclsRequest, DescribeAclsRequest};
 use trial_wire::{ResponseKind, StrBytes};
 
-use super::on;
-use crate::connectors::scheduler::{Answers, Calls, raw};
+use crate::connectors::scheduler::Admins;
 use crate::{FlowSettings, Side};
 
 /// The code that matches every value of a field in a filter.
 const ANY: i8 = 1;
 
 /// Asks for the ACLs that name single topics. Those for prefixes are not copied.
-pub(super) fn describe() -> AdminCall {
+fn describe() -> AdminCall {
     let request = DescribeAclsRequest::default()
         .with_resource_type_filter(ResourceType::Topic as i8)
         .with_resource_name_filter(None)
@@ -27,14 +30,20 @@ pub(super) fn describe() -> AdminCall {
     raw(Recipient::AnyBroker, request)
 }
 
-/// Creates the copies of the ACLs that [`describe`] found. None is ever deleted.
-pub(super) fn create(settings: &FlowSettings, mut answers: Answers) -> Calls {
-    let Some(ResponseKind::DescribeAcls(found)) = answers.pop().flatten() else { return Vec::new() };
+/// Creates the copies of the source's ACLs. None is ever deleted.
+pub(super) fn sync(settings: &FlowSettings, now: Now, admins: &mut Admins) -> Poll<()> {
+    let mut source = admins.on(now, Side::Source);
+    let Ok(ResponseKind::DescribeAcls(found)) = ready!(source.call(&describe())) else {
+        return Poll::Ready(());
+    };
+
     let topics = found.resources.iter().filter(|topic| settings.copies(&topic.resource_name));
     let copies = topics.flat_map(|topic| topic.acls.iter().filter_map(|acl| copy(settings, topic, acl)));
-    on(Side::Target, copies.collect(), |all| {
-        raw(Recipient::AnyBroker, CreateAclsRequest::default().with_creations(all))
-    })
+    let request = CreateAclsRequest::default().with_creations(copies.collect());
+    if !request.creations.is_empty() {
+        admins.on(now, Side::Target).start(&raw(Recipient::AnyBroker, request));
+    }
+    Poll::Ready(())
 }
 
 fn copy(settings: &FlowSettings, topic: &DescribeAclsResource, acl: &AclDescription) -> Option<AclCreation> {

@@ -6,17 +6,19 @@ mod syncs;
 mod task;
 
 use std::sync::Arc;
+use std::task::{Poll, ready};
 
 use trial_client::admin::{AdminCall, AlterConfig, ConfigTarget, NewTopic};
 use trial_client::timeout;
 use trial_connector::{ConnectError, Connector, FixedTasks, Properties};
-use trial_node::Time;
+use trial_kit::wait::{Answer, Ask};
+use trial_node::{Now, Time};
 use trial_sorted::SortedMap;
 use trial_wire::messages::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult};
 use trial_wire::{ResponseKind, TopicName};
 
 pub(crate) use self::task::CopyTask;
-use super::scheduler::{Answers, Calls, Every, Jobs, OwnTopic, Rounds, Scheduled, task_configs};
+use super::scheduler::{Admins, Every, Job, Jobs, OwnTopic, Scheduled, task_configs};
 use super::{Clients, topic_name};
 use crate::{FlowSettings, Side};
 
@@ -35,11 +37,12 @@ pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Co
         return Ok(FixedTasks::boxed(Vec::new()));
     }
 
-    let own_topic = |side| OwnTopic::new(side, settings.offset_syncs_topic(), settings.offset_syncs_replicas);
-    let rounds = Rounds::new(clients, &[Side::Source, Side::Target], "replication")?;
+    let own_topic =
+        |side| OwnTopic::new(side, &settings.offset_syncs_topic(), settings.offset_syncs_replicas);
+    let admins = Admins::new(clients, &[Side::Source, Side::Target], "replication")?;
     Ok(Scheduled::boxed(
         start,
-        rounds,
+        admins,
         settings.offset_syncs_on.map(own_topic),
         TopicJobs::new(Arc::clone(settings)),
     ))
@@ -48,7 +51,7 @@ pub(super) fn connector(clients: &Clients<'_>, start: Time) -> Result<Box<dyn Co
 #[derive(Clone)]
 struct TopicJobs {
     settings: Arc<FlowSettings>,
-    stage: Stage,
+    is_started: bool,
     /// The source's topics that are copied.
     known: Topics,
     /// The target's topics, as last listed or created.
@@ -59,23 +62,11 @@ struct TopicJobs {
     sync_configs: Every,
 }
 
-/// The answers that are awaited.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Stage {
-    Unstarted,
-    Idle,
-    ListingTopics { is_first: bool },
-    DescribingNewTopics,
-    CreatingTopics,
-    DescribingAcls,
-    DescribingConfigs,
-}
-
 impl TopicJobs {
     fn new(settings: Arc<FlowSettings>) -> TopicJobs {
         TopicJobs {
             settings,
-            stage: Stage::Unstarted,
+            is_started: false,
             known: Topics::new(),
             on_target: Topics::new(),
             has_new_tasks: false,
@@ -85,76 +76,83 @@ impl TopicJobs {
         }
     }
 
-    fn start_job(&mut self, now: Time) -> Option<(Stage, Calls)> {
-        if self.sync_acls.fires(now) {
-            return Some((Stage::DescribingAcls, vec![(Side::Source, acls::describe())]));
-        }
-        if self.sync_configs.fires(now) {
-            return Some((Stage::DescribingConfigs, self.describe(|copy| copy.is_some())));
-        }
-        self.refresh.fires(now).then(|| (Stage::ListingTopics { is_first: false }, list_topics()))
-    }
-
-    fn topics_listed(&mut self, answers: Answers, is_first: bool) -> (Stage, Calls) {
-        let lists = Vec::from_iter(answers.into_iter().filter_map(listed));
-        let Ok([mut on_source, on_target]) = <[Topics; 2]>::try_from(lists) else {
-            // A connector that starts while a cluster is away has no tasks until its next refresh.
-            self.has_new_tasks |= is_first;
-            return (Stage::Idle, Vec::new());
-        };
-        on_source.retain(|topic, _| self.settings.copies(topic));
-
-        self.on_target = on_target;
-        let is_whole = |(topic, count): (&TopicName, &i32)| self.copied_partitions(topic) >= Some(*count);
-        if !is_first && on_source == self.known && on_source.iter().all(is_whole) {
-            return (Stage::Idle, Vec::new());
-        }
-        self.known = on_source;
-        (Stage::DescribingNewTopics, self.describe(|copy| copy.is_none()))
-    }
-
-    /// Asks for the configs of the known topics that are `wanted`, given the partitions of their copies.
-    fn describe(&self, wanted: fn(Option<i32>) -> bool) -> Calls {
-        let topics = self.known.keys().filter(|topic| wanted(self.copied_partitions(topic)));
-        on(Side::Source, topics.cloned().map(ConfigTarget::Topic).collect(), AdminCall::DescribeConfigs)
-    }
-
-    fn create(&self, described: Vec<DescribeConfigsResult>) -> Calls {
-        let new_topics = described.iter().filter_map(|topic| {
-            let text = |change: AlterConfig| Some((change.name.to_string(), change.value?.to_string()));
-            Some(NewTopic {
-                name: self.copy_of(&topic.resource_name),
-                partitions: *self.known.get(&TopicName(topic.resource_name.clone()))?,
-                replication_factor: self.settings.replication_factor,
-                assignments: Vec::new(),
-                configs: self.target_configs(topic).filter_map(text).collect(),
-            })
-        });
-        let grown = self
-            .known
-            .iter()
-            .filter(|(topic, count)| self.copied_partitions(topic).is_some_and(|it| it < **count));
-        let grown = grown.map(|(topic, count)| (self.copy_of(topic), *count));
-
-        let mut calls = on(Side::Target, new_topics.collect(), AdminCall::CreateTopics);
-        calls.extend(on(Side::Target, grown.collect(), AdminCall::CreatePartitions));
-        calls
-    }
-
-    fn topics_created(&mut self, answers: Answers) {
-        for answer in answers {
-            let Some(ResponseKind::CreateTopics(response)) = answer else { continue };
-            let created = response.topics.into_iter().filter(|topic| topic.error_code == 0);
-            self.on_target.extend(created.map(|topic| (topic.name, topic.num_partitions)));
-        }
+    fn start(&mut self, now: Now, admins: &mut Admins) -> Poll<()> {
+        ready!(self.refresh(now, admins));
+        // A connector that starts while a cluster is away has no tasks until its next refresh.
         self.has_new_tasks = true;
+        Poll::Ready(())
     }
 
-    fn alter(&self, described: Vec<DescribeConfigsResult>) -> Calls {
-        let changes = described.iter().map(|topic| {
+    /// Finds the topics to copy, and creates the topics and partitions that the target lacks.
+    fn refresh(&mut self, now: Now, admins: &mut Admins) -> Poll<()> {
+        let [source, target] = [Side::Source, Side::Target].map(|side| list(&mut admins.on(now, side)));
+        let (Ok(mut found), Ok(on_target)) = (ready!(source), ready!(target)) else { return Poll::Ready(()) };
+        found.retain(|topic, _| self.settings.copies(topic));
+        self.on_target = on_target;
+
+        let mut missing = Vec::new();
+        let mut grown = Vec::new();
+        for (topic, &count) in &found {
+            match self.copied_partitions(topic) {
+                None => missing.push(ConfigTarget::Topic(topic.clone())),
+                Some(copied) if copied < count => grown.push((self.copy_of(topic), count)),
+                Some(_) => {}
+            }
+        }
+        if found == self.known && missing.is_empty() && grown.is_empty() {
+            return Poll::Ready(());
+        }
+
+        let mut source = admins.on(now, Side::Source);
+        let described = ready!(source.configs(missing)).unwrap_or_default();
+        let new = described.iter().filter_map(|topic| self.new_copy(topic, &found)).collect();
+        ready!(self.create(&mut admins.on(now, Side::Target), new, grown));
+
+        self.known = found;
+        self.has_new_tasks = true;
+        Poll::Ready(())
+    }
+
+    fn create(&mut self, target: &mut Ask<'_>, new: Vec<NewTopic>, grown: Vec<(TopicName, i32)>) -> Poll<()> {
+        let creation = (!new.is_empty()).then_some(AdminCall::CreateTopics(new));
+        let growth = (!grown.is_empty()).then_some(AdminCall::CreatePartitions(grown));
+        for call in creation.iter().chain(&growth) {
+            target.start(call);
+        }
+
+        for call in growth.iter().chain(&creation) {
+            // A topic that the target refuses does not hold up the others.
+            if let Ok(ResponseKind::CreateTopics(response)) = ready!(target.call(call)) {
+                let created = response.topics.iter().filter(|topic| topic.error_code == 0);
+                self.on_target.extend(created.map(|topic| (topic.name.clone(), topic.num_partitions)));
+            }
+        }
+        Poll::Ready(())
+    }
+
+    fn sync_configs(&mut self, now: Now, admins: &mut Admins) -> Poll<()> {
+        let copied = self.known.keys().filter(|topic| self.copied_partitions(topic).is_some());
+        let mut source = admins.on(now, Side::Source);
+        let described = ready!(source.configs(copied.cloned().map(ConfigTarget::Topic).collect()));
+
+        let changes = Vec::from_iter(described.unwrap_or_default().iter().map(|topic| {
             (ConfigTarget::Topic(self.copy_of(&topic.resource_name)), self.target_configs(topic).collect())
-        });
-        on(Side::Target, changes.collect(), AdminCall::AlterConfigs)
+        }));
+        if !changes.is_empty() {
+            admins.on(now, Side::Target).start(&AdminCall::AlterConfigs(changes));
+        }
+        Poll::Ready(())
+    }
+
+    fn new_copy(&self, topic: &DescribeConfigsResult, on_source: &Topics) -> Option<NewTopic> {
+        let text = |change: AlterConfig| Some((change.name.to_string(), change.value?.to_string()));
+        Some(NewTopic {
+            name: self.copy_of(&topic.resource_name),
+            partitions: *on_source.get(&TopicName(topic.resource_name.clone()))?,
+            replication_factor: self.settings.replication_factor,
+            assignments: Vec::new(),
+            configs: self.target_configs(topic).filter_map(text).collect(),
+        })
     }
 
     /// Lists the configs of a topic's copy. Those without a value follow the target's default.
@@ -181,26 +179,19 @@ impl TopicJobs {
 }
 
 impl Jobs for TopicJobs {
-    fn next_calls(&mut self, now: Time, answers: Answers) -> Option<Calls> {
-        let (stage, calls) = match self.stage {
-            Stage::Unstarted => {
-                self.refresh = Every::after(now, self.settings.refresh_topics);
-                self.sync_acls = Every::from(now, self.settings.sync_topic_acls);
-                self.sync_configs = Every::from(now, self.settings.sync_topic_configs);
-                (Stage::ListingTopics { is_first: true }, list_topics())
-            }
-            Stage::Idle => self.start_job(now)?,
-            Stage::ListingTopics { is_first } => self.topics_listed(answers, is_first),
-            Stage::DescribingNewTopics => (Stage::CreatingTopics, self.create(described(answers))),
-            Stage::CreatingTopics => {
-                self.topics_created(answers);
-                (Stage::Idle, Vec::new())
-            }
-            Stage::DescribingAcls => (Stage::Idle, acls::create(&self.settings, answers)),
-            Stage::DescribingConfigs => (Stage::Idle, self.alter(described(answers))),
-        };
-        self.stage = stage;
-        Some(calls)
+    fn next_job(&mut self, now: Time) -> Option<Job<Self>> {
+        if !std::mem::replace(&mut self.is_started, true) {
+            self.refresh = Every::after(now, self.settings.refresh_topics);
+            self.sync_acls = Every::from(now, self.settings.sync_topic_acls);
+            self.sync_configs = Every::from(now, self.settings.sync_topic_configs);
+            Some(Self::start)
+        } else if self.sync_acls.fires(now) {
+            Some(|jobs, now, admins| acls::sync(&jobs.settings, now, admins))
+        } else if self.sync_configs.fires(now) {
+            Some(Self::sync_configs)
+        } else {
+            self.refresh.fires(now).then_some(Self::refresh)
+        }
     }
 
     fn due(&self) -> Option<Time> {
@@ -222,27 +213,7 @@ impl Jobs for TopicJobs {
     }
 }
 
-/// Makes one call for all `items`, if there are any.
-fn on<T>(side: Side, items: Vec<T>, call: impl FnOnce(Vec<T>) -> AdminCall) -> Calls {
-    Vec::from_iter((!items.is_empty()).then(|| (side, call(items))))
-}
-
-fn list_topics() -> Calls {
-    vec![(Side::Source, AdminCall::ListTopics(None)), (Side::Target, AdminCall::ListTopics(None))]
-}
-
-fn listed(answer: Option<ResponseKind>) -> Option<Topics> {
-    let ResponseKind::Metadata(response) = answer? else { return None };
-    let topics = response.topics.into_iter().filter(|topic| !topic.partitions.is_empty());
-    Some(topics.filter_map(|topic| Some((topic.name?, topic.partitions.len() as i32))).collect())
-}
-
-/// Returns the configs of all topics that were asked for. An error for one fails the job for all, as in Kafka.
-fn described(mut answers: Answers) -> Vec<DescribeConfigsResult> {
-    match answers.pop().flatten() {
-        Some(ResponseKind::DescribeConfigs(it)) if it.results.iter().all(|topic| topic.error_code == 0) => {
-            it.results
-        }
-        _ => Vec::new(),
-    }
+fn list(ask: &mut Ask<'_>) -> Answer<Topics> {
+    ask.topics()
+        .map_ok(|topics| topics.all.into_iter().map(|it| (it.name, it.partitions.len() as i32)).collect())
 }
