@@ -105,7 +105,8 @@ impl Mover {
                     State::Idle
                 }
                 State::Positioning { stay, positioner } => {
-                    if !positioner.step(now, input.take(), io)? {
+                    // If the group has kept its members, the consumer joins them at their offsets.
+                    if positioner.step(now, input.take(), io)?.is_pending() {
                         return Ok(());
                     }
                     let stay = *stay;

@@ -1,11 +1,16 @@
 //! Sets a group's offsets in its new cluster before a consumer joins there.
 
+use std::task::{Poll, ready};
+
+use trial_kit::wait::{Answer, Ask, Offsets as PartitionOffsets, all};
 use trial_mirror::Checkpoint;
 use trial_node::{ConnId, Disk, DiskError, Input, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
+use trial_wire::ErrorCode;
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 
 use super::Residence;
 use crate::directory::StartOffset;
-use crate::inspector::{Access, EARLIEST, Inspector, LATEST, PartitionOffsets, Question};
+use crate::inspector::{Access, Inspector};
 use crate::table::Offsets;
 
 /// The time for which it waits for a group's earlier members to expire. It is above the default session timeout.
@@ -21,10 +26,21 @@ pub(super) struct Positioner {
     source: Source,
     /// The offsets that were given or found so far.
     offsets: PartitionOffsets,
+    /// The offsets of the commit under way, which later checkpoints must not change.
+    committing: Option<PartitionOffsets>,
     /// The time of the first refusal.
     refused_at: Option<Time>,
     /// The file whose existence keeps a restart from doing it again.
     marker: String,
+}
+
+/// The outcome of a commit, and of the whole work.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Positioning {
+    /// The group has the offsets, or later ones.
+    Done,
+    /// The coordinator refused the offsets.
+    GroupHasMembers,
 }
 
 /// The origin of the offsets that are not known yet.
@@ -76,6 +92,7 @@ impl Positioner {
             topics: stay.topics.clone(),
             source,
             offsets,
+            committing: None,
             refused_at: None,
             marker,
         }))
@@ -93,46 +110,51 @@ impl Positioner {
         self.inspector.close(io);
     }
 
-    /// Returns true once the consumer may join. It is then closed.
-    pub fn step(&mut self, now: Now, input: Option<Input>, io: &mut Io<'_>) -> Result<bool, DiskError> {
+    /// Is ready once the consumer may join. It is then closed.
+    pub fn step(
+        &mut self,
+        now: Now,
+        input: Option<Input>,
+        io: &mut Io<'_>,
+    ) -> Poll<Result<Positioning, DiskError>> {
         self.inspector.handle(now, input, io);
-        if self.find(now).and_then(|()| self.commit(now)).is_none() {
-            self.inspector.poll(now, io);
-            return Ok(false);
+        loop {
+            if self.find(now).is_ready()
+                && let Poll::Ready(outcome) = self.commit(now)
+            {
+                self.close(io);
+                return Poll::Ready(create(io.disk, &self.marker).map(|()| outcome));
+            }
+            if !self.inspector.poll(now, io) {
+                return Poll::Pending;
+            }
         }
-
-        self.close(io);
-        create(io.disk, &self.marker)?;
-        Ok(true)
     }
 
-    fn find(&mut self, now: Now) -> Option<()> {
+    fn find(&mut self, now: Now) -> Poll<()> {
         match &self.source {
             Source::None => {}
             Source::Timestamp(since) => {
-                let partitions = self.inspector.partitions(now, &self.topics)?;
-                let look_up = |tp| Some((self.inspector.offset_since(now, &tp, *since)?, tp));
-                // All are asked before any answer is needed.
-                for found in Vec::from_iter(partitions.into_iter().map(look_up)) {
-                    let (offset, tp) = found?;
-                    self.offsets.insert(tp, offset);
-                }
+                let partitions = ready!(self.inspector.partitions(now, &self.topics));
+                let found =
+                    ready!(all(partitions.iter().map(|tp| self.inspector.offset_since(now, tp, *since))));
+                self.offsets.extend(partitions.into_iter().zip(found));
             }
             Source::Checkpoints(topic) => {
                 let topic = [topic.clone()];
-                for tp in self.inspector.partitions(now, &topic)? {
-                    self.read_checkpoints(now, &tp)?;
+                for tp in ready!(self.inspector.partitions(now, &topic)) {
+                    ready!(self.read_checkpoints(now, &tp));
                 }
             }
         }
-        Some(())
+        Poll::Ready(())
     }
 
     /// Takes the group's last checkpoints, as `RemoteClusterUtils.translateOffsets` does.
-    fn read_checkpoints(&mut self, now: Now, tp: &TopicPartition) -> Option<()> {
+    fn read_checkpoints(&mut self, now: Now, tp: &TopicPartition) -> Poll<()> {
         let start = self.inspector.offset(now, tp, EARLIEST);
-        let end = self.inspector.offset(now, tp, LATEST)?;
-        let (records, position) = self.inspector.read(tp, start?);
+        let end = ready!(self.inspector.offset(now, tp, LATEST));
+        let (records, position) = self.inspector.read(tp, ready!(start));
 
         let checkpoints = records.iter().filter_map(|record| Checkpoint::decode(&record.key, &record.value));
         for Checkpoint { group, partition, downstream, .. } in checkpoints {
@@ -140,26 +162,43 @@ impl Positioner {
                 self.offsets.insert(partition, downstream);
             }
         }
-        (position >= end).then_some(())
+        if position >= end { Poll::Ready(()) } else { Poll::Pending }
     }
 
-    fn commit(&mut self, now: Now) -> Option<()> {
-        let committed = self.inspector.committed(now, &self.group)?;
-        // Only a rewind goes back. After a refusal, offsets further on are the work of the members.
-        let may_go_back = matches!(self.source, Source::Timestamp(_)) && self.refused_at.is_none();
-        let mut due = self.offsets.clone();
-        due.retain(|tp, offset| may_go_back || committed.get(tp).is_none_or(|own| own < offset));
+    fn commit(&mut self, now: Now) -> Poll<Positioning> {
+        let committed = ready!(self.inspector.committed(now, &self.group));
+        let due = self.committing.get_or_insert_with(|| {
+            // Only a rewind goes back. After a refusal, offsets further on are the work of the members.
+            let may_go_back = matches!(self.source, Source::Timestamp(_)) && self.refused_at.is_none();
+            let mut due = self.offsets.clone();
+            due.retain(|tp, offset| may_go_back || committed.get(tp).is_none_or(|own| own.offset < *offset));
+            due
+        });
+        if due.is_empty() {
+            return Poll::Ready(Positioning::Done);
+        }
 
-        if due.is_empty() || self.inspector.commit(now, &self.group, due)? {
-            return Some(());
+        let outcome = ready!(self.inspector.insist(now, |ask| commit(ask, &self.group, due)));
+        if outcome == Positioning::Done
+            || now.mono.since(*self.refused_at.get_or_insert(now.mono)) >= PATIENCE
+        {
+            return Poll::Ready(outcome);
         }
-        if now.mono.since(*self.refused_at.get_or_insert(now.mono)) >= PATIENCE {
-            return Some(());
-        }
-        self.inspector.forget(now, Question::Committed(self.group.clone()));
-        self.inspector.forget(now, Question::Commit(self.group.clone()));
-        None
+
+        // The members may commit meanwhile, so the next attempt also fetches their offsets again.
+        self.committing = None;
+        self.inspector.retry(now);
+        ready!(self.inspector.committed(now, &self.group));
+        self.inspector.retry(now);
+        Poll::Pending
     }
+}
+
+fn commit(ask: &mut Ask<'_>, group: &str, offsets: &PartitionOffsets) -> Answer<Positioning> {
+    Poll::Ready(match ready!(ask.commit(group, offsets)) {
+        Err(error) if error.code() == Some(ErrorCode::UnknownMemberId) => Ok(Positioning::GroupHasMembers),
+        other => other.map(|()| Positioning::Done),
+    })
 }
 
 fn create(disk: &mut dyn Disk, path: &str) -> Result<(), DiskError> {

@@ -1,14 +1,17 @@
 //! Carries out a planned move: the writes stop, then the mirror and the groups catch up.
 
 use std::sync::Arc;
+use std::task::{Poll, ready};
 
 use trial_client::timeout;
+use trial_kit::wait::{Offsets, all};
 use trial_node::{Input, Io, Now, Offset, OpenError, Span, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::list_offsets::{EARLIEST, LATEST};
 use trial_workloads::conn_of;
 
 use super::{Query, StartOffset};
-use crate::inspector::{Access, EARLIEST, Inspector, LATEST, PartitionOffsets, Question, Record};
+use crate::inspector::{Access, Inspector, Record};
 use crate::plan::Plan;
 
 /// The time after which it doubts all that it has learned. A source that loses records has other ends than it had.
@@ -31,8 +34,16 @@ pub(super) struct Handover {
     unused: Box<[Inspector; 2]>,
     /// The time at which it starts over with those, once the writes have stopped.
     starts_over_at: Option<Time>,
-    /// The thing that holds it up, as the object of "waits for".
-    pub obstacle: String,
+    obstacle: Obstacle,
+}
+
+/// The thing that holds up a move.
+#[derive(Clone, Debug)]
+enum Obstacle {
+    Writer { host: String },
+    Source,
+    Mirror(TopicPartition),
+    Group(String),
 }
 
 /// The search for the last record of a partition, which ends at `end`.
@@ -70,12 +81,28 @@ impl Handover {
             step,
             writers,
             tails: SortedMap::new(),
-            obstacle: String::new(),
+            obstacle: Obstacle::Source,
         })
     }
 
     pub fn poll_timeout(&self) -> Option<Time> {
         timeout::first([self.source.poll_timeout(), self.target.poll_timeout(), self.starts_over_at])
+    }
+
+    /// Names the thing that holds it up, as the object of "waits for".
+    pub fn obstacle(&self) -> String {
+        let source = self.plan.topology.name(self.plan.steps[self.step].from);
+        let obstacle = match &self.obstacle {
+            Obstacle::Writer { host } => format!("{host} to stop writing"),
+            Obstacle::Source => format!("an answer from {source}"),
+            Obstacle::Mirror(partition) => format!("the mirror to copy the last record of {partition}"),
+            Obstacle::Group(name) => format!("the group {name} to read and commit the last records"),
+        };
+
+        match self.source.refusal.as_ref().or(self.target.refusal.as_ref()) {
+            Some(refusal) => format!("{obstacle} (a broker answered {refusal})"),
+            None => obstacle,
+        }
     }
 
     /// Notes a producer that has stopped.
@@ -86,7 +113,7 @@ impl Handover {
     }
 
     /// Returns the groups' offsets once the move may take effect. It is then closed.
-    pub fn step(&mut self, now: Now, mut input: Option<Input>, io: &mut Io<'_>) -> Option<Vec<StartOffset>> {
+    pub fn step(&mut self, now: Now, mut input: Option<Input>, io: &mut Io<'_>) -> Poll<Vec<StartOffset>> {
         let for_source = input.take_if(|it| conn_of(it).is_some_and(|conn| self.source.owns(conn)));
         self.source.handle(now, for_source, io);
         self.target.handle(now, input, io);
@@ -94,11 +121,16 @@ impl Handover {
             self.start_over(io);
         }
 
-        let offsets = self.advance(now);
-        for inspector in [&mut self.source, &mut self.target] {
-            if offsets.is_some() { inspector.close(io) } else { inspector.poll(now, io) }
+        loop {
+            if let Poll::Ready(offsets) = self.advance(now) {
+                self.source.close(io);
+                self.target.close(io);
+                return Poll::Ready(offsets);
+            }
+            if ![self.source.poll(now, io), self.target.poll(now, io)].contains(&true) {
+                return Poll::Pending;
+            }
         }
-        offsets
     }
 
     fn start_over(&mut self, io: &mut Io<'_>) {
@@ -108,63 +140,60 @@ impl Handover {
         self.tails.clear();
     }
 
-    fn advance(&mut self, now: Now) -> Option<Vec<StartOffset>> {
-        let plan = Arc::clone(&self.plan);
-        let step = &plan.steps[self.step];
+    fn advance(&mut self, now: Now) -> Poll<Vec<StartOffset>> {
         if let Some(host) = self.writers.values().next() {
-            self.obstacle = format!("{host} to stop writing");
-            return None;
+            self.obstacle = Obstacle::Writer { host: host.clone() };
+            return Poll::Pending;
         }
-        if !step.entry.catch_up {
-            return Some(Vec::new());
+        if !self.plan.steps[self.step].entry.catch_up {
+            return Poll::Ready(Vec::new());
         }
 
         self.starts_over_at.get_or_insert(now.mono + PATIENCE);
-        self.obstacle = format!("an answer from {}", plan.topology.name(step.from));
-        let ends = self.ends(now)?;
+        self.obstacle = Obstacle::Source;
+        let ends = ready!(self.ends(now));
         let mut uncopied = SortedSet::new();
         for (tp, end) in &ends {
-            if self.search(now, tp, *end).is_none() {
+            if self.search(now, tp, *end).is_pending() {
                 uncopied.insert(tp);
             }
         }
         if let Some(tp) = uncopied.first() {
-            self.obstacle = format!("the mirror to copy the last record of {tp}");
-            return None;
+            self.obstacle = Obstacle::Mirror((*tp).clone());
+            return Poll::Pending;
         }
-        self.wait_for_groups(now, &ends)?;
+        ready!(self.wait_for_groups(now, &ends));
 
         let found = self.tails.values().filter_map(|tail| match &tail.search {
             Search::Found(start) => Some(start.clone()),
             _ => None,
         });
-        Some(found.collect())
+        Poll::Ready(found.collect())
     }
 
     /// Looks up the ends of the moved partitions that have records.
-    fn ends(&mut self, now: Now) -> Option<PartitionOffsets> {
+    fn ends(&mut self, now: Now) -> Poll<Offsets> {
         let topics = Vec::from_iter(self.plan.steps[self.step].producers.keys().cloned());
-        let partitions = self.source.partitions(now, &topics)?;
+        let partitions = ready!(self.source.partitions(now, &topics));
         // A broker that has just started may not know them yet.
         if !topics.iter().all(|topic| partitions.iter().any(|tp| tp.topic.as_str() == topic)) {
-            self.source.forget(now, Question::Topics);
-            return None;
+            self.source.retry(now);
+            return Poll::Pending;
         }
 
-        let look_up = |tp| ([EARLIEST, LATEST].map(|which| self.source.offset(now, &tp, which)), tp);
-        let mut ends = PartitionOffsets::new();
-        for ([start, end], tp) in Vec::from_iter(partitions.into_iter().map(look_up)) {
-            if start? < end? {
-                ends.insert(tp, end?);
-            }
-        }
-        Some(ends)
+        let lookups = partitions.into_iter().map(|tp| {
+            let [start, end] = [EARLIEST, LATEST].map(|which| self.source.offset(now, &tp, which));
+            let end = ready!(end);
+            start.map(|start| (start < end).then_some((tp, end)))
+        });
+        all(lookups).map(|ends| ends.into_iter().flatten().collect())
     }
 
-    /// Returns `Some` once the copy has a partition's last record.
-    fn search(&mut self, now: Now, tp: &TopicPartition, end: Offset) -> Option<()> {
+    /// Is ready once the copy has a partition's last record.
+    fn search(&mut self, now: Now, tp: &TopicPartition, end: Offset) -> Poll<()> {
         let step = &self.plan.steps[self.step];
-        let topic = self.plan.topology.copy(step.from, tp.topic.as_str(), step.to)?.to_owned();
+        let topic = self.plan.topology.copy(step.from, tp.topic.as_str(), step.to);
+        let topic = topic.expect("the plan refuses a topic without a copy").to_owned();
         let copy = TopicPartition::new(topic.clone(), tp.partition);
 
         let tail = self.tails.entry(tp.clone()).or_insert(Tail { end, search: Search::InSource });
@@ -176,38 +205,43 @@ impl Handover {
             let (records, position) = self.source.read(tp, end + -1);
             tail.search = match records.into_iter().next_back() {
                 Some(last) => Search::InCopy(last),
-                None => (position >= end).then_some(Search::Needless)?,
+                None if position >= end => Search::Needless,
+                None => return Poll::Pending,
             };
             self.source.stop_reading(tp);
         }
 
         if let Search::InCopy(last) = &tail.search {
-            let from = self.target.offset_since(now, &copy, last.timestamp)?;
+            let from = ready!(self.target.offset_since(now, &copy, last.timestamp));
             let is_last = |it: &Record| it.id == last.id && (it.id.is_some() || it.value == last.value);
-            let found = self.target.read(&copy, from).0.into_iter().find(is_last)?;
+            let Some(found) = self.target.read(&copy, from).0.into_iter().find(is_last) else {
+                return Poll::Pending;
+            };
             tail.search =
                 Search::Found(StartOffset { topic, partition: tp.partition, offset: found.offset.0 + 1 });
             self.target.stop_reading(&copy);
         }
-        Some(())
+        Poll::Ready(())
     }
 
-    /// Returns `Some` once the groups have committed everything that they read of the moved topics.
-    fn wait_for_groups(&mut self, now: Now, ends: &PartitionOffsets) -> Option<()> {
+    /// Is ready once the groups have committed everything that they read of the moved topics.
+    fn wait_for_groups(&mut self, now: Now, ends: &Offsets) -> Poll<()> {
         for (name, group) in &self.plan.steps[self.step].groups {
-            self.obstacle = format!("the group {name} to read and commit the last records");
-            let committed = self.source.committed(now, name)?;
+            self.obstacle = Obstacle::Group(name.clone());
+            let committed = ready!(self.source.committed(now, name));
+            let position = |tp: &TopicPartition| committed.get(tp).map(|it| it.offset);
             let mut own =
                 ends.iter().filter(|(tp, _)| group.topics_before.iter().any(|it| it == tp.topic.as_str()));
-            let Some((tp, end)) = own.find(|(tp, end)| committed.get(*tp) != Some(*end)) else { continue };
+            let Some((tp, end)) = own.find(|(tp, end)| position(tp) != Some(**end)) else { continue };
+            self.source.retry(now);
 
             // An offset past the end shows that the end came from a leader that had been replaced.
-            if committed.get(tp) > Some(end) {
-                self.source.forget(now, Question::Offset(tp.clone(), LATEST));
+            if position(tp) > Some(*end) {
+                ready!(self.source.offset(now, tp, LATEST));
+                self.source.retry(now);
             }
-            self.source.forget(now, Question::Committed(name.clone()));
-            return None;
+            return Poll::Pending;
         }
-        Some(())
+        Poll::Ready(())
     }
 }

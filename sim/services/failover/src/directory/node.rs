@@ -1,6 +1,7 @@
 //! The directory's process.
 
 use std::sync::Arc;
+use std::task::Poll;
 
 use trial_node::{Disk, DiskError, HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 
@@ -74,8 +75,8 @@ impl Node for DirectoryNode {
 
 impl DirectoryNode {
     /// Returns the number of the step under way, and the thing that it waits for.
-    pub fn obstacle(&self) -> Option<(usize, &str)> {
-        Some((self.done.len() + 1, &self.handover.as_ref()?.obstacle))
+    pub fn obstacle(&self) -> Option<(usize, String)> {
+        Some((self.done.len() + 1, self.handover.as_ref()?.obstacle()))
     }
 
     fn advance(&mut self, now: Now, mut input: Option<Input>, io: &mut Io<'_>) -> Result<(), OpenError> {
@@ -86,9 +87,9 @@ impl DirectoryNode {
             }
             let offsets = match &mut self.handover {
                 Some(handover) => handover.step(now, input.take(), io),
-                None => Some(Vec::new()),
+                None => Poll::Ready(Vec::new()),
             };
-            let Some(offsets) = offsets else { break };
+            let Poll::Ready(offsets) = offsets else { break };
 
             append(io.disk, &offsets)?;
             self.done.push(offsets);
