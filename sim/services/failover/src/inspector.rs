@@ -169,3 +169,15 @@ impl Inspector {
         }
     }
 }
+
+#[cfg(test)]
+impl Access {
+    pub fn to(rig: &trial_rig::Rig) -> Access {
+        Access {
+            bootstrap: rig.bootstrap(),
+            login: SortedMap::new(),
+            behavior: Behavior::default(),
+            client_id: "failover".into(),
+        }
+    }
+}

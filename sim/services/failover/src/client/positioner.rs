@@ -207,3 +207,6 @@ fn create(disk: &mut dyn Disk, path: &str) -> Result<(), DiskError> {
     disk.close(file);
     disk.sync_folder("")
 }
+
+#[cfg(test)]
+mod tests;

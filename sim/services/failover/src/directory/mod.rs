@@ -3,6 +3,8 @@
 mod handover;
 mod node;
 mod protocol;
+#[cfg(test)]
+mod tests;
 
 use std::any::Any;
 use std::sync::Arc;

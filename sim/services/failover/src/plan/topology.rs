@@ -140,3 +140,15 @@ impl Place {
         self.cluster == cluster && self.topic == topic
     }
 }
+
+#[cfg(test)]
+impl Topology {
+    /// Describes the clusters A and B, of which B has a copy of one topic.
+    pub fn with_copy(topic: &str) -> Topology {
+        let copy = TopicCopy {
+            source: Place { cluster: 0, topic: topic.to_owned() },
+            target: Place { cluster: 1, topic: format!("A.{topic}") },
+        };
+        Topology { clusters: vec!["A".into(), "B".into()], copies: [copy].into(), ..Topology::default() }
+    }
+}

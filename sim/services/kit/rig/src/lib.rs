@@ -14,6 +14,8 @@
 
 mod http;
 mod kafka;
+#[cfg(test)]
+mod tests;
 
 use std::ops::ControlFlow;
 

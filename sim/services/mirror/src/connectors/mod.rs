@@ -6,6 +6,8 @@ mod heartbeat;
 mod scheduler;
 mod source;
 mod statistic;
+#[cfg(test)]
+mod tests;
 
 use std::sync::Arc;
 

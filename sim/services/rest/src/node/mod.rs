@@ -6,6 +6,8 @@
 mod call;
 mod instance;
 mod instances;
+#[cfg(test)]
+mod tests;
 mod writer;
 
 use std::collections::VecDeque;
