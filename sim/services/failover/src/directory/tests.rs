@@ -23,7 +23,7 @@ fn plan() -> Plan {
             .into(),
     };
     let routes = vec![
-        route(json!({ "produce": { "topic": "orders", "rate": 1 } }), "shop"),
+        route(json!({ "produce": { "topic": "orders", "rate": "1/s" } }), "shop"),
         route(json!({ "consume": { "topic": "orders", "group": "billing" } }), "biller"),
     ];
 
