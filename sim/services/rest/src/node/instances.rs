@@ -90,8 +90,9 @@ impl Instances {
         self.open.is_empty() && self.closing.is_empty()
     }
 
-    pub(super) fn close_all(&mut self, now: Now, admin: &mut Admin) {
-        self.close_if(now, admin, |_| true);
+    /// Returns the last commits, for the caller to send.
+    pub(super) fn close_all(&mut self, now: Now) -> Vec<AdminCall> {
+        self.close_if(now, |_| true)
     }
 
     /// Takes the inputs of its consumers' connections, and gives all others back.
@@ -107,7 +108,9 @@ impl Instances {
 
     pub(super) fn poll(&mut self, now: Now, io: &mut Io<'_>, admin: &mut Admin) {
         let timeout = self.config.instance_timeout;
-        self.close_if(now, admin, |instance| instance.used_until + timeout <= now.mono);
+        for commit in self.close_if(now, |instance| instance.used_until + timeout <= now.mono) {
+            admin.call(now, commit);
+        }
 
         for instance in self.open.values_mut().chain(self.closing.values_mut()) {
             let is_due = instance.consumer.poll_timeout().is_some_and(|at| at <= now.mono);
@@ -137,12 +140,8 @@ impl Instances {
         self.open.insert(key, Instance::new(now, options, self.created, consumer));
     }
 
-    fn close_if(&mut self, now: Now, admin: &mut Admin, is_over: impl Fn(&Instance) -> bool) {
+    fn close_if(&mut self, now: Now, is_over: impl Fn(&Instance) -> bool) -> Vec<AdminCall> {
         let over = self.open.iter().filter(|(_, instance)| is_over(instance)).map(|(key, _)| key.clone());
-        for key in Vec::from_iter(over) {
-            if let Ok(Removed { commit: Some(commit), .. }) = self.remove(now, &key) {
-                admin.call(now, commit);
-            }
-        }
+        Vec::from_iter(over).iter().filter_map(|key| self.remove(now, key).ok()?.commit).collect()
     }
 }

@@ -19,7 +19,7 @@ use trial_client::network::NetworkConfig;
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
-use trial_kit::wait::{Kafka, metadata_call};
+use trial_kit::wait::{Calls, Kafka, metadata_call};
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, Offset, OpenError, Signal, Span, Time,
     TopicPartition,
@@ -92,6 +92,8 @@ pub(crate) struct Proxy {
     /// The connections whose last request was a piece of a body that goes on.
     streams: SortedSet<ConnId>,
     halt_at: Option<Time>,
+    /// The commits that a stopping proxy makes for instances that are in no group.
+    last_commits: Calls,
 }
 
 /// The clients and the state that all requests share.
@@ -119,6 +121,7 @@ impl Node for Proxy {
             pipelined: SortedMap::new(),
             streams: SortedSet::new(),
             halt_at: None,
+            last_commits: Calls::default(),
         })
     }
 
@@ -131,7 +134,9 @@ impl Node for Proxy {
             Some(Input::Request { conn, .. }) => io.close(conn),
             Some(Input::Signal(Signal::Terminate)) => {
                 self.halt_at.get_or_insert(now.mono + STOP_MAX);
-                self.backend.instances.close_all(now, &mut self.backend.kafka.admin);
+                for commit in self.backend.instances.close_all(now) {
+                    self.backend.kafka.ask(now, &mut self.last_commits).start(&commit);
+                }
             }
             _ => {}
         }
@@ -141,7 +146,9 @@ impl Node for Proxy {
             self.backend.poll(now, io);
         }
 
-        let is_idle = self.exchanges.is_empty() && self.backend.instances.is_empty();
+        let is_idle = self.exchanges.is_empty()
+            && self.backend.instances.is_empty()
+            && !self.last_commits.are_open(&self.backend.kafka);
         if self.halt_at.is_some_and(|at| at <= now.mono || is_idle) {
             io.halt(HaltReason::Shutdown);
         }
