@@ -2,10 +2,11 @@
 
 use serde_json::{Value, json};
 use trial_monitoring::prometheus::{Monitoring, Unanswered};
-use trial_node::{ConnId, Endpoint, Input, Span};
-use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_node::Span;
+use trial_runner::RunOptions;
 use trial_scenarios::{HttpService, Scenario};
-use trial_wire::http::HttpRequest;
+
+use crate::http::{HttpClient, json_of, request};
 
 const FILE: &str = r#"
 duration = "20m"
@@ -24,8 +25,7 @@ config = { "offset.storage.partitions" = 1, "status.storage.partitions" = 1, "of
 "#;
 
 struct Client {
-    run: Run,
-    workers: Vec<Endpoint>,
+    http: HttpClient,
 }
 
 impl Client {
@@ -34,47 +34,16 @@ impl Client {
         let workers = scenario.ports_of(HttpService::Connect);
         let monitoring = Some(Monitoring { interval: Some(Span::from_secs(1)), ..Monitoring::default() });
         let options = RunOptions { outside: Some(1_700_000_000_000), monitoring, ..RunOptions::default() };
-        let mut run = Run::new(scenario, options).unwrap();
-        run.run_until(run.warm()).unwrap();
-        Client { run, workers }
+        Client { http: HttpClient::new(workers, scenario, options) }
     }
 
     fn wait(&mut self, seconds: u64) {
-        self.run.run_until(self.run.now() + Span::from_secs(seconds)).unwrap();
-    }
-
-    fn send(&mut self, worker: usize, line: &str, body: &Value) -> ConnId {
-        let (method, target) = line.split_once(' ').unwrap();
-        let conn = self.run.connect(OutsideHost::Shared, &self.workers[worker]).unwrap();
-        self.run
-            .http_request(conn, HttpRequest::new(method.parse().unwrap(), target, body.to_string()))
-            .unwrap();
-        conn
-    }
-
-    /// Returns the status and body of the next responses.
-    fn responses(&mut self, count: usize) -> Vec<(u16, Value)> {
-        let mut responses = Vec::new();
-        for _ in 0..2_000 {
-            self.run.run_until(self.run.now() + Span::from_millis(50)).unwrap();
-            for input in self.run.arrivals() {
-                if let Input::HttpResponse { response, .. } = input {
-                    responses.push((
-                        response.status.as_u16(),
-                        serde_json::from_slice(&response.body).unwrap_or_default(),
-                    ));
-                }
-            }
-            if responses.len() == count {
-                return responses;
-            }
-        }
-        panic!("only {} of {count} responses", responses.len());
+        self.http.wait(Span::from_secs(seconds));
     }
 
     fn ask(&mut self, worker: usize, line: &str, body: Value) -> (u16, Value) {
-        self.send(worker, line, &body);
-        self.responses(1).remove(0)
+        let conn = self.http.send(worker, request(line, body));
+        json_of(&self.http.receive(conn))
     }
 
     #[track_caller]
@@ -98,13 +67,19 @@ impl Client {
     }
 
     fn written(&self) -> i64 {
-        let ends =
-            self.run.log_ends().into_iter().filter(|(partition, _)| partition.topic.as_str() == "numbers");
+        let ends = self
+            .http
+            .run
+            .log_ends()
+            .into_iter()
+            .filter(|(partition, _)| partition.topic.as_str() == "numbers");
         ends.map(|(_, ends)| ends.high_watermark.0).sum()
     }
 
     fn scrape(&self, host: &str) -> Result<String, Unanswered> {
-        self.run.scrape(self.run.scrape_targets().iter().position(|target| target.name == host).unwrap())
+        self.http
+            .run
+            .scrape(self.http.run.scrape_targets().iter().position(|target| target.name == host).unwrap())
     }
 }
 
@@ -147,13 +122,10 @@ fn patches_at_the_same_moment_keep_each_others_changes() {
     client.wait(5);
 
     for number in 0..6 {
-        client.send(
-            number % 3,
-            "PATCH /connectors/g/config",
-            &json!({ format!("new.{number}"): number, "old": null }),
-        );
+        let patch = json!({ format!("new.{number}"): number, "old": null });
+        client.http.send(number % 3, request("PATCH /connectors/g/config", patch));
     }
-    assert!(client.responses(6).iter().all(|(status, _)| *status == 200));
+    assert!(client.http.responses(6).iter().all(|response| response.status == 200));
     let config = client.get("/connectors/g/config");
     assert!((0..6).all(|number| config[format!("new.{number}")] == json!(number.to_string())), "{config}");
     assert_eq!(config.get("old"), None);
@@ -220,16 +192,16 @@ fn mistakes_get_kafkas_statuses() {
 fn without_kafka_a_request_times_out_after_90_s_and_a_health_check_after_10() {
     let mut client = Client::new();
     assert_eq!(client.get("/health")["status"], "healthy");
-    client.run.inject_by_hand(r#"{"power_off": "broker-1"}"#).unwrap();
+    client.http.run.inject_by_hand(r#"{"power_off": "broker-1"}"#).unwrap();
     client.wait(30);
 
     for (line, seconds, field, words) in [
         ("GET /health", 10, "status", "unhealthy"),
         ("DELETE /connectors/g", 90, "message", "Request timed out"),
     ] {
-        let began = client.run.now();
+        let began = client.http.run.now();
         assert_eq!(client.expect(500, 0, line, Value::Null)[field], words);
-        assert_eq!(client.run.now().since(began).as_millis() / 1000, seconds);
+        assert_eq!(client.http.run.now().since(began).as_millis() / 1000, seconds);
     }
 }
 
@@ -254,7 +226,7 @@ fn each_worker_exports_the_metrics_of_its_own_tasks() {
     client.wait(40);
     assert!(client.scrape(host).unwrap().lines().any(|found| found == rate));
 
-    client.run.inject_by_hand(&json!({ "kill": host }).to_string()).unwrap();
+    client.http.run.inject_by_hand(&json!({ "kill": host }).to_string()).unwrap();
     client.wait(1);
     assert_eq!(client.scrape(host), Err(Unanswered::Refused));
 }

@@ -9,6 +9,7 @@ mod decisions;
 mod disks;
 mod failover;
 mod fault_effects;
+mod http;
 mod ksql;
 mod loads;
 mod mirror;

@@ -1,10 +1,11 @@
 //! The instances of a schema registry on a cluster, under faults.
 
-use trial_node::{Input, Span};
+use trial_node::Span;
 use trial_reports::{RunRecord, Verdict};
-use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_runner::{Run, RunOptions};
 use trial_scenarios::Scenario;
-use trial_wire::http::{HttpRequest, Method};
+
+use crate::http::{HttpClient, request};
 
 const FILE: &str = r#"
 duration = "25s"
@@ -79,23 +80,18 @@ fn schemas_are_lost_with_their_records() {
 fn a_write_that_timed_out_can_still_succeed() {
     let fault = "[[fault]]\nat = '7500ms'\npause = { followers_of = '_schemas-0' }\nfor = '2s'";
     let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{fault}")).unwrap();
-    let to = scenario.registry_ports().remove(0);
-    let mut run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
-    run.run_until(run.warm()).unwrap();
-    let conn = run.connect(OutsideHost::Shared, &to).unwrap();
+    let options = RunOptions { outside: Some(0), ..RunOptions::default() };
+    let mut client = HttpClient::new(scenario.registry_ports(), scenario, options);
 
-    let mut exchange = |method, target: &str, body: &'static str| {
-        run.http_request(conn, HttpRequest::new(method, target, body)).unwrap();
-        run.run_until(run.now() + Span::from_secs(3)).unwrap();
-        match run.arrivals().pop() {
-            Some(Input::HttpResponse { response, .. }) => String::from_utf8(response.body.to_vec()).unwrap(),
-            other => panic!("{other:?}"),
-        }
+    let mut exchange = |line: &str, body: &str| {
+        let conn = client.send(0, request(line, body));
+        client.wait(Span::from_secs(3));
+        String::from_utf8(client.receive(conn).body.to_vec()).unwrap()
     };
     // A new leader first writes a record that means nothing, and that one must not be the one to time out.
-    assert_eq!(exchange(Method::DELETE, "/mode", ""), r#"{"mode":"READWRITE"}"#);
-    assert!(exchange(Method::POST, "/subjects/a/versions", r#"{"schema": "\"int\""}"#).contains("50002"));
-    assert_eq!(exchange(Method::GET, "/subjects", ""), r#"["a"]"#);
+    assert_eq!(exchange("DELETE /mode", ""), r#"{"mode":"READWRITE"}"#);
+    assert!(exchange("POST /subjects/a/versions", r#"{"schema": "\"int\""}"#).contains("50002"));
+    assert_eq!(exchange("GET /subjects", ""), r#"["a"]"#);
 }
 
 #[test]

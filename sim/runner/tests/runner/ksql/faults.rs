@@ -22,7 +22,7 @@ fn after_a_crash_queries_go_on_with_their_state_and_their_columns() {
     port.wait_until(17);
     port.execute("INSERT INTO orders VALUES (2, 'a'); INSERT INTO orders VALUES (3, 'a');");
     assert_eq!(port.rows("SELECT * FROM totals;"), json!([["a", 3], ["b", 1]]));
-    assert!(port.run.now() < Time::ZERO + Span::from_secs(20), "it has waited for the old session");
+    assert!(port.http.run.now() < Time::ZERO + Span::from_secs(20), "it has waited for the old session");
     assert_eq!(port.rows("SELECT * FROM inferred WHERE shop = 'b';"), json!([["b"]]));
     assert_eq!(port.finish().verdict, Verdict::Pass);
 }

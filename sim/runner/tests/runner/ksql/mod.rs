@@ -5,12 +5,13 @@ mod queries;
 mod statements;
 
 use serde_json::{Value as Json, json};
-use trial_node::{ConnId, Input, Span, Time};
+use trial_node::{ConnId, Span, Time};
 use trial_reports::RunRecord;
-use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_runner::RunOptions;
 use trial_scenarios::{HttpService, Scenario};
-use trial_sorted::SortedMap;
 use trial_wire::http::{HttpRequest, HttpResponse, Method};
+
+use crate::http::HttpClient;
 
 const FILE: &str = r#"
 warmup = "3s"
@@ -25,45 +26,19 @@ const ORDERS: &str = "CREATE STREAM orders (id INT KEY, shop STRING) WITH (KAFKA
 const TOTALS: &str = "CREATE TABLE totals AS SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop;";
 
 struct Port {
-    run: Run,
-    /// The responses that nobody has taken.
-    responses: SortedMap<ConnId, HttpResponse>,
+    http: HttpClient,
 }
 
 impl Port {
     /// Starts a cluster whose file ends with `rest`.
     fn open(rest: &str) -> Port {
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
-        let run = Run::new(scenario, RunOptions { outside: Some(0), ..RunOptions::default() }).unwrap();
-        let mut port = Port { run, responses: SortedMap::new() };
-        port.wait_until(3);
-        port
+        let options = RunOptions { outside: Some(0), ..RunOptions::default() };
+        Port { http: HttpClient::new(scenario.ports_of(HttpService::Ksql), scenario, options) }
     }
 
     fn wait_until(&mut self, secs: u64) {
-        self.run.run_until(Time::ZERO + Span::from_secs(secs)).unwrap();
-    }
-
-    /// Sends a request on a new connection.
-    fn send(&mut self, request: HttpRequest) -> ConnId {
-        let to = self.run.scenario.ports_of(HttpService::Ksql).remove(0);
-        let conn = self.run.connect(OutsideHost::Shared, &to).unwrap();
-        self.run.http_request(conn, request).unwrap();
-        conn
-    }
-
-    fn receive(&mut self, conn: ConnId) -> HttpResponse {
-        let deadline = self.run.now() + Span::from_secs(60);
-        while !self.responses.contains_key(&conn) {
-            assert!(self.run.now() < deadline, "no response");
-            self.run.run_until(self.run.now() + Span::from_millis(5)).unwrap();
-            for input in self.run.arrivals() {
-                if let Input::HttpResponse { conn, response } = input {
-                    self.responses.insert(conn, *response);
-                }
-            }
-        }
-        self.responses.remove(&conn).unwrap()
+        self.http.run.run_until(Time::ZERO + Span::from_secs(secs)).unwrap();
     }
 
     /// Returns the status and the whole body, as the edge would put it together.
@@ -71,16 +46,16 @@ impl Port {
         let status = response.status.as_u16();
         let mut body = text(&response).to_owned();
         while let Some(target) = response.headers.get("trial-more") {
-            self.run.http_request(conn, HttpRequest::new(Method::GET, target.to_str().unwrap(), "")).unwrap();
-            response = self.receive(conn);
+            self.http.send_on(conn, HttpRequest::new(Method::GET, target.to_str().unwrap(), ""));
+            response = self.http.receive(conn);
             body += text(&response);
         }
         (status, body)
     }
 
     fn exchange(&mut self, request: HttpRequest) -> (u16, String) {
-        let conn = self.send(request);
-        let first = self.receive(conn);
+        let conn = self.http.send(0, request);
+        let first = self.http.receive(conn);
         self.read_to_end(conn, first)
     }
 
@@ -122,7 +97,7 @@ impl Port {
     }
 
     fn finish(self) -> RunRecord {
-        self.run.finish(&mut |_| {}).unwrap().record
+        self.http.run.finish(&mut |_| {}).unwrap().record
     }
 }
 

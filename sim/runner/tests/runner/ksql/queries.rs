@@ -20,13 +20,14 @@ fn a_persistent_query_starts_at_its_statement_unless_told_otherwise() {
 fn a_push_query_gets_new_rows_until_it_is_closed() {
     let mut port = Port::open("");
     port.execute(&[ORDERS, &insert(1, "old")].concat());
-    let conn = port.send(post("/query-stream", json!({ "sql": "SELECT * FROM orders EMIT CHANGES;" })));
-    let header: Json = serde_json::from_slice(&port.receive(conn).body).unwrap();
+    let conn =
+        port.http.send(0, post("/query-stream", json!({ "sql": "SELECT * FROM orders EMIT CHANGES;" })));
+    let header: Json = serde_json::from_slice(&port.http.receive(conn).body).unwrap();
     assert_eq!(header["columnTypes"], json!(["INTEGER", "STRING"]));
 
     port.execute(&insert(2, "new"));
-    port.run.http_request(conn, HttpRequest::new(Method::GET, "/more", "")).unwrap();
-    let rows = port.receive(conn);
+    port.http.send_on(conn, HttpRequest::new(Method::GET, "/more", ""));
+    let rows = port.http.receive(conn);
     assert_eq!(port.execute("SHOW QUERIES;")[0]["queries"][0]["queryType"], "PUSH");
 
     let close = post("/close-query", json!({ "queryId": header["queryId"] }));
@@ -64,11 +65,11 @@ fn a_large_result_waits_for_its_client() {
         json!({ "target": "orders" }).to_string() + &String::from_iter(rows),
     ));
 
-    let conn = port.send(post("/query-stream", json!({ "sql": "SELECT * FROM orders;" })));
-    port.receive(conn);
+    let conn = port.http.send(0, post("/query-stream", json!({ "sql": "SELECT * FROM orders;" })));
+    port.http.receive(conn);
     port.wait_until(50);
-    port.run.http_request(conn, HttpRequest::new(Method::GET, "/more", "")).unwrap();
-    let part = port.receive(conn);
+    port.http.send_on(conn, HttpRequest::new(Method::GET, "/more", ""));
+    let part = port.http.receive(conn);
     assert!(part.body.len() < 300_000);
     assert_eq!(port.read_to_end(conn, part).1.lines().count(), 1_000);
 }
@@ -78,12 +79,12 @@ fn push_queries_are_limited_and_a_client_that_leaves_frees_its_place() {
     let mut port = Port::open("");
     port.execute(ORDERS);
     let push = post("/query-stream", json!({ "sql": "SELECT * FROM orders EMIT CHANGES LIMIT 1;" }));
-    let conns = [(); 100].map(|()| port.send(push.clone()));
-    assert_eq!(conns.map(|conn| port.receive(conn).status.as_u16()), [200; 100]);
+    let conns = [(); 100].map(|()| port.http.send(0, push.clone()));
+    assert_eq!(conns.map(|conn| port.http.receive(conn).status.as_u16()), [200; 100]);
     assert_eq!(port.json(push.clone())["error_code"], 40003);
 
-    port.run.close(conns[0]);
+    port.http.run.close(conns[0]);
     assert_eq!(port.rows("SELECT * FROM orders;"), json!([]));
-    let conn = port.send(push);
-    assert_eq!(port.receive(conn).status, 200);
+    let conn = port.http.send(0, push);
+    assert_eq!(port.http.receive(conn).status, 200);
 }

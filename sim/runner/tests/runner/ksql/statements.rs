@@ -96,9 +96,9 @@ fn variables_and_properties_last_for_one_request() {
 #[test]
 fn statements_that_come_at_once_take_turns() {
     let mut port = Port::open("");
-    let conns = [(); 3].map(|()| port.send(post("/ksql", json!({ "ksql": ORDERS }))));
+    let conns = [(); 3].map(|()| port.http.send(0, post("/ksql", json!({ "ksql": ORDERS }))));
     assert_eq!(
-        conns.map(|conn| port.receive(conn).status.as_u16()).iter().filter(|it| **it == 200).count(),
+        conns.map(|conn| port.http.receive(conn).status.as_u16()).iter().filter(|it| **it == 200).count(),
         1
     );
 }
@@ -117,10 +117,10 @@ fn streamed_rows_are_acknowledged_up_to_the_first_wrong_one() {
     };
 
     let row = r#"{"Id": 1, "seen": "2026-01-02T03:04:05.006", "price": 1.5, "tags": [{"name": "ü"}]}"#;
-    let conn = port.send(piece(&format!("{{\"target\": \"s\"}}\r\n\r\n{row}")));
-    assert_eq!(text(&port.receive(conn)), r#"[{"seq":0,"status":"ok"}"#);
-    port.run.http_request(conn, piece(r#"{"id": 2} {"id": 4294967297} {"id": 3}"#)).unwrap();
-    let rest: Json = serde_json::from_str(&format!("[null{}", text(&port.receive(conn)))).unwrap();
+    let conn = port.http.send(0, piece(&format!("{{\"target\": \"s\"}}\r\n\r\n{row}")));
+    assert_eq!(text(&port.http.receive(conn)), r#"[{"seq":0,"status":"ok"}"#);
+    port.http.send_on(conn, piece(r#"{"id": 2} {"id": 4294967297} {"id": 3}"#));
+    let rest: Json = serde_json::from_str(&format!("[null{}", text(&port.http.receive(conn)))).unwrap();
     assert_eq!(rest[1], json!({ "seq": 1, "status": "ok" }));
     assert_eq!(
         (&rest[2]["seq"], &rest[2]["message"]),

@@ -58,7 +58,7 @@ fn configs_are_set_and_reset() {
         );
 
         client.ok(&alter, json!({ "data": [{ "name": "compression.type", "operation": "DELETE" }] }));
-        client.wait(Span::from_millis(100));
+        client.http.wait(Span::from_millis(100));
         assert_ne!(client.ask(&format!("GET {config}"), &Value::Null).1["value"], "gzip");
     }
     assert_eq!(client.error(&format!("DELETE {cluster}/topics/orders/configs/none"), Value::Null), 404);
@@ -77,7 +77,7 @@ fn acls_are_created_found_and_deleted() {
         "principal": "User:alice", "host": "*", "operation": "DESCRIBE_CONFIGS", "permission": "ALLOW",
     });
     assert_eq!(client.ask(&format!("POST {acls}"), &acl).0, 201);
-    client.wait(Span::from_millis(100));
+    client.http.wait(Span::from_millis(100));
     assert_eq!(client.error("GET /topics/orders", Value::Null), 40301);
 
     let found = client.get(&format!("{acls}?resource_name=orders&pattern_type=match"))["data"].clone();

@@ -1,8 +1,7 @@
 //! Consumer instances.
 
 use serde_json::{Value, json};
-use trial_node::{Endpoint, Span};
-use trial_runner::OutsideHost;
+use trial_node::Span;
 
 use super::{Client, V2, column, media_type};
 
@@ -53,7 +52,7 @@ fn an_instance_commits_by_itself_when_it_is_deleted_or_expires() {
     client.write(2..4);
     let instance = subscribed(&mut client, "a", json!({ "format": "json" }));
     assert_eq!(client.values(&instance), json!([2, 3]));
-    client.wait(Span::from_secs(4));
+    client.http.wait(Span::from_secs(4));
     assert_eq!(client.error(&format!("GET {instance}/subscription"), Value::Null), 40403);
 
     client.write(4..5);
@@ -67,9 +66,9 @@ fn reads_obey_their_limits_and_seeks() {
     client.write(0..5);
     let instance = subscribed(&mut client, "a", json!({ "format": "JSON" }));
     let read = |client: &mut Client, query: &str| {
-        let began = client.run.now();
+        let began = client.http.run.now();
         let values = column(&client.read(&format!("{instance}/records?{query}"), "json").1, "value");
-        (values, client.run.now().since(began).as_millis() / 100)
+        (values, client.http.run.now().since(began).as_millis() / 100)
     };
     assert_eq!(read(&mut client, "max_bytes=3").0, json!([0, 1]));
     assert_eq!(read(&mut client, "timeout=300"), (json!([2, 3, 4]), 3));
@@ -102,7 +101,7 @@ fn a_pattern_matches_whole_names_and_later_topics() {
     assert_eq!(client.values(&instance), json!([]));
 
     client.send("POST /topics/later", &media_type("json"), r#"{"records": [{"value": 7}]}"#);
-    client.wait(Span::from_secs(5));
+    client.http.wait(Span::from_secs(5));
     assert_eq!(client.values(&instance), json!([7]));
     assert_eq!(client.get(&format!("{instance}/subscription")), json!({ "topics": ["later"] }));
 
@@ -159,9 +158,9 @@ fn instances_have_a_limit() {
     let mut client = Client::new("[rest]");
     for _ in 0..5 {
         for _ in 0..100 {
-            client.run.http_request(client.conn, super::request("POST /consumers/g", V2, "")).unwrap();
+            client.http.send_on(client.conn, super::request("POST /consumers/g", V2, ""));
         }
-        assert!(client.responses(100).iter().all(|response| response.status.is_success()));
+        assert!(client.http.responses(100).iter().all(|response| response.status.is_success()));
     }
     assert_eq!(client.error("POST /consumers/g", Value::Null), 429);
     assert_eq!(client.get("/topics"), json!(["orders"]));
@@ -173,12 +172,12 @@ fn waiting_requests_have_a_limit() {
     let instance = client.instance("a", json!({}));
     client.ok(&format!("POST {instance}/assignments"), first_partition());
 
-    let proxy = Endpoint::new("rest-0".to_owned(), 8082);
     for _ in 0..1_003 {
-        let conn = client.run.connect(OutsideHost::Shared, &proxy).unwrap();
-        client.run.http_request(conn, super::request(&format!("GET {instance}/records"), V2, "")).unwrap();
+        let conn = client.http.connect(0);
+        client.http.send_on(conn, super::request(&format!("GET {instance}/records"), V2, ""));
     }
-    let statuses = Vec::from_iter(client.responses(1_003).iter().map(|response| response.status.as_u16()));
+    let statuses =
+        Vec::from_iter(client.http.responses(1_003).iter().map(|response| response.status.as_u16()));
     assert_eq!((&statuses[..3], &statuses[3..]), (&[429; 3][..], &[200; 1_000][..]));
     assert_eq!(client.get("/topics"), json!(["orders"]));
 }

@@ -6,10 +6,12 @@ mod produce;
 mod story;
 
 use serde_json::{Value, json};
-use trial_node::{ConnId, Input, Span};
-use trial_runner::{OutsideHost, Run, RunOptions};
+use trial_node::{ConnId, Span};
+use trial_runner::RunOptions;
 use trial_scenarios::{HttpService, Scenario};
 use trial_wire::http::{HttpRequest, HttpResponse, header};
+
+use crate::http::{HttpClient, json_of};
 
 const FILE: &str = r#"
 duration = "10m"
@@ -31,7 +33,7 @@ const V2: &str = "application/vnd.kafka.v2+json";
 
 /// A client of a proxy, on one connection.
 struct Client {
-    run: Run,
+    http: HttpClient,
     conn: ConnId,
 }
 
@@ -39,43 +41,21 @@ impl Client {
     /// `rest` goes on from `[cluster.config]`, and has `[rest]`.
     fn new(rest: &str) -> Client {
         let scenario = Scenario::to_serve("s.toml", &format!("{FILE}{rest}")).unwrap();
-        let to = scenario.ports_of(HttpService::Rest).remove(0);
-        let mut run =
-            Run::new(scenario, RunOptions { outside: Some(START_MS), ..RunOptions::default() }).unwrap();
-        run.run_until(run.warm()).unwrap();
-        Client { conn: run.connect(OutsideHost::Shared, &to).unwrap(), run }
-    }
-
-    fn wait(&mut self, span: Span) {
-        self.run.run_until(self.run.now() + span).unwrap();
-    }
-
-    /// Returns the next responses. They must come within 5 s.
-    fn responses(&mut self, count: usize) -> Vec<HttpResponse> {
-        let mut responses = Vec::new();
-        for _ in 0..500 {
-            self.wait(Span::from_millis(10));
-            for input in self.run.arrivals() {
-                if let Input::HttpResponse { response, .. } = input {
-                    responses.push(*response);
-                }
-            }
-            if responses.len() >= count {
-                return responses;
-            }
-        }
-        panic!("only {} of {count} responses", responses.len());
+        let options = RunOptions { outside: Some(START_MS), ..RunOptions::default() };
+        let mut http = HttpClient::new(scenario.ports_of(HttpService::Rest), scenario, options);
+        Client { conn: http.connect(0), http }
     }
 
     fn exchange(&mut self, request: HttpRequest) -> HttpResponse {
-        self.run.http_request(self.conn, request).unwrap();
-        self.responses(1).remove(0)
+        let deadline = self.http.run.now() + Span::from_secs(5);
+        let response = self.http.exchange(self.conn, request);
+        assert!(self.http.run.now() <= deadline, "the response took more than 5 s");
+        response
     }
 
     /// Returns the status and the body.
     fn send(&mut self, line: &str, media_type: &str, body: &str) -> (u16, Value) {
-        let response = self.exchange(request(line, media_type, body));
-        (response.status.as_u16(), serde_json::from_slice(&response.body).unwrap_or_default())
+        json_of(&self.exchange(request(line, media_type, body)))
     }
 
     /// Sends a request with the plain media type of its version.
@@ -139,8 +119,7 @@ fn media_type(format: &str) -> String {
 
 /// `line` has the method and the target. The media type is that of the body, or else the one to accept.
 fn request(line: &str, media_type: &str, body: &str) -> HttpRequest {
-    let (method, target) = line.split_once(' ').unwrap();
-    let mut request = HttpRequest::new(method.parse().unwrap(), target, body.to_owned());
+    let mut request = crate::http::request(line, body);
     let field = if body.is_empty() { header::ACCEPT } else { header::CONTENT_TYPE };
     request.headers.insert(field, media_type.parse().unwrap());
     request

@@ -172,9 +172,9 @@ fn responses_keep_the_order_of_their_requests() {
     client.ok(&format!("POST {instance}/subscription"), json!({ "topics": ["orders"] }));
 
     for line in [format!("GET {instance}/records").as_str(), "GET /nothing", "GET /topics"] {
-        client.run.http_request(client.conn, request(line, V2, "")).unwrap();
+        client.http.send_on(client.conn, request(line, V2, ""));
     }
-    let starts = Vec::from_iter(client.responses(3).iter().map(|response| response.body.slice(..2)));
+    let starts = Vec::from_iter(client.http.responses(3).iter().map(|response| response.body.slice(..2)));
     assert_eq!(starts, ["[]", "{\"", "[\""]);
 }
 
@@ -183,14 +183,14 @@ fn a_copied_id_in_a_header_raises_no_alarm() {
     let workloads = "[[workload]]\nkind = 'produce'\ntopic = 'orders'\nrate = '5/s'\n\
         [[workload]]\nkind = 'consume'\ntopic = 'orders'\n";
     let mut client = Client::new(&format!("[rest]\n{workloads}"));
-    client.wait(trial_node::Span::from_secs(2));
+    client.http.wait(trial_node::Span::from_secs(2));
 
     let line = format!("POST {}/topics/orders/records", client.cluster());
     // Twelve zeros are the id of the first record of the first producer.
     let header = json!({ "name": RecordId::HEADER, "value": "AAAAAAAAAAAAAAAA" });
     assert_eq!(client.ok(&line, json!({ "headers": [header] }))["error_code"], 200);
-    client.wait(trial_node::Span::from_secs(2));
+    client.http.wait(trial_node::Span::from_secs(2));
 
-    let record = client.run.finish(&mut |_| {}).unwrap().record;
+    let record = client.http.run.finish(&mut |_| {}).unwrap().record;
     assert!(record.violations.is_empty(), "{:?}", record.violations);
 }
