@@ -20,7 +20,7 @@ const TASKS_MAX: usize = 100;
 const POSITION: &str = "position";
 
 /// The generator's class.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Generator {
     /// The scenario's own connectors, which are part of its load. Those that clients create go on.
     declared: Vec<String>,

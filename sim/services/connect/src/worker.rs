@@ -1,5 +1,8 @@
 //! A worker's process.
 
+#[cfg(test)]
+mod tests;
+
 use trial_client::timeout;
 use trial_node::{HaltReason, Input, Io, Node, Now, OpenError, Signal, Time};
 

@@ -7,6 +7,8 @@
 //! that shares its clients among several topics.
 
 mod reader;
+#[cfg(test)]
+mod tests;
 mod writer;
 
 use std::collections::VecDeque;

@@ -5,6 +5,8 @@
 
 mod election;
 mod repairs;
+#[cfg(test)]
+mod tests;
 mod writes;
 
 use trial_client::network::NetworkConfig;
