@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use trial_node::view::BrokerView;
 use trial_node::{Disk, DiskError, Pending, Time, TopicPartition};
-use trial_reports::ServiceRecord;
+use trial_records::ServiceRecord;
 use trial_service::{
     CauseScope, Findings, RunView, RunningProcess, Service, ServiceNode, ServiceViolation, WatchOptions,
     Watcher,
@@ -51,7 +51,8 @@ impl Watcher for QueryWatcher {
     }
 
     fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        self.audit.broker_stepped(broker, disk)
+        self.audit.broker_stepped(broker, disk);
+        Ok(())
     }
 
     fn sample(&mut self, run: &dyn RunView) {

@@ -1,0 +1,279 @@
+//! Puts a benchmark's loads on a real cluster: their needs, their disk space and their topics.
+//!
+//! It is apart from `trial-bench` because none of it runs per record, so it need not be optimized.
+
+#![allow(clippy::disallowed_types, reason = "names on a real cluster need the wall clock")]
+
+mod calibration;
+
+use std::hash::{BuildHasher, RandomState};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use trial_bench::load::{Load, Properties};
+use trial_bench::session::{BenchSession, SessionError, Timing};
+use trial_metadata::config::{ConfigError, ConfigScope};
+use trial_net::engine::Driver;
+use trial_node::{Behavior, Endpoint, Span};
+use trial_remote::{
+    CLEANUP_PATIENCE, ClusterError, ConnectError, Leftover, Needs, Remote, RemoteCluster, TopicSpec,
+};
+use trial_reports::{BenchTarget, TargetKind};
+use trial_runner::Member;
+use trial_text::format::{bytes, counted};
+
+type Result<T, E = BenchClusterError> = std::result::Result<T, E>;
+
+/// Throughput assumed when estimating disk space for a load without a fixed rate. The cluster's limit is not
+/// known in advance, and most runs are slower.
+const ASSUMED_BYTES_PER_S: u64 = 60_000_000;
+
+/// The cluster under test. It warns of the topics and groups that it cannot delete on drop.
+pub struct BenchCluster {
+    /// The connection.
+    pub remote: RemoteCluster,
+    /// The topic settings that the cluster refused.
+    pub notes: Vec<String>,
+    note: fn(&str),
+    warn_of: fn(&[Leftover]),
+}
+
+/// The way in which a benchmark uses the cluster.
+pub struct Usage<'a> {
+    /// An existing topic, in place of the load's own.
+    pub topic: Option<&'a str>,
+    /// True if it needs share groups.
+    pub share_groups: bool,
+    /// True if other machines run other parts of the load.
+    pub is_split: bool,
+}
+
+/// An error that prevents a measurement. Print it with its sources.
+#[derive(Debug, thiserror::Error)]
+pub enum BenchClusterError {
+    /// The cluster cannot be used.
+    #[error(transparent)]
+    Cluster(#[from] ClusterError),
+    /// The load does not fit the cluster.
+    #[error("{0}")]
+    Unfit(String),
+    /// A topic config is misspelt or invalid.
+    #[error("the cluster refuses a topic config")]
+    TopicConfig(#[from] ConfigError),
+    /// The clients could not continue.
+    #[error(transparent)]
+    Session(SessionError),
+    /// The same, after a connection had failed, which is the likely cause.
+    #[error("{0}")]
+    Connection(Box<ConnectError>, #[source] SessionError),
+}
+
+/// Returns a unique prefix for topic and group names.
+pub fn prefix() -> String {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    format!("trial-bench-{:x}-{:x}", since.as_millis(), std::process::id())
+}
+
+impl BenchCluster {
+    /// Takes over a connection. `note` tells the user of a refused setting, and `warn_of` of what stays behind.
+    pub fn new(remote: RemoteCluster, note: fn(&str), warn_of: fn(&[Leftover])) -> BenchCluster {
+        BenchCluster { remote, notes: Vec::new(), note, warn_of }
+    }
+
+    /// Describes the cluster for the report.
+    pub fn name(&self) -> String {
+        let at: Vec<String> = self.bootstrap().iter().map(ToString::to_string).collect();
+        format!(
+            "{} at {}, {}",
+            self.remote.info().software,
+            at.join(","),
+            counted(self.brokers().into(), "broker")
+        )
+    }
+
+    /// Describes the cluster as a benchmark's target.
+    pub fn target(&self, kind: TargetKind) -> BenchTarget {
+        let name = match kind {
+            TargetKind::Served => format!("Trial's own brokers over TCP, {} on this machine", self.brokers()),
+            _ => self.name(),
+        };
+        BenchTarget { kind, name, brokers: self.brokers(), profile: None, bands: None }
+    }
+
+    /// The bootstrap servers.
+    fn bootstrap(&self) -> Vec<Endpoint> {
+        self.remote.address().bootstrap.clone()
+    }
+
+    /// The number of brokers.
+    pub fn brokers(&self) -> u32 {
+        self.remote.brokers()
+    }
+
+    /// The clients' authentication configs.
+    pub fn login(&self) -> Properties {
+        self.remote.address().security.client_configs()
+    }
+
+    /// Creates the loads' topics, unless `usage` names an existing one.
+    pub fn prepare(&mut self, usage: &Usage<'_>, loads: &mut [Load], longest: Span) -> Result<()> {
+        let needs = Needs { share_groups: usage.share_groups, ..needs(loads) };
+        self.remote.admin().check_services(&needs)?;
+
+        if let Some(topic) = usage.topic {
+            self.adopt_topic(topic, loads)?;
+        } else {
+            self.check_disk_space(loads, longest)?;
+            self.create_topics(loads)?;
+        }
+        self.remote.admin().check_topics(&needs)?;
+
+        // The parts of a split load share their groups, so the first to finish must not delete them.
+        if !usage.is_split {
+            let groups = loads.iter().flat_map(|load| &load.groups);
+            self.remote.add_temporary_groups(groups.filter_map(|group| group.id.clone()));
+        }
+        Ok(())
+    }
+
+    /// Makes the only load describe an existing topic.
+    fn adopt_topic(&self, topic: &str, loads: &mut [Load]) -> Result<()> {
+        let unfit = |why: &str| Err(BenchClusterError::Unfit(format!("--topic {topic}: {why}")));
+        let known = &self.remote.info().topics;
+        let Some(found) = known.iter().find(|known| known.name == *topic) else {
+            let near = trial_text::nearest(topic, known.iter().map(|known| known.name.as_str()));
+            let near = near.map_or(String::new(), |near| format!("; did you mean {near}?"));
+            return unfit(&format!(
+                "the cluster has no such topic, or you are not authorized to see it{near}"
+            ));
+        };
+        let [load] = loads else {
+            return unfit("cannot be used with a file that defines several loads");
+        };
+        let [described] = &mut load.topics[..] else {
+            return unfit("cannot be used with a file that defines several topics");
+        };
+
+        described.partitions = found.partitions;
+        described.replication_factor = found.replicas;
+        described.config.clear();
+        // Skip records that predate the benchmark.
+        for group in &mut load.groups {
+            group.config.entry("auto.offset.reset".to_owned()).or_insert_with(|| "latest".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Creates the loads' topics, which [`BenchCluster::clean`] deletes again. Settings that the cluster
+    /// refuses are left to it, and the loads then describe the topics as they are.
+    fn create_topics(&mut self, loads: &mut [Load]) -> Result<()> {
+        let mut topics: Vec<TopicSpec> = loads
+            .iter()
+            .flat_map(|load| &load.topics)
+            .map(|topic| TopicSpec {
+                name: topic.name.clone(),
+                partitions: topic.partitions as i32,
+                replication_factor: topic.replication_factor as i16,
+                configs: topic.config.clone(),
+            })
+            .collect();
+        let notes = self.remote.create_temporary_topics(&mut topics)?;
+
+        for (topic, created) in loads.iter_mut().flat_map(|load| &mut load.topics).zip(topics) {
+            // A misspelt config is the user's to correct, not the cluster's to fill in.
+            for (name, value) in topic.config.iter().filter(|(name, _)| !created.configs.contains_key(*name))
+            {
+                match ConfigScope::Topic.check(name, value, Behavior::default()) {
+                    Ok(_) | Err(ConfigError::Unsupported { .. }) => {}
+                    Err(error) => return Err(error.into()),
+                }
+            }
+            topic.replication_factor = created.replication_factor.unsigned_abs().into();
+            topic.config = created.configs;
+        }
+
+        for note in notes {
+            (self.note)(&note);
+            self.notes.push(format!("For {note}."));
+        }
+        Ok(())
+    }
+
+    /// Rejects a load that would fill the brokers' disks.
+    fn check_disk_space(&mut self, loads: &[Load], longest: Span) -> Result<()> {
+        let seconds = longest.0 / 1_000_000_000;
+        let bytes_of = |load: &Load| {
+            let mean = load.mean_value_bytes();
+            let per_s = match &load.pace {
+                trial_workloads::Pace::Steady(rate) => {
+                    let records = u128::from(rate.records) * 1_000_000_000 / u128::from(rate.per.0.max(1));
+                    u64::try_from(records).unwrap_or(u64::MAX).saturating_mul(mean)
+                }
+                _ => ASSUMED_BYTES_PER_S,
+            };
+            let replicas = load.topics.first().map_or(1, |topic| u64::from(topic.replication_factor));
+            per_s.saturating_mul(seconds).saturating_mul(replicas)
+        };
+        let needed: u64 = loads.iter().map(bytes_of).sum();
+
+        let replicas = loads.iter().flat_map(|load| &load.topics);
+        let replicas: u64 =
+            replicas.map(|topic| u64::from(topic.partitions) * u64::from(topic.replication_factor)).sum();
+        match self.remote.free_space().room(replicas) {
+            Some(room) if needed >= room => Err(BenchClusterError::Unfit(format!(
+                "the load may write {} in total, but the brokers only have room for {}; reduce --duration, \
+                 --rate or --size",
+                bytes(needed),
+                bytes(room)
+            ))),
+            _ => Ok(()),
+        }
+    }
+
+    /// Connects the clients of `loads`, and lets `work` drive them. `part` is as for [`BenchSession::new`].
+    pub fn measure<T>(
+        &self,
+        loads: &[Load],
+        timing: Timing,
+        part: (u32, u32),
+        work: impl FnOnce(&mut BenchSession<Driver<Member, Remote>>) -> Result<T, SessionError>,
+    ) -> Result<T> {
+        // Use a random seed: SASL needs unpredictable nonces and group members need unique ids.
+        let (engine, _) = self.remote.engine(RandomState::new().hash_one(prefix()))?;
+        let mut session = BenchSession::new(engine, self.bootstrap(), loads.to_vec(), timing, part);
+
+        work(&mut session).map_err(|error| match session.engine.fabric().take_errors().pop() {
+            Some(cause) => BenchClusterError::Connection(Box::new(cause), error),
+            None => BenchClusterError::Session(error),
+        })
+    }
+
+    /// Deletes the benchmark's topics and groups, and warns about any left behind.
+    fn clean(&mut self) {
+        (self.warn_of)(&self.remote.clean_up(CLEANUP_PATIENCE));
+    }
+}
+
+/// Lists what the loads' clients use.
+fn needs(loads: &[Load]) -> Needs {
+    let mut needs = Needs::default();
+    for load in loads {
+        let topics = load.topics.iter().map(|topic| topic.name.clone());
+        needs.written.extend(topics.clone());
+        needs.read.extend(topics.filter(|_| !load.groups.is_empty()));
+
+        // Producers append their number to the id.
+        needs.transactional_ids.extend(load.producer.get("transactional.id").map(|id| format!("{id}-0")));
+        for group in &load.groups {
+            let protocol = group.config.get("group.protocol");
+            needs.consumer_protocol |= protocol.is_some_and(|name| name.eq_ignore_ascii_case("consumer"));
+            needs.groups.extend(group.id.clone());
+        }
+    }
+    needs
+}
+
+impl Drop for BenchCluster {
+    fn drop(&mut self) {
+        self.clean();
+    }
+}
