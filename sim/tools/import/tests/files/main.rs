@@ -205,7 +205,7 @@ fn unusable_input_gets_one_message() {
         ./a.yml:2: Kafka shop has no brokers; add the files with its KafkaNodePool resources
         ./b.yml:2: Kafka shop is also defined at ./a.yml:2; import one of them
         ./a.yml:15: `extends` goes in a circle; remove one
-        .: holds several compose files; name one of ./a.yml, ./b.yml
+        .: holds several compose files; name one of ./a.yml and ./b.yml
         ./b.properties: node id 1 is also that of ./a.properties; import each node of one cluster once
         ./a.properties: config delete.topic.enable: invalid value "maybe": must be true or false; config num.partitions: invalid value "six": must be a 32-bit number of at least 1
         the cluster cannot run as described: cluster.config: config replica.fetch.wait.max.ms: 500 must not exceed replica.lag.time.max.ms (1); change one of them"#]].assert_eq(&cases.map(|files| import(&files, &ImportOptions::default())).join("\n"));
