@@ -233,7 +233,7 @@ fn a_question_to_a_registry_that_is_down_ends_with_the_reason() {
     let deadline = session.rig.now().mono + Span::from_secs(1);
 
     let why = session.wait(|it, _| it.ask_registry(&request, deadline)).unwrap_err();
-    assert!(why.contains("broker:8081"), "{why}");
+    assert_eq!(why, "cannot reach the schema registry: broker refused the connection");
     assert_eq!(session.executor().registry.trouble(), None, "the question is still open");
 }
 

@@ -217,8 +217,8 @@ fn deleting_a_topic_ends_its_push_queries() {
 #[test]
 fn an_open_transaction_fails_a_pull_query_and_delays_a_push_query() {
     let mut rig = server_after(
-        "SET 'processing.guarantee' = 'exactly_once_v2'; SET 'commit.interval.ms' = '20000';
-        SET 'transaction.timeout.ms' = '60000'; CREATE STREAM copy AS SELECT * FROM notes;",
+        "SET 'processing.guarantee' = 'exactly_once_v2'; SET 'transaction.timeout.ms' = '60000';
+        SET 'commit.interval.ms' = '20000'; CREATE STREAM copy AS SELECT * FROM notes;",
     );
     assert_eq!(rows(&mut rig, "SELECT n FROM copy;"), json!([]));
     let conn = push(&mut rig, "SELECT n FROM copy EMIT CHANGES LIMIT 1;");
