@@ -6,17 +6,20 @@
 mod call;
 mod instance;
 mod instances;
+#[cfg(test)]
+mod tests;
 mod writer;
 
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
 
-use trial_client::admin::{Admin, AdminConfig, CallError, CallId};
+use trial_client::admin::{Admin, AdminConfig};
 use trial_client::network::NetworkConfig;
 use trial_client::producer::ProducerConfig;
 use trial_client::properties::Properties;
 use trial_client::timeout;
+use trial_kit::wait::{Calls, Kafka, metadata_call};
 use trial_node::{
     Behavior, ConnId, Endpoint, HaltReason, Input, Io, Node, Now, Offset, OpenError, Signal, Span, Time,
     TopicPartition,
@@ -24,8 +27,8 @@ use trial_node::{
 use trial_serdes::{RegistryClient, RegistryConfig};
 use trial_service::stream;
 use trial_sorted::{SortedMap, SortedSet};
+use trial_wire::StrBytes;
 use trial_wire::http::{HttpRequest, HttpResponse};
-use trial_wire::{ResponseKind, StrBytes};
 use trial_workloads::conn_of;
 
 use self::call::Exchange;
@@ -89,21 +92,21 @@ pub(crate) struct Proxy {
     /// The connections whose last request was a piece of a body that goes on.
     streams: SortedSet<ConnId>,
     halt_at: Option<Time>,
+    /// The commits that a stopping proxy makes for instances that are in no group.
+    last_commits: Calls,
 }
 
 /// The clients and the state that all requests share.
 #[derive(Clone, Debug)]
 pub(crate) struct Backend {
     pub config: Arc<ProxyConfig>,
-    pub admin: Admin,
+    pub kafka: Kafka,
     pub writer: Writer,
     pub instances: Instances,
     pub registry: RegistryClient,
     pub cluster_id: Option<String>,
     /// The events of the last step.
     pub events: Vec<Event>,
-    /// The admin calls of the requests in progress, each with its answer once that has come.
-    answers: SortedMap<CallId, Option<Result<ResponseKind, CallError>>>,
     /// Counts the steps in which the registry's client may have learned something.
     registry_steps: u64,
 }
@@ -118,6 +121,7 @@ impl Node for Proxy {
             pipelined: SortedMap::new(),
             streams: SortedSet::new(),
             halt_at: None,
+            last_commits: Calls::default(),
         })
     }
 
@@ -130,7 +134,9 @@ impl Node for Proxy {
             Some(Input::Request { conn, .. }) => io.close(conn),
             Some(Input::Signal(Signal::Terminate)) => {
                 self.halt_at.get_or_insert(now.mono + STOP_MAX);
-                self.backend.instances.close_all(now, &mut self.backend.admin);
+                for commit in self.backend.instances.close_all(now) {
+                    self.backend.kafka.ask(now, &mut self.last_commits).start(&commit);
+                }
             }
             _ => {}
         }
@@ -140,7 +146,9 @@ impl Node for Proxy {
             self.backend.poll(now, io);
         }
 
-        let is_idle = self.exchanges.is_empty() && self.backend.instances.is_empty();
+        let is_idle = self.exchanges.is_empty()
+            && self.backend.instances.is_empty()
+            && !self.last_commits.are_open(&self.backend.kafka);
         if self.halt_at.is_some_and(|at| at <= now.mono || is_idle) {
             io.halt(HaltReason::Shutdown);
         }
@@ -231,13 +239,12 @@ impl Backend {
 
         let administering = AdminConfig { network, api_timeout: ADMIN_TIMEOUT, via: None };
         Ok(Backend {
-            admin: Admin::new(administering, client_id("admin"), config.bootstrap.clone())?,
+            kafka: Kafka::new(Admin::new(administering, client_id("admin"), config.bootstrap.clone())?),
             writer: Writer::new(producing, client_id("producer"), config.bootstrap.clone())?,
             instances: Instances::new(config.clone()),
             registry: RegistryClient::new(RegistryConfig::new(config.registry.clone())),
             cluster_id: None,
             events: Vec::new(),
-            answers: SortedMap::new(),
             registry_steps: 0,
             config,
         })
@@ -248,9 +255,8 @@ impl Backend {
         let rest = self.registry.offer(now, input, io);
         self.registry_steps += u64::from(matches!(rest, None | Some(Input::Timeout)));
 
-        let input = rest?;
+        let input = self.kafka.offer(now, rest?, io)?;
         match conn_of(&input) {
-            Some(conn) if self.admin.owns(conn) => self.admin.handle(now, input, io),
             Some(conn) if self.writer.producer.owns(conn) => self.writer.producer.handle(now, input, io),
             Some(conn) => return self.instances.offer(now, conn, input, io),
             None => return Some(input),
@@ -259,25 +265,20 @@ impl Backend {
     }
 
     fn poll(&mut self, now: Now, io: &mut Io<'_>) {
-        self.instances.poll(now, io, &mut self.admin);
+        self.instances.poll(now, io, &mut self.kafka.admin);
         self.writer.poll(now, io);
         // Java's producer has a deleted topic created again.
         for topic in self.writer.take_vanished() {
-            self.admin.call(now, api::creating_metadata(&[topic]));
+            self.kafka.admin.call(now, metadata_call(&[topic], true));
         }
 
-        self.admin.poll(now, io);
-        for (id, answer) in self.admin.answers() {
-            if let Some(awaited) = self.answers.get_mut(&id) {
-                *awaited = Some(answer);
-            }
-        }
+        self.kafka.poll(now, io);
         self.registry.poll(now, io);
     }
 
     fn poll_timeout(&self) -> Option<Time> {
         timeout::first([
-            self.admin.poll_timeout(),
+            self.kafka.poll_timeout(),
             self.writer.poll_timeout(),
             self.instances.poll_timeout(),
             self.registry.poll_timeout(),
