@@ -58,10 +58,9 @@ impl Contract for ControllerRules {
         let node = self.nodes.entry(id).or_default();
         let served_queued = node.calls.finish(step.effects);
 
-        let mut breaches = Breaches::new();
-        node.quorum.after(step, served_queued, &node.calls, &mut breaches);
-        node.controller.after(step, served_queued, &node.calls, &mut breaches);
-        out.extend(breaches.into_iter().map(|breach| format!("node {id} {breach}")));
+        node.quorum.after(step, served_queued, &node.calls, out);
+        node.controller.after(step, served_queued, &node.calls, out);
+        out.prefix(format_args!("node {id} "));
     }
 
     fn down(&mut self, node: NodeId, _lost_power: bool) {

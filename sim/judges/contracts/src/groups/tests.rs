@@ -15,7 +15,6 @@ use super::answer::each_of;
 use super::model::{Memory, Model, Surroundings, Waiting};
 use super::requests::Requests;
 use super::shard::compare;
-use crate::Breaches;
 
 const CONN: ConnId = ConnId(1);
 const TOPIC_ID: Uuid = Uuid::from_u128(7);
@@ -82,7 +81,7 @@ impl Bench {
         }
     }
 
-    fn follow(&mut self, events: &[Event]) -> Breaches {
+    fn follow(&mut self, events: &[Event]) -> Vec<String> {
         let around = Surroundings {
             now: Now { mono: NOW, wall_ms: 0 },
             wall_clock_lead_ms: 0,

@@ -7,7 +7,8 @@ use trial_storage::LogConfig;
 use trial_wire::{Batch, ControlType, Header, Record};
 
 use super::stored::{self, RECORDS_MAX, Segment};
-use super::{Head, Verdict};
+use super::{Head, Verdict, overdue};
+use crate::Breach;
 
 /// One log as the cleaner found it.
 pub(super) struct Round<'a> {
@@ -38,18 +39,19 @@ struct Remains {
 
 impl Round<'_> {
     /// Judges whether the log was cleaned, and how far. The cleaner's map holds `keys_max` keys.
-    pub fn check_reach(&self, cleaned_to: i64, keys_max: usize) -> Verdict {
+    pub fn check_reach(&self, cleaned_to: i64, keys_max: usize) -> Result<(), Breach> {
         let Some(cleanable) = self.cleanable() else { return Ok(()) };
         let from = self.head.cleaned_to;
         let due = if self.is_due(cleanable) { cleanable.last().map_or(from, Segment::end) } else { from };
 
         let dirty = stored::batches(cleanable).map(Batch::header).filter(|it| it.next_offset() > from);
         let may_overflow = dirty.map(|header| header.record_count as usize).sum::<usize>() > keys_max;
-        require!(
-            cleaned_to == due || (may_overflow && from < cleaned_to && cleaned_to < due),
-            "the cleaner went from offset {from} to {cleaned_to}, but {due} was due"
-        );
-        Ok(())
+        if cleaned_to == due || (may_overflow && from < cleaned_to && cleaned_to < due) {
+            return Ok(());
+        }
+
+        let what = format!("the cleaner went from offset {from} to {cleaned_to}, but {due} was due");
+        Err(if cleaned_to < due { overdue::breach(what) } else { what.into() })
     }
 
     /// Judges the segments after a cleaning up to `end`, in a log that knows these producers.

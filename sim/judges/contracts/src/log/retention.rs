@@ -3,7 +3,8 @@
 use trial_storage::LogConfig;
 
 use super::stored::Segment;
-use super::{Head, Verdict};
+use super::{Head, overdue};
+use crate::Breach;
 
 /// Judges a log before and after a retention check.
 pub(super) fn check(
@@ -11,16 +12,15 @@ pub(super) fn check(
     segments: &[Segment],
     (before, after): (&Head, &Head),
     now_ms: i64,
-) -> Verdict {
+) -> Result<(), Breach> {
     let Some(due) = due_start(config, segments, before, now_ms) else { return Ok(()) };
-    require!(
-        after.start == due,
-        "retention moved its start from {} to {}, but {due} was due with retention.ms={} and retention.bytes={}",
-        before.start,
-        after.start,
-        config.retention_ms,
-        config.retention_bytes
-    );
+    if after.start != due {
+        let what = format!(
+            "retention moved its start from {} to {}, but {due} was due with retention.ms={} and retention.bytes={}",
+            before.start, after.start, config.retention_ms, config.retention_bytes
+        );
+        return Err(if after.start < due { overdue::breach(what) } else { what.into() });
+    }
 
     let holder = segments.iter().map(|segment| segment.base).rfind(|base| *base <= due);
     let is_unmoved = due == before.start && holder == Some(after.first_base);

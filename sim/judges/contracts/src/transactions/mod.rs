@@ -87,26 +87,25 @@ impl Contract for TransactionRules {
         }
         let (Some(watch), Some(moment)) = (self.brokers.get_mut(&node), step.moment) else { return };
         let scene = (broker, moment.now);
-        let mut found = Breaches::new();
 
-        watch.follow_coordinators(moment.now, step, &mut found);
+        watch.follow_coordinators(moment.now, step, out);
         if moment.damaged {
             // A log may not say what was written, and a quorum may have forgotten the ids that it gave out.
-            found.clear();
+            out.0.clear();
             self.issued.clear();
         }
 
-        watch.check_sent_markers(scene, effects, &mut found);
-        watch.calls.after(broker, effects, (&watch.ledgers, &mut self.issued), &mut found);
-        watch.writes.after(broker, effects, &mut found);
-        watch.markers.after(broker, effects, &mut found);
-        watch.expiry.after(scene, &mut found);
-        watch.check_listing(scene, effects, &mut found);
+        watch.check_sent_markers(scene, effects, out);
+        watch.calls.after(broker, effects, (&watch.ledgers, &mut self.issued), out);
+        watch.writes.after(broker, effects, out);
+        watch.markers.after(broker, effects, out);
+        watch.expiry.after(scene, out);
+        watch.check_listing(scene, effects, out);
         if TransactionsView(broker).has_unsent_output() {
-            found.push("a coordinator's answer or request was left for the next input".to_owned());
+            out.push("a coordinator's answer or request was left for the next input".to_owned());
         }
 
-        out.extend(found.into_iter().map(|breach| format!("on broker {node}, {breach}")));
+        out.prefix(format_args!("on broker {node}, "));
     }
 
     fn down(&mut self, node: NodeId, _lost_power: bool) {
