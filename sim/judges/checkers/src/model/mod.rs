@@ -8,7 +8,7 @@ use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedMap;
 use trial_wire::TopicName;
 
 pub(crate) use batches::{Batches, first_difference, first_from, same_batch, show};

@@ -5,7 +5,7 @@ use trial_wire::messages::*;
 
 use super::*;
 use crate::Checkers;
-use crate::testing::{FakeBroker, NoDisk};
+use crate::testing::FakeBroker;
 
 const GROUP: &str = "sales";
 
