@@ -36,11 +36,15 @@ pub struct LinkTraffic {
 }
 
 impl ClusterRecord {
-    /// Gives the verdict and the place: `pass, in east; lost at 60 s`.
+    /// Gives the verdict and the place: `pass (region east); lost at 60 s`.
     pub(crate) fn in_words(&self) -> String {
         let mut words = self.record.verdict_in_words().to_owned();
-        if !self.regions.is_empty() {
-            words += &format!(", in {}", listed(&self.regions, usize::MAX));
+        match &self.regions[..] {
+            [] => {}
+            // A cluster that names no region has one of its own name.
+            [region] if *region == self.name => {}
+            [region] => words += &format!(" (region {region})"),
+            regions => words += &format!(" (regions {})", listed(regions, usize::MAX)),
         }
         words.extend(
             self.lost_at_ns.map(|at| format!("; lost at {}, and not judged from then on", moment(at))),

@@ -3,10 +3,10 @@
 use std::cmp::Reverse;
 
 use crate::{
-    Anomaly, AnomalyKind, ExpectedHarm, FaultSpan, Fencing, GroupFigures, Outage, OutageKind, PipelineRecord,
-    Reason, RunRecord, Transactions,
+    Anomaly, AnomalyKind, ExpectedHarm, FaultSpan, Fencing, GroupFigures, Mishandling, Outage, OutageKind,
+    PipelineRecord, Reason, RunRecord, Transactions,
 };
-use trial_sorted::{Sort, SortedSet};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 use trial_text::format::{count, counted, listed, moment, span};
 
 /// The most faults that are named beside an outage or a loss.
@@ -185,13 +185,7 @@ impl RunRecord {
         use AnomalyKind::{Duplicated, Lost, OutOfOrder};
         let own = [
             ("lost", Some(Lost), self.lost_records, "acknowledged record", "missing from the log at the end"),
-            (
-                "duplicated",
-                Some(Duplicated),
-                self.duplicated_records,
-                "record",
-                "written to the log another time",
-            ),
+            ("duplicated", Some(Duplicated), self.duplicated_records, "record", "written to the log again"),
             (
                 "out of order",
                 Some(OutOfOrder),
@@ -199,13 +193,7 @@ impl RunRecord {
                 "record",
                 "in the log behind one that the producer sent later",
             ),
-            (
-                "read again",
-                None,
-                self.read_again_records,
-                "record",
-                "delivered to the same group another time",
-            ),
+            ("read again", None, self.read_again_records, "record", "delivered to the same group again"),
         ];
 
         let mut counts = Vec::new();
@@ -226,6 +214,22 @@ impl RunRecord {
                 });
             }
             counts.extend(of_pipelines);
+        }
+        counts
+    }
+
+    /// Counts the records that went wrong in services, by their fate. It leaves out zeros.
+    pub fn service_record_counts(&self) -> SortedMap<&'static str, u64> {
+        let own = self.all_presentations().flat_map(|(service, _)| service.record_counts());
+        let mishandled = self.mishandled.iter().filter_map(|it| match it.how {
+            Mishandling::Late => Some((it.count, "dropped as late")),
+            Mishandling::Failed => Some((it.count, "not processed")),
+            _ => None,
+        });
+
+        let mut counts = SortedMap::new();
+        for (records, fate) in own.chain(mishandled).filter(|(records, _)| *records > 0) {
+            *counts.entry(fate).or_default() += records;
         }
         counts
     }

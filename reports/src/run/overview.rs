@@ -155,11 +155,30 @@ fn headline(record: &RunRecord) -> String {
     )
 }
 
-/// Renders the counts of records that went wrong, including those that are zero.
+/// Renders the counts of records that went wrong, and of a red run's violations.
 fn record_counts(record: &RunRecord) -> String {
     let failed = format!("{} that producers gave up on", counted(record.failed_records, "record"));
     let mut counts = vec![(record.failed_records, "failed".to_owned(), failed)];
     counts.extend(record.record_counts().into_iter().map(|it| (it.count, it.title(), it.in_words)));
+
+    for (fate, records) in record.service_record_counts() {
+        // The zeros are only about Kafka's logs. Beside a service's losses they would read as a denial.
+        counts.retain(|(records, ..)| *records > 0);
+        counts.push((records, fate.to_owned(), format!("{} {fate}", counted(records, "record"))));
+    }
+    let unread = record.unread_records();
+    if unread > 0 {
+        counts.push((
+            unread,
+            "unread".to_owned(),
+            "records that expired or that a reader jumped past".to_owned(),
+        ));
+    }
+    let violations = record.violation_total();
+    if violations > 0 && record.verdict == Verdict::Fail {
+        let name = if violations == 1 { "violation" } else { "violations" };
+        counts.insert(0, (violations, name.to_owned(), "found by the checkers".to_owned()));
+    }
 
     let mut out = String::from("<ul class=\"counts\">\n");
     for (records, name, meaning) in counts {

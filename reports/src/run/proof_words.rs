@@ -18,7 +18,7 @@ impl Chain {
         }
         if !lines.is_empty() && !proof.left_out.is_empty() {
             let later = listed(&proof.left_out, 3);
-            lines.push(format!("These runs also left out {later}, which came after the harm had begun."));
+            lines.push(format!("These runs also left out {later}, which came too late to be a cause."));
         }
         lines
     }
@@ -64,7 +64,7 @@ impl ProofEffort {
                     .to_owned()
             }
             Some(CutShort::NotRepeatable) => {
-                "Nothing could be proved: with its faults written out, the run does not have this harm."
+                "Nothing could be proved: with its faults written out, the run does not go wrong in this way."
                     .to_owned()
             }
         }

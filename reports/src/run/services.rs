@@ -23,6 +23,11 @@ pub trait Presentation: fmt::Debug + Send + Sync {
     /// Adds lines to the summary that a run prints.
     fn summarize(&self, summary: &mut Summary);
 
+    /// Counts the records that went wrong in the service, each with its fate, such as `skipped by mirrors`.
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        Vec::new()
+    }
+
     /// Lists the work behind these figures. A changed run with less of it proves nothing.
     fn work(&self) -> Vec<Work> {
         Vec::new()

@@ -9,8 +9,8 @@ use super::clusters;
 use crate::layout::Summary;
 use crate::words::shell_word;
 use crate::{
-    Alerts, Distribution, FaultSpan, Fencing, GuestRecord, OffsetCommits, OutsideTraffic,
-    OutsideTransactions, RunRecord, Transactions, Verdict,
+    Alerts, Chain, Distribution, Fencing, GuestRecord, OffsetCommits, OutsideTraffic, OutsideTransactions,
+    RunRecord, Transactions, Verdict,
 };
 
 /// The most entries of one kind that the summary lists. The report has more.
@@ -43,7 +43,11 @@ pub fn run_summary(record: &RunRecord, html: Option<&Path>) -> Summary {
     }
     chains(&mut out, record);
     if !record.about.trim().is_empty() {
-        out.unlabelled(format!("  {}", record.about));
+        // Below an explanation, a bare sentence would read as another finding.
+        match record.why.as_ref().is_some_and(|why| !why.chains.is_empty()) {
+            true => out.line("scenario", &record.about),
+            false => out.unlabelled(format!("  {}", record.about)),
+        }
         out.blank();
     }
     failures(&mut out, record);
@@ -128,8 +132,20 @@ fn chains(out: &mut Summary, record: &RunRecord) {
     out.line("WHY", &first.headline);
     out.each("", first.steps.iter().map(|step| format!("- {}", step.what)));
     labelled_once(out, "proof", first.proof_lines());
-    out.each("ALSO", others.iter().take(OTHER_CHAINS_MAX).map(|chain| &chain.headline));
+    let mut previous = first;
+    for chain in others.iter().take(OTHER_CHAINS_MAX) {
+        match has_same_guess(chain, previous) {
+            true => out.line("ALSO", format!("{} (same guess).", chain.harm)),
+            false => out.line("ALSO", &chain.headline),
+        }
+        previous = chain;
+    }
     out.blank();
+}
+
+fn has_same_guess(a: &Chain, b: &Chain) -> bool {
+    let is_guess = |it: &Chain| it.proof.is_none() && !it.harm.is_empty() && !it.blames.is_empty();
+    is_guess(a) && is_guess(b) && a.blames == b.blames && a.faults == b.faults
 }
 
 /// Ends a red run with what would have prevented it.
@@ -196,8 +212,10 @@ fn violations(out: &mut Summary, record: &RunRecord) {
 
 /// Counts what the clients wrote and read.
 fn traffic(out: &mut Summary, record: &RunRecord) {
-    // External clients have counts of their own, which a line of zeros would contradict.
-    if record.outside.is_none() || record.sent_records > 0 || record.has_readers() {
+    // External clients and services have counts of their own, which a line of zeros would contradict.
+    let has_others = record.outside.is_some()
+        || (record.scheduled_records == 0 && record.services.presentations().next().is_some());
+    if !has_others || record.sent_records > 0 || record.has_readers() {
         let read = record.has_readers().then(|| format!("; {} read", count(record.read_records)));
         out.line("records", record.sends_in_words() + &read.unwrap_or_default());
     }
@@ -336,11 +354,12 @@ fn aimed_faults(out: &mut Summary, record: &RunRecord) {
     first_few(out, "aimed", fired.collect());
 
     let idle = record.timeline.faults.iter().filter(|fault| fault.had_no_effect);
-    first_few(
-        out,
-        "no effect",
-        idle.map(FaultSpan::with_time).filter(|it| !is_reserved(record, it)).collect(),
-    );
+    let idle = Vec::from_iter(idle.filter(|fault| !is_reserved(record, &fault.with_time())));
+    let lines = idle.chunk_by(|a, b| a.what == b.what).map(|alike| match alike.len() as u64 - 1 {
+        0 => alike[0].with_time(),
+        more => format!("{}, and {}", alike[0].with_time(), counted(more, "more time")),
+    });
+    first_few(out, "no effect", lines.collect());
 }
 
 fn latencies(out: &mut Summary, record: &RunRecord) {

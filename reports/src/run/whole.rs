@@ -219,7 +219,7 @@ impl Explanation {
 
             chain.headline = format!("In cluster {cluster}: {}", chain.headline);
             if !chain.harm.is_empty() {
-                chain.harm = in_cluster(cluster, &chain.harm);
+                chain.harm = format!("In cluster {cluster}: {}", chain.harm);
             }
         }
     }

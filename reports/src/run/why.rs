@@ -123,11 +123,15 @@ impl Explanation {
 
     /// Lays out the table of faults, with its heading as the first row.
     pub fn fault_table(&self) -> Vec<Vec<String>> {
-        let yes = |is: bool| if is { "yes" } else { "no" };
         let mut faults: Vec<&FaultWeight> = self.faults.iter().collect();
         faults.stable_sort_by_key(|fault| (fault.mattered != Some(true), !fault.in_chain));
 
-        let heading = ["fault", "what", "in the chain", "mattered", "the run without it"];
+        let proof = self.chains.first().and_then(|chain| chain.proof.as_ref());
+        let without = match proof.is_some_and(|proof| !proof.left_out.is_empty()) {
+            true => "the run without it, and without all that came too late",
+            false => "the run without it",
+        };
+        let heading = ["fault", "what", "mattered", without];
         let mut rows = vec![heading.map(str::to_owned).to_vec()];
         for fault in faults.iter().take(FAULTS_MAX) {
             let label = match fault.spans[..] {
@@ -137,10 +141,16 @@ impl Explanation {
                 }
                 _ => fault.number.to_string(),
             };
-            let mattered =
-                fault.mattered.map_or(if fault.without.is_some() { "not proved" } else { "not tested" }, yes);
+            // A test overrules what the chain of a single run suspects.
+            let mattered = match fault.mattered {
+                Some(true) => "yes",
+                Some(false) => "no",
+                None if fault.without.is_some() => "not proved",
+                None if fault.in_chain => "suspected, not tested",
+                None => "not tested",
+            };
             let without = fault.without.as_deref().unwrap_or_default();
-            let cells = [&label, &fault.what, yes(fault.in_chain), mattered, without];
+            let cells = [&label, &fault.what, mattered, without];
             rows.push(cells.map(str::to_owned).to_vec());
         }
 

@@ -159,7 +159,7 @@ fn print(why: &Explanation, record: &RunRecord) {
     say!("{}", why.beside(record));
     if why.faults.iter().any(|fault| fault.without.is_some()) {
         say!(
-            "\nWhich faults mattered for the first harm:\n{}",
+            "\nWhich faults mattered for the first problem:\n{}",
             trial_reports::layout::aligned(&why.fault_table())
         );
     }

@@ -132,16 +132,33 @@ impl fmt::Display for Parting {
 /// Summarizes a run's result in a few words.
 pub(crate) fn outcome(record: &RunRecord) -> String {
     let properties: SortedSet<&str> = record.violations.iter().map(|it| &*it.property).collect();
-    let mut parts = vec![match properties.len() {
-        0 => "no violation".to_owned(),
-        _ => format!("violates {}", Vec::from_iter(properties).join(", ")),
-    }];
+    let mut parts = Vec::new();
+    if !properties.is_empty() {
+        parts.push(format!("violates {}", Vec::from_iter(properties).join(", ")));
+    } else if record.verdict == Verdict::Pass {
+        parts.push("no violation".to_owned());
+    }
+
     let unmet = record.expectations.iter().find(|it| !it.met);
-    parts.extend(unmet.map(|it| format!("misses \"{}\"", it.what)));
+    parts.extend(unmet.map(|it| format!("expected \"{}\", but found {}", it.what, it.found)));
     for (count, how) in [(lost(record), "lost"), (duplicated(record), "duplicated")] {
         parts.extend((count > 0).then(|| format!("{} {how}", counted(count, "record"))));
     }
     let produce = &record.latency_ns.produce;
-    parts.extend((produce.count > 0).then(|| format!("p99 {}", span(produce.p99))));
-    format!("{}: {}", if record.verdict == Verdict::Pass { "pass" } else { "FAIL" }, parts.join("; "))
+    parts.extend((produce.count > 0).then(|| format!("produce p99 {}", span(produce.p99))));
+
+    let verdict = record.verdict_in_words();
+    if parts.is_empty() { verdict.to_owned() } else { format!("{verdict}: {}", parts.join("; ")) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_green_outcome_says_that_nothing_was_violated() {
+        let of = |verdict| outcome(&RunRecord { verdict, lost_records: 2, ..RunRecord::default() });
+        assert_eq!(of(Verdict::Pass), "pass: no violation; 2 records lost");
+        assert_eq!(of(Verdict::Fail), "FAIL: 2 records lost");
+    }
 }

@@ -83,7 +83,7 @@ fn a_loss_in_one_cluster_fails_the_run_and_is_explained_there() {
         [("acknowledges at least 420 records", true), ("loses at most 0 acknowledged records", false)]
     );
     let chain = &record.why.as_ref().unwrap().chains[0];
-    assert!(chain.harm.starts_with("in cluster B, ") && chain.faults == [1], "{chain:?}");
+    assert!(chain.harm.starts_with("In cluster B: ") && chain.faults == [1], "{chain:?}");
 
     let read: RunRecord = serde_json::from_str(&trial_reports::to_json(&record)).unwrap();
     assert_eq!(read.clusters[1].record.lost, b.lost);

@@ -199,6 +199,17 @@ impl MirrorRecord {
 }
 
 impl Presentation for MirrorRecords {
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        let each = self.0.iter().flat_map(|MirrorRecord { total, .. }| {
+            [
+                (total.missing, "skipped by mirrors"),
+                (total.duplicates, "duplicated by mirrors"),
+                (total.aborted, "aborted but mirrored"),
+            ]
+        });
+        each.collect()
+    }
+
     fn work(&self) -> Vec<Work> {
         let mut work = Vec::new();
         for MirrorRecord { from, to, total, topics, .. } in &self.0 {

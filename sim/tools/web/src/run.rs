@@ -156,6 +156,9 @@ fn figures(record: &RunRecord) -> Vec<Value> {
             it.is_harm && it.count > 0,
         ));
     }
+    for (fate, records) in record.service_record_counts() {
+        figures.push(figure(&format!("Records {fate}"), &count(records), true));
+    }
     let slowest = record.series.produce_max.iter().max().filter(|ns| **ns > 0);
     figures.extend(slowest.map(|ns| figure("Slowest write", &span(*ns), false)));
     figures.push(figure("Violations", &count(record.violation_total()), record.violation_total() > 0));

@@ -7,7 +7,7 @@ use trial_text::format::{counted, span};
 use super::harm::{duplicated, group_outage_ns, lost, write_outage_ns};
 
 const MILLISECOND: u64 = 1_000_000;
-/// The most costs that are told.
+/// The most costs that a cure lists.
 const COSTS_MAX: usize = 2;
 
 /// Something that clients feel.
@@ -15,58 +15,69 @@ struct Figure {
     measure: fn(&RunRecord) -> u64,
     /// Picks the value that stands for all runs, from their sorted values.
     pick: fn(&[u64]) -> Option<&u64>,
-    /// The least growth that is worth telling.
+    /// The least growth that is worth a mention.
     noticeable: u64,
     amount: fn(u64) -> String,
-    /// The words before and after the amount.
-    words: [&'static str; 2],
+    /// Makes a clause of an amount.
+    clause: fn(&str) -> String,
 }
 
 /// The gravest comes first.
 const FIGURES: [Figure; 8] = [
-    records(lost, "lost"),
-    records(RunRecord::unread_records, "unread"),
-    records(duplicated, "duplicated"),
-    records(|run| run.failed_records, "not sent"),
-    wait(write_outage_ns, 500 * MILLISECOND, "writes then stop for up to "),
-    wait(group_outage_ns, 500 * MILLISECOND, "consumers then stop for up to "),
-    records(|run| run.read_again_records, "read again"),
+    records(lost, |records| format!("it loses up to {records}")),
+    records(RunRecord::unread_records, |records| format!("it leaves up to {records} unread")),
+    records(duplicated, |records| format!("it duplicates up to {records}")),
+    records(|run| run.failed_records, |records| format!("producers then give up on as many as {records}")),
+    outage(write_outage_ns, |time| format!("writes then stop for up to {time}")),
+    outage(group_outage_ns, |time| format!("consumers then stop for up to {time}")),
+    records(|run| run.read_again_records, |records| format!("consumers then read up to {records} again")),
     Figure {
+        measure: |run| run.latency_ns.produce.p50,
         pick: median,
-        ..wait(|run| run.latency_ns.produce.p50, MILLISECOND / 2, "a typical write then takes ")
+        noticeable: MILLISECOND / 2,
+        amount: span,
+        clause: |time| format!("a typical write then takes {time}"),
     },
 ];
 
 /// Compares the runs with and without a change, and returns a clause for each figure that grew by a
 /// quarter or more.
 pub(super) fn costs(before: &[&RunRecord], after: &[&RunRecord]) -> Vec<String> {
-    let grown =
-        FIGURES.iter().filter_map(|Figure { measure, pick, noticeable, amount, words: [start, end] }| {
-            let [was, is] = [before, after].map(|runs| {
-                let mut values = Vec::from_iter(runs.iter().map(|run| measure(run)));
-                values.stable_sort();
-                pick(&values).copied().unwrap_or(0)
-            });
-            let earlier = if was == 0 { String::new() } else { format!(" (before: {})", amount(was)) };
-            let space = if end.is_empty() { "" } else { " " };
-            (is >= was + (was / 4).max(*noticeable))
-                .then(|| format!("{start}{}{space}{end}{earlier}", amount(is)))
-        });
-    grown.take(COSTS_MAX).collect()
+    let mut costs = Vec::new();
+    for figure in &FIGURES {
+        let was = figure.value_in(before);
+        let is = figure.value_in(after);
+        if figure.has_grown(was, is) {
+            costs.push(figure.in_words(was, is));
+        }
+    }
+    costs.truncate(COSTS_MAX);
+    costs
 }
 
-const fn records(measure: fn(&RunRecord) -> u64, fate: &'static str) -> Figure {
-    Figure {
-        measure,
-        pick: worst,
-        noticeable: 1,
-        amount: |count| counted(count, "record"),
-        words: ["it costs up to ", fate],
+impl Figure {
+    fn value_in(&self, runs: &[&RunRecord]) -> u64 {
+        let mut values = Vec::from_iter(runs.iter().map(|run| (self.measure)(run)));
+        values.stable_sort();
+        (self.pick)(&values).copied().unwrap_or(0)
+    }
+
+    fn has_grown(&self, was: u64, is: u64) -> bool {
+        is >= was + (was / 4).max(self.noticeable)
+    }
+
+    fn in_words(&self, was: u64, is: u64) -> String {
+        let clause = (self.clause)(&(self.amount)(is));
+        if was == 0 { clause } else { format!("{clause} (before: {})", (self.amount)(was)) }
     }
 }
 
-const fn wait(measure: fn(&RunRecord) -> u64, noticeable: u64, start: &'static str) -> Figure {
-    Figure { measure, pick: worst, noticeable, amount: span, words: [start, ""] }
+const fn records(measure: fn(&RunRecord) -> u64, clause: fn(&str) -> String) -> Figure {
+    Figure { measure, pick: worst, noticeable: 1, amount: |count| counted(count, "record"), clause }
+}
+
+const fn outage(measure: fn(&RunRecord) -> u64, clause: fn(&str) -> String) -> Figure {
+    Figure { measure, pick: worst, noticeable: 500 * MILLISECOND, amount: span, clause }
 }
 
 fn worst(sorted: &[u64]) -> Option<&u64> {
@@ -93,6 +104,9 @@ mod tests {
     #[test]
     fn one_slow_seed_neither_makes_nor_hides_the_cost_to_a_typical_write() {
         assert!(costs_of([5, 5, 5], [5, 300, 5]).is_empty());
-        assert_eq!(costs_of([5, 300, 5], [300, 300, 300]).len(), 1);
+        assert_eq!(
+            costs_of([5, 300, 5], [300, 300, 300]),
+            ["a typical write then takes 300 ms (before: 5 ms)"]
+        );
     }
 }

@@ -265,7 +265,7 @@ impl<'a> Search<'a> {
             Some((now, then)) if worst > 0 => format!("the wait is at most {now}, not {then},"),
             _ => self.harm.absence(),
         };
-        let worlds = if self.family == Family::Seeds { "seeds" } else { "retimed runs" };
+        let worlds = if self.family == Family::Seeds { "seeds" } else { "runs with other timing" };
 
         let before = Vec::from_iter(self.worlds.iter().map(|(_, run)| &**run));
         let mut costs = costs(&before, &Vec::from_iter(runs.iter().map(|run| &**run)));
@@ -273,7 +273,7 @@ impl<'a> Search<'a> {
         costs.dedup();
         let cost = match (costs.is_empty(), change.trades_safety) {
             (true, true) => "the risk did not strike in these runs".to_owned(),
-            (true, false) => "no cost showed".to_owned(),
+            (true, false) => "no drawback was measured".to_owned(),
             (false, _) => costs.join("; "),
         };
 
@@ -281,7 +281,7 @@ impl<'a> Search<'a> {
         let count = runs.len();
         let harmed = before.iter().filter(|run| self.harm.shows_in(run)).count();
         let rarity = if harmed < count {
-            format!(" ({harmed} of which have the harm without it)")
+            format!(" (without the change, {harmed} of them went wrong)")
         } else {
             String::new()
         };
@@ -312,8 +312,8 @@ fn still_red(cured: &RunRecord) -> String {
     let violated = cured.violations.iter().find(|it| !it.expected).map(|it| &*it.property);
     let unmet = cured.expectations.iter().find(|it| !it.met);
     match (violated, unmet) {
-        (Some(property), _) => format!(" The run is then red, for the check {property}."),
-        (None, Some(unmet)) => format!(" The run is then red, for its expectation \"{}\".", unmet.what),
+        (Some(property), _) => format!(" The run then fails the check {property}."),
+        (None, Some(unmet)) => format!(" The run then fails its expectation \"{}\".", unmet.what),
         (None, None) => String::new(),
     }
 }

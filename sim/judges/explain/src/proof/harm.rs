@@ -239,6 +239,24 @@ impl<'a> Harm<'a> {
         }
     }
 
+    /// Starts a sentence that counts the runs with this harm.
+    pub(super) fn presence(&self) -> &'static str {
+        match &self.trouble {
+            _ if self.is_loss() => "Records were lost",
+            Trouble::Violation { .. } => "The check failed",
+            Trouble::Unmet { .. } => "The expectation was not met",
+            Trouble::Duplicated => "Records were duplicated",
+            Trouble::OutOfOrder => "Records were out of order",
+            Trouble::Unread => "Records went unread",
+            Trouble::ReadAgain => "Records were read again",
+            Trouble::Failed => "Sends failed",
+            Trouble::Mishandled { .. } | Trouble::Lost => "Records were affected",
+            Trouble::Outage { .. } | Trouble::Stall { .. } | Trouble::SlowWrite { .. } => {
+                "There was such a wait"
+            }
+        }
+    }
+
     fn is_violation(&self) -> bool {
         matches!(self.trouble, Trouble::Violation { .. })
     }

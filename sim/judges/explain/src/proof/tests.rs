@@ -128,7 +128,7 @@ fn only_what_the_harm_needs_is_a_cause() {
     );
     assert_eq!(
         why.cures.unwrap()[0].what,
-        "With acks=all, no record is lost in 20 of 20 seeds; no cost showed."
+        "With acks=all, no record is lost in 20 of 20 seeds; no drawback was measured."
     );
 }
 

@@ -53,15 +53,13 @@ impl Investigation<'_> {
             let Some(fault) = faults.iter_mut().find(is_it) else { continue };
 
             if let Some(screening) = screening {
-                let result = screening.outcome.as_deref().map_or("no verdict".to_owned(), outcome);
-                fault.without =
-                    Some(if is_cut { format!("{result} (also without the later ones)") } else { result });
+                fault.without = Some(screening.outcome.as_deref().map_or("no verdict".to_owned(), outcome));
                 fault.mattered = self
                     .finding_of(index)
                     .map(|_| true)
                     .or((screening.effect == Effect::Stays).then_some(false));
             } else if *is_late && is_cut {
-                fault.without = Some("the same harm, which began before this fault".to_owned());
+                fault.without = Some("the same; it came too late".to_owned());
                 fault.mattered = Some(false);
             }
         }
@@ -149,8 +147,10 @@ impl Investigation<'_> {
         let others = match finding.confirmation {
             None => "Until that fault strikes, the two runs are the same.".to_owned(),
             Some(Confirmation { family, worlds, before, after }) => {
-                let family = if family == Family::Seeds { "other seeds" } else { "retimed runs" };
-                format!("Of {worlds} {family}, {before} have the harm, and {after} with this change.")
+                let family = if family == Family::Seeds { "other seeds" } else { "runs with other timing" };
+                let after = if after == 0 { "none".to_owned() } else { after.to_string() };
+                let presence = self.harm.presence();
+                format!("{presence} in {before} of {worlds} {family}, and in {after} after this change.")
             }
         };
         match &finding.backdrop {

@@ -2,7 +2,7 @@
 
 use trial_node::{Span, Time};
 use trial_reports::{Blame, Chain, ChainStep, SuspectRecord, Trouble};
-use trial_sorted::{Sort, SortedSet};
+use trial_sorted::{Sort, SortedMap, SortedSet};
 
 use super::facts::{Facts, before};
 use crate::describe::{list, printable, when};
@@ -24,6 +24,14 @@ pub(super) struct Inquiry<'a> {
     cited: SortedSet<usize>,
     /// The injections that came shortly before the harm, although no rule ties them to it.
     circumstances: SortedSet<usize>,
+    /// The steps that name a suspect, by their sentences.
+    suspicions: SortedMap<String, Suspicion>,
+}
+
+/// The two clauses of a step that names a suspect.
+struct Suspicion {
+    effect: String,
+    suspect: String,
 }
 
 impl<'a> Inquiry<'a> {
@@ -35,6 +43,7 @@ impl<'a> Inquiry<'a> {
             chain,
             cited: SortedSet::new(),
             circumstances: SortedSet::new(),
+            suspicions: SortedMap::new(),
         }
     }
 
@@ -55,7 +64,12 @@ impl<'a> Inquiry<'a> {
     /// the sentence does not call it the cause.
     pub(super) fn because(&mut self, at: Time, effect: &str, cause: Option<String>) {
         match cause {
-            Some(cause) => self.say(at, format!("{effect}; the suspect: {cause}")),
+            Some(suspect) => {
+                let clause = format!("{effect}; the suspect: {suspect}");
+                let suspicion = Suspicion { effect: effect.to_owned(), suspect };
+                self.suspicions.insert(sentence(self.roster, &clause), suspicion);
+                self.say(at, clause);
+            }
             None if self.blames_kafka() => self.say(at, effect),
             None => self.dead_end(at, &format!("{effect}; no recorded fault explains that")),
         }
@@ -288,9 +302,22 @@ impl<'a> Inquiry<'a> {
     /// Ends the chain with a first sentence that needs no cause.
     pub(super) fn report(mut self, headline: &str) -> Chain {
         self.chain.steps.stable_sort_by_key(|step| step.at_ns);
+        self.shorten_repeated_suspects();
         let faults: SortedSet<usize> =
             self.cited.iter().map(|index| self.roster.faults[*index].number).collect();
         Chain { headline: sentence(self.roster, headline), faults: Vec::from_iter(faults), ..self.chain }
+    }
+
+    /// One fault often has many effects. Steps are found in any order, so only now is it known which comes first.
+    fn shorten_repeated_suspects(&mut self) {
+        let mut last = None;
+        for step in &mut self.chain.steps {
+            if let Some(Suspicion { effect, suspect }) = self.suspicions.get(&step.what)
+                && last.replace(suspect) == Some(suspect)
+            {
+                step.what = sentence(self.roster, &format!("{effect} (same suspect)"));
+            }
+        }
     }
 }
 

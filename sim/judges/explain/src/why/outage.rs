@@ -222,13 +222,9 @@ impl Inquiry<'_> {
         } else if needs_isr && facts.appends(partition).next().is_some_and(|(first, _)| first.at <= to) {
             for &follower in assignment.isr.iter().filter(|replica| **replica != leader) {
                 let Some(cause) = self.obstacle(follower, leader, middle, middle) else { continue };
-                self.say(
-                    from,
-                    format!(
-                        "{cause}, and acks=all had to wait for {} in the ISR of {tp} {period}",
-                        roster.host(follower)
-                    ),
-                );
+                let name = roster.host(follower);
+                let wait = format!("acks=all had to wait for {name} in the ISR of {tp} {period}");
+                self.because(from, &wait, Some(cause));
                 hindered.push(follower);
             }
             if hindered.is_empty() {

@@ -218,7 +218,7 @@ fn a_loss_leads_to_acks_and_the_crash() {
         orders-0 lost 1 acknowledged record. A guess, not proved: it happened because acks=1 did not wait for a copy on broker-2, which took over as leader, after broker-1 was killed at 10.002 s (fault 1).
           broker-2 never copied offset 0, which broker-1 appended at 10 s; the suspect: broker-1 was killed at 10.002 s (fault 1).
           The record at orders-0 offset 0 went to broker-1 and counted as written at 10.001 s; acks=1 waits for no follower.
-          broker-1 stopped leading orders-0 at 12 s; the suspect: broker-1 was killed at 10.002 s (fault 1).
+          broker-1 stopped leading orders-0 at 12 s (same suspect).
           At 12 s, broker-2 began to lead orders-0 in epoch 1 at offset 0.
     "#]].assert_eq(&run.story());
     let [chain] = &run.chains()[..] else { panic!("one harm has one chain") };
@@ -283,7 +283,7 @@ fn the_symptom_decides_whether_a_service_gave_up_whatever_its_words() {
     .assert_eq(&story(Symptom::ServiceFailed, "the registry gave up: for good"));
     expect![[r#"
         The cluster did not recover (query totals failed on a:b); the recording shows no setting or fault that caused it.
-          At 30 s, liveness found: query totals failed on a:b: no such topic; it waits.
+          At 30 s, the check liveness found: query totals failed on a:b: no such topic; it waits.
           Nothing recorded held up the recovery, so the chain ends here.
     "#]].assert_eq(&story(Symptom::ServiceBehind, "query totals failed on a:b"));
 }
@@ -301,8 +301,8 @@ fn violations_with_one_cause_share_the_gravest_harm() {
     expect![[r#"
         Two schemas got one id. A guess, not proved: it happened because Apache Kafka has the known fault restart-duplicates ("A clean restart can duplicate an idempotent producer's records").
           At 10 s, broker-1 met Kafka's fault restart-duplicates: it forgot a batch.
-          At 30 s, producer-sequence found: something is wrong.
-          At 30 s, schema-ids found: something is wrong.
+          At 30 s, the check producer-sequence found: something is wrong.
+          At 30 s, the check schema-ids found: something is wrong.
     "#]].assert_eq(&run.story());
     assert_eq!(run.chains()[0].explains, ["producer-sequence", "schema-ids"]);
 }

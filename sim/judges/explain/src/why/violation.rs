@@ -99,7 +99,7 @@ impl<'a> Inquiry<'a> {
         let at = Time(violation.at_ns);
         let lines = if violation.is_about_recovery() { 1 } else { EVIDENCE_MAX };
         let evidence = violation.evidence[..violation.evidence.len().min(lines)].join("; ");
-        self.say(at, format!("at {}, {} found: {evidence}", when(at), violation.property));
+        self.say(at, format!("at {}, the check {} found: {evidence}", when(at), violation.property));
     }
 
     /// Explains the loss, duplicate or second read that a violation is a sign of.

@@ -148,6 +148,17 @@ impl Figures {
 }
 
 impl Presentation for TablesRecord {
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        let each = self.0.iter().flat_map(|figures| match figures {
+            Figures::Source(it) => {
+                vec![(it.missed, "missed by sources"), (it.duplicates, "duplicated by sources")]
+            }
+            Figures::Sink(it) => vec![(it.skipped, "skipped by sinks")],
+            Figures::Table(_) | Figures::Copy(_) => Vec::new(),
+        });
+        each.collect()
+    }
+
     fn work(&self) -> Vec<Work> {
         let each = self.0.iter().flat_map(|figures| match figures {
             Figures::Table(it) => vec![Work::done(&it.table, it.inserts + it.updates + it.deletes)],

@@ -168,6 +168,16 @@ fn list<T, K: Ord>(
 }
 
 impl Presentation for FailoverRecord {
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        let topics = self.0.iter().flat_map(|step| &step.topics);
+        let groups = self.0.iter().flat_map(|step| &step.groups);
+        vec![
+            (topics.filter_map(|it| it.lost.value()).sum(), "lost in failover"),
+            (groups.clone().filter_map(|it| it.skipped.value()).sum(), "skipped in failover"),
+            (groups.filter_map(|it| it.read_again.value()).sum(), "read again after failover"),
+        ]
+    }
+
     fn work(&self) -> Vec<Work> {
         let repeats = self.0.iter().map(|step| {
             let counts = step.groups.iter().filter_map(|group| match group.read_again {

@@ -118,6 +118,10 @@ impl RegistryRecord {
 }
 
 impl Presentation for RegistryRecord {
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        vec![(self.unreadable, "unreadable")]
+    }
+
     fn work(&self) -> Vec<Work> {
         let counts = [("registered", self.registered), ("encoded", self.encoded), ("decoded", self.decoded)];
         counts.into_iter().filter_map(|(part, count)| Work::active(part, count)).collect()

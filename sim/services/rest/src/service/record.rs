@@ -77,6 +77,10 @@ impl RestRecord {
 }
 
 impl Presentation for RestRecord {
+    fn record_counts(&self) -> Vec<(u64, &'static str)> {
+        vec![(self.skipped, "skipped by REST clients")]
+    }
+
     fn work(&self) -> Vec<Work> {
         [Work::done("received", self.received)]
             .into_iter()
