@@ -68,6 +68,10 @@ fn a_failover_that_costs_too_much_fails_the_run_but_neither_cluster() {
     let summary = run_summary(&record, None).lines().join("\n");
     assert!(summary.contains("never read") && summary.contains("RPO: at most 1 ms"), "{summary}");
     assert!(!summary.to_lowercase().contains("in cluster a"), "{summary}");
+    assert!(summary.contains("cluster B: pass (region west)"), "{summary}");
+
+    let page = trial_reports::to_html(&record);
+    assert!(page.contains("</b> skipped in failover<") && !page.contains("<b>0</b> lost<"));
 }
 
 #[test]
