@@ -96,7 +96,7 @@ fn begin(call: &mut Call<'_>) -> Step<Reading> {
 
     instance.used_until = instance.used_until.max(reading.until);
     if let Some(commit) = instance.auto_commit(now) {
-        call.backend.admin.call(call.now, commit);
+        call.backend.kafka.admin.call(call.now, commit);
     }
     Ok(reading)
 }
@@ -112,7 +112,7 @@ fn match_pattern(call: &mut Call<'_>) -> Step<()> {
     if let Interest::Pattern { pattern, match_at } = &mut instance.interest {
         *match_at = now + MATCH_EVERY;
         let matching =
-            topics.into_iter().map(|topic| topic.name).filter(|name| pattern.is_match(name)).collect();
+            topics.into_iter().map(|topic| topic.name).filter(|name| pattern.matches(name)).collect();
         instance.subscribe(matching);
     }
     Ok(())
