@@ -1,8 +1,6 @@
 //! `/ksql` and `/inserts-stream`.
 
 use trial_reports::Verdict;
-use trial_runner::ReadScenario;
-
 use super::*;
 
 #[test]

@@ -42,7 +42,6 @@ impl Service for Ksql {
 
     const MANIFEST: Manifest = Manifest {
         properties: PROPERTIES,
-        reader: Some(trial_query::secret::settings),
         port: Some(HttpPort {
             usual: 8088,
             variable: "KSQL_URL",
