@@ -138,3 +138,42 @@ fn a_stopping_proxy_waits_for_its_requests_but_not_forever() {
     assert_eq!(rig.now().mono.since(start).as_millis() / 1_000, 5);
     assert_eq!(rig.receive(conn), None);
 }
+
+#[test]
+fn a_subscriptions_pattern_has_javas_answers() {
+    const INSTANCE: &str = "/consumers/billing/instances/one";
+    let mut rig = proxy(&[]);
+    ask(&mut rig, "POST /consumers/billing", json!({ "name": "one", "format": "json" }));
+
+    for case in trial_java::answers::patterns() {
+        if rig.partition_count(case.topic) == 0 {
+            rig.create_topic(case.topic, 1, &[]);
+        }
+        let answer =
+            ask(&mut rig, &format!("POST {INSTANCE}/subscription"), json!({ "topic_pattern": case.pattern }));
+        let is_valid = answer["error_code"] != 42206;
+
+        // Only a read looks for the topics.
+        ask(&mut rig, &format!("GET {INSTANCE}/records?timeout=1"), Value::Null);
+        let subscription = ask(&mut rig, &format!("GET {INSTANCE}/subscription"), Value::Null);
+        let is_subscribed = subscription["topics"].as_array().unwrap().contains(&json!(case.topic));
+        assert_eq!(is_valid.then_some(is_subscribed), case.matches, "{case:?}");
+    }
+}
+
+#[test]
+fn a_json_record_keeps_the_order_of_its_members() {
+    let mut rig = proxy(&[]);
+    let value = r#"{ "b": 0, "a": [1.50], "b": 2 }"#;
+    let entry = format!(r#"{{"id": 1, "value": {{"type": "JSON", "data": {value}}}}}"#);
+    let v3 = format!("POST /v3/clusters/{BROKER}/topics/orders/records");
+
+    for (request, body) in [
+        (write("orders", 0), format!(r#"{{"records": [{{"value": {value}}}]}}"#)),
+        (trial_rig::request(&format!("{v3}:batch"), json!({})), format!(r#"{{"entries": [{entry}]}}"#)),
+        (trial_rig::request(&v3, json!({})), entry),
+    ] {
+        rig.http(PROXY, HttpRequest { body: body.into(), ..request });
+    }
+    assert_eq!(rig.values("orders"), [r#"{"b":2,"a":[1.5]}"#; 3]);
+}
