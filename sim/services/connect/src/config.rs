@@ -170,7 +170,8 @@ impl WorkerSettings {
         validation
     }
 
-    pub(crate) fn read(given: &mut Settings<'_>, replicas: i16) -> WorkerSettings {
+    /// Reads worker properties. `replicas` is the default for its topics.
+    pub fn read(given: &mut Settings<'_>, replicas: i16) -> WorkerSettings {
         let mut millis =
             |name, default, least| Span::from_millis(given.number(name, default, least..=i32::MAX as u64));
         let session_timeout = millis("session.timeout.ms", 10_000, 1);
