@@ -1,4 +1,7 @@
 //! Weighs the user's JSON records as Avro and as Protobuf.
+//!
+//! The schemas are inferred from the first 2 MiB. Text stays text and every fraction is a `double`, so a
+//! schema with enums, timestamps and decimals can be smaller.
 
 use serde_json::Value;
 use trial_formats::{Codec, Schema, SchemaType};

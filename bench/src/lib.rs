@@ -9,6 +9,24 @@
 //!
 //! Sizing, RabbitMQ and the files of the OpenMessaging Benchmark have crates of their own, in the folders beside
 //! this one.
+//!
+//! A *load* is the topics and clients of a benchmark, and a *stage* is one measured run of them. Clients
+//! report each batch, and the meter matches acknowledged batches with those that were read. Records need no
+//! embedded timestamps: producers and consumers share a process, and the offset identifies the batch that was
+//! read.
+//!
+//! Generating load costs CPU per batch rather than per record, because templates
+//! (`sim/base/wire/src/batch/template.rs`) encode, check and compress the records only once.
+//!
+//! - **Warm-up ends when the figures are steady**: when the rate and median latency of the last three
+//!   intervals match the three before. After `--warmup` (a minute) the run is measured anyway and marked
+//!   `unsteady`. However short `--warmup` is, the warm-up outlasts the groups' first join and their reading
+//!   of what piled up meanwhile, unless that takes over a minute.
+//! - **Percentiles** come from all samples together; none is an average of others. One with fewer than ten
+//!   samples above it is left out.
+//! - The spread of a percentile comes from ten windows of the measurement. Their shares of slow records are
+//!   compared, so a tail that comes from one stall gives a wide range.
+//! - The best codec has the smallest batches among those that reach 80 % of the fastest codec's throughput.
 
 pub mod amounts;
 pub mod answer;

@@ -8,6 +8,14 @@
 //! - [`plan`]: host names and client configs derived from a scenario.
 //! - [`secret`]: keeps passwords, keys and tokens out of files and messages.
 //! - [`write`]: builds scenarios in code, and writes their files.
+//!
+//! # Architecture invariants
+//!
+//! - A saved scenario needs no other file: reading takes in the SQL and schemas that it names.
+//! - A scenario starts no program unasked. The runner refuses `[[app]]`, only `trial_app` starts it, and a
+//!   recording has no command.
+//! - A link's scenario is first read under `without_files`. Code that opens a path from a scenario must
+//!   therefore ask `admit` in `sealed`.
 
 mod causes;
 mod change;

@@ -3,6 +3,10 @@
 //! A workload file describes the load, and a driver file configures the Kafka clients.
 //! [`Openmessaging::read`] translates both into Trial's terms. [`results`] produces the input for
 //! OpenMessaging's chart script.
+//!
+//! A `producerRate` of 0, from 10,000,000 or from 10 GB/s asks for the highest sustained rate. So does a rate
+//! of which the cluster takes less than half. `requestsPerTransaction` becomes the time that those records
+//! take.
 
 mod configs;
 mod driver;

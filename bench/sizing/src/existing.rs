@@ -1,4 +1,13 @@
 //! Sums up a running cluster as one load.
+//!
+//! - The goal is missed if a topic that gets records falls below its `min.insync.replicas` in the failure, or
+//!   if logs already take more of a disk than `--disk-fill`. The answer names the topics or the broker.
+//! - Topics that are compacted or kept forever count at their present size; the headroom of disk space
+//!   assumes that they grow with the load. The answer says when those kept forever will fill the disks.
+//! - Sizes are read after compression, so `--codec` applies only with `--payload` or `--size`.
+//! - `flush.messages` applies to the whole load if topics with at least half of the traffic set it.
+//! - The settings to paste leave out the retention and the replicas that were read, because they are means
+//!   over the topics.
 
 mod traffic;
 

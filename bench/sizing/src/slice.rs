@@ -1,4 +1,11 @@
 //! Decides how much of a cluster is simulated, and for how long.
+//!
+//! A cluster of more than 12 brokers (`--slice`), 10,000 partitions or 300 clients is run as a slice with its
+//! share of the load. The slice grows to 30 brokers if the given clients or partitions do not divide evenly.
+//! Up to 45 brokers, 10,000 partitions and 300 clients, the answer also shows one run of the whole cluster. A
+//! slice has at least two brokers per replica; if their share is still more than 10,000 partitions, 300 given
+//! producers or 300 given consumers, the question is refused. With `--keyed`, a slice needs all of the
+//! producers.
 
 use trial_bench::load::{Group, Load, Properties};
 use trial_node::Span;

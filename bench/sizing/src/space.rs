@@ -1,4 +1,21 @@
 //! Works out the most that a broker's logs hold, from the rules by which they roll and delete segments.
+//!
+//! - Records: Each has its share of a batch's 61-byte header, in batches as full as the average rate makes
+//!   them.
+//! - Whole segments: Retention deletes a segment only once its newest record has expired. Every replica can
+//!   hold one more, up to `segment.bytes` or `segment.ms`.
+//! - Deleting: A check every five minutes finds an expired segment, and the next removes its files.
+//! - Peaks: A day has the `--average`, but all of that may come at the peak rate. This matters for a
+//!   retention of hours.
+//! - Indexes: 20 bytes for every 4 KiB or every batch.
+//! - Internal topics: 1.2 GB for the metadata log, and 200 MiB of `__consumer_offsets` for each group.
+//! - A failure: If the replicas of the brokers that `--survive` names are moved to the others, those are at
+//!   most 95 % full. One broker's replicas stay in its zone, so with two brokers per zone the other needs
+//!   room for both.
+//!
+//! A search sets `segment.ms` to a 24th of the retention if that saves paid space. With tiered storage, disks
+//! hold the local retention, and the store holds one copy of the whole. The store is only priced; in the
+//! runs, one more reader stands in for the uploads.
 
 use trial_node::Span;
 

@@ -2,6 +2,9 @@
 //!
 //! Kafka's protocol shows neither, so each [`CostProbe`] is a load that one cost limits. [`measure`] runs it on the
 //! cluster, and [`fit`] changes that cost until the simulation has the same throughput.
+//!
+//! The disk is measured through replication with fsync, which understates disks that are faster than the
+//! replica fetchers. The fit assumes Kafka's default threads and socket buffers.
 
 mod probe;
 

@@ -4,6 +4,14 @@
 //! - [`QueuePlan`] gives each of Kafka's contenders a topic and a group, and a session runs them in turn.
 //! - Workers send each [`Attempt`] to a [`Tally`], which makes the [`Figures`].
 //! - [`QueueRecord`] holds the result, and renders it.
+//!
+//! Jobs start once the group has formed, from an empty queue, and are sent for `--duration`. The workers then
+//! get as long again for the backlog, at least 10 s, plus the time of all attempts at the slowest job.
+//!
+//! A contender has fallen behind if it left jobs undone, or if its lowest backlog in the last third of the
+//! sending exceeds that of the third before by more than 2 % of a third's jobs and by more than the number of
+//! workers. A few slow jobs can do that too. So if the workers could keep up, and the growth beyond those
+//! bounds is at most the jobs sent during one `--slow-time`, the run is too short to tell.
 
 mod answer;
 mod plan;

@@ -1,4 +1,8 @@
 //! Adds brokers at the peak load, and times the reassignment that gives them their share.
+//!
+//! The new brokers get the replicas that the controller would give them in a cluster of that size, in one
+//! reassignment from cold disks. The time to start their machines is not included. With tiered storage they
+//! copy only the local logs.
 
 use trial_client::admin::AdminCall;
 use trial_node::{NodeId, Span, TopicPartition};

@@ -1,4 +1,19 @@
 //! Puts the answer's load on managed services.
+//!
+//! Each offer is sized in its own way:
+//!
+//! - MSK Standard: By a search of up to eight candidates, with the same exam as the answer, among `kafka.*`
+//!   machines: Apache Kafka on the EC2 type of that name, with one gp2 volume of at most 250 MiB/s.
+//!   Replication between zones is free. `--machine kafka.m5.xlarge` or `--provider msk` gives it the whole
+//!   answer.
+//! - MSK Express: The cheapest brokers whose published sustained limits hold with the `--headroom`, after the
+//!   failure in `--survive`.
+//! - MSK Serverless, Confluent Cloud: The units that the peak takes, all month. The peak with its headroom
+//!   must fit into one cluster.
+//!
+//! The limits are on data in and out, partitions or replicas, requests, connections, and data per partition.
+//! An offer that cannot take the load gets the reason instead of a price. Requests are estimated from the
+//! batches, and a client counts as one connection. A month has 720 hours.
 
 use trial_size_report::{ClusterHealth, CostItem, CostKind, ManagedCluster};
 use trial_text::format::count;

@@ -1,4 +1,9 @@
 //! Fits a broker into a Kubernetes pod on the answer's machine.
+//!
+//! - Memory: Request and limit are 85 % of the machine's, less 1.5 GiB for the kubelet and daemon sets.
+//! - Heap: Half of that, up to 6 GiB. The rest is page cache, which counts against the limit.
+//! - CPU: The request is about half a core less than the machine has. The limit is all cores, so it never
+//!   throttles.
 
 use trial_size_report::BrokerPod;
 

@@ -1,4 +1,8 @@
 //! Reads old records from the disks while the peak load goes on.
+//!
+//! The run fills the logs, empties the page caches, and starts a group at the oldest record. If the peak load
+//! then misses its goal, a paced replay is run too. A replay that reaches beyond the local retention is timed
+//! wholly at the object store's speed.
 
 use trial_bench::miniature::STORE_BYTES_PER_S;
 use trial_node::Span;

@@ -10,6 +10,17 @@
 //! 2. Apply the effects in `Io::effects`, in order.
 //! 3. Wait for the next input or the `Node::poll_timeout` deadline, call `Node::handle`, and go back to step
 //!    2.
+//!
+//! HTTP has variants of its own in `Message` and `Input`, so code for Kafka's messages never has to tell the
+//! two apart. HTTP bodies are whole: the server cuts streamed ones into messages.
+//!
+//! # Architecture invariants
+//!
+//! - The version of Kafka is part of `Behavior`. APIs, features, configs and faults each have one table, with
+//!   a column per version. *Legacy* is the behavior of the first release, kept to replay its sessions.
+//! - Bugs that Kafka has fixed exist only with the feature `known-bugs`. No checker knows which one is on.
+//! - A `Decision` is not hashed, so a new one changes no run. The `Display` of `Fault`, `Time` and `Span` is
+//!   hashed, so text for people comes from their `in_words`.
 
 mod behavior;
 mod cause;

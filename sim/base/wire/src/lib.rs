@@ -9,6 +9,9 @@
 //! - [`primitive`]: the protocol's integers, strings and arrays, for use in other formats.
 //! - [`api`]: the supported APIs and versions.
 //! - [`older`]: the shapes that older brokers need.
+//!
+//! Architecture invariant: only this crate imports `trial_messages`. Its tests compare every message and
+//! version with an independent codec.
 
 pub mod api;
 pub mod batch;

@@ -2,6 +2,12 @@
 //!
 //! [`SimDisk`] lives in memory, loses unsynced data on power loss, and can be given a [`DiskFault`].
 //! [`FileDisk`] uses a real file system.
+//!
+//! A `SimDisk` only reports what it did; the world decides how long that took. A disk with a fault has two
+//! views:
+//!
+//! - The node goes through `NodeDisk`, and sees EIO, ENOSPC, lost syncs and corrupted data.
+//! - Observers and checkers read the `SimDisk` directly, and see the data as it was written.
 
 mod buffer_pool;
 mod fault;

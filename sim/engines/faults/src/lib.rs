@@ -8,6 +8,8 @@
 //! - [`Nemesis`] draws random faults from a seed.
 //!
 //! This crate injects nothing itself; an engine applies each [`ResolvedFault`].
+//!
+//! An *attack* is the faults that the nemesis draws for one host, and a *cue* is a message that it waits for.
 
 mod aim;
 mod disk;

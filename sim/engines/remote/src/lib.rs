@@ -9,6 +9,11 @@
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
 //! - [`Survey`] holds the configs, quotas and groups that [`ClusterAdmin::survey`] reads.
 //! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
+//!
+//! Architecture invariant: a real cluster's settings never count as a failed check. `needs` probes them
+//! before a run, and `Pushback` watches during it.
+//!
+//! Architecture invariant: no token and no registry's login reaches a node; see `login` and `registry`.
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 

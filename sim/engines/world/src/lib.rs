@@ -10,6 +10,14 @@
 //!
 //! The same binary, configuration, seed and calls always give the same [`Engine::hash`]. Observers cannot
 //! affect it.
+//!
+//! Each engine supplies a *platform*: the few primitives on which starts, crashes and faults are implemented
+//! once.
+//!
+//! A *trigger* is the request that a fault waits for, and a *tap* watches a client's connections for it. When
+//! a trigger fires, the world holds the client's host (`aim`) until the runner has injected the fault.
+//!
+//! Architecture invariant: a trigger that never fires does not change the run.
 
 mod aim;
 mod clock;

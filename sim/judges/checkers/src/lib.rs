@@ -17,6 +17,9 @@
 //! Once the run has drained, call [`Checkers::audit`], [`Checkers::audited`],
 //! [`Checkers::committed_offsets`], [`Checkers::at_rest`] for each log, and finally [`Checkers::finish`].
 //! [`Checkers::violations`] is available at any time.
+//!
+//! Architecture invariant: no judge sees a record id that an external client wrote, since clients may copy
+//! the header `trial-id`. `outside` matches appends with their Produce requests.
 
 mod allowed;
 mod cause;

@@ -5,6 +5,9 @@
 //! rule anew and calls none of the code that it judges. Where it cannot know, it says nothing.
 //!
 //! Contracts are too dear for every run, so they run only in a scenario with a `probe` workload.
+//!
+//! The *probe* is a client that also sends wrong requests, and a *walk* is its choice of them in one area. It
+//! never runs on a real cluster. A change to a broker's behavior needs the same change in its contract.
 
 mod controller;
 mod groups;

@@ -9,6 +9,17 @@
 //! - [`parting`]: the first difference between two runs
 //!
 //! An [`Archive`] keeps a recording in a file, from which any instant can be read quickly.
+//!
+//! A green run makes no recording. A red one is repeated with a recorder, and must reach the same trace hash.
+//! `inspect` and `debug` read a recording instead of clones of the world, because a recording can be saved
+//! for the next command.
+//!
+//! A *harm* is a loss, duplicate, outage or other failure to explain. Its *chain* is the recorded events that
+//! lead to it by Kafka's rules. A *suspect* may be to blame, and a *cure* is a change that prevents the harm
+//! in every seed tried.
+//!
+//! A retry is recognized by its batch's checksum. A batch that is rebuilt or recompressed counts as a new
+//! one.
 
 mod archive;
 mod debugger;

@@ -5,6 +5,11 @@
 //! - [`Impact`] finds the outages, and the fault behind each.
 //! - [`TimelineBuilder`] and [`Story`] tell what happened, for a report and for the live page.
 //! - [`coverage`] notes the protocol states that a run reaches.
+//!
+//! An outage of a share group is a wait of more than a second in which new records were not delivered, and
+//! which has a reason: a partition or a coordinator was out, a follower of `__share_group_state` was gone, a
+//! worker was gone or waited on a dead connection, or `share.partition.max.record.locks` was reached behind
+//! expiring locks or a dead letter queue that was out. A backlog behind busy workers is not an outage.
 
 mod coordination;
 pub mod coverage;

@@ -2,6 +2,9 @@
 //!
 //! - [`network`] manages connections, requests and metadata for all clients.
 //! - [`producer`], [`consumer`], [`share`] and [`admin`] are the clients. Each is a state machine driven by its caller.
+//!
+//! Architecture invariant: clients build only the newest shape of a request. `trial_wire::older` translates
+//! at the connection.
 
 pub mod admin;
 pub mod consumer;

@@ -17,6 +17,10 @@
 //! 3. After each call, drain [`Coordinator::poll_output`] and execute the outputs immediately, in order.
 //!    While doing so, make only the calls that an output requires.
 //! 4. Call [`Coordinator::resign`] when the leader epoch the coordinator was loaded in ends.
+//!
+//! Architecture invariant: a coordinator does not know the broker. It sees `ClusterMetadata`, draws from the
+//! broker's random stream, and returns outputs. Pending joins of a classic group are not durable, as in
+//! Kafka.
 
 pub mod group;
 pub mod share;

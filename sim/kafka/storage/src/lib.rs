@@ -6,6 +6,18 @@
 //! - [`log_dir`]: manages `meta.properties`, offset checkpoints and the clean-shutdown marker, and lists and
 //!   deletes partitions.
 //! - [`dump`]: prints log files as text.
+//!
+//! # Damaged data
+//!
+//! Data read from the device is verified; cached data is trusted. `Disk::is_cached` says whether the bytes
+//! have been in the page cache since power-on. If not, each batch is checked for its checksum and for two
+//! things that the checksum doesn't cover: its offsets (no overlap with its neighbors) and its leader epoch.
+//! The tail of a log is cached, so a typical fetch pays for just that one call.
+//!
+//! A failed check is a disk error (`DiskError::Corrupt`). Nothing is served, the log directory goes offline,
+//! and the log's recovery point is reset. The next start checks the whole log and truncates it before the
+//! damage. That start is unclean, so the controller has removed the replica from the ISR by then (KIP-966),
+//! and it fetches what it lost from the leader.
 
 mod checkpoint;
 pub mod config;

@@ -2,6 +2,18 @@
 //!
 //! A [`Worker`] is one process. Its [`Herder`] takes part in the group, replays the topics of [`store`], and runs its
 //! share of the connectors and [`task`]s. [`Connect`] and [`ConnectorEntries`] bring workers into scenarios.
+//!
+//! Workers rebalance as Kafka's do:
+//!
+//! - When a worker joins, one rebalance revokes tasks from the others, and the next assigns them.
+//! - A lost worker's tasks wait for `scheduled.rebalance.max.delay.ms`. A lost leader's are assigned at once,
+//!   since the new leader does not know that they were lost.
+//! - A worker stops its tasks after `heartbeat.interval.ms` without a coordinator. If it was paused beyond
+//!   its session, its tasks run twice when it wakes up.
+//!
+//! The file connectors ask the server to read and write for them, so they do no I/O either. The source's
+//! offset counts bytes. Kafka's counts characters, and so repeats text after a restart if the file is not
+//! ASCII.
 
 mod api;
 mod config;

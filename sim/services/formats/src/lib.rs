@@ -39,6 +39,8 @@
 //!   keep only Google's and Confluent's options.
 //!
 //! Avro is not read with the `apache-avro` crate, which loses the order of keys that a registry's text depends on.
+//!
+//! The `jsonschema` crate judges JSON values, after our validator has bounded the work.
 
 mod avro;
 mod calendar;

@@ -7,6 +7,10 @@
 //!
 //! Architecture invariant: the catalog changes only by replaying the command topic, and persistent queries start
 //! and stop only because the catalog has changed. A first start and a restart are therefore one path.
+//!
+//! A command counts only if its sequence number is still free. A request's statements are all compiled before
+//! the first runs, up to the first that needs the registry. A persistent query gets every record written
+//! after its statement was answered, and a push query every record after its header.
 
 mod api;
 mod exchange;

@@ -3,6 +3,18 @@
 //!
 //! [`Mirrors`] runs them on Connect workers of their own, one group for each [`Flow`]. Its watcher compares the logs of
 //! the two clusters, and asks the tasks only whether they have finished.
+//!
+//! A *flow* is the mirroring from one cluster to another. A mirror does not copy a topic whose name holds its
+//! target's alias, so a circle of mirrors comes to an end. The identity policy has no such guard. A scenario
+//! in which a topic would circle forever is refused.
+//!
+//! A copy has other offsets than its original. The mirror writes both offsets of some records to
+//! `mm2-offset-syncs.B.internal`: of the first record, after a gap, after `offset.lag.max` records, and of
+//! the last record whenever it stores its position.
+//!
+//! For a group's offset, it takes the last sync at or before that offset, and adds 1 if the group is past it.
+//! The result goes to `A.checkpoints.internal`. `sync.group.offsets.enabled` moves a group on the target only
+//! forwards, and only while it has no members there.
 
 mod codec;
 mod connectors;

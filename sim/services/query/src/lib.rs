@@ -4,6 +4,28 @@
 //! - An [`Instance`] is one `KafkaStreams` object with one thread. It speaks only Kafka's protocol.
 //! - A [`QueryNode`] is a process of a scenario: a server with instances, or a client that sends pull queries.
 //! - [`audit`] checks a run's results against the brokers' logs.
+//!
+//! # How a query runs
+//!
+//! - **Tasks.** There is one per sub-topology and partition. A task with several inputs takes the record with
+//!   the oldest timestamp next.
+//! - **Assignment.** The group's leader gives each task to the instance with the most complete state, then
+//!   evens the load. A move to an instance that lags too much waits for a warm-up replica and a probing
+//!   rebalance. Tasks that stay keep processing, but cannot commit during a rebalance.
+//! - **Commits.** An instance flushes its caches and its producer, then commits offsets and stream time.
+//!   Under exactly-once, output, changelogs and offsets share one transaction.
+//! - **Stores.** A task writes a checkpoint when it closes cleanly. Standbys and at-least-once tasks also do
+//!   so after 10,000 changelog records, or later if the store is large. An exactly-once task deletes its
+//!   checkpoint when it starts, so after a crash it restores from the beginning.
+//! - **Fencing.** An instance that is fenced, or whose commit fails, drops its active tasks and joins again.
+//! - **Pull queries.** The client asks any instance, which answers for its partitions and names the hosts of
+//!   the others. Each host has one second to respond. Answers include uncommitted writes. A standby or
+//!   restoring task that has read nothing of its changelog gives no answer.
+//!
+//! A *tenure* is the time for which one instance runs a task without interruption.
+//!
+//! Architecture invariant: a schema id is unknown only when every registry instance says so. Until then, the
+//! record waits in its input's queue.
 
 mod assignor;
 pub mod audit;

@@ -6,6 +6,14 @@
 //! - [`Registry`] is the table `[registry]` of a scenario, with its clients and its watcher.
 //!
 //! Architecture invariant: nothing fences an old leader, as in Confluent's registry. The watcher finds the harm.
+//!
+//! A write is answered once its records have been read back. The instances elect a leader in the group
+//! `schema-registry`, and have the weaknesses of Confluent's:
+//!
+//! - A follower answers reads from memory, so it may not know a schema that the leader has acknowledged.
+//! - Writes take turns. One gets 50002 if its turn takes over 500 ms, and may still succeed later.
+//! - Without a leader, writes get 50004, and 50003 if it cannot be reached. Registering a schema again works
+//!   all the same.
 
 pub mod api;
 mod content;

@@ -13,6 +13,9 @@
 //! assert_eq!(catalog.source("TAGS").unwrap().schema.to_string(), "TAG STRING KEY, USES BIGINT");
 //! # Ok::<(), trial_sql::SqlError>(())
 //! ```
+//!
+//! A statement that needs a schema fails with a `SchemaRequest`. The caller fetches the schema and executes
+//! the statement again.
 
 mod bind;
 mod catalog;

@@ -20,6 +20,16 @@
 //! assert_eq!(driver.scan("tags")[0].value, Value::BigInt(2));
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
+//!
+//! Architecture invariant: a store changes only by applying a changelog write, so a restored store equals a
+//! live one. Only the builder makes a plan.
+//!
+//! Architecture invariant: a plan's functions reach the clock only through `Record::context`. The journal
+//! notes the time, so the audit can repeat it.
+//!
+//! A plan has no Processor API, punctuators, versioned stores, `cogroup` or `emitStrategy`. Unlike in Kafka
+//! Streams, `suppress` writes its changelog with each update, and a global table has one copy per task. A
+//! named filter, mapping or join of windows keeps them only as long as the aggregate does.
 
 mod builder;
 mod context;

@@ -1,4 +1,7 @@
 //! Workloads, and the client process that runs their producers, consumers and admin clients.
+//!
+//! A *workload* is a kind of client in a scenario. In this crate, an *app* is one running client of that
+//! kind.
 
 mod app;
 mod bank;

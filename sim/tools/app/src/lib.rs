@@ -6,6 +6,17 @@
 //!
 //! Architecture invariant: a slow machine makes a test slower, never red. Harm is read from committed records, and
 //! a deadline counts only the real time in which the application could have worked.
+//!
+//! A *try* is one run of the application on a new cluster, a *sweep* is all tries of one test, and a *rig* is
+//! the cluster, ports and processes of a try. Tries run side by side, unless they disturb each other, as
+//! through a fixed port.
+//!
+//! An application that waits for another service looks idle. So if it has a TCP connection to anything but
+//! the cluster, or its tries share a database, its clock runs at most 10 times as fast. If its waits do not
+//! follow the skips, the test starts again on the real clock.
+//!
+//! An application that only produces is not started again after a kill. After a crash it is, and each start
+//! may then write the same ids once.
 
 #![allow(clippy::disallowed_types, reason = "the application runs in real time")]
 

@@ -1,4 +1,8 @@
 //! Chooses the tries from the requests that an application sends without faults.
+//!
+//! By default, a producer retries for longer than a share group's lock lasts. Under `refuse-writes`, a worker
+//! that ignores delivery errors then accepts its records too late to lose them. So the try `error:Produce`
+//! fails one write at once, with TOPIC_AUTHORIZATION_FAILED.
 
 use serde_json::{Value as Json, json};
 use trial_node::Span;

@@ -8,6 +8,16 @@
 //!
 //! Architecture invariant: a run only modifies topics, groups and subjects that start with its prefix, and topics
 //! that the user named explicitly, with their subjects.
+//!
+//! The topics are created with `cleanup.policy=delete` and unlimited retention, because a deleted record
+//! would count as lost. Topic defaults in `cluster.config`, such as `min.insync.replicas`, become topic
+//! configs.
+//!
+//! Some refusals show only when a client meets them. The first ends the run with exit code 2, unless an
+//! `exec` fault has struck or `expect.failed_min` names the error. Acknowledged records are still audited.
+//!
+//! If the scenario has skipped parts or client faults, but no `exec` fault, expected failures such as
+//! `lost_min` are dropped. A healthy cluster need not show them.
 
 #![allow(
     clippy::disallowed_types,

@@ -12,6 +12,13 @@
 //!
 //! Architecture invariant: a config's value reaches the output only if Trial acts on that config. Secrets stay
 //! out without anyone having to recognize them.
+//!
+//! Architecture invariant: an import runs nothing. It follows shell scripts and Terraform on paper, and notes
+//! what only a run could tell.
+//!
+//! Up to eight topics share the load: first one for each combination of replication factor,
+//! `min.insync.replicas`, unclean election and cleanup policy, then those that groups read. Each gets up to
+//! three of its groups, with up to three members. The other topics exist but stay idle.
 
 mod compose;
 mod connect;

@@ -9,6 +9,9 @@
 //!
 //! Architecture invariant: a link is a stranger's. It has no place for an engine, an address or a file, and a
 //! scenario that names a file or a program is refused.
+//!
+//! `with-` holds the changes and the scenario's text, as JSON packed with zlib and base64url. `trace-` is the
+//! start of the author's trace hash. Both are optional.
 
 mod address;
 mod choices;

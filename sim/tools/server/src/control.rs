@@ -10,6 +10,18 @@
 //! | `POST /stop` | ends the session, like Ctrl-C |
 //!
 //! The API listens on loopback only. The `origin` module keeps other web pages out.
+//!
+//! A manual fault joins the run's fault plan, so it appears in the report, and liveness is checked after it
+//! heals. On Linux, a broker's port has changed by the time of the answer. In two cases the answer has
+//! `warnings`:
+//!
+//! - A `restart` meets a host that a `kill`, a `power_off` or another `restart` holds down. The host starts
+//!   once all of them have ended or are healed, including this restart's own `for`. There is no warning for a
+//!   paused host, which stops only when it resumes, or for a `restart` with `when`.
+//! - Trial cannot get a port back, because another program took it while its broker was down. Trial keeps
+//!   trying, and every answer to a fault or a heal warns until it succeeds. The answer to a `restart` can
+//!   come before Trial reopens the port, so it may not warn. `GET /state` does not show a lost port, and the
+//!   summary counts each failed try as a refused connection.
 
 use std::net::SocketAddr;
 use std::sync::mpsc::Sender;

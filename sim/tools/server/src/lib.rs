@@ -8,6 +8,40 @@
 //!
 //! Architecture invariant: only requests reach the cluster, never ports or addresses. The same requests at
 //! the same virtual times therefore give the same run.
+//!
+//! All external clients share the host `outside`, which exists from the start. So a partition around a broker
+//! cuts them off too.
+//!
+//! The cluster runs at full speed until the load starts, then follows the real clock. If it can't keep up,
+//! simulated time falls behind; it never jumps. At the end, connections close and the rest of the scenario
+//! runs at full speed.
+//!
+//! **Broker addresses are rewritten at the edge.** `advertised.rs` puts real addresses into the five
+//! responses that tell clients where brokers are. Kafka would use a second listener with
+//! `advertised.listeners`. But its ports would end up in broker configs, registrations, the metadata log and
+//! therefore the trace hash. A session on different ports would be a different run, and could not be replayed
+//! without its sockets.
+//!
+//! **Fetched records are not copied.** A log chunk becomes the records of a Fetch response. It is hashed in
+//! place and written straight to the socket with the rest of the frame (`encode_response_frame_vectored` in
+//! `sim/base/wire`, and `outgoing.rs`). Only small chunks are merged first, into buffers recycled from
+//! earlier reads (`sim/engines/disk/src/buffer_pool.rs`).
+//!
+//! **Any panic ends the session, even one caused by client input.** The decoder of requests checks each
+//! length before it allocates, and it is fuzzed. Anything that gets through is a bug that should be visible,
+//! and a cluster that has panicked can't safely continue. With `--record`, everything before the panic is
+//! saved.
+//!
+//! **TLS terminates at the edge.** If the cluster has an authorizer, a client with a certificate is routed to
+//! a broker port that trusts the first identity it is given. The server sends the certificate's subject
+//! there, in two requests on the client's behalf.
+//!
+//! **Persistent data is written twice.** With `--data-dir`, a broker still uses a `SimDisk`, so power loss,
+//! costs and stalled syncs behave as usual. Every write and sync goes to a `FileDisk` first. After a
+//! simulated power loss, the surviving data is written out again. The next session loads the directory into a
+//! `SimDisk`, and the brokers recover as after a crash.
+//!
+//! A *connection permit* is one of the slots that `max.connections` allows on a listener.
 
 #![allow(clippy::disallowed_types, reason = "engines and servers may read the real clock; nodes may not")]
 

@@ -9,6 +9,10 @@
 //!
 //! Architecture invariant: this crate decides nothing about a run, and draws nothing. The runner and the reports do,
 //! as for the command line.
+//!
+//! Each run gets a worker of its own, because only ending a worker stops a run or frees its memory. In this
+//! build, `net`, `runner`, `import` and `shell` leave out their sockets, and `memory` reads the module's
+//! size.
 
 mod form;
 mod host;

@@ -1,7 +1,17 @@
 //! The queueing model of a machine that runs a Kafka broker or client.
 //!
 //! A host with a [`Model`] pays for its messages on threads, cores, a network card and a disk. Latency is the
-//! time spent in their queues. `docs/how-to/sizing.md` describes the model and what it leaves out.
+//! time spent in their queues. `docs/accuracy.md` describes the model and what it leaves out.
+//!
+//! A machine has these defaults:
+//!
+//! - A broker has its local disks, or else a volume as fast as the machine's link, which caps any volume. Its
+//!   page cache is the memory less a heap of up to 6 GiB.
+//! - Burst credits are spent; `credits = "full"` gives half an hour of them. Logs are full, so a slow disk
+//!   holds up writers at once; with `logs = "empty"`, a fifth of the cache can get dirty first.
+//! - Logs are on XFS. With `filesystem = "ext4"`, appends stall for hundreds of milliseconds during
+//!   write-back.
+//! - Racks are 550 µs apart, and each client has an m6i's processor and 25 Gbit/s.
 
 mod broker;
 mod cargo;

@@ -4,6 +4,13 @@
 //! 2. Each suspect is taken away in the run's own world. Most change nothing, and are ruled out.
 //! 3. The others must pass the test against [luck](super::luck).
 //! 4. Suspects that change nothing alone are taken away together, to find causes that are each enough.
+//!
+//! A later fault that prolongs an outage is reported as prolonging it. A config that the scenario merely sets
+//! is named only if nothing else in the setup explains the harm.
+//!
+//! A safeguard is never called a cause: `unclean.leader.election.enable=false` does keep a partition offline,
+//! but that is its job. The exception is one that leaves no room, such as a `min.insync.replicas` as high as
+//! the replication factor. A broker's timer that merely outlasts one fault is named only if nothing else is.
 
 use std::rc::Rc;
 

@@ -1,4 +1,11 @@
 //! Finds the changes that prevent a harm in the whole run and in every seed that is tried.
+//!
+//! A cure removes the first harm in the run's own seed and the 19 after it; a large run gets as few as 8
+//! seeds. If no bound fails, halving a wait is enough. A change that does less work is no cure. If a seed
+//! still has the harm, the safeguards that it needs are added.
+//!
+//! The cost is what got worse in the worst seed, or for a typical write in the median one. A cure that trades
+//! safety for availability comes last.
 
 use std::rc::Rc;
 

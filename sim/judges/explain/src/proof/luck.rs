@@ -2,6 +2,16 @@
 //!
 //! Any change shifts all later timing, so a harm that needs a rare moment can vanish for no good reason. A change
 //! therefore counts only if it also works in other worlds, in enough of which the harm shows without it.
+//!
+//! The change is made in 8 to 32 other seeds. It passes if the harm becomes at least four times as rare, and
+//! a change without effect would pass at most 1 time in 200 (Fisher's exact test).
+//!
+//! If too few seeds have the harm, retimed runs take their place: the same seed with up to 3 ms more jitter.
+//! They differ less, so a fault must then also be one that the recording links to the harm, unless the run
+//! has only one or two. Sessions always use retimed runs.
+//!
+//! A fault of Kafka that first struck within 10 s before the harm needs no other runs, because nothing
+//! differs until then.
 
 use std::rc::Rc;
 

@@ -5,6 +5,11 @@
 //!
 //! Architecture invariant: no decision depends on how many runs are made at once, so an answer is the same on
 //! every machine.
+//!
+//! Only a repeated run makes a cause: the harm must go, or at least halve. Runs branch only at faults,
+//! because a changed setting has no moment at which it starts to apply.
+//!
+//! A proof gets at most 400 runs, and no more than add up to 60 million events.
 
 mod causes;
 mod clients;

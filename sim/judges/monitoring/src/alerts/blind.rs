@@ -1,4 +1,8 @@
 //! Explains why a rule cannot see a run.
+//!
+//! Only selectors are checked, not the labels in `by (...)`. An error's counter appears with its first
+//! occurrence. A rule on an error or Raft state that never occurred is silent if its other labels match a
+//! series. A misspelled error makes it blind, but a pattern such as `NOT_ENOUGH.*` is not checked.
 
 use trial_client::errors;
 use trial_sorted::SortedSet;

@@ -2,6 +2,17 @@
 //!
 //! Gauges are read from the nodes at each scrape. Counters and request times come from watching their
 //! messages. Neither can influence the run.
+//!
+//! - Without `--metrics-end`, the samples have the simulated clock, which starts at 2025-01-01 00:00 UTC.
+//! - The first scrape is at the end of the warm-up. Then comes one every `--scrape-interval` (15 s), and the
+//!   last shows the final state.
+//! - Beyond two million per-partition samples, those series get a longer interval, up to 2 minutes. The
+//!   summary says so; raise the lookback to match. With an explicit `--scrape-interval`, nothing is left out.
+//! - Rebalances of a KIP-848 group are the growth of its epoch between scrapes. If its coordinator moved in
+//!   between, the new one counts them.
+//! - Lag in seconds is interpolated between the high watermarks of earlier scrapes.
+//! - `promtool check metrics` objects to labels such as `clientId`, to `quantile` on gauges, and to the
+//!   suffixes `_count` and `_sum`. The original exporters chose these.
 
 mod catalog;
 mod counters;

@@ -6,6 +6,29 @@
 //! - [`Markers`] tracks WriteTxnMarkers requests in progress.
 //! - [`Verifier`] sends verification requests to transaction coordinators (KIP-890).
 //! - [`topics`] defines the internal topics.
+//!
+//! # A request
+//!
+//! 1. The broker returns NOT_COORDINATOR if it doesn't lead the partition, or COORDINATOR_LOAD_IN_PROGRESS
+//!    while loading it.
+//! 2. `Coordinator::handle` makes a decision without changing durable state, and asks for one batch to be
+//!    appended with `acks=all`.
+//! 3. If the append is rejected (no leader, or too few in-sync replicas), `completed` gets the error and
+//!    nothing has changed.
+//! 4. Otherwise each record goes through `replay` at once. Only `replay` changes durable state.
+//! 5. When the high watermark passes the batch, `completed` releases the response. If that takes too long, it
+//!    gets REQUEST_TIMED_OUT, and the write may still commit later.
+//!
+//! A response with no records of its own waits until all earlier appends have committed.
+//!
+//! When leadership moves, the old coordinator resigns and answers pending requests with NOT_COORDINATOR. The
+//! new one reads the whole log in chunks through the same `replay`, then becomes active.
+//!
+//! A group's records are replayed while their batch lingers. If the append then fails, the coordinator is
+//! loaded again.
+//!
+//! Architecture invariant: a coordinator reveals nothing uncommitted. Responses and markers wait until the
+//! records behind them are below the high watermark.
 
 mod calls;
 mod drive;

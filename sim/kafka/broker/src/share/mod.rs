@@ -4,6 +4,36 @@
 //! - [`fetch`] lets a ShareFetch wait, and reads its records.
 //! - [`partition`] is the state machine of one group on one partition; [`hosted`] loads and drives these.
 //! - [`persister`] talks to share coordinators, and [`dead_letters`] to dead letter queues (KIP-1191).
+//!
+//! Architecture invariant: locks live only in the leader's memory. An acknowledgement holds once the share
+//! coordinator has logged it.
+//!
+//! 1. A ShareFetch opens or continues the member's session. The first fetch of a partition reads its state
+//!    from the share coordinator. If no start offset is stored, `share.auto.offset.reset` chooses one.
+//! 2. The fetch waits until a partition has records and room for locks. The high watermark, a moving start
+//!    offset and an expired lock wake it.
+//! 3. The leader reads from the first available record, acquires what the member asked for, and returns the
+//!    batches that hold it. Acquisitions are never stored.
+//! 4. An acknowledgement changes the states in memory, and goes to the share coordinator. Until that answers,
+//!    nobody can acquire the records. If the write fails, they return to their member, or become available if
+//!    the lock has run out. The end of a session releases records in the same way.
+//! 5. An expired lock frees its records at once; the write follows.
+//! 6. With a dead letter queue, rejected and exhausted records are stored as archiving. The leader produces
+//!    their letters, and archives them whether or not that succeeded. A new leader repeats this for records
+//!    that are still archiving, so letters can come twice.
+//! 7. After a write, the start offset moves past the finished records at the front. The next write stores it.
+//!
+//! A new leader finds holes in the stored state where its predecessor had handed out locks, and delivers
+//! those records as if they were new. Its first read makes the share coordinator refuse the old leader's
+//! writes. A share partition is dropped when its broker stops leading, when a write is fenced, or when a
+//! connection ends and the group has no session left on the broker.
+//!
+//! Requests to share coordinators and dead letter queues always cross a connection, even to the same broker.
+//! Each gets five attempts within about 30 seconds.
+//!
+//! Kafka keeps a state and a timer per offset. Trial keeps runs of equal records and one timer per share
+//! partition, so its writes have fewer, longer ranges. It also finds the share coordinator without a request,
+//! and charges only a response's records to `consumer_byte_rate`.
 
 mod dead_letters;
 mod fetch;

@@ -1,4 +1,19 @@
 //! The transaction coordinator, which manages transactional ids and commits or aborts their transactions.
+//!
+//! 1. InitProducerId. The coordinator bumps the epoch and aborts any open transaction.
+//! 2. Produce. In transaction version 1, the client sends AddPartitionsToTxn first, and the leader only
+//!    verifies that the partition was added. In version 2 (KIP-890), the leader adds the partition itself
+//!    before appending.
+//! 3. TxnOffsetCommit, preceded by AddOffsetsToTxn in version 1. The group coordinator checks the generation
+//!    (KIP-447) and appends the offsets as part of the transaction. They take effect with the commit marker.
+//! 4. EndTxn. The coordinator appends PrepareCommit or PrepareAbort and waits for it to commit. In version 2,
+//!    that record carries the next epoch.
+//! 5. WriteTxnMarkers goes to the leader of every partition in the transaction. Once all markers are
+//!    replicated, the coordinator appends CompleteCommit or CompleteAbort.
+//!
+//! A transaction's first record holds back the last stable offset until its marker is below the high
+//! watermark. A `read_committed` Fetch stops at that offset and lists aborted transactions from the log's
+//! index. The consumer skips their batches.
 
 mod add_partitions;
 mod answer;

@@ -1,4 +1,18 @@
 //! `[directory]`: a server that knows in which cluster each topic and group lives.
+//!
+//! A client keeps to its last answer while the directory is away, but cannot start without one.
+//!
+//! A planned move has these stages. The directory takes one step at a time, and waits as long as it must.
+//! Each minute it looks up the ends again, since the old cluster may have lost records.
+//!
+//! 1. Every producer of the topic delivers its records, stops, and says so.
+//! 2. The copy has the last record of each partition.
+//! 3. The groups have read and committed those records.
+//! 4. Producers and groups start on the new cluster, the groups right after those records.
+//!
+//! `catch_up = false` leaves out stages 2 and 3, and groups go on as `offsets` says. Writes stop for less
+//! time, but a lagging mirror lets new records overtake old ones, which violates `move-order`. `trial run
+//! topic-moved` shows it.
 
 mod handover;
 mod node;

@@ -1,4 +1,8 @@
 //! Follows the clients and logs of all clusters, and works out what each step cost.
+//!
+//! If the first record of a partition or of a moved consumer waits more than a second, the time away lasts
+//! until that record is through. Records that fall due while no producer runs count nowhere. A figure that
+//! the run cannot show misses any bound on it.
 
 mod groups;
 mod inquest;

@@ -3,6 +3,16 @@
 //! Instances only report the order of their work. The records, and which commits took effect, come from the
 //! brokers' logs. At the end, a task that never fails repeats the committed work, and its results are compared
 //! with the logs and with the instances' stores.
+//!
+//! Under at-least-once, a task must be just as exact until it has to process records again. From then on, a
+//! note counts missing records, surplus records and wrong keys in stores, and `differences_max` bounds their
+//! sum. A record with another value is both missing and surplus. With `acks=all`, a task without stores may
+//! never lose a record. In a task without windows or joins, only the keys of the repeated records may differ
+//! in its stores. A query that fails or never catches up violates `liveness`.
+//!
+//! Answers from standbys are not compared, nor those of a task that missed input through compaction,
+//! retention or `auto.offset.reset`. Where uncommitted rows depend on timing, as in a join, the last answer
+//! that followed a commit is compared.
 
 mod answers;
 mod fold;

@@ -6,6 +6,15 @@
 //!
 //! A later build can continue or merge a folder. The earlier runs count as they were judged then, and the summary
 //! says which build made which.
+//!
+//! A failed run joins the first group that applies: a property violated for no known cause, a known cause, a
+//! missed expectation, a crash, or a hang. Power losses, unclean elections and expectations are split further
+//! by the settings that the recording points to.
+//!
+//! A plan that is the first to reach something is kept. After 32 runs, every third seed varies a kept plan:
+//! it repeats that run up to the moment of the discovery and draws other faults from there
+//! (`nemesis.branches`). `--unguided` turns this off. Each shard varies only its own plans. With
+//! `--unguided`, the merged result equals that of a single campaign.
 
 mod alerts;
 mod journal;

@@ -1,6 +1,28 @@
 //! Reduces a failing run for as long as it fails in the same way, and for the same proved causes.
 //!
 //! [`Shrinker::shrink`] finds the small case, and [`Shrunk::save`] writes it to a folder with its report.
+//!
+//! It removes faults, workloads, admin steps, topics and settings, first in large pieces and then one by one.
+//! It reduces rates, clients, partitions and brokers (down to three), merges faults, cuts idle time and
+//! rounds times. These stay:
+//!
+//! - **The failure:** the same property with the same cause, or the same unmet expectation. If that cause
+//!   lost acknowledged records, the small case loses some too. `--violation NAME` picks another of the run's
+//!   properties or causes.
+//! - **The causes.** They are proved first. Each change of a setting, step, client or record that took the
+//!   failure away must do so in the small case too, and a fault of each needed kind remains. The recording
+//!   must also still point to the same settings.
+//! - **What the cluster promises:** replication factors, `acks`, idempotence, `min.insync.replicas`,
+//!   flushing, unclean elections, isolation and the like. Without them, the violation could occur for a
+//!   reason that the original does not have.
+//! - **The need for a fault.** A tiny run can miss `acked_min` all by itself. If the original passes without
+//!   its faults, the small case must too. For `liveness`, a disk fault keeps the restart that follows it.
+//!
+//! A smaller cluster has other leaders and other timing, so other targets and seeds are tried too. A run that
+//! crashes Trial keeps its `[nemesis]`, and one that hangs is saved as it is.
+//!
+//! In a recorded session, connections and requests are removed like everything else. One of Trial's producers
+//! per topic is then tried in place of the clients, so that the scenario may fail without the session.
 
 mod case;
 mod causes;

@@ -1,4 +1,13 @@
 //! Reads docker-compose files. Later files override earlier ones, as with `docker compose -f A -f B`.
+//!
+//! It follows `include`, `extends`, `!reset`, `!override`, `.env` and `env_file`. A folder gives the files
+//! that Compose would pick in it. A variable that is not set is empty, with a note. `--profile` or
+//! `COMPOSE_PROFILES` switches profiles on. A `server.properties` from `volumes`, `configs` or `secrets`
+//! counts where the image reads it, and so does `--override`. Apache's and Confluent's images ignore
+//! `KAFKA_CFG_` variables. Bitnami's needs that prefix, except for about 30 older names.
+//!
+//! Topics come from `KAFKA_CREATE_TOPICS`, and from `kafka-topics` and `kafka-configs` in commands and
+//! mounted scripts.
 
 mod broker;
 mod project;

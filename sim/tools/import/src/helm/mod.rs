@@ -1,4 +1,8 @@
 //! Reads values for Bitnami's kafka chart, as its templates do.
+//!
+//! Bitnami's values may stand at the top, under a parent chart's `kafka:`, or in a release of Flux or Argo
+//! CD. Later files override earlier ones. The keys tell which layout applies (version 23 or older, 24 to 31,
+//! or 32), and a note names it and the keys that it ignores.
 
 mod layouts;
 mod provisioning;

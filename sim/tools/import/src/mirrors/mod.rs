@@ -1,4 +1,17 @@
 //! Reads what MirrorMaker 2 copies, and between which clusters.
+//!
+//! - The load goes to the source of the first flow, or to the one in `--fail region=ALIAS`. Its topics are
+//!   the imported ones that the flow copies. Without any, Trial makes up names that fit the flow's `topics`
+//!   and `groups`.
+//! - A setting counts only where MirrorMaker looks for it. A note names those that stand elsewhere, such as
+//!   `A.sync.group.offsets.enabled`.
+//! - With Strimzi, the target's `config` is that of the workers, and the source's counts only for logins. All
+//!   three connectors get the client settings of the source connector.
+//! - An empty `source.cluster.alias` with an empty separator, the old way to keep topics' names, becomes
+//!   `IdentityReplicationPolicy`.
+//! - The loss comes once the flow has found the groups and translated their offsets: after 13 minutes with
+//!   MirrorMaker's defaults, if it syncs them. Clients move 30 s later. Groups have
+//!   `auto.offset.reset=latest`, as in Kafka.
 
 mod clusters;
 mod connectors;

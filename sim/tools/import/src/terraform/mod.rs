@@ -1,4 +1,10 @@
 //! Reads Terraform's files for Amazon MSK, as far as `terraform plan` could without asking AWS.
+//!
+//! Terraform is read with the whole folder, its local modules, `terraform.tfvars`, `*.auto.tfvars`, `TF_VAR_`
+//! and the `.tfvars` files that the user names. The MSK modules of terraform-aws-modules, cloudposse and
+//! angelabad are known without their sources. MSK's defaults apply, among them unclean elections without
+//! tiered storage. Three controllers in three zones are assumed. Data sources are unknown, and noted where
+//! they matter.
 
 mod expressions;
 mod folder;

@@ -23,6 +23,9 @@
 //! | 8 | outcome | event count (8), trace hash (16), 1 if passed or 0 if failed |
 //!
 //! If the recording process died, the session ends at the last complete entry.
+//!
+//! Inputs of the same instant stay together in a replay, because a run does not advance within an instant
+//! that it has already reached.
 
 mod difference;
 mod entry;

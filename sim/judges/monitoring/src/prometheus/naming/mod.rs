@@ -2,6 +2,13 @@
 //!
 //! Samples are kept by [`Metric`](super::Metric). Each metric from JMX knows its MBean, and an [`Exporter`] turns the MBean's
 //! attributes into names and labels when the samples are written.
+//!
+//! The names were compared with scrapes of Kafka 4.4.0 under the JMX exporter 0.20.0 and 1.0.1, and Strimzi's
+//! reporter 0.4.0.
+//!
+//! A config's patterns cannot use look-around or backreferences, and do not see an attribute's actual number.
+//! `metricCustomizers` are refused. A config applies to Connect's workers only if it mentions
+//! `kafka.connect`.
 
 mod beans;
 mod connect;

@@ -5,6 +5,30 @@
 //! lookups below the local start become a remote `read`, as does a follower's start from the store.
 //!
 //! Each [`Job`] waits for one thing at a time: a write to that topic, or a request to the store.
+//!
+//! A broker never lists the store. A log's `log_start_offset` is its local start; clients see the
+//! `earliest_offset`.
+//!
+//! - Uploads: In each round, a leader uploads the closed segments below the last stable offset. Each has a
+//!   record in `__remote_log_metadata` before and after.
+//! - Local retention: A segment goes once it is uploaded and beyond `local.retention.ms` or
+//!   `local.retention.bytes`. Followers apply the same rule.
+//! - Total retention: `retention.ms` and `retention.bytes` cover both tiers. The leader moves the earliest
+//!   offset first, and then deletes from the store.
+//! - Reads: A fetch reads one partition from the store, and waits up to `remote.fetch.max.wait.ms` (500).
+//!   Consumers get nothing from a store that is slower than that.
+//! - Busy readers: `remote.log.reader.threads` reads run at once, and `remote.log.reader.max.pending.tasks`
+//!   wait. Further ones fail.
+//! - Transactions: A remote read lists the aborted transactions, also those whose marker is in a later or a
+//!   local segment.
+//! - A follower that is far behind: It gets OFFSET_MOVED_TO_TIERED_STORAGE, takes leader epochs and producer
+//!   state from the store, and starts at the leader's local start.
+//! - ListOffsets: -2 is the earliest offset in either tier, -4 the earliest local one, and -5 the latest
+//!   tiered one. Lookups by time search the store.
+//! - Switching off: `remote.log.copy.disable=true` stops uploads. `remote.storage.enable=false` needs
+//!   `remote.log.delete.on.disable=true`, and deletes the remote segments.
+//! - Deletion: Deleting a topic deletes its remote segments. After DeleteRecords, those below the new start
+//!   go in the next round.
 
 mod copy;
 mod expire;

@@ -5,6 +5,21 @@
 //! the internal topics. Until all topics fit, heartbeats succeed with a status and without tasks.
 //!
 //! Only [`replay`] changes durable state. Each handler emits its records in a single append.
+//!
+//! A heartbeat is served in this order:
+//!
+//! 1. `request` checks its form, and `membership` finds its sender.
+//! 2. `topology` fits the group's topology to the topics. The result is kept in memory until the hash of
+//!    those topics changes.
+//! 3. The group epoch rises if the member, that hash or the assignor's settings changed. `target` then runs
+//!    the `assignor`, unless a delay is running.
+//! 4. `reconcile` moves the sender one step towards its target. Each active task keeps the epoch in which it
+//!    was assigned, by which `commit` judges old epochs.
+//! 5. Missing internal topics leave as `CoordinatorOutput::CreateTopics`. The broker checks the sender's
+//!    rights, asks the controller, and adds earlier failures to the response's status
+//!    (`sim/kafka/broker/src/coordinator/streams_topics.rs`).
+//!
+//! Task offsets, a request to shut down and the epoch of the endpoints are not in the log, as in Kafka.
 
 mod assignor;
 mod commit;

@@ -1,6 +1,9 @@
 //! Counts the different results of each program that a service runs, and shows where two of them part.
 //!
 //! Only runs with the same input are compared. The journal keeps hashes; rows come from running two seeds again.
+//!
+//! A stream's result is its committed keys and values, in any order and with duplicates. A table's is the
+//! last row of each key. Up to 1,000 results are told apart.
 
 mod parting;
 

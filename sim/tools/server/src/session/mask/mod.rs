@@ -3,6 +3,10 @@
 //! The cluster knows only stand-ins for the users' passwords. A login is checked here against the real password,
 //! and goes on with the stand-in if it is right. The recording thus holds exactly what the cluster received, and a
 //! replay needs no secret.
+//!
+//! A wrong password and an HTTP body that is not JSON become `(hidden)`, which fails in the same way. Of
+//! HTTP's headers, only `Accept`, `Content-Type` and `Host` remain. Records, schemas, literals and paths are
+//! kept as they are.
 
 mod connect;
 mod http;
