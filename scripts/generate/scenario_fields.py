@@ -122,3 +122,9 @@ def workload_tables() -> str:
     for kind, entry in registered:
         text += table(f'`kind = "{kind}"`', known[entry].doc, [field for field in kinds[kind] if field not in shared])
     return text
+
+
+def record_table() -> str:
+    """Renders the keys of `[workload.records]`."""
+    known = structs(sources("sim/services/workloads/src/records"))
+    return HEAD + "".join(map(Field.row, fields(known, "StructuredRecords")))

@@ -53,7 +53,7 @@ pub struct ProduceEntry {
     /// The percentage of records that have no value, and so delete their key from a compacted topic. Defaults to 0.
     #[serde(default)]
     pub tombstone_percent: u8,
-    /// Keys and values with fields, instead of `keys` and `value_bytes`; see "Structured records" in `docs/how-to/streams.md`.
+    /// Keys and values with fields, instead of `keys` and `value_bytes`; see `docs/reference/records.md`.
     pub records: Option<Box<StructuredRecords>>,
     /// The schema of the values: an Avro, Protobuf or JSON Schema file, or its text. Fields that `records` does not
     /// give are random. It needs a `[registry]`; see "Write and read with schemas" in `docs/how-to/registry.md`.

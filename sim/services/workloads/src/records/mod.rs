@@ -22,25 +22,37 @@ pub use generator::RecordGenerator;
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StructuredRecords {
+    /// Up to 200 fields.
     #[serde(default)]
     fields: Vec<Field>,
+    /// Literal records, instead of `fields`.
     #[serde(default)]
     rows: Vec<LiteralRow>,
-    /// The field that is also the key.
+    /// The field that is the record's key. A JSON value contains it too; other formats leave it out. By
+    /// default there is no key.
     key: Option<String>,
-    /// The field that holds the timestamp, in milliseconds since the epoch.
+    /// A field to take the timestamp from, in milliseconds since 1970.
     timestamp: Option<String>,
+    /// The key's format, one of those of `format`. Defaults to `kafka`.
     key_format: Option<Format>,
+    /// The value's format: `json` (the default), `delimited` (commas), `kafka` (one string, BIGINT or DOUBLE)
+    /// or `int` (as `kafka`, with an INT). With a registry, also `avro`, `protobuf` and `json_sr`.
     format: Option<Format>,
-    /// The name of the record or message, if the schema follows from the fields.
+    /// The name of the Avro record or Protobuf message, if the schema follows from the fields. Defaults to
+    /// `Value`.
     name: Option<String>,
+    /// The number of records after which the workload stops.
     count: Option<u64>,
-    /// The number of consecutive records that have the same `shared` fields.
+    /// The number of consecutive records that have the same `shared` fields, such as three items of one
+    /// purchase.
     group: Option<u64>,
+    /// The share of records without a value.
     #[serde(default)]
     tombstone_percent: Percent,
+    /// Sets the timestamps of `percent` of the records back by up to `by`.
     late: Option<Lateness>,
-    /// Selects other contents. By default it follows from the topic's name.
+    /// A number that takes the place of the topic's name. Workloads with the same seed draw the same values
+    /// for fields of the same name.
     seed: Option<u64>,
 }
 
