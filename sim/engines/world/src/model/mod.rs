@@ -3,6 +3,28 @@
 //! A host with a [`Model`] pays for its messages on threads, cores, a network card and a disk. Latency is the
 //! time spent in their queues. `docs/accuracy.md` describes the model and what it leaves out.
 //!
+//! - **Threads.** A request waits for its network thread, a handler and a core. As in Kafka, a connection
+//!   carries on only after the response. `num.network.threads`, `num.io.threads` and `num.replica.fetchers`
+//!   count as they are at the start.
+//! - **CPU** goes by request, partition, batch, record, byte, codec and TLS (see `costs`). Idle partitions
+//!   cost too: every fetch visits all of its session. The handler that appends also completes the parked
+//!   fetches, one after the other. Appends to one partition take turns.
+//! - **Garbage collection** pauses a broker for about 9 ms on eight cores and 30 ms on two, and longer with
+//!   thousands of replicas or large fetch sessions, which the purgatory keeps alive. As pauses near G1's goal
+//!   of 20 ms, the young generation shrinks and they come more often.
+//! - **Network.** A card has credits for each direction, which come back while it carries less than its
+//!   baseline. With `credits=spent`, it gathers only enough for 10 ms at its burst rate, and a benchmark that
+//!   needs more than the baseline counts as overloaded. The receiver's socket buffer limits a connection,
+//!   which matters between zones. A thread reads a large message while it arrives.
+//! - **Disk.** Appends go to the page cache. They wait for new segment files, for too many dirty pages, and
+//!   every 5 s for the journal. The journal waits for the run of write-back in progress, which grows with
+//!   load and memory: on XFS up to 8 MiB on local disks and 32 MiB on volumes, on ext4 up to 0.8 s of the
+//!   disk's time. A run passes a slower link to volumes at the volume's speed. An fsync blocks its handler or
+//!   fetcher, and one in 500 stalls all others for about 10 ms. Each dirty log costs operations in
+//!   write-back. A read of evicted records blocks its network thread.
+//! - **Clients** cost what the Java clients cost. A producer has an application thread and a sender thread; a
+//!   consumer has one thread. Both visit all of their partitions to build requests.
+//!
 //! A machine has these defaults:
 //!
 //! - A broker has its local disks, or else a volume as fast as the machine's link, which caps any volume. Its

@@ -6,7 +6,7 @@
 //! The names were compared with scrapes of Kafka 4.4.0 under the JMX exporter 0.20.0 and 1.0.1, and Strimzi's
 //! reporter 0.4.0.
 //!
-//! A config's patterns cannot use look-around or backreferences, and do not see an attribute's actual number.
+//! A config's patterns do not see an attribute's actual number.
 //! `metricCustomizers` are refused. A config applies to Connect's workers only if it mentions
 //! `kafka.connect`.
 
