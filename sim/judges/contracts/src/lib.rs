@@ -17,6 +17,9 @@
 //! | `safe-compaction` | what the cluster has committed, and logs whose start was deleted |
 //! | `stale-epoch` | requests that wait behind another, and commits by topic id |
 //! | `log-files` | tiered logs, and disks with a fault |
+//!
+//! The *probe* is a client that also sends wrong requests, and a *walk* is its choice of them in one area. It
+//! never runs on a real cluster. A change to a broker's behavior needs the same change in its contract.
 
 mod breach;
 mod controller;
