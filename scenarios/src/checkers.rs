@@ -57,9 +57,9 @@ impl Scenario {
     pub fn selected_properties(&self) -> Vec<Property> {
         let mut all = Vec::from_iter(self.known_services.properties().iter().map(|info| info.property));
 
-        all.retain(|property| {
-            trial_checkers::contract_of(*property).is_none() || self.runs_contract_for(*property)
-        });
+        // The contracts know only today's behavior.
+        let has_contracts = self.has_probe() && !self.legacy;
+        all.retain(|property| has_contracts || !trial_checkers::needs_probe(*property));
         all.retain(|property| {
             self.can_have_share_groups() || !trial_checkers::is_about_share_groups(*property)
         });
@@ -70,16 +70,5 @@ impl Scenario {
                 .filter_map(|name| all.iter().copied().find(|property| property.name() == name))
                 .collect(),
         }
-    }
-
-    fn runs_contract_for(&self, property: Property) -> bool {
-        let names = match &self.expect.checkers {
-            CheckerSelection::All => &self.expect.violations,
-            CheckerSelection::Named(names) => names,
-        };
-        let is_named = names.iter().any(|name| name == property.name());
-
-        // The contracts know only today's behavior.
-        !self.legacy && (self.has_probe() || (is_named && !trial_checkers::needs_probe(property)))
     }
 }

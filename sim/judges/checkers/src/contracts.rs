@@ -32,44 +32,6 @@ pub(crate) const LOG: PropertyInfo = PropertyInfo {
     source: "Kafka documentation, Log",
 };
 
-pub(crate) const RESIGNATION: PropertyInfo = PropertyInfo {
-    property: Property::QuorumResignation,
-    about: "With a probe, or if named: a quorum leader resigns once no majority has fetched from it for 1.5 times \
-            controller.quorum.fetch.timeout.ms.",
-    source: "KIP-595; Raft (Ongaro 2014) §6.2",
-};
-
-pub(crate) const PRE_VOTE: PropertyInfo = PropertyInfo {
-    property: Property::QuorumPreVote,
-    about: "With a probe, or if named: a voter that fetches from its leader grants no vote or pre-vote in that epoch, \
-            unless the leader has resigned.",
-    source: "KIP-996; Raft (Ongaro 2014) §9.6",
-};
-
-pub(crate) const LAGGING_FOLLOWER: PropertyInfo = PropertyInfo {
-    property: Property::LaggingFollower,
-    about: "With a probe, or if named: a leader asks to remove a follower from the ISR once it has lacked a record \
-            for 1.5 times replica.lag.time.max.ms.",
-    source: "KIP-16; Kafka documentation, Replication",
-};
-
-pub(crate) const TIMELY_CLEANUP: PropertyInfo = PropertyInfo {
-    property: Property::TimelyCleanup,
-    about: "With a probe, or if named: retention and the cleaner run on time and reach every segment that is due. \
-            A deleted segment's files go after file.delete.delay.ms.",
-    source: "Kafka documentation, Log and Log Compaction",
-};
-
-/// Returns the contract that judges a property, unless a checker does. A few rules of contracts have names of their own.
-pub fn contract_of(property: Property) -> Option<Property> {
-    match property {
-        Property::QuorumResignation | Property::QuorumPreVote => Some(Property::ControllerRules),
-        Property::LaggingFollower => Some(Property::PartitionRules),
-        Property::TimelyCleanup => Some(Property::LogRules),
-        _ => needs_probe(property).then_some(property),
-    }
-}
-
 /// Returns true if only a scenario with a probe has the property checked.
 pub fn needs_probe(property: Property) -> bool {
     [PARTITIONS, TRANSACTIONS, GROUPS, CONTROLLER, LOG].iter().any(|info| info.property == property)

@@ -1,4 +1,4 @@
-use trial_node::{ConnId, Effect, Message, Property, Request, Response, Time};
+use trial_node::{ConnId, Effect, Message, NodeId, Property, Request, Response, Span, Time};
 use trial_wire::messages::{
     AlterPartitionRequest, AlterPartitionResponse, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
     FetchRequest, FetchResponse, VoteRequest, VoteResponse, alter_partition_request,
@@ -9,8 +9,8 @@ use trial_wire::messages::{
 };
 use trial_wire::{RequestKind, ResponseKind};
 
-use crate::Checkers;
-use crate::testing::{BROKER_EPOCH, FakeBroker, TP, batch, evidence, only};
+use crate::testing::{BROKER_EPOCH, FakeBroker, NoDisk, TP, batch, evidence, only};
+use crate::{Checkers, Occasion};
 
 fn request(body: impl Into<RequestKind>) -> Request {
     Request { correlation_id: 1, api_version: 0, client_id: "c".into(), body: Box::new(body.into()) }
@@ -35,7 +35,7 @@ fn judge(
     checkers.request_arrived(broker, ConnId(1), &request(asked));
     let response = Response { correlation_id: 1, api_version: 0, body: Box::new(answer.into()) };
     let sent = Effect::Send { conn: ConnId(1), message: Message::Response(response) };
-    checkers.broker_acted(Time(1), broker, &[sent]);
+    checkers.broker_acted(Time(1), (broker, &mut NoDisk), Occasion::Other, &[sent]);
     evidence(checkers).concat()
 }
 
@@ -107,6 +107,67 @@ fn a_voter_must_refuse_a_candidate_that_is_behind() {
     assert!(vote(3, 2, 4).starts_with("a candidate whose log ends at offset 4 in epoch 2"));
     assert!(vote(3, 1, 9).starts_with("a candidate whose log ends at offset 9 in epoch 1"));
     assert_eq!(vote(3, 2, 5), "");
+}
+
+/// Returns a leader with two records, of which its follower has one.
+fn leader_with_slow_follower(checkers: &mut Checkers) -> FakeBroker {
+    FakeBroker::new(2).step(checkers, |r| r.batches = vec![batch(0, 0, 0)]);
+    let mut leader = FakeBroker::new(1);
+    leader.configs.push(("replica.lag.time.max.ms", "1000"));
+    leader.step(checkers, |r| (r.leader, r.batches) = (true, vec![batch(0, 0, 0), batch(1, 0, 0)]));
+    leader
+}
+
+#[test]
+fn a_leader_must_give_up_on_a_follower_that_stays_behind() {
+    let violations_after = |ms, joining| {
+        let mut checkers = only(Property::LaggingFollower);
+        let mut leader = leader_with_slow_follower(&mut checkers);
+        leader.step(&mut checkers, |r| (r.isr, r.joining) = (vec![NodeId(1), NodeId(2)], joining));
+        for at in [Time::ZERO, Time::ZERO + Span::from_millis(ms)] {
+            checkers.broker_acted(at, (&leader, &mut NoDisk), Occasion::Timers, &[]);
+        }
+        evidence(&checkers).concat()
+    };
+
+    assert!(violations_after(1_800, None).starts_with("broker 1 keeps broker 2 in the ISR of orders-0"));
+    assert_eq!(violations_after(1_500, None), "");
+    assert_eq!(violations_after(1_800, Some(NodeId(3))), "", "another change is under way");
+}
+
+#[test]
+fn a_follower_below_the_high_watermark_must_not_be_proposed() {
+    let violations_at = |high_watermark| {
+        let mut checkers = only(Property::IsrAdmission);
+        let mut leader = leader_with_slow_follower(&mut checkers);
+        leader.step(&mut checkers, |r| (r.high_watermark, r.joining) = (high_watermark, Some(NodeId(2))));
+        let sent = Effect::Send { conn: ConnId(1), message: Message::Request(request(proposal(0))) };
+        checkers.broker_acted(Time(1), (&leader, &mut NoDisk), Occasion::Fetch, &[sent]);
+        evidence(&checkers).concat()
+    };
+
+    assert!(violations_at(2).ends_with("its log ends at 1, and the leader's high watermark is 2"));
+    assert_eq!(violations_at(1), "");
+}
+
+#[test]
+fn a_voter_that_has_just_fetched_must_stand_by_its_leader() {
+    let violations_in = |epoch| {
+        let mut checkers = only(Property::QuorumPreVote);
+        let mut broker = FakeBroker::new(1);
+        broker.configs.push(("controller.quorum.fetch.timeout.ms", "2000"));
+        broker.quorum_step(&mut checkers, |b| b.quorum.epoch.0 = 2);
+        broker.quorum_step(&mut checkers, |b| b.quorum_batches = vec![batch(0, 2, 0)]);
+
+        let granted =
+            vec![vote_response::PartitionData::default().with_vote_granted(true).with_leader_epoch(epoch)];
+        let answer = VoteResponse::default()
+            .with_topics(vec![vote_response::TopicData::default().with_partitions(granted)]);
+        judge(&mut checkers, &broker, VoteRequest::default(), answer)
+    };
+
+    assert!(violations_in(2).starts_with("node 1 granted a vote in epoch 2"));
+    assert_eq!(violations_in(3), "");
 }
 
 #[test]

@@ -37,6 +37,7 @@ mod exchange;
 #[cfg(test)]
 mod exchange_tests;
 mod forgotten;
+mod lagging;
 mod late_end_txn;
 mod liveness;
 mod load;
@@ -46,6 +47,7 @@ mod lost;
 mod misplaced;
 mod model;
 mod outside;
+mod overdue;
 mod quorum;
 mod rebuilt_state;
 mod served;
@@ -72,7 +74,8 @@ use trial_wire::{ResponseKind, TopicName, Uuid};
 
 pub use allowed::Allowed;
 pub use cause::Cause;
-pub use contracts::{contract_of, needs_probe};
+pub use contracts::needs_probe;
+pub use exchange::Occasion;
 pub use liveness::{ClusterState, GroupSize, pending};
 pub use load::{DeclaredLoad, DeclaredPipeline, DeclaredReader, PipelineCounts, Promise};
 pub use lost::LostRange;
@@ -130,10 +133,10 @@ macro_rules! properties {
         /// The properties that the checkers test.
         pub const PROPERTIES: &[PropertyInfo] = &[
             $($($info,)*)*
-            contracts::RESIGNATION,
-            contracts::PRE_VOTE,
+            quorum::resignation::INFO,
+            quorum::pre_vote::INFO,
             cluster::isr_admission::INFO,
-            contracts::LAGGING_FOLLOWER,
+            lagging::INFO,
             stale_epoch::INFO,
             cluster::fenced_replica::INFO,
             client::above_high_watermark::INFO,
@@ -145,7 +148,7 @@ macro_rules! properties {
             cleaning::INFO,
             rebuilt_state::INFO,
             log_files::INFO,
-            contracts::TIMELY_CLEANUP,
+            overdue::INFO,
             lookups::INFO,
             liveness::INFO,
             served::INFO,
@@ -238,13 +241,17 @@ pub struct Checkers {
     quorum_model: QuorumModel,
     quorum: Vec<(Property, Box<dyn QuorumProperty>)>,
     metadata: Option<quorum::metadata_agreement::MetadataAgreement>,
+    resignation: quorum::resignation::Resignation,
     /// The partitions that were compacted in the current step.
     cleaned: Vec<TopicPartition>,
     transactions: TransactionChecks,
     coordinators: Option<CoordinatorReplay>,
     stale_epochs: Option<stale_epoch::StaleEpochs>,
     streams_groups: streams_groups::StreamsGroups,
+    lagging: Option<lagging::Lagging>,
     lookups: Option<lookups::Lookups>,
+    overdue: overdue::Overdue,
+    pre_vote: quorum::pre_vote::PreVote,
     above_high_watermark: bool,
     rebuilt_state: bool,
     /// True once a fault has set a wall clock wrong.
@@ -304,12 +311,16 @@ impl Checkers {
             quorum_model: QuorumModel::default(),
             quorum: quorum_properties(&wanted),
             metadata: wanted(quorum::metadata_agreement::INFO.property).then(Default::default),
+            resignation: Default::default(),
             cleaned: Vec::new(),
             transactions: TransactionChecks::new(&wanted),
             coordinators: wanted(coordinator_replay::INFO.property).then(Default::default),
             stale_epochs: wanted(stale_epoch::INFO.property).then(Default::default),
+            lagging: wanted(lagging::INFO.property).then(Default::default),
             lookups: wanted(lookups::INFO.property).then(Default::default),
+            overdue: Default::default(),
             streams_groups: Default::default(),
+            pre_vote: Default::default(),
             above_high_watermark: wanted(client::above_high_watermark::INFO.property),
             rebuilt_state: wanted(rebuilt_state::INFO.property),
             skewed: false,
@@ -427,9 +438,14 @@ impl Checkers {
         if let Some(stale_epochs) = &mut self.stale_epochs {
             stale_epochs.down(node);
         }
+        if let Some(lagging) = &mut self.lagging {
+            lagging.down(node);
+        }
         if let Some(lookups) = &mut self.lookups {
             lookups.down(node);
         }
+        self.overdue.down(node);
+        self.pre_vote.released(node);
     }
 
     /// Records that a client other than a coordinator, such as an admin tool, asked a partition leader to end
@@ -540,11 +556,6 @@ impl Checkers {
         self.skewed = true;
     }
 
-    /// Returns true once a fault has set a wall clock wrong.
-    pub fn is_skewed(&self) -> bool {
-        self.skewed
-    }
-
     /// Sets how far the slowest broker's wall clock is behind. Offsets that it commits seem older by that much.
     pub fn broker_clock_lags(&mut self, by: Span) {
         self.history.readers.clock_behind = by;
@@ -553,6 +564,7 @@ impl Checkers {
     /// Takes note of a request that reaches a broker.
     #[inline]
     pub fn received(&mut self, at: Time, broker: NodeId, conn: ConnId, request: &Request) {
+        self.resignation.received(broker, &request.body);
         if let Some(what) = self.late_end_txn.received(broker, conn, request) {
             self.findings.causes.add(at, CauseKind::LateEndTxn, None, what);
         }

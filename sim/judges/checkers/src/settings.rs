@@ -43,9 +43,45 @@ pub(crate) fn producer_expiration(broker: &dyn BrokerView) -> Option<Span> {
     limit(broker, None, "producer.id.expiration.ms").map(Span::from_millis)
 }
 
+/// `controller.quorum.fetch.timeout.ms`.
+pub(crate) fn quorum_fetch_timeout(broker: &dyn BrokerView) -> Option<Span> {
+    limit(broker, None, "controller.quorum.fetch.timeout.ms").map(Span::from_millis)
+}
+
+/// `replica.lag.time.max.ms`.
+pub(crate) fn replica_lag_max(broker: &dyn BrokerView) -> Option<Span> {
+    limit(broker, None, "replica.lag.time.max.ms").map(Span::from_millis)
+}
+
+/// The longer of the intervals of retention and of the cleaner.
+pub(crate) fn cleanup_interval(broker: &dyn BrokerView) -> Span {
+    let intervals =
+        ["log.retention.check.interval.ms", "log.cleaner.backoff.ms"].map(|name| limit(broker, None, name));
+    capped(intervals.into_iter().flatten().max())
+}
+
+/// `file.delete.delay.ms`.
+pub(crate) fn file_delete_delay(broker: &dyn BrokerView, topic: &TopicName) -> Span {
+    capped(limit(broker, Some(topic), "file.delete.delay.ms"))
+}
+
+/// Returns true if no ratio, lag or small map of keys holds the cleaner back.
+pub(crate) fn compacts_at_once(broker: &dyn BrokerView, topic: &TopicName) -> bool {
+    let is_zero = |name| broker.config(Some(topic), name).is_some_and(|value| value.parse() == Ok(0.0));
+    let load_factor = broker.config(None, "log.cleaner.io.buffer.load.factor");
+    let has_small_map = load_factor.is_some_and(|value| value.parse().is_ok_and(|it: f64| it < 0.5));
+    is_zero("min.cleanable.dirty.ratio") && is_zero("min.compaction.lag.ms") && !has_small_map
+}
+
 /// `delete.retention.ms`.
 pub(crate) fn tombstone_retention_ms(broker: &dyn BrokerView, topic: &TopicName) -> i64 {
     limit(broker, Some(topic), "delete.retention.ms").map_or(0, u64::cast_signed)
+}
+
+/// Turns milliseconds into a span that is safe to add to a time. Decades stand for "never".
+fn capped(ms: Option<u64>) -> Span {
+    const NEVER_MS: u64 = 1 << 40;
+    Span::from_millis(ms.unwrap_or(NEVER_MS).min(NEVER_MS))
 }
 
 /// `offsets.retention.minutes`.

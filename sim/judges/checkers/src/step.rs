@@ -26,6 +26,7 @@ impl Checkers {
     ) -> Result<(), DiskError> {
         if broker.quorum_changed() {
             self.learn_metadata(at, broker);
+            self.overdue.follow_configs(broker);
         }
         if !self.unread_keys.is_empty() {
             self.read_earlier_keys(broker, disk)?;
@@ -66,6 +67,9 @@ impl Checkers {
                 checker.changed(at, &self.quorum_model, &change, &mut self.findings);
             }
 
+            self.findings.of(quorum::resignation::INFO.property);
+            self.resignation.changed(at, broker, &self.quorum_model, &change, &mut self.findings);
+            self.pre_vote.changed(at, &change);
             self.quorum_model.commit(&found);
             if let Some(metadata) = &mut self.metadata {
                 self.findings.of(quorum::metadata_agreement::INFO.property);

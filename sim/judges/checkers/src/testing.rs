@@ -30,6 +30,7 @@ pub(crate) struct FakeReplica {
     pub(crate) epoch: i32,
     pub(crate) isr: Vec<NodeId>,
     pub(crate) elr: Vec<NodeId>,
+    pub(crate) joining: Option<NodeId>,
     pub(crate) partition_epoch: i32,
     pub(crate) high_watermark: i64,
     pub(crate) batches: Vec<BatchView>,
@@ -216,11 +217,11 @@ impl BrokerView for FakeBroker {
     fn log_folder(&self, _: TopicIdPartition) -> Option<&str> {
         Some("orders-0")
     }
-    fn awaits_isr_change(&self, _: TopicIdPartition) -> bool {
-        false
+    fn awaits_isr_change(&self, tp: TopicIdPartition) -> bool {
+        self.joining_isr(tp).is_some()
     }
-    fn joining_isr(&self, _: TopicIdPartition) -> Option<NodeId> {
-        None
+    fn joining_isr(&self, tp: TopicIdPartition) -> Option<NodeId> {
+        self.replicas.get(&tp)?.joining
     }
     fn broker_epoch(&self, _: NodeId) -> Option<i64> {
         Some(BROKER_EPOCH)

@@ -4,15 +4,14 @@
 //! never learn that a limit was ignored. A contract knows what was due, so it sees the mistake itself. It states each
 //! rule anew and calls none of the code that it judges. Where it cannot know, it says nothing.
 //!
-//! Contracts cost too much for every run, so they run only in a scenario that has a `probe` workload, or that names one
-//! of their rules.
+//! Contracts cost too much for every run, so they run only in a scenario with a `probe` workload.
 //!
-//! A rule about one node's answers and timers belongs here. A rule that compares nodes, or the clients' history, belongs
-//! to a checker. A contract compares whole outcomes, so it also notices some mistakes that these checkers find. They
-//! cannot move here, because they see what no contract does:
+//! A contract compares whole outcomes, so it also notices some mistakes that these checkers find. The checkers stay,
+//! because they see what no contract does:
 //!
 //! | checker | it alone sees |
 //! |---|---|
+//! | `lagging-follower`, `timely-cleanup`, `quorum-pre-vote`, `quorum-resignation` | runs without a probe |
 //! | `offset-lookup` | tiered logs, and the high watermarks of earlier leaders |
 //! | `safe-compaction` | what the cluster has committed, and logs whose start was deleted |
 //! | `stale-epoch` | requests that wait behind another, and commits by topic id |
@@ -21,7 +20,6 @@
 //! The *probe* is a client that also sends wrong requests, and a *walk* is its choice of them in one area. It
 //! never runs on a real cluster. A change to a broker's behavior needs the same change in its contract.
 
-mod breach;
 mod controller;
 mod groups;
 mod log;
@@ -35,8 +33,6 @@ use trial_disk::SimDisk;
 use trial_node::{Effect, Input, NodeId, Now, Property, Time};
 use trial_world::{StepFacts, StepInput};
 
-use breach::{Breach, Breaches};
-
 /// The circumstances of an input.
 #[derive(Clone, Copy, Debug)]
 pub struct Moment {
@@ -46,8 +42,6 @@ pub struct Moment {
     pub now: Now,
     /// True once a fault has destroyed flushed data anywhere in the cluster.
     pub damaged: bool,
-    /// True once a fault has set a wall clock wrong.
-    pub skewed: bool,
 }
 
 /// The outcome of one input to a broker, or of its start.
@@ -65,6 +59,9 @@ pub struct Step<'a> {
     /// The broker's disk. Only read it.
     pub disk: &'a mut SimDisk,
 }
+
+/// Sentences that each say what was asked, what happened and what was due.
+type Breaches = Vec<String>;
 
 /// The rules of one area, for all nodes of a cluster.
 trait Contract: Send + DynClone {
@@ -86,13 +83,12 @@ pub struct Contracts {
     areas: Vec<(Property, Box<dyn Contract>)>,
     /// That of the input which is being handled.
     moment: Option<Moment>,
-    /// Set if there is a probe.
-    tally: Option<tally::Tally>,
+    tally: tally::Tally,
 }
 
 impl Contracts {
     /// Enables the contracts among these properties. `probe` is the probe's `client.id`.
-    pub fn new(properties: &[Property], probe: Option<&str>) -> Contracts {
+    pub fn new(properties: &[Property], probe: &str) -> Contracts {
         let mut areas: Vec<(Property, Box<dyn Contract>)> = vec![
             (Property::ControllerRules, Box::<controller::ControllerRules>::default()),
             (Property::GroupRules, Box::<groups::GroupRules>::default()),
@@ -101,14 +97,14 @@ impl Contracts {
             (Property::TransactionRules, Box::<transactions::TransactionRules>::default()),
         ];
         areas.retain(|(property, _)| properties.contains(property));
-        Contracts { areas, moment: None, tally: probe.map(tally::Tally::new) }
+        Contracts { areas, moment: None, tally: tally::Tally::new(probe) }
     }
 
     /// Sees an input just before a broker does.
     pub fn before(&mut self, moment: Moment, broker: &Broker, input: &Input) {
         self.moment = Some(moment);
-        if let (Some(tally), Input::Request { request, .. }) = (&mut self.tally, input) {
-            tally.count(&request.client_id, &request.body);
+        if let Input::Request { request, .. } = input {
+            self.tally.count(&request.client_id, &request.body);
         }
         for (_, contract) in &mut self.areas {
             contract.before(moment, broker, input);
@@ -128,19 +124,16 @@ impl Contracts {
 
         let mut broken = Vec::new();
         for (property, contract) in &mut self.areas {
-            let mut breaches = Breaches::default();
+            let mut breaches = Breaches::new();
             contract.after(&mut step, &mut breaches);
-            for Breach { what, rule } in breaches.0 {
-                broken.extend(rule.map(|rule| (rule, what.clone())));
-                broken.push((*property, what));
-            }
+            broken.extend(breaches.into_iter().map(|breach| (*property, breach)));
         }
         broken
     }
 
     /// Says how many of the probe's requests each contract has seen, since one that has seen none is green too.
     pub fn seen_in_words(&self) -> Option<String> {
-        self.tally.as_ref()?.in_words(self.areas.iter().map(|(property, _)| *property))
+        self.tally.in_words(self.areas.iter().map(|(property, _)| *property))
     }
 
     /// Learns that a broker has stopped. If it lost power, what it had not flushed may be gone.

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use trial_broker::Broker;
-use trial_checkers::{Checkers, DeclaredLoad, Violation, contract_of};
+use trial_checkers::{Checkers, DeclaredLoad, Occasion, Violation};
 use trial_contracts::{Contracts, Moment};
 use trial_disk::SimDisk;
 use trial_explain::Recorder;
@@ -16,9 +16,9 @@ use trial_node::{
 use trial_scenarios::Scenario;
 use trial_service::{WatchOptions, Watcher};
 use trial_sorted::{SortedMap, SortedSet};
-use trial_wire::RequestKind;
+use trial_wire::{ApiKey, RequestKind};
 use trial_workloads::Workload;
-use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts};
+use trial_world::{ClusterId, Delivery, HostId, HostRow, HostTable, Lifecycle, Role, StepFacts, StepInput};
 
 use super::tell_checkers;
 use crate::hosts;
@@ -37,7 +37,7 @@ pub struct ClusterWatch {
     pub(crate) scenario: Scenario,
     /// The checkers.
     pub checkers: Checkers,
-    /// Set if the scenario has a probe, or names a rule of a contract.
+    /// Set if the scenario has a probe.
     pub(crate) contracts: Option<Box<Contracts>>,
     pub(crate) load: LoadFigures,
     pub(crate) impact: Impact,
@@ -98,13 +98,12 @@ impl ClusterWatch {
         let is_probe = |index: usize| matches!(scenario.workloads[index].get_ref(), Workload::Probe(_));
         let mut hosts = table.of(id).filter(|_| scenario.has_probe());
         let probe = hosts.find(|(_, row)| matches!(row.role, Role::Workload(index) if is_probe(index)));
-        let probe = probe.map(|(_, row)| &*row.name);
-        let contracts = Vec::from_iter(scenario.checked_properties().into_iter().filter_map(contract_of));
 
         ClusterWatch {
             id,
             checkers,
-            contracts: (!contracts.is_empty()).then(|| Box::new(Contracts::new(&contracts, probe))),
+            contracts: probe
+                .map(|(_, row)| Box::new(Contracts::new(&scenario.checked_properties(), &row.name))),
             load: LoadFigures::default(),
             impact: Impact::new(&scenario, table, id),
             outside: OutsideCoordination::default(),
@@ -188,12 +187,7 @@ impl ClusterWatch {
             self.checkers.connection_closed(at, server.node, *conn);
         }
         if let (Some(contracts), Some(Member::Broker(broker))) = (&mut self.contracts, node) {
-            let moment = Moment {
-                at,
-                now: clock.now(at),
-                damaged: self.checkers.is_damaged(),
-                skewed: self.checkers.is_skewed(),
-            };
+            let moment = Moment { at, now: clock.now(at), damaged: self.checkers.is_damaged() };
             contracts.before(moment, broker, input);
         }
         if let (Some(monitor), Some(Member::Broker(broker))) = (&mut self.monitor, node) {
@@ -329,7 +323,12 @@ impl ClusterWatch {
         }
         self.outside.broker_stepped(broker);
         self.checkers.broker_stepped(step.at, broker, disk)?;
-        self.checkers.broker_acted(step.at, broker, step.effects);
+        let occasion = match step.input {
+            StepInput::Timeout => Occasion::Timers,
+            StepInput::Request(_, ApiKey::Fetch) => Occasion::Fetch,
+            _ => Occasion::Other,
+        };
+        self.checkers.broker_acted(step.at, (broker, disk), occasion, step.effects);
         if let Some(contracts) = &mut self.contracts {
             for (property, evidence) in contracts.after(step, broker, disk) {
                 self.checkers.service_violated(step.at, property, vec![evidence]);

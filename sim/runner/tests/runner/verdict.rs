@@ -226,16 +226,3 @@ fn commits_of_librdkafka_that_are_not_simulated_are_a_reservation() {
         assert_eq!(read(ONE, &rest).reservations().len(), count, "{config}");
     }
 }
-
-#[test]
-fn a_rule_of_a_contract_is_judged_without_a_probe_if_it_is_named() {
-    let names = ["lagging-follower", "timely-cleanup", "quorum-pre-vote", "quorum-resignation"];
-    for name in names {
-        let is_checked = |rest: &str| read(ONE, rest).checked_properties().iter().any(|it| it.name() == name);
-        assert!(is_checked(&format!("[expect]\nviolations = ['{name}']")) && !is_checked(""), "{name}");
-    }
-
-    let record = finish(EngineKind::World, read(ONE, &format!("[expect]\ncheckers = {names:?}"))).record;
-    assert_eq!(record.checkers, names);
-    assert_eq!(record.verdict, Verdict::Pass);
-}

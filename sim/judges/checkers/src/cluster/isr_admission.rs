@@ -1,5 +1,6 @@
 //! Checks the decision to add a replica to the ISR, before it can do harm.
 
+use trial_node::view::BrokerView;
 use trial_node::{LeaderEpoch, NodeId, Time, TopicIdPartition};
 
 use crate::cause::Scope;
@@ -22,6 +23,30 @@ pub(crate) fn check(at: Time, model: &ClusterModel, admission: Admission, out: &
         let what = format!(
             "broker {replica} joined the ISR of {tp} in epoch {leader_epoch}; its log ends at {end}, and records \
              are committed up to offset {needs}"
+        );
+        out.report_in(Scope::Replicas(tp), at, vec![what]);
+    }
+}
+
+/// Checks a follower that its leader has just decided to add, against the leader's own high watermark.
+pub(crate) fn check_joining(
+    at: Time,
+    model: &ClusterModel,
+    broker: &dyn BrokerView,
+    id: TopicIdPartition,
+    out: &mut Findings,
+) {
+    let Some((joining, leader)) = broker.joining_isr(id).zip(broker.replica(id)) else { return };
+    let Some((slot, (tp, _))) = model.slot(id).and_then(|slot| Some((slot, model.intact(slot)?))) else {
+        return;
+    };
+
+    let needs = leader.high_watermark;
+    if let Some(end) = model.falls_short(slot, joining, needs, leader.leader_epoch).filter(|_| needs.0 > 0) {
+        let what = format!(
+            "broker {joining} was proposed for the ISR of {tp} in epoch {}; its log ends at {end}, and the \
+             leader's high watermark is {needs}",
+            leader.leader_epoch
         );
         out.report_in(Scope::Replicas(tp), at, vec![what]);
     }

@@ -8,7 +8,7 @@ use trial_node::view::{BatchView, BrokerView, MetadataView};
 use trial_node::{
     Disk, DiskError, LeaderEpoch, NodeId, Offset, PartitionMap, TopicIdPartition, TopicPartition,
 };
-use trial_sorted::SortedMap;
+use trial_sorted::{SortedMap, SortedSet};
 use trial_wire::TopicName;
 
 pub(crate) use batches::{Batches, first_difference, first_from, same_batch, show};
@@ -63,6 +63,14 @@ pub(crate) struct Replica {
     pub(crate) batches: Batches,
     /// The furthest that a log of this partition had reached when the broker gave it up.
     before_removal: Option<Offset>,
+    /// True once the replica is in [`ClusterModel::written`].
+    is_written: bool,
+}
+
+impl Replica {
+    fn awaits_followers(&self) -> bool {
+        self.head.leader && self.head.high_watermark < self.head.log_end_offset
+    }
 }
 
 /// A partition's committed prefix: everything below the highest high watermark any replica has reported.
@@ -112,6 +120,8 @@ pub(crate) struct ClusterModel {
     appended: Vec<BatchView>,
     /// The other results of that update.
     found: ReplicaUpdate,
+    /// The partitions in which each broker has at some time led with uncommitted records. An idle one is not looked at.
+    written: SortedMap<NodeId, SortedSet<Slot>>,
     /// The newest partition of each name.
     named: SortedMap<TopicPartition, Slot>,
     /// Brokers started with logs that predate the run.
@@ -449,6 +459,11 @@ impl ClusterModel {
             before_power_loss: before.before_power_loss.filter(|had| log_end_offset < *had),
         };
 
+        if !replica.is_written && replica.awaits_followers() {
+            replica.is_written = true;
+            self.written.entry(node).or_default().insert(slot);
+        }
+
         found.slot = slot;
         found.broker = node;
         found.place = place;
@@ -483,6 +498,13 @@ impl ClusterModel {
 
     pub(crate) fn batches_of(&self, id: TopicIdPartition, broker: NodeId) -> Option<&Batches> {
         self.replicas(self.slot(id)?).get(broker).map(|replica| &replica.batches)
+    }
+
+    /// Lists the partitions that a broker leads and has not committed to their end.
+    pub(crate) fn awaiting_followers(&self, broker: NodeId) -> impl Iterator<Item = TopicIdPartition> {
+        let written =
+            self.written.get(&broker).into_iter().flatten().map(|slot| &self.partitions[slot.0 as usize]);
+        written.filter(move |p| p.replicas.get(broker).is_some_and(Replica::awaits_followers)).map(|p| p.id)
     }
 
     fn slot_or_new(&mut self, tp: TopicIdPartition, topic: &TopicName) -> Slot {

@@ -1,7 +1,7 @@
 //! Models the metadata quorum for the checkers.
 
 use trial_node::view::{BatchView, BrokerView, QuorumView};
-use trial_node::{Disk, DiskError, NodeId, Offset};
+use trial_node::{Disk, DiskError, LeaderEpoch, NodeId, Offset};
 use trial_sorted::SortedMap;
 
 use super::{Batches, Committed};
@@ -139,6 +139,10 @@ impl QuorumModel {
 
     pub(crate) fn last_batch(&self, node: NodeId) -> Option<&BatchView> {
         self.nodes.get(&node)?.batches.0.last()
+    }
+
+    pub(crate) fn newest_epoch(&self) -> LeaderEpoch {
+        self.nodes.values().map(|node| node.view.epoch).max().unwrap_or_default()
     }
 
     pub(crate) fn down(&mut self, node: NodeId) {

@@ -1,7 +1,9 @@
 //! Tests that each quorum property accepts a healthy quorum and rejects a broken one.
 
 use trial_node::view::MetadataView;
-use trial_node::{LeaderEpoch, NodeId, Offset, Property};
+use trial_node::{LeaderEpoch, NodeId, Offset, Property, Span, Time};
+use trial_wire::RequestKind;
+use trial_wire::messages::{BrokerId, FetchSnapshotRequest};
 
 use crate::testing::{FakeBroker, batch, evidence, only};
 
@@ -140,6 +142,31 @@ fn detects_a_commit_that_no_majority_has_flushed_and_a_forgotten_vote() {
             "node 3 forgot its vote for 1 in epoch 0"
         ]
     );
+}
+
+#[test]
+fn detects_a_replaced_leader_that_writes_on_without_a_majority() {
+    // Nodes 1 to 5 vote, and node 6 only observes.
+    for (fetchers, fails_at) in [(&[][..], Some(3)), (&[6], Some(3)), (&[2, 6], Some(5)), (&[2, 3], None)] {
+        let mut checkers = only(Property::QuorumResignation);
+        checkers.quorum_model.observers.insert(NodeId(6));
+        for id in 2..=6 {
+            FakeBroker::new(id).quorum_step(&mut checkers, |n| n.quorum.epoch = LeaderEpoch(1));
+        }
+        let mut one = FakeBroker::new(1);
+        one.configs.push(("controller.quorum.fetch.timeout.ms", "1000"));
+        one.quorum.is_leader = true;
+        let found = (0..9).find(|second| {
+            one.now = Time::ZERO + Span::from_secs(*second);
+            for id in fetchers {
+                let fetch = FetchSnapshotRequest::default().with_replica_id(BrokerId(*id));
+                checkers.resignation.received(NodeId(1), &RequestKind::FetchSnapshot(fetch));
+            }
+            one.quorum_step(&mut checkers, |n| n.quorum_batches.push(batch(second.cast_signed(), 0, 1)));
+            !checkers.violations().is_empty()
+        });
+        assert_eq!(found, fails_at, "{fetchers:?}");
+    }
 }
 
 #[test]

@@ -6,7 +6,8 @@ use trial_wire::messages::*;
 use trial_wire::{Compression, ErrorCode, RequestKind, ResponseKind, StrBytes, TopicName};
 
 use super::*;
-use crate::testing::{FakeBroker, TP, batch};
+use crate::Occasion;
+use crate::testing::{FakeBroker, NoDisk, TP, batch};
 
 const GAP: i8 = 0;
 const ACCEPT: i8 = 1;
@@ -85,7 +86,7 @@ impl Stage {
             body: Box::new(body.into()),
         };
         let effects = [Effect::Send { conn: ConnId(conn), message: Message::Response(response) }];
-        self.checkers.broker_acted(self.broker.now, &self.broker, &effects);
+        self.checkers.broker_acted(self.broker.now, (&self.broker, &mut NoDisk), Occasion::Other, &effects);
     }
 
     /// Appends two transactions: offset 10 is aborted by 11, and offset 12 is committed by 13.

@@ -4,8 +4,8 @@ use trial_node::{Effect, Message};
 use trial_wire::messages::*;
 
 use super::*;
-use crate::Checkers;
-use crate::testing::FakeBroker;
+use crate::testing::{FakeBroker, NoDisk};
+use crate::{Checkers, Occasion};
 
 const GROUP: &str = "sales";
 
@@ -35,7 +35,7 @@ impl Stage {
 
         let response = Response { correlation_id, api_version, body: Box::new(response.into()) };
         let effects = [Effect::Send { conn, message: Message::Response(response) }];
-        self.checkers.broker_acted(self.broker.now, &self.broker, &effects);
+        self.checkers.broker_acted(self.broker.now, (&self.broker, &mut NoDisk), Occasion::Other, &effects);
     }
 
     fn remove(&mut self, member: &str) {

@@ -12,8 +12,8 @@ use trial_sorted::SortedSet;
 use trial_wire::messages::{AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, TransactionalId};
 use trial_wire::{TopicName, Uuid};
 
-use crate::Checkers;
-use crate::testing::{FakeBroker, FakeReplica, batch, evidence, only};
+use crate::testing::{FakeBroker, FakeReplica, NoDisk, batch, evidence, only};
+use crate::{Checkers, Occasion};
 
 const PRODUCER: ProducerId = ProducerId(7);
 
@@ -439,7 +439,7 @@ fn a_stale_request_is_not_held_against_the_next_coordinator() {
         let body = Box::new(AddOffsetsToTxnResponse::default().into());
         let message = Message::Response(Response { correlation_id: 1, api_version: 0, body });
         let sent = [Effect::Send { conn: ConnId(1), message }];
-        checkers.broker_acted(Time(1), &broker, &sent);
+        checkers.broker_acted(Time(1), (&broker, &mut NoDisk), Occasion::Other, &sent);
         assert_eq!(checkers.violations().len(), violations);
     }
 }

@@ -58,9 +58,10 @@ impl Contract for ControllerRules {
         let node = self.nodes.entry(id).or_default();
         let served_queued = node.calls.finish(step.effects);
 
-        node.quorum.after(step, served_queued, &node.calls, out);
-        node.controller.after(step, served_queued, &node.calls, out);
-        out.prefix(format_args!("node {id} "));
+        let mut breaches = Breaches::new();
+        node.quorum.after(step, served_queued, &node.calls, &mut breaches);
+        node.controller.after(step, served_queued, &node.calls, &mut breaches);
+        out.extend(breaches.into_iter().map(|breach| format!("node {id} {breach}")));
     }
 
     fn down(&mut self, node: NodeId, _lost_power: bool) {

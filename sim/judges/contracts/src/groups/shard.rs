@@ -68,7 +68,7 @@ pub(super) fn follow(
     let was_loaded = before.is_some();
     let mut shard = before.unwrap_or_default();
 
-    let mut breaches = Vec::new();
+    let mut breaches = Breaches::new();
     if !was_loaded && !events.contains(&Event::Activated) && events.iter().any(|it| *it != Event::Resigned) {
         breaches.push("it acted before it had loaded its log".to_owned());
     } else if let Some(found) = shard.run_model(occasion, observed.as_ref(), requests, memory) {
@@ -105,7 +105,7 @@ impl Shard {
         observed: Option<&CoordinatorFacts>,
         requests: &mut Requests,
         memory: &mut Memory,
-    ) -> Option<Vec<String>> {
+    ) -> Option<Breaches> {
         let Occasion { broker, now, partition, events, news } = *occasion;
         let surroundings = Surroundings {
             now,

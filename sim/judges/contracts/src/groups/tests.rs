@@ -15,6 +15,7 @@ use super::answer::each_of;
 use super::model::{Memory, Model, Surroundings, Waiting};
 use super::requests::Requests;
 use super::shard::compare;
+use crate::Breaches;
 
 const CONN: ConnId = ConnId(1);
 const TOPIC_ID: Uuid = Uuid::from_u128(7);
@@ -81,7 +82,7 @@ impl Bench {
         }
     }
 
-    fn follow(&mut self, events: &[Event]) -> Vec<String> {
+    fn follow(&mut self, events: &[Event]) -> Breaches {
         let around = Surroundings {
             now: Now { mono: NOW, wall_ms: 0 },
             wall_clock_lead_ms: 0,
@@ -130,12 +131,11 @@ fn a_heartbeat_must_be_accepted_in_its_generation_and_in_no_other() {
     {
         let mut bench = Bench::with(stable());
         let request = bench.request(heartbeat(generation));
-        let mut breaches = crate::Breaches::default();
-        breaches.extend(bench.follow(&[request]));
+        let mut breaches = bench.follow(&[request]);
 
         let body = Box::new(HeartbeatResponse::default().with_error_code(code).into());
         bench.requests.answered(CONN, &Response { correlation_id: 0, api_version: 1, body }, &mut breaches);
-        assert_eq!(breaches.0.is_empty(), is_right, "{generation}, {code}: {:?}", breaches.0);
+        assert_eq!(breaches.is_empty(), is_right, "{generation}, {code}: {breaches:?}");
     }
 }
 
@@ -143,10 +143,9 @@ fn a_heartbeat_must_be_accepted_in_its_generation_and_in_no_other() {
 fn an_answer_that_is_due_must_come() {
     let mut bench = Bench::with(stable());
     let request = bench.request(heartbeat(3));
-    let mut breaches = crate::Breaches::default();
-    breaches.extend(bench.follow(&[request]));
+    let mut breaches = bench.follow(&[request]);
     bench.requests.overdue(&mut breaches);
-    assert_eq!(breaches.0.len(), 1);
+    assert_eq!(breaches.len(), 1);
 }
 
 #[test]

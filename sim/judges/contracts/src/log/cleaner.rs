@@ -7,8 +7,7 @@ use trial_storage::LogConfig;
 use trial_wire::{Batch, ControlType, Header, Record};
 
 use super::stored::{self, RECORDS_MAX, Segment};
-use super::{Head, Verdict, overdue};
-use crate::Breach;
+use super::{Head, Verdict};
 
 /// One log as the cleaner found it.
 pub(super) struct Round<'a> {
@@ -39,19 +38,18 @@ struct Remains {
 
 impl Round<'_> {
     /// Judges whether the log was cleaned, and how far. The cleaner's map holds `keys_max` keys.
-    pub fn check_reach(&self, cleaned_to: i64, keys_max: usize) -> Result<(), Breach> {
+    pub fn check_reach(&self, cleaned_to: i64, keys_max: usize) -> Verdict {
         let Some(cleanable) = self.cleanable() else { return Ok(()) };
         let from = self.head.cleaned_to;
         let due = if self.is_due(cleanable) { cleanable.last().map_or(from, Segment::end) } else { from };
 
         let dirty = stored::batches(cleanable).map(Batch::header).filter(|it| it.next_offset() > from);
         let may_overflow = dirty.map(|header| header.record_count as usize).sum::<usize>() > keys_max;
-        if cleaned_to == due || (may_overflow && from < cleaned_to && cleaned_to < due) {
-            return Ok(());
-        }
-
-        let what = format!("the cleaner went from offset {from} to {cleaned_to}, but {due} was due");
-        Err(if cleaned_to < due { overdue::breach(what) } else { what.into() })
+        require!(
+            cleaned_to == due || (may_overflow && from < cleaned_to && cleaned_to < due),
+            "the cleaner went from offset {from} to {cleaned_to}, but {due} was due"
+        );
+        Ok(())
     }
 
     /// Judges the segments after a cleaning up to `end`, in a log that knows these producers.

@@ -9,7 +9,7 @@ macro_rules! require {
     ($condition:expr, $($sentence:tt)+) => {
         let holds: bool = $condition;
         if !holds {
-            return Err(format!($($sentence)+).into());
+            return Err(format!($($sentence)+));
         }
     };
 }
@@ -19,7 +19,6 @@ mod audit;
 mod checkpoints;
 mod cleaner;
 mod drill;
-mod overdue;
 mod producers;
 mod replica;
 mod retention;
@@ -39,7 +38,7 @@ use trial_world::StepInput;
 use self::checkpoints::{Checkpointed, Checkpoints};
 use self::drill::Drill;
 use self::replica::{Look, Replica, Stop, Tasks};
-use crate::{Breach, Breaches, Contract, Moment, Step};
+use crate::{Breaches, Contract, Moment, Step};
 
 /// The time between two looks at a broker's checkpoints, each of which ends with a drill.
 const INSPECTION_INTERVAL: Span = Span::from_millis(1_500);
@@ -70,8 +69,6 @@ struct Logs {
     due: Tasks,
     /// The number of producers before a step in which the cleaner is due.
     producers: usize,
-    /// `log.cleaner.backoff.ms` before such a step.
-    backoff: Span,
     next_inspection: Time,
     inspections: u32,
 }
@@ -120,7 +117,6 @@ impl Contract for LogRules {
             logs.due = Tasks::due(broker, moment.now);
             if logs.due.cleaner {
                 logs.producers = broker.producer_id_count();
-                logs.backoff = broker.effective_config().log_cleaner_backoff;
             }
         }
     }
@@ -147,21 +143,18 @@ impl Contract for LogRules {
             return logs.stop(if is_clean { Stop::Shutdown } else { Stop::Kill });
         }
 
-        if step.input == StepInput::Timeout && step.broker.inspect_replicas().is_running() {
-            logs.check_timers(step.broker, tasks, now.mono, out);
-        }
-
-        let skewed = step.moment.is_none_or(|moment| moment.skewed);
         for id in ids.iter().chain(changed) {
             let start = step.broker.stored_log(*id).map_or(0, |log| log.log_start_offset().0);
             let deleted_to = self.deleted_to.entry(*id).or_default();
             *deleted_to = start.max(*deleted_to);
 
             let circumstances = Circumstances { deleted_to: *deleted_to, now_ms: now.wall_ms };
-            let look = Look { now, skewed, broker: step.broker.effective_config(), circumstances, tasks };
-            if is_judged && let Err(breach) = logs.look_at(*id, step, &look) {
-                let folder = step.broker.log_folder(*id).unwrap_or("a log");
-                out.push(Breach { what: format!("{folder}: {}", breach.what), ..breach });
+            let look = Look { now, broker: step.broker.effective_config(), circumstances, tasks };
+            if is_judged && let Err(what) = logs.look_at(*id, step, &look) {
+                out.push(format!(
+                    "on broker {node}, {}: {what}",
+                    step.broker.log_folder(*id).unwrap_or("a log")
+                ));
             }
         }
 
@@ -171,9 +164,9 @@ impl Contract for LogRules {
             logs.next_inspection =
                 now.mono + if is_late { LATE_INSPECTION_INTERVAL } else { INSPECTION_INTERVAL };
 
-            out.extend(logs.inspect(step, now, &self.deleted_to).err());
+            let verdict = logs.inspect(step, now, &self.deleted_to);
+            out.extend(verdict.err().map(|what| format!("on broker {node}, {what}")));
         }
-        out.prefix(format_args!("on broker {node}, "));
     }
 
     fn down(&mut self, node: NodeId, lost_power: bool) {
@@ -214,21 +207,6 @@ impl Logs {
         }
     }
 
-    fn check_timers(&self, broker: &Broker, ran: Tasks, now: Time, out: &mut Breaches) {
-        let config = broker.effective_config();
-        let interval = Some(config.log_retention_check_interval);
-        out.extend(overdue::check_timer("retention check", broker.next_retention_check(), now, interval));
-
-        // The backoff can change at any time, and counts from the end of a round.
-        let backoff = self.backoff.max(config.log_cleaner_backoff).max(Span::from_millis(1));
-        out.extend(overdue::check_timer(
-            "cleaning",
-            broker.next_cleaning(),
-            now,
-            ran.cleaner.then_some(backoff),
-        ));
-    }
-
     fn stop(&mut self, stop: Stop) {
         for (_, earlier) in self.closed.values_mut().filter(|(_, earlier)| *earlier != Stop::Shutdown) {
             *earlier = stop.max(*earlier);
@@ -238,9 +216,9 @@ impl Logs {
     }
 
     /// A log that breaks a rule is forgotten, and taken as it is at the next look.
-    fn look_at(&mut self, id: TopicIdPartition, step: &mut Step<'_>, look: &Look<'_>) -> Result<(), Breach> {
+    fn look_at(&mut self, id: TopicIdPartition, step: &mut Step<'_>, look: &Look<'_>) -> Verdict {
         let Some(log) = step.broker.stored_log(id) else {
-            return self.open.remove(&id).map_or(Ok(()), |replica| Ok(check_deleted(&replica.folder, step)?));
+            return self.open.remove(&id).map_or(Ok(()), |replica| check_deleted(&replica.folder, step));
         };
 
         let may_have_gone_back = match self.open.get_mut(&id) {

@@ -9,10 +9,8 @@ use trial_wire::Batch;
 use super::append::{self, Active};
 use super::checkpoints::{self, Checkpointed, Owed};
 use super::cleaner::Round;
-use super::overdue::RetiredFiles;
 use super::stored::{self, Segment};
 use super::{Circumstances, Head, Verdict, audit, retention};
-use crate::Breach;
 
 /// The bytes that a key takes in the cleaner's map.
 const KEY_BYTES: u64 = 24;
@@ -25,7 +23,6 @@ pub(super) struct Replica {
     pub segments: Vec<Segment>,
     config: LogConfig,
     active: Active,
-    retired: RetiredFiles,
     owed_high_watermark: Option<Owed>,
     owed_recovery_point: Option<Owed>,
     /// True once the cleaner has given up on the log.
@@ -35,8 +32,6 @@ pub(super) struct Replica {
 /// The step in which a log is looked at.
 pub(super) struct Look<'a> {
     pub now: Now,
-    /// True if a wall clock may be wrong.
-    pub skewed: bool,
     pub broker: &'a BrokerConfig,
     pub circumstances: Circumstances,
     pub tasks: Tasks,
@@ -75,7 +70,6 @@ impl Replica {
             segments,
             config: *log.config(),
             active: active_of(log),
-            retired: RetiredFiles::default(),
             owed_high_watermark: None,
             owed_recovery_point: None,
             is_uncleanable: false,
@@ -104,7 +98,7 @@ impl Replica {
     }
 
     /// Judges what has happened since the last look. Returns true if the log was truncated.
-    pub fn follow(&mut self, log: &UnifiedLog, disk: &mut dyn Disk, look: &Look<'_>) -> Result<bool, Breach> {
+    pub fn follow(&mut self, log: &UnifiedLog, disk: &mut dyn Disk, look: &Look<'_>) -> Verdict<bool> {
         let (before, after) = (self.head, Head::of(log));
         let is_truncated = after.truncations != before.truncations;
         let is_rewritten = after.cleaned_to != before.cleaned_to || after.first_base != before.first_base;
@@ -112,14 +106,8 @@ impl Replica {
         // A task's outcome is only known if nothing else touched the log in its step.
         let is_quiet =
             !is_reconfigured && (after.end, after.high_watermark) == (before.end, before.high_watermark);
-        let delay_ms = self.config.file_delete_delay_ms.max(log.config().file_delete_delay_ms);
         self.config = *log.config();
 
-        if (look.tasks.cleaner || look.tasks.retention) && (after.first_base > 0 || after.truncations > 0) {
-            let names = disk.list(log.folder()).map_err(stored::failed)?;
-            let due_ms = look.now.wall_ms.saturating_add(delay_ms);
-            self.retired.follow(names, before.first_base..after.first_base, due_ms);
-        }
         if is_quiet {
             self.check_tasks(&after, disk, look)?;
         }
@@ -183,7 +171,7 @@ impl Replica {
         Ok(())
     }
 
-    fn check_tasks(&self, after: &Head, disk: &mut dyn Disk, look: &Look<'_>) -> Result<(), Breach> {
+    fn check_tasks(&self, after: &Head, disk: &mut dyn Disk, look: &Look<'_>) -> Verdict {
         let now_ms = look.now.wall_ms;
         if look.tasks.cleaner && !self.is_uncleanable && after.truncations == self.head.truncations {
             let buffer = look.broker.log_cleaner_dedupe_buffer_size.clamp(0, i32::MAX.into()).cast_unsigned();
@@ -197,11 +185,8 @@ impl Replica {
         if !is_checked {
             return Ok(());
         }
-        self.retired.check(now_ms)?;
-
-        let trusts_clock = self.config.behavior.has(KafkaFault::ClockAhead) || !look.skewed;
-        // A tiered segment stays for as long as the object store cannot take it.
-        if trusts_clock && !self.config.uploads() && after.cleaned_to == self.head.cleaned_to {
+        let trusts_clock = self.config.behavior.has(KafkaFault::ClockAhead);
+        if trusts_clock && after.cleaned_to == self.head.cleaned_to {
             retention::check(&self.config, &self.segments, (&self.head, after), now_ms)?;
 
             let deleted = self.segments.iter().take_while(|segment| segment.base < after.first_base);

@@ -3,8 +3,7 @@
 use trial_storage::LogConfig;
 
 use super::stored::Segment;
-use super::{Head, overdue};
-use crate::Breach;
+use super::{Head, Verdict};
 
 /// Judges a log before and after a retention check.
 pub(super) fn check(
@@ -12,15 +11,16 @@ pub(super) fn check(
     segments: &[Segment],
     (before, after): (&Head, &Head),
     now_ms: i64,
-) -> Result<(), Breach> {
+) -> Verdict {
     let Some(due) = due_start(config, segments, before, now_ms) else { return Ok(()) };
-    if after.start != due {
-        let what = format!(
-            "retention moved its start from {} to {}, but {due} was due with retention.ms={} and retention.bytes={}",
-            before.start, after.start, config.retention_ms, config.retention_bytes
-        );
-        return Err(if after.start < due { overdue::breach(what) } else { what.into() });
-    }
+    require!(
+        after.start == due,
+        "retention moved its start from {} to {}, but {due} was due with retention.ms={} and retention.bytes={}",
+        before.start,
+        after.start,
+        config.retention_ms,
+        config.retention_bytes
+    );
 
     let holder = segments.iter().map(|segment| segment.base).rfind(|base| *base <= due);
     let is_unmoved = due == before.start && holder == Some(after.first_base);

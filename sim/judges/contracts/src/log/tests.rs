@@ -1,5 +1,5 @@
 use trial_disk::SimDisk;
-use trial_node::{LeaderEpoch, Property};
+use trial_node::LeaderEpoch;
 use trial_storage::{AppendOrigin, LogConfig, LogOpen};
 use trial_wire::{Batch, BatchBuilder, Compression, ControlRecord};
 
@@ -79,10 +79,8 @@ fn compacted() -> LogConfig {
 }
 
 #[track_caller]
-fn assert_breach(verdict: Result<(), impl Into<Breach>>, words: &str) -> Option<Property> {
-    let breach: Breach = verdict.map_err(Into::into).unwrap_err();
-    assert!(breach.what.contains(words), "{breach:?}");
-    breach.rule
+fn assert_breach(verdict: Verdict, words: &str) {
+    assert!(verdict.as_ref().is_err_and(|what| what.contains(words)), "{verdict:?}");
 }
 
 #[test]
@@ -118,8 +116,8 @@ fn retention_takes_exactly_the_expired_segments() {
     };
 
     assert_eq!(judge(12), Ok(()));
-    assert_eq!(assert_breach(judge(6), "12 was due"), Some(Property::TimelyCleanup));
-    assert_eq!(assert_breach(judge(18), "12 was due"), None);
+    assert_breach(judge(6), "12 was due");
+    assert_breach(judge(18), "12 was due");
 }
 
 #[test]
@@ -131,31 +129,11 @@ fn the_cleaner_leaves_exactly_what_is_due() {
     let round = Round { config: fixture.log.config(), segments: &before, head: &head, now_ms: NOW_MS };
 
     assert_eq!(round.check_reach(24, 100), Ok(()));
-    assert_eq!(assert_breach(round.check_reach(18, 100), "24 was due"), Some(Property::TimelyCleanup));
+    assert_breach(round.check_reach(18, 100), "24 was due");
     assert_eq!(round.check_result(&after, 24, &[7].into()), Ok(()));
 
     let merged = Segment { base: 0, batches: stored::batches(&before[..4]).cloned().collect() };
     assert_breach(round.check_result(&[merged, before[4].clone()], 24, &[7].into()), "records: [0, 1]");
-}
-
-#[test]
-fn a_periodic_task_is_neither_forgotten_nor_put_off() {
-    let is_breach =
-        |next: Option<u64>| overdue::check_timer("", next.map(Time), Time(10), Some(Span(5))).is_some();
-    assert_eq!([None, Some(10), Some(15), Some(16)].map(is_breach), [true, true, false, true]);
-}
-
-#[test]
-fn the_files_of_deleted_segments_go_in_order_after_their_delay() {
-    let names = ["0.log.deleted", "2.index.deleted", "4.log"].map(String::from);
-    let mut files = overdue::RetiredFiles::default();
-    files.follow(names[..1].to_vec(), 0..2, 500);
-    files.follow(names.to_vec(), 2..4, 100);
-    assert_eq!(files.check(499), Ok(()));
-    assert_breach(files.check(500), "0.log.deleted is still there");
-
-    files.follow(names[1..].to_vec(), 4..4, 900);
-    assert_breach(files.check(500), "2.index.deleted is still there");
 }
 
 #[test]

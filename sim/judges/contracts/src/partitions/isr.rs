@@ -1,7 +1,7 @@
 //! The rules for a leader's proposals to change the ISR (KIP-497): neither early nor late, and kept until they are decided.
 
 use trial_broker::replica::inspect::FollowerStatus;
-use trial_node::{Effect, KafkaFault, Message, NodeId, Property, Span, Time, TopicIdPartition};
+use trial_node::{Effect, KafkaFault, Message, NodeId, Span, Time, TopicIdPartition};
 use trial_sorted::SortedMap;
 use trial_wire::messages::AlterPartitionRequest;
 use trial_wire::messages::alter_partition_response::PartitionData;
@@ -11,7 +11,7 @@ use super::fetch::FollowerFetch;
 use super::progress::{has_log, is_caught_up, is_eligible};
 use super::replicas::Replica;
 use super::scene::Scene;
-use crate::{Breach, Breaches};
+use crate::Breaches;
 
 #[derive(Clone, Default)]
 pub(super) struct Proposals {
@@ -19,15 +19,8 @@ pub(super) struct Proposals {
     answers: Vec<(TopicIdPartition, PartitionData)>,
     /// The leader and partition epochs at which each proposal was queued.
     queued: SortedMap<TopicIdPartition, (i32, i32)>,
-    overdue: SortedMap<TopicIdPartition, Lag>,
-}
-
-/// An ISR member that has lagged for too long.
-#[derive(Clone, Copy)]
-struct Lag {
-    member: NodeId,
-    caught_up: Option<Time>,
-    first_seen: Time,
+    /// The ISR members that have lagged for too long, with the time at which that was first seen.
+    overdue: SortedMap<TopicIdPartition, (NodeId, Option<Time>, Time)>,
 }
 
 impl Proposals {
@@ -73,15 +66,7 @@ impl Proposals {
             check_admissions(scene, fetch, out);
         }
         if scene.timers_ran {
-            for replica in scene.replicas.all() {
-                if let Some(late) =
-                    self.overdue_member(replica, scene.now.mono, scene.config.replica_lag_time_max)
-                {
-                    let name = scene.name(replica.tp);
-                    let what = format!("keeps {late:?} in the ISR of {name}, which ends at {}", replica.end);
-                    out.push(Breach { what, rule: Some(Property::LaggingFollower) });
-                }
-            }
+            self.check_overdue(scene, out);
         }
         for effect in effects {
             if let Effect::Send { message: Message::Request(request), .. } = effect
@@ -123,33 +108,32 @@ impl Proposals {
         }
     }
 
-    /// Returns a member that the leader should have asked to remove by now. The leader looks every half of `lag_max`.
-    ///
-    /// Every write with `acks=all` waits for that member. All faults heal in the end, so `liveness` would not notice.
-    pub fn overdue_member<'a>(
-        &mut self,
-        replica: &'a Replica,
-        now: Time,
-        lag_max: Span,
-    ) -> Option<&'a FollowerStatus> {
-        // A proposal that the controller refuses starts the wait again.
-        let is_idle = replica.leads && !replica.proposes && !replica.is_queued;
-        let is_late = |it: &&FollowerStatus| {
-            is_idle && !is_caught_up(it, replica.end, now, lag_max) && replica.isr.contains(&it.id)
-        };
-        let Some(late) = replica.followers.iter().find(is_late) else {
-            self.overdue.remove(&replica.tp);
-            return None;
-        };
+    /// The leader looks every half of `replica.lag.time.max.ms`.
+    fn check_overdue(&mut self, scene: &Scene<'_>, out: &mut Breaches) {
+        let (now, lag_max) = (scene.now.mono, scene.config.replica_lag_time_max);
+        for replica in scene.replicas.all() {
+            // A proposal that the controller refuses starts the wait again.
+            let is_idle = replica.leads && !replica.proposes && !replica.is_queued;
+            let is_late = |it: &&FollowerStatus| {
+                is_idle && !is_caught_up(it, replica.end, now, lag_max) && replica.isr.contains(&it.id)
+            };
+            let Some(late) = replica.followers.iter().find(is_late) else {
+                self.overdue.remove(&replica.tp);
+                continue;
+            };
 
-        let anew = Lag { member: late.id, caught_up: late.caught_up, first_seen: now };
-        let lag = self.overdue.entry(replica.tp).or_insert(anew);
-        let is_same = lag.member == late.id && lag.caught_up == late.caught_up;
-        let is_overdue = is_same && now.since(lag.first_seen) > Span(lag_max.0 / 2);
-        if is_overdue || !is_same {
-            *lag = anew;
+            let seen = self.overdue.entry(replica.tp).or_insert((late.id, late.caught_up, now));
+            if (seen.0, seen.1) != (late.id, late.caught_up) {
+                *seen = (late.id, late.caught_up, now);
+            } else if now.since(seen.2) > Span(lag_max.0 / 2) {
+                out.push(format!(
+                    "keeps {late:?} in the ISR of {}, which ends at {}",
+                    scene.name(replica.tp),
+                    replica.end
+                ));
+                seen.2 = now;
+            }
         }
-        is_overdue.then_some(late)
     }
 }
 
@@ -161,14 +145,9 @@ pub(super) fn in_sync(replica: &Replica, now: Time, lag_max: Span) -> Vec<NodeId
 }
 
 fn may_join(scene: &Scene<'_>, replica: &Replica, follower: &FollowerStatus) -> bool {
-    has_all_committed(replica, follower)
+    follower.end >= replica.high_watermark.max(replica.epoch_start)
         && is_eligible(scene, follower)
         && has_log(scene, replica, follower.id)
-}
-
-/// A new leader's high watermark may be stale, so all records of earlier epochs count as committed (KAFKA-7128).
-pub(super) fn has_all_committed(replica: &Replica, follower: &FollowerStatus) -> bool {
-    follower.end >= replica.high_watermark.max(replica.epoch_start)
 }
 
 /// The fetch that qualifies a follower brings the proposal.

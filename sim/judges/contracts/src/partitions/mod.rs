@@ -99,7 +99,9 @@ impl Contract for PartitionRules {
 
         let folders = self.starting.remove(&node);
         self.running.entry(node).or_default().stepped(step, moment, folders.as_ref(), out);
-        out.prefix(format_args!("broker {node} "));
+        for breach in out {
+            breach.insert_str(0, &format!("broker {node} "));
+        }
     }
 
     fn down(&mut self, node: NodeId, _lost_power: bool) {

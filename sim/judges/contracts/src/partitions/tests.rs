@@ -175,24 +175,6 @@ fn a_lagging_member_must_go_and_holds_the_high_watermark_until_then() {
 }
 
 #[test]
-fn a_leader_must_give_up_on_a_lagging_member_at_its_next_look() {
-    let overdue = |replica: &Replica| {
-        let mut proposals = isr::Proposals::default();
-        [7, 9, 10].map(|at| proposals.overdue_member(replica, second(at), Span::from_secs(4)).map(|it| it.id))
-    };
-    let mut replica = leader();
-    assert_eq!(overdue(&replica), [None, None, Some(NodeId(3))]);
-
-    replica.status.proposes = true;
-    assert_eq!(overdue(&replica), [None; 3]);
-}
-
-#[test]
-fn a_follower_below_the_high_watermark_must_not_be_proposed() {
-    assert_eq!([11, 12].map(|end| isr::has_all_committed(&leader(), &follower(2, end, 0))), [false, true]);
-}
-
-#[test]
 fn a_follower_truncates_to_the_earlier_end_of_the_common_epoch() {
     let mut data = PartitionData::default();
     (data.diverging_epoch.epoch, data.diverging_epoch.end_offset) = (1, 16);

@@ -87,25 +87,26 @@ impl Contract for TransactionRules {
         }
         let (Some(watch), Some(moment)) = (self.brokers.get_mut(&node), step.moment) else { return };
         let scene = (broker, moment.now);
+        let mut found = Breaches::new();
 
-        watch.follow_coordinators(moment.now, step, out);
+        watch.follow_coordinators(moment.now, step, &mut found);
         if moment.damaged {
             // A log may not say what was written, and a quorum may have forgotten the ids that it gave out.
-            out.0.clear();
+            found.clear();
             self.issued.clear();
         }
 
-        watch.check_sent_markers(scene, effects, out);
-        watch.calls.after(broker, effects, (&watch.ledgers, &mut self.issued), out);
-        watch.writes.after(broker, effects, out);
-        watch.markers.after(broker, effects, out);
-        watch.expiry.after(scene, out);
-        watch.check_listing(scene, effects, out);
+        watch.check_sent_markers(scene, effects, &mut found);
+        watch.calls.after(broker, effects, (&watch.ledgers, &mut self.issued), &mut found);
+        watch.writes.after(broker, effects, &mut found);
+        watch.markers.after(broker, effects, &mut found);
+        watch.expiry.after(scene, &mut found);
+        watch.check_listing(scene, effects, &mut found);
         if TransactionsView(broker).has_unsent_output() {
-            out.push("a coordinator's answer or request was left for the next input".to_owned());
+            found.push("a coordinator's answer or request was left for the next input".to_owned());
         }
 
-        out.prefix(format_args!("on broker {node}, "));
+        out.extend(found.into_iter().map(|breach| format!("on broker {node}, {breach}")));
     }
 
     fn down(&mut self, node: NodeId, _lost_power: bool) {

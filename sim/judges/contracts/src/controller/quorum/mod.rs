@@ -12,19 +12,17 @@ mod timers;
 
 use trial_broker::Broker;
 use trial_node::view::BrokerView;
-use trial_node::{
-    ConnId, Effect, Input, Message, NodeId, Now, Offset, Property, Request, Signal, Span, Time,
-};
+use trial_node::{ConnId, Effect, Input, Message, NodeId, Now, Offset, Request, Signal, Span, Time};
 use trial_raft::RaftConfig;
 use trial_raft::inspect::{Member, Role};
 use trial_sorted::SortedMap;
 
 use super::calls::{Calls, response_on};
 use super::differs;
-use crate::{Breach, Breaches, Step};
+use crate::{Breaches, Step};
 use fetches::AcceptedFetch;
 use log::Log;
-use messages::{Ask, Content, Fetch, Reply};
+use messages::{Ask, Fetch, Reply};
 use model::Model;
 
 #[derive(Clone, Default)]
@@ -135,11 +133,7 @@ impl QuorumWatch {
                 } else {
                     let reply =
                         response_on(step.effects, *conn).map(|it| messages::reply(*version, &it.body));
-                    if let Some(flaw) = differs("the answer", &reply, &due) {
-                        let deserts = reply.is_some_and(|reply| deserts_leader(&model.member, &reply));
-                        let rule = deserts.then_some(Property::QuorumPreVote);
-                        out.push(Breach { what: format!("got {ask:?}; {flaw}"), rule });
-                    }
+                    out.extend(differs("the answer", &reply, &due).map(|it| format!("got {ask:?}; {it}")));
                 }
                 true
             }
@@ -168,10 +162,9 @@ impl QuorumWatch {
         model.send(after);
         model.take_appends(after);
 
-        if let Some(flaw) = difference(after, &model.member) {
-            let rule = leads_too_long(after, &model.member).then_some(Property::QuorumResignation);
-            out.push(Breach { what: format!("handled {event:?} at {}; {flaw}", now.mono), rule });
-        }
+        out.extend(
+            difference(after, &model.member).map(|it| format!("handled {event:?} at {}; {it}", now.mono)),
+        );
         if !stops {
             out.extend(judge_requests(step.effects, &model));
         }
@@ -228,22 +221,6 @@ impl QuorumWatch {
 
 fn is_downloading(member: &Member) -> bool {
     matches!(member.role, Role::Follower { download: Some(_), .. })
-}
-
-/// A voter must stand by a leader that it hears from. Otherwise one cut-off node could force an election.
-fn deserts_leader(member: &Member, reply: &Reply) -> bool {
-    reply.content == Content::Granted && matches!(member.role, Role::Follower { has_fetched: true, .. })
-}
-
-/// A leader without a majority must give up in time, so that brokers look for the real one.
-fn leads_too_long(actual: &Member, due: &Member) -> bool {
-    match (&actual.role, &due.role) {
-        (Role::Leader(actual), Role::Leader(due)) => {
-            actual.deadline.unwrap_or(Time::MAX) > due.deadline.unwrap_or(Time::MAX)
-        }
-        (Role::Leader(_), Role::Resigned { .. }) => true,
-        _ => false,
-    }
 }
 
 /// Describes the first part of a member that is not as it should be.

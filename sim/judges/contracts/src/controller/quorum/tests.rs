@@ -5,6 +5,7 @@ use trial_raft::OffsetAndEpoch;
 use trial_raft::inspect::Peer;
 use trial_wire::{ApiKey, ErrorCode, StrBytes};
 
+use super::messages::Content;
 use super::*;
 
 const OWN: NodeId = NodeId(1);
@@ -126,36 +127,4 @@ fn a_restarted_leader_must_not_lead_its_epoch_again() {
 
     model.resign();
     assert_eq!(judge_start(&world.0, Time::ZERO, &model.member), None);
-}
-
-#[test]
-fn a_leader_without_a_majority_must_resign() {
-    let world = world();
-    let mut model = unattached(&world);
-    model.lead();
-    let leader = model.member.clone();
-    assert!(!leads_too_long(&leader, &model.member));
-
-    let without_timer = Member { role: Role::Leader(Default::default()), ..leader.clone() };
-    assert!(leads_too_long(&without_timer, &model.member));
-
-    model.now.mono = at(3_000);
-    model.drawn = at(4_500);
-    model.catch_up();
-    assert!(leads_too_long(&leader, &model.member));
-}
-
-#[test]
-fn a_voter_that_has_fetched_must_stand_by_its_leader() {
-    let world = world();
-    let ask = Ask::Vote { candidate: NodeId(3), epoch: EPOCH, end: end(10, 2), pre_vote: true, to: OWN };
-    let granted = Reply { content: Content::Granted, ..Reply::default() };
-
-    for (has_fetched, due) in [(false, Content::Granted), (true, Content::Nothing)] {
-        let mut model = unattached(&world);
-        model.follow(NodeId(2));
-        model.member.role = Role::Follower { deadline: at(2_000), has_fetched, download: None };
-        assert_eq!(model.serve(2, &ask).unwrap().content, due);
-        assert_eq!(deserts_leader(&model.member, &granted), has_fetched);
-    }
 }

@@ -27,6 +27,7 @@ use trial_wire::messages::JoinGroupRequest;
 use trial_wire::{ErrorCode, RequestKind, StrBytes, TopicName};
 
 use super::answer::{Item, refusal};
+use crate::Breaches;
 
 /// The longest string that a record can hold.
 const STRING_BYTES_MAX: usize = 32_767;
@@ -96,7 +97,7 @@ pub(super) struct Reply {
 #[derive(Default)]
 pub(super) struct Outcome {
     pub replies: Vec<Reply>,
-    pub breaches: Vec<String>,
+    pub breaches: Breaches,
     /// True if a request or a timer was served, which may depend on the cluster's metadata.
     pub has_decided: bool,
 }
