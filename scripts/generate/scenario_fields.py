@@ -111,7 +111,7 @@ def scenario_tables() -> str:
 def workload_tables() -> str:
     """Renders the keys that all kinds of workload share once, and then each kind's own."""
     source = sources("sim/*/*/src")
-    registered = re.findall(r'"(.*)" => \w+\((?:\w+::)*(\w+)\)', source.split("\nkinds! {")[1].split("}")[0])
+    registered = re.findall(r'"(.*)" => \w+\((?:\w+::)*(\w+)\)', sources("sim/services/workloads/src").split("\nkinds! {")[1].split("}")[0])
     known = structs(source)
     kinds = {kind: fields(known, entry) for kind, entry in registered}
 

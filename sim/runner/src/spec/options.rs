@@ -228,7 +228,11 @@ const WIRE: RunOption = RunOption {
     ),
     in_link: InLink::Dropped,
     set: |spec, text| {
-        spec.wire = if text == "bytes" { Wire::Bytes } else { Wire::Typed };
+        spec.wire = match text {
+            "bytes" => Wire::Bytes,
+            "typed" => Wire::Typed,
+            _ => return Err(UNLISTED.into()),
+        };
         Ok(())
     },
     values: |spec| only_if(spec.wire == Wire::Bytes, "bytes"),

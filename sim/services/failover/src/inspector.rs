@@ -16,6 +16,8 @@ use trial_workloads::conn_of;
 
 /// The pause before a question is asked again.
 const PAUSE: Span = Span::from_millis(250);
+/// A refusal that has not come again for this long no longer explains a wait.
+const REFUSAL_KEPT: Span = Span::from_secs(5);
 
 /// The way to a cluster.
 #[derive(Clone, Debug)]
@@ -34,8 +36,9 @@ pub(crate) struct Inspector {
     kafka: Kafka,
     consumer: Consumer,
     calls: Calls,
-    /// The error of the last call that a broker refused.
+    /// The error of a call that a broker has just refused.
     pub refusal: Option<KafkaError>,
+    refused_at: Time,
     /// The consumer's index of each partition that is being read.
     reading: SortedMap<TopicPartition, usize>,
     /// The records that nobody has taken yet, by that index.
@@ -64,6 +67,7 @@ impl Inspector {
             consumer: Consumer::new(consumer, access.client_id.clone(), access.bootstrap.clone())?,
             calls: Calls::default(),
             refusal: None,
+            refused_at: Time::ZERO,
             reading: SortedMap::new(),
             fetched: SortedMap::new(),
         })
@@ -85,6 +89,7 @@ impl Inspector {
         }
         self.consumer.wake(now, io);
         self.calls.rewind(now);
+        self.refusal.take_if(|_| now.mono > self.refused_at + REFUSAL_KEPT);
 
         let fetched = &mut self.fetched;
         let mut keep = |index, record: &trial_wire::RecordRef<'_>| {
@@ -139,7 +144,10 @@ impl Inspector {
         match ready!(call(&mut self.kafka.resume(now, &mut self.calls))) {
             Ok(found) => return Poll::Ready(found),
             Err(KafkaError::Call(_)) => {}
-            Err(refusal) => self.refusal = Some(refusal),
+            Err(refusal) => {
+                self.refusal = Some(refusal);
+                self.refused_at = now.mono;
+            }
         }
         self.retry(now);
         Poll::Pending

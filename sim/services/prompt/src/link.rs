@@ -102,7 +102,8 @@ impl Link {
             let (executor, others) = self.backend.executor_and_others();
             match queries.poll(executor, if awaits_scenario { &others } else { &[] }) {
                 Poll::Ready(result) => return Ok(result?),
-                Poll::Pending => self.step(Time::MAX)?,
+                // A look at all queries costs too much for every step.
+                Poll::Pending => self.run_until(self.now() + Span::from_millis(5))?,
             }
         }
     }

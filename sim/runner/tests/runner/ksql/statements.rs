@@ -1,7 +1,7 @@
 //! `/ksql` and `/inserts-stream`.
 
-use trial_reports::Verdict;
 use super::*;
+use trial_reports::Verdict;
 
 #[test]
 fn definitions_get_a_status_and_can_be_listed_described_and_dropped() {

@@ -188,6 +188,7 @@ impl Positioner {
         // The members may commit meanwhile, so the next attempt also fetches their offsets again.
         self.committing = None;
         self.inspector.retry(now);
+        // `retry` acts on the last call.
         ready!(self.inspector.committed(now, &self.group));
         self.inspector.retry(now);
         Poll::Pending

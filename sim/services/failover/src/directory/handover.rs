@@ -237,6 +237,7 @@ impl Handover {
 
             // An offset past the end shows that the end came from a leader that had been replaced.
             if position(tp) > Some(*end) {
+                // `retry` acts on the last call.
                 ready!(self.source.offset(now, tp, LATEST));
                 self.source.retry(now);
             }

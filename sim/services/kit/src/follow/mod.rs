@@ -29,6 +29,10 @@ pub struct Follower {
     /// The ids that the topic has had, the present one last.
     topic_ids: Vec<Uuid>,
     leader_epoch: LeaderEpoch,
+    /// The end of that epoch's log when it was first seen.
+    epoch_start: Offset,
+    /// The first offset that was read from a deposed leader, but that its successor cannot have.
+    doomed: Option<Offset>,
     /// The last epoch that began with a loss of committed records.
     lossy_epoch: Option<LeaderEpoch>,
     /// The offset up to which it has read.
@@ -69,8 +73,21 @@ impl<'a> Leader<'a> {
 impl Follower {
     /// Reports what is new in the leader's log. Records that cannot be read now come with a later call.
     pub fn read(&mut self, leader: &Leader<'_>, disk: &mut dyn Disk, each: &mut dyn FnMut(LogEvent<'_>)) {
+        self.try_read(leader, disk, each).ok();
+    }
+
+    /// The same, for a judge that must not go on with a part of the log.
+    ///
+    /// # Errors
+    /// If the log cannot be read.
+    pub fn try_read(
+        &mut self,
+        leader: &Leader<'_>,
+        disk: &mut dyn Disk,
+        each: &mut dyn FnMut(LogEvent<'_>),
+    ) -> Result<(), DiskError> {
         let Leader { replica, id, broker } = leader;
-        self.follow(id.topic_id, replica, &mut |from, record| broker.records(disk, *id, from, record), each);
+        self.follow(id.topic_id, replica, &mut |from, record| broker.records(disk, *id, from, record), each)
     }
 
     /// Returns true if the leader's topic has been replaced, or a later leader has lost its records.
@@ -92,25 +109,24 @@ impl Follower {
         leader: &ReplicaView<'_>,
         log: &mut ReadLog<'_>,
         each: &mut dyn FnMut(LogEvent<'_>),
-    ) {
+    ) -> Result<(), DiskError> {
         if self.is_obsolete(topic_id, leader) {
-            return;
+            return Ok(());
         }
         if let Some(event) = self.turn_to(topic_id, leader) {
             each(event);
         }
         if leader.high_watermark <= self.end {
-            return;
+            return Ok(());
         }
 
-        let read = log(self.end, &mut |record| {
+        log(self.end, &mut |record| {
             if record.offset < leader.high_watermark {
                 self.take(&record, each);
             }
-        });
-        if read.is_ok() {
-            self.end = leader.high_watermark;
-        }
+        })?;
+        self.end = leader.high_watermark;
+        Ok(())
     }
 
     /// Goes back if the leader lacks records that were read.
@@ -118,21 +134,40 @@ impl Follower {
         if self.topic_ids.last() != Some(&topic_id) {
             let mut topic_ids = std::mem::take(&mut self.topic_ids);
             topic_ids.push(topic_id);
-            *self = Follower { topic_ids, leader_epoch: leader.leader_epoch, ..Follower::default() };
+            *self = Follower {
+                topic_ids,
+                leader_epoch: leader.leader_epoch,
+                epoch_start: leader.log_end_offset,
+                ..Follower::default()
+            };
             return (self.topic_ids.len() > 1).then_some(LogEvent::Recreated);
         }
 
         // A leader that has not heard of its successor may be the first to commit a record, and to serve it. So it
         // is read, but its short log is no loss.
-        self.leader_epoch = self.leader_epoch.max(leader.leader_epoch);
-        if leader.leader_epoch < self.leader_epoch || leader.log_end_offset >= self.end {
+        if leader.leader_epoch < self.leader_epoch {
+            let unshared = self.end.max(self.epoch_start);
+            if leader.high_watermark > unshared {
+                self.doomed.get_or_insert(unshared);
+            }
+            return None;
+        }
+        if leader.leader_epoch > self.leader_epoch {
+            self.leader_epoch = leader.leader_epoch;
+            self.epoch_start = leader.log_end_offset;
+            // The deposed leader may have been elected again, with its records.
+            self.doomed = None;
+        }
+
+        let kept = self.doomed.take().unwrap_or(self.end).min(leader.log_end_offset);
+        if kept >= self.end {
             return None;
         }
 
-        self.end = leader.log_end_offset;
+        self.end = kept;
         self.lossy_epoch = Some(leader.leader_epoch);
         for offsets in self.open.values_mut() {
-            offsets.retain(|offset| *offset < leader.log_end_offset);
+            offsets.retain(|offset| *offset < kept);
         }
         Some(LogEvent::Truncated(self.end))
     }

@@ -54,8 +54,10 @@ fn check(leaders: &[(u128, i32, &str, &str)]) {
         };
 
         let mut events = Vec::new();
-        follower.follow(Uuid::from_u128(topic_id), &leader, read, &mut |event| events.push(word(event)));
+        let result =
+            follower.follow(Uuid::from_u128(topic_id), &leader, read, &mut |event| events.push(word(event)));
         assert_eq!(events.join(" "), expected, "{text}");
+        assert_eq!(result.is_err(), text.contains('?'), "{text}");
     }
 }
 
@@ -86,6 +88,11 @@ fn a_marker_decides_only_its_producers_open_records() {
 #[test]
 fn a_deposed_leader_can_commit_records_but_cannot_lose_any() {
     check(&[(1, 1, "a|b", "a"), (1, 0, "ab", "b"), (1, 1, "abc", "c"), (1, 0, "ab", "")]);
+}
+
+#[test]
+fn what_a_deposed_leader_commits_alone_is_lost() {
+    check(&[(1, 0, "a", "a"), (1, 1, "a", ""), (1, 0, "ab", "b"), (1, 1, "ac", "lost:1 c")]);
 }
 
 #[test]

@@ -63,6 +63,7 @@ impl Calls {
 
     fn find(&self, call: &AdminCall) -> Option<usize> {
         // Runs make their calls in the same order, so the one after the last is nearly always the match.
+        // Only a new call is compared with all others.
         let mut indexes = (self.last..self.made.len()).chain(0..self.last);
         indexes.find(|index| self.made[*index].round == self.round && self.made[*index].call == *call)
     }

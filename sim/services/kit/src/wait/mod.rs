@@ -49,6 +49,8 @@ pub struct Kafka {
 #[derive(Clone, Debug)]
 struct Arrival {
     at: Time,
+    /// The newest call at that time. The procedure may wait for the calls up to it before it takes this answer.
+    newest: Option<CallId>,
     answer: Result<ResponseKind, CallError>,
 }
 
@@ -124,16 +126,24 @@ impl Kafka {
     }
 
     fn collect(&mut self, now: Now) -> bool {
-        let mut has_news = false;
-        for (id, answer) in self.admin.answers() {
-            if let Some(arrival) = self.awaited.get_mut(&id) {
-                *arrival = Some(Arrival { at: now.mono, answer });
-                has_news = true;
-            }
+        let answers = self.admin.answers();
+        if answers.as_slice().is_empty() {
+            return false;
         }
 
-        if has_news {
-            self.awaited.retain(|_, it| it.as_ref().is_none_or(|it| now.mono <= it.at + UNCLAIMED_MAX));
+        let oldest_open = self.awaited.iter().find(|(_, it)| it.is_none()).map(|(id, _)| *id);
+        let is_wanted = |it: &Arrival| {
+            now.mono <= it.at + UNCLAIMED_MAX || oldest_open.is_some_and(|id| Some(id) <= it.newest)
+        };
+        self.awaited.retain(|_, it| it.as_ref().is_none_or(is_wanted));
+
+        let newest = self.awaited.keys().next_back().copied();
+        let mut has_news = false;
+        for (id, answer) in answers {
+            if let Some(arrival) = self.awaited.get_mut(&id) {
+                *arrival = Some(Arrival { at: now.mono, newest, answer });
+                has_news = true;
+            }
         }
         has_news
     }

@@ -16,6 +16,8 @@ impl SqlSession {
         let mut definitions = Definitions::default();
         let mut is_first = true;
         let mut scan = Scan::records(self.link.cluster(), COMMAND_TOPIC, Framing::default());
+        // The server reads only the first partition.
+        scan.starts[0].partitions = 1;
         let replayed = self.scan(&mut scan, &mut |item, _| {
             let ScanItem::Record(record) = item else { return Ok(()) };
             let is_foreign = matches!(definitions.replay(record.value.as_deref()), Replayed::Foreign);

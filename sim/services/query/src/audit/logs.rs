@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use trial_kit::follow::{Follower, Leader, LogEvent};
 use trial_node::view::{BrokerView, LogRecordView};
-use trial_node::{Disk, Offset, ProducerId};
+use trial_node::{Disk, DiskError, Offset, ProducerId};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Plan, Store, StoreId, TopicId};
 
@@ -34,14 +34,19 @@ pub(super) struct Written {
 }
 
 impl Logs {
-    pub fn read(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) {
+    pub fn read(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
         for &id in broker.changed_replicas() {
             if let Some(leader) = Leader::of(broker, id)
                 && let Some(topic) = self.0.get_mut(leader.replica.topic.as_str())
             {
-                topic.entry(id.partition).or_default().read(&leader, disk);
+                let read = topic.entry(id.partition).or_default().read(&leader, disk);
+                // If the disk has just failed, the next leader has the records.
+                if broker.replica(id).is_some() {
+                    read?;
+                }
             }
         }
+        Ok(())
     }
 
     pub fn set_headers(&mut self, plan: &Plan, input: &InputHeaders) {
@@ -80,9 +85,9 @@ impl Logs {
 }
 
 impl PartitionLog {
-    fn read(&mut self, leader: &Leader<'_>, disk: &mut dyn Disk) {
+    fn read(&mut self, leader: &Leader<'_>, disk: &mut dyn Disk) -> Result<(), DiskError> {
         let PartitionLog { follower, recreated, records, reused, arena } = self;
-        follower.read(leader, disk, &mut |event| match event {
+        follower.try_read(leader, disk, &mut |event| match event {
             _ if *recreated => {}
             LogEvent::Recreated => *recreated = true,
             LogEvent::Truncated(_) => {}
@@ -99,7 +104,7 @@ impl PartitionLog {
                     records[index].committed = is_commit;
                 }
             }
-        });
+        })
     }
 }
 

@@ -25,7 +25,7 @@ mod tests;
 
 use trial_coordinator::CONSUMER_OFFSETS;
 use trial_node::view::BrokerView;
-use trial_node::{Disk, Offset, ProducerId, Span, Time, TopicPartition};
+use trial_node::{Disk, DiskError, Offset, ProducerId, Span, Time, TopicPartition};
 use trial_sorted::{SortedMap, SortedSet};
 use trial_streams::{Counts, KnownSchemas, Plan, Task};
 
@@ -192,8 +192,8 @@ impl Audit {
     }
 
     /// Reads the records that a broker's last step committed.
-    pub fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) {
-        self.logs.read(broker, disk);
+    pub fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
+        self.logs.read(broker, disk)
     }
 
     /// Notes the work of a node's last step.

@@ -51,8 +51,7 @@ impl Watcher for QueryWatcher {
     }
 
     fn broker_stepped(&mut self, broker: &dyn BrokerView, disk: &mut dyn Disk) -> Result<(), DiskError> {
-        self.audit.broker_stepped(broker, disk);
-        Ok(())
+        self.audit.broker_stepped(broker, disk)
     }
 
     fn sample(&mut self, run: &dyn RunView) {
