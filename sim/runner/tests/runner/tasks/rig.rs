@@ -12,7 +12,6 @@ use trial_connector::{
 use trial_formats::Datum;
 use trial_node::{Input, Io, Node, Now, OpenError, Pending, Span, Time};
 use trial_runner::{Run, RunOptions, built_in};
-use trial_scenarios::Scenario;
 use trial_service::{
     Deployment, Findings, Inventory, Manifest, Problem, Process, RunView, ScenarioView, Service, ServiceHost,
     ServiceNode, ServiceViolation, Spanned, WatchOptions, Watcher,
