@@ -5,7 +5,7 @@ use std::fs;
 use trial_reports::{RunRecord, Verdict};
 use trial_runner::ReadScenario;
 use trial_scenarios::{Scenario, catalog, plan};
-use trial_sorted::{SortedMap, SortedSet};
+use trial_sorted::SortedMap;
 
 use crate::harness::{Cluster, folder, text, trial_in};
 
@@ -120,14 +120,28 @@ fn load_end_ms(scenario: &Scenario) -> u64 {
 }
 
 #[test]
+fn no_kind_of_host_can_be_missing_from_a_plain_pass() {
+    power_off_each_kind_of_host(1);
+}
+
+#[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
-    let folder = folder("reservations-catalog");
-    let mut tried = SortedSet::new();
+    power_off_each_kind_of_host(usize::MAX);
+}
+
+fn power_off_each_kind_of_host(scenarios_per_kind: usize) {
+    let folder = folder(&format!("reservations-catalog-{scenarios_per_kind}"));
+    let mut tried = Vec::new();
     let mut plain = Vec::new();
 
     for (name, file) in catalog::FILES {
         let scenario = Scenario::from_catalog(name).unwrap().unwrap();
         for (kind, hosts) in working_hosts(&scenario) {
+            if tried.iter().filter(|it| **it == kind).count() == scenarios_per_kind {
+                continue;
+            }
+
             // Without the scenario's own faults and expectations, only this fault can spoil the pass.
             let mut table: toml::Table = file.parse().unwrap();
             table.retain(|key, _| !["expect", "nemesis"].contains(&key));
@@ -150,12 +164,12 @@ fn no_scenario_of_the_catalog_passes_plainly_without_one_kind_of_its_hosts() {
             if !is_named || (must_fail && record.verdict == Verdict::Pass) {
                 plain.push(format!("{name} without {kind}: {:?}", record.verdict));
             }
-            tried.insert(kind);
+            tried.push(kind);
         }
     }
 
     assert_eq!(plain, [""; 0]);
     for kind in ["connect", "mirror", "registry", "rest", "query", "consumer", "object_store", "table"] {
-        assert!(tried.contains(kind), "the catalog has no {kind}");
+        assert!(tried.contains(&kind), "the catalog has no {kind}");
     }
 }

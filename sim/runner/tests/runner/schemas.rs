@@ -271,6 +271,7 @@ impl Repeater for Story {
 }
 
 #[test]
+#[ignore = "slow; scripts/soak runs it"]
 fn each_story_has_its_cause_and_cure() {
     let stories = [
         ("schema-change-under-load", "registry.compatibility=BACKWARD", "registry.compatibility=FULL"),
