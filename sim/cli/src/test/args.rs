@@ -22,8 +22,8 @@ Examples:
   trial test --in in --out out --schema order.avsc -- python pipeline.py
   trial test mine.toml --strict --junit out.xml          the scenario's [[app]], for a CI server
 
-The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE. In its arguments and in
---env, {bootstrap}, {instance} and {dir} are replaced.
+The command finds the cluster in KAFKA_BOOTSTRAP_SERVERS and its own number in INSTANCE.
+In its arguments and in --env, {bootstrap}, {instance} and {dir} are replaced.
 Exit codes: 0 it kept its promise, 1 it broke it or got stuck, 2 bad input, no verdict, or reservations with --strict.")]
 pub struct TestArgs {
     /// A scenario with the cluster, more faults, or an [[app]] that these flags override. [default: three brokers]

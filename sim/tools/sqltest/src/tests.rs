@@ -205,7 +205,7 @@ fn the_latest_value_after_a_repartition_depends_on_the_partitions() {
     let outcome = run(test, &Plan { seeds: 1..=5, ..partitions(1) });
     assert_eq!(kinds(&outcome), [FailureKind::Partitions]);
     expect![[r#"
-        depends on the partitions (seed 2, 3 partitions)
+        depends on the partitions (seed 1, 3 partitions)
         t.sql:4: the table PLACES differs in 1 row
           expected  WHO='ada', CITY='Bern'
           found     WHO='ada', CITY='Rome'
@@ -223,7 +223,7 @@ fn the_order_within_a_new_key_depends_on_the_partitions() {
     expect![[r#"
         depends on the partitions (seed 2, 3 partitions)
         t.sql:4: TRIPS has the rows of one key in another order
-          expected next  WHO='ada', CITY='Rome'
+          expected next  WHO='ada', CITY='Oslo'
           found          WHO='ada', CITY='Bern'
         the same run on one partition has the right rows
         TRIPS has 2 rows after the asserted ones
