@@ -92,7 +92,8 @@ fn outside_clients_reach_the_port_that_the_manifest_names() {
     let service = scenario.known_services.with_ports().pop().unwrap();
     assert_eq!((service.name, service.port.variable), ("counter", "COUNTER_URL"));
 
-    let mut client = HttpClient::new(scenario.ports_of(service.name), scenario, RunOptions::default());
+    let options = RunOptions { outside: Some(0), ..RunOptions::default() };
+    let mut client = HttpClient::new(scenario.ports_of(service.name), scenario, options);
     let conn = client.connect(0);
     let answers =
         ["POST /series/a", "POST /series/a", "GET /series/a", "PUT /series/a", "GET /"].map(|line| {
