@@ -2,6 +2,9 @@
 //!
 //! A client that lacks an API or an ACL stalls, and a checker would blame the cluster for that. The probes
 //! are requests of an unknown member or producer: brokers check the ACL first, and then change nothing.
+//!
+//! Brokers other than Apache Kafka may close the connection on such a request, or answer it oddly. That says
+//! nothing about the run, so only a clear refusal stops it.
 
 use std::time::Duration;
 
@@ -13,7 +16,7 @@ use trial_wire::{ApiKey, ErrorCode, RequestKind, ResponseKind, StrBytes};
 
 use crate::admin::ClusterAdmin;
 use crate::connections::{Connections, POLL_INTERVAL, answer, text};
-use crate::error::ClusterError;
+use crate::error::{ClusterError, ConnectError, ConnectFailure};
 use crate::groups::{GROUP, LEAVE_EPOCH};
 use crate::topics::metadata_of;
 
@@ -22,7 +25,7 @@ const TRANSACTION: i8 = 1;
 /// That of a share-partition.
 const SHARE: i8 = 2;
 /// The time that a cluster gets to create and load a coordinator's topic, as it must for its first group.
-const COORDINATOR_MAX: Duration = Duration::from_secs(60);
+const COORDINATOR_MAX: Duration = Duration::from_secs(if cfg!(test) { 1 } else { 60 });
 /// A member id that no coordinator has given out.
 const STRANGER: StrBytes = StrBytes::from_static_str("trial-probe");
 
@@ -61,6 +64,17 @@ struct Coordinator {
     key_type: i8,
     topic: &'static str,
     replication_config: &'static str,
+}
+
+/// The state of a coordinator, as far as a probe can tell.
+#[derive(PartialEq)]
+enum Readiness {
+    /// The cluster names no coordinator.
+    Missing,
+    /// The coordinator asks for a retry. Some brokers do so for every unknown id.
+    Loading,
+    /// There is no reason to wait.
+    Ready,
 }
 
 const OF_GROUPS: Coordinator = Coordinator {
@@ -128,8 +142,10 @@ impl ClusterAdmin {
         let uses = [(&needs.written, WRITE, "write to"), (&needs.read, READ, "read")];
         for (names, operation, verb) in uses.into_iter().filter(|(names, ..)| !names.is_empty()) {
             let request = metadata_of(names).with_include_topic_authorized_operations(true).into();
-            let answer =
-                self.runtime.block_on(cluster.ask(cluster.controller, "describe topics", &request))?;
+            let answer = self.runtime.block_on(cluster.ask(cluster.controller, "describe topics", &request));
+            let Some(answer) = self.runtime.block_on(cluster.if_answered(cluster.controller, answer))? else {
+                continue;
+            };
             for topic in answer!(answer, Metadata).topics {
                 // A service that does not fill the field in lacks even the right that was just used.
                 let allowed = topic.topic_authorized_operations;
@@ -196,11 +212,17 @@ impl ClusterAdmin {
         self.runtime.block_on(async {
             let deadline = Instant::now() + COORDINATOR_MAX;
             let mut may_lack_brokers = !has_topic;
-            while !cluster.reaches_coordinator(kind, what, key, probe).await? {
-                if std::mem::take(&mut may_lack_brokers) {
+            loop {
+                let readiness = cluster.readiness(kind, what, key, probe).await?;
+                let is_late = Instant::now() >= deadline;
+                if readiness == Readiness::Ready || (readiness == Readiness::Loading && is_late) {
+                    return Ok(());
+                }
+
+                if readiness == Readiness::Missing && std::mem::take(&mut may_lack_brokers) {
                     cluster.check_replication(kind, what).await?;
                 }
-                if Instant::now() >= deadline {
+                if is_late {
                     let why = format!(
                         "the cluster has had no coordinator for {} s; check that {} has leaders, and that {} \
                          does not exceed the number of brokers",
@@ -212,23 +234,49 @@ impl ClusterAdmin {
                 }
                 sleep(POLL_INTERVAL).await;
             }
-            Ok(())
         })
     }
 }
 
 impl Connections {
-    /// Returns true if the coordinator answers the probe, and false if it is not ready yet.
-    async fn reaches_coordinator(
+    /// Returns `None`, and connects again, if the broker gave no valid answer to a probe.
+    async fn if_answered<T>(
+        &mut self,
+        broker: i32,
+        outcome: Result<T, ClusterError>,
+    ) -> Result<Option<T>, ClusterError> {
+        match outcome {
+            Err(ClusterError::Lost {
+                what,
+                error: ConnectError { cause: ConnectFailure::NotKafka(_), .. },
+            }) => {
+                // Every broker answers this request, so it fails only if the broker is gone.
+                self.ask(broker, &what, &metadata_of(&[]).into()).await?;
+                Ok(None)
+            }
+            outcome => outcome.map(Some),
+        }
+    }
+
+    async fn readiness(
         &mut self,
         kind: &Coordinator,
         what: &str,
         key: &StrBytes,
         probe: &RequestKind,
-    ) -> Result<bool, ClusterError> {
-        let (mut code, coordinator) = self.coordinator(what, kind.key_type, key).await?;
-        if code == 0 {
-            code = match self.ask(coordinator, what, probe).await? {
+    ) -> Result<Readiness, ClusterError> {
+        let found = self.coordinator(what, kind.key_type, key).await;
+        let Some((mut code, coordinator)) = self.if_answered(self.controller, found).await? else {
+            return Ok(Readiness::Ready);
+        };
+
+        let is_named = code == 0;
+        if is_named {
+            let answer = self.ask(coordinator, what, probe).await;
+            let Some(answer) = self.if_answered(coordinator, answer).await? else {
+                return Ok(Readiness::Ready);
+            };
+            code = match answer {
                 ResponseKind::EndTxn(answer) => answer.error_code,
                 ResponseKind::Heartbeat(answer) => answer.error_code,
                 answer => answer!(answer, ConsumerGroupHeartbeat).error_code,
@@ -240,7 +288,7 @@ impl Connections {
                 ErrorCode::CoordinatorNotAvailable
                 | ErrorCode::CoordinatorLoadInProgress
                 | ErrorCode::NotCoordinator,
-            ) => Ok(false),
+            ) => Ok(if is_named { Readiness::Loading } else { Readiness::Missing }),
             Some(ErrorCode::GroupAuthorizationFailed | ErrorCode::TransactionalIdAuthorizationFailed) => {
                 Err(self.refused(what.to_owned(), code, None))
             }
@@ -254,22 +302,19 @@ impl Connections {
                 Err(unsupported(what, why.to_owned()))
             }
             // The member or producer is unknown, as it should be.
-            _ => Ok(true),
+            _ => Ok(Readiness::Ready),
         }
     }
 
     /// Fails at once if a small cluster can never create the coordinator's topic. Without the right to read
-    /// the brokers' configs, only waiting tells.
+    /// the brokers' configs, or if they lack this one, only waiting tells.
     async fn check_replication(&mut self, kind: &Coordinator, what: &str) -> Result<(), ClusterError> {
-        /// Kafka's default for all these topics. Configs at their default are not listed.
-        const DEFAULT_FACTOR: usize = 3;
+        let Some(&broker) = self.brokers.keys().next() else { return Ok(()) };
+        let listed = self.broker_config(broker, kind.replication_config).await;
+        let Ok(Some(Some(factor))) = self.if_answered(broker, listed).await else { return Ok(()) };
 
         let brokers = self.brokers.len();
-        let configs = self.broker_configs().await.unwrap_or_default();
-        let Some(configs) = configs.values().find(|configs| !configs.is_empty()) else { return Ok(()) };
-        let factor = configs.get(kind.replication_config).and_then(|factor| factor.parse().ok());
-        let factor = factor.unwrap_or(DEFAULT_FACTOR);
-        if factor <= brokers {
+        if !factor.parse().is_ok_and(|factor: usize| factor > brokers) {
             return Ok(());
         }
 
@@ -285,3 +330,6 @@ impl Connections {
 fn unsupported(what: &str, why: String) -> ClusterError {
     ClusterError::Refused { what: what.to_owned(), code: Some(ErrorCode::UnsupportedVersion), why }
 }
+
+#[cfg(test)]
+mod tests;

@@ -121,7 +121,7 @@ impl Connections {
         Ok(topics.collect())
     }
 
-    pub(super) async fn broker_configs(&mut self) -> Result<SortedMap<i32, Configs>, ClusterError> {
+    async fn broker_configs(&mut self) -> Result<SortedMap<i32, Configs>, ClusterError> {
         let what = "describe the brokers' configs";
         let mut configs = SortedMap::new();
         for broker in self.brokers.keys().copied().collect::<Vec<_>>() {
@@ -133,6 +133,19 @@ impl Connections {
             }
         }
         Ok(configs)
+    }
+
+    /// Reads one config of one broker, even if it has its default value.
+    pub(super) async fn broker_config(
+        &mut self,
+        broker: i32,
+        name: &str,
+    ) -> Result<Option<String>, ClusterError> {
+        let resources = vec![resource(BROKER, &broker.to_string())];
+        let request = DescribeConfigsRequest::default().with_resources(resources).into();
+        let answer =
+            answer!(self.ask(broker, "describe a broker's configs", &request).await?, DescribeConfigs);
+        Ok(answer.results.iter().find_map(|result| values(result, |_| true).remove(name)))
     }
 
     /// Reads every topic's overrides. The topics that refuse are reported together in `unread`.
