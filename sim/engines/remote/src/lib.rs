@@ -8,6 +8,7 @@
 //! - [`ClusterAdmin`] sends blocking admin requests.
 //! - [`Needs`] is what a run requires of the cluster, and [`Pushback`] what the cluster refused or throttled.
 //! - [`Survey`] holds the configs, quotas and groups that [`ClusterAdmin::survey`] reads.
+//! - [`Downloader`] fetches files over HTTP, with the same rules of trust.
 //! - [`ClusterError`] and [`ConnectError`] explain failures to the user.
 //!
 //! Architecture invariant: a real cluster's settings never count as a failed check. `needs` probes them
@@ -28,6 +29,7 @@ mod cluster;
 mod configs;
 mod connect;
 mod connections;
+mod download;
 mod error;
 mod extents;
 mod fabric;
@@ -51,9 +53,11 @@ pub use admin::{BrokerInfo, ClusterAdmin, ClusterInfo, LogDir, TopicInfo, TopicS
 pub use bootstrap::bootstrap;
 pub use cleanup::{Cleanup, Leftover};
 pub use cluster::{CLEANUP_PATIENCE, RemoteCluster, prefix};
+pub use download::{BasicLogin, Downloader, HttpProxy};
 pub use error::{ClusterError, ConnectError, ConnectFailure};
 pub use extents::{LogExtent, LogExtents};
 pub use fabric::Remote;
+pub use login::http::Url;
 pub use needs::Needs;
 pub use registry::{RegistryError, RemoteRegistry, without_logins};
 pub use security::{ClientProperties, ClientProperty, PropertiesError, RegistrySettings, Security};

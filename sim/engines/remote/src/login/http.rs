@@ -15,7 +15,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use tokio::time::{sleep, timeout};
 use trial_node::Endpoint;
 
-use crate::connect::connect;
+use crate::connect::{Stream, connect};
 use crate::error::{ConnectFailure, classify_tls_error};
 use crate::tls::ClientTls;
 
@@ -28,9 +28,10 @@ pub(super) const FORM: (&str, &str) = ("content-type", "application/x-www-form-u
 
 /// An `http` or `https` URL. Displays without its query, which may hold secrets.
 #[derive(Clone)]
-pub(crate) struct Url(Uri);
+pub struct Url(Uri);
 
 impl Url {
+    /// Parses a URL. The error does not repeat the text, which may hold secrets.
     pub fn parse(text: &str) -> Result<Url, String> {
         let uri = text.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
         let invalid = || "this is no valid URL; write it as https://host/path".to_owned();
@@ -46,16 +47,30 @@ impl Url {
         Ok(Url(uri))
     }
 
+    /// Resolves a relative path, or the `Location` of a redirect.
+    pub fn join(&self, reference: &str) -> Result<Url, String> {
+        let scheme = self.0.scheme_str().unwrap_or_default();
+        let folder = self.0.path().rsplit_once('/').map_or("", |(folder, _)| folder);
+        Url::parse(&match reference.split_once('/') {
+            Some((first, _)) if first.ends_with(':') && !first.contains('?') => reference.to_owned(),
+            Some(("", rest)) if rest.starts_with('/') => format!("{scheme}:{reference}"),
+            Some(("", _)) => format!("{scheme}://{}{reference}", self.authority()),
+            _ => format!("{scheme}://{}{folder}/{reference}", self.authority()),
+        })
+    }
+
+    /// Returns true if requests use TLS.
     pub fn is_https(&self) -> bool {
         self.0.scheme_str() == Some("https")
     }
 
-    pub(super) fn endpoint(&self) -> Endpoint {
+    /// Returns the host and port.
+    pub fn endpoint(&self) -> Endpoint {
         let host = self.0.host().unwrap_or_default().trim_matches(['[', ']']);
         Endpoint::new(host.to_owned(), self.0.port_u16().unwrap_or(if self.is_https() { 443 } else { 80 }))
     }
 
-    pub(super) fn authority(&self) -> &str {
+    pub(crate) fn authority(&self) -> &str {
         self.0.authority().map_or("", |authority| authority.as_str())
     }
 
@@ -64,7 +79,7 @@ impl Url {
         format!("{}{rest}", self.0.path().trim_end_matches('/'))
     }
 
-    fn target(&self) -> String {
+    pub(crate) fn target(&self) -> String {
         self.0.query().map_or_else(|| self.0.path().to_owned(), |query| format!("{}?{query}", self.0.path()))
     }
 }
@@ -161,7 +176,16 @@ impl Http {
         #[cfg(test)]
         assert_eq!(to.host.as_str(), "127.0.0.1", "a test talks only to its own servers");
         let stream = connect(&to, self.tls.as_ref(), self.patience.connect).await?;
+        self.exchange(stream, request, body_max).await
+    }
 
+    /// Sends a request on an open connection.
+    pub async fn exchange(
+        &self,
+        stream: Stream,
+        request: Request<Full<Bytes>>,
+        body_max: usize,
+    ) -> Result<Response<Bytes>, ConnectFailure> {
         let exchange = async {
             let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
             // It ends when the sender and the response are dropped.
