@@ -1,0 +1,39 @@
+//! Finds Java as Kafka's own scripts do, and checks its version.
+
+use std::env::{consts::EXE_SUFFIX, split_paths};
+use std::path::{Path, PathBuf, absolute};
+use std::process::Command;
+
+use crate::{Environment, JarsError, is_before_kafka_4, numbers};
+
+pub fn find(release: &str, environment: Environment) -> Result<PathBuf, JarsError> {
+    let needed = if is_before_kafka_4(release) { 8 } else { 17 };
+    let java_in = |folder: PathBuf| {
+        absolute(folder.join(format!("java{EXE_SUFFIX}"))).ok().filter(|path| path.is_file())
+    };
+    let path = match environment("JAVA_HOME").map(PathBuf::from) {
+        Some(home) => java_in(home.join("bin")).ok_or(JarsError::JavaHome { home, needed })?,
+        None => environment("PATH")
+            .and_then(|path| split_paths(&path).find_map(java_in))
+            .ok_or(JarsError::NoJava { needed })?,
+    };
+
+    match version(&path) {
+        Ok(found) if found >= needed => Ok(path),
+        Ok(found) => Err(JarsError::OldJava { release: release.to_owned(), path, found, needed }),
+        Err(why) => Err(JarsError::BrokenJava { path, why, needed }),
+    }
+}
+
+fn version(java: &Path) -> Result<u32, String> {
+    let output = Command::new(java).arg("-version").output().map_err(|error| error.to_string())?;
+    let text = String::from_utf8_lossy(&[output.stderr, output.stdout].concat()).into_owned();
+    // Java repeats JAVA_TOOL_OPTIONS and similar variables, which may hold passwords.
+    let mut lines = text.lines().filter(|line| !line.contains("Picked up "));
+
+    let version = lines.clone().find_map(|line| line.split(" version \"").nth(1)?.split('"').next());
+    match numbers(version.unwrap_or_default())[..] {
+        [1, major, ..] | [major, ..] => Ok(major),
+        [] => Err(lines.next().unwrap_or("it printed nothing").to_owned()),
+    }
+}

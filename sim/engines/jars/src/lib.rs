@@ -1,0 +1,69 @@
+//! Finds Java and the jars that real Apache Kafka brokers need.
+//!
+//! `settings` reads the user's Maven settings, `repository` downloads and checks files, `pom` resolves
+//! dependencies, and `release` remembers the result, so that the next run needs none of the three.
+//!
+//! Architecture invariant: files are only written below the cache folder, and each appears by a rename. Two
+//! processes therefore need no lock.
+
+mod error;
+mod installation;
+mod java;
+mod pom;
+mod release;
+mod repository;
+mod settings;
+#[cfg(test)]
+mod tests;
+mod xml;
+
+use std::ffi::OsString;
+use std::path::{Path, PathBuf};
+
+pub use error::JarsError;
+
+/// The jars that `kafka.Kafka` and `kafka.tools.StorageTool` need.
+#[derive(Clone, Debug)]
+pub struct Jars {
+    /// The Apache Kafka release, such as `4.1.1`.
+    pub release: String,
+    /// Absolute paths of jar files, in a stable order.
+    pub classpath: Vec<PathBuf>,
+}
+
+impl Jars {
+    /// Takes a release from the cache, or downloads it. `progress` gets a line before each slow step.
+    ///
+    /// As in Apache's packages, 3.x logs with reload4j (Log4j 1), and 4.x with Log4j 2.
+    pub fn of_release(release: &str, progress: &mut dyn FnMut(&str)) -> Result<Jars, JarsError> {
+        release::find(release, &variable, progress)
+    }
+
+    /// Lists the jars of an unpacked Apache Kafka or Confluent Platform. `home` may also be its `bin` folder, or
+    /// the folder with the jars.
+    pub fn of_installation(home: &Path) -> Result<Jars, JarsError> {
+        installation::find(home)
+    }
+}
+
+/// Finds Java in `JAVA_HOME`, or else in `PATH`, and checks that it can run the brokers of `release`.
+pub fn java(release: &str) -> Result<PathBuf, JarsError> {
+    java::find(release, &variable)
+}
+
+/// Looks up an environment variable.
+type Environment<'a> = &'a dyn Fn(&str) -> Option<OsString>;
+
+fn variable(name: &str) -> Option<OsString> {
+    let value = if name == "HOME" { std::env::home_dir().map(Into::into) } else { std::env::var_os(name) };
+    value.filter(|value| !value.is_empty())
+}
+
+/// Returns the leading numbers of a version. They compare as versions do.
+fn numbers(version: &str) -> Vec<u32> {
+    version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect()
+}
+
+fn is_before_kafka_4(release: &str) -> bool {
+    matches!(numbers(release)[..], [0..4, ..])
+}
