@@ -60,7 +60,7 @@ impl Downloader {
         let http = Http {
             url: url.clone(),
             tls: url.is_https().then(|| self.tls.get_or_init(system).clone()),
-            trust_hint: "For downloads, Trial trusts the system's CAs, or those in SSL_CERT_FILE",
+            trust_hint: "Trial trusts the system's CAs, or those in SSL_CERT_FILE",
             patience: Patience { read: time_limit, ..Patience::default() },
         };
 
@@ -87,6 +87,10 @@ impl Downloader {
             ConnectFailure::Refused => format!("{url}{via}: connection refused"),
             ConnectFailure::TimedOut(waited) => format!("{url}{via}: timed out after {} s", waited.as_secs()),
             ConnectFailure::Io(what) => format!("{url}{via}: {what}"),
+            // The usual text recommends Kafka's settings, which do not apply here.
+            ConnectFailure::Certificate(_) => {
+                format!("{url}{via}: its certificate is invalid or not trusted. {}", http.trust_hint)
+            }
             tls => http.explain(tls),
         })
     }
