@@ -1,4 +1,4 @@
-//! Compiles the library that shifts an application's clocks. It is empty where the clock is unsupported.
+//! Compiles the libraries that are preloaded into applications and into real brokers. They are empty on other platforms.
 
 use std::env;
 use std::error::Error;
@@ -9,12 +9,15 @@ use std::process::Command;
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed=preload");
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("OUT_DIR is not set")?);
-    let library = out.join("clock.so");
+    let libraries: [(&str, &[&str]); 2] = [
+        ("clock.so", &["preload/clock.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"]),
+        ("server.so", &["preload/server.c"]),
+    ];
 
     let is = |key: &str, value: &str| env::var_os(key).is_some_and(|found| found == value);
     let is_known_cpu = is("CARGO_CFG_TARGET_ARCH", "x86_64") || is("CARGO_CFG_TARGET_ARCH", "aarch64");
     if !is("CARGO_CFG_TARGET_OS", "linux") || !is_known_cpu {
-        return Ok(fs::write(library, [])?);
+        return Ok(libraries.iter().try_for_each(|(name, _)| fs::write(out.join(name), []))?);
     }
 
     // The library links against no libc, so that it loads under glibc even if Trial is built for musl. But
@@ -27,12 +30,14 @@ fn main() -> Result<(), Box<dyn Error>> {
         run(compiler()?.arg(&empty).arg(format!("-Wl,-soname,{name}")).arg("-o").arg(out.join(name)))?;
     }
 
-    run(compiler()?
-        .args(["preload/clock.c", "preload/calls.c", "preload/audit.c", "preload/lookup.c"])
-        .arg("-Wl,--no-as-needed")
-        .args(needed.map(|name| out.join(name)))
-        .arg("-o")
-        .arg(library))
+    libraries.into_iter().try_for_each(|(library, sources)| {
+        run(compiler()?
+            .args(sources)
+            .arg("-Wl,--no-as-needed")
+            .args(needed.map(|name| out.join(name)))
+            .arg("-o")
+            .arg(out.join(library)))
+    })
 }
 
 /// Takes only the compiler's path: flags for Trial itself, such as `-static`, do not suit a shared library.

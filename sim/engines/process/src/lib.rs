@@ -3,6 +3,7 @@
 //! A [`Process`] runs under a [`Keeper`], a small process in a session of its own. The keeper adopts orphans, and
 //! kills the tree when its connection to Trial closes. So the tree ends with Trial, even if Trial gets SIGKILL.
 //! A [`SharedClock`] lets processes skip the time in which they only wait; its page lists what it cannot speed up.
+//! A real broker gets a [`HeldClock`] instead, and [`HostControls`] for its disk.
 //!
 //! # Limits
 //!
@@ -24,6 +25,7 @@ mod launch;
 mod output;
 mod process;
 mod protocol;
+mod server;
 mod sockets;
 mod tree;
 
@@ -34,3 +36,4 @@ pub use keeper::{Keeper, keep};
 pub use launch::{Launch, StartError};
 pub use output::Line;
 pub use process::Process;
+pub use server::{CAN_PRELOAD, DiskEffect, FileEvent, HeldClock, HostControls};

@@ -8,13 +8,13 @@ use std::process;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Has a name of its own, so that clocks can share a folder. Dropping it removes it.
-pub(super) struct SharedFile {
+pub(crate) struct SharedFile {
     file: File,
     path: PathBuf,
 }
 
 impl SharedFile {
-    pub(super) fn create(folder: &Path, extension: &str, content: &[u8]) -> io::Result<SharedFile> {
+    pub(crate) fn create(folder: &Path, extension: &str, content: &[u8]) -> io::Result<SharedFile> {
         static COUNT: AtomicU64 = AtomicU64::new(0);
 
         loop {
@@ -30,16 +30,16 @@ impl SharedFile {
         }
     }
 
-    pub(super) fn file(&self) -> &File {
+    pub(crate) fn file(&self) -> &File {
         &self.file
     }
 
-    pub(super) fn path(&self) -> &Path {
+    pub(crate) fn path(&self) -> &Path {
         &self.path
     }
 
     /// A path for `LD_PRELOAD`, which cannot escape the characters that are special to it.
-    pub(super) fn loadable_path(&self) -> PathBuf {
+    pub(crate) fn loadable_path(&self) -> PathBuf {
         if self.path.to_string_lossy().contains([' ', ':', '$']) {
             format!("/proc/{}/fd/{}", process::id(), self.file.as_raw_fd()).into()
         } else {

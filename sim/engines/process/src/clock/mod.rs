@@ -13,7 +13,7 @@ use std::time::Duration;
 use std::{env, io};
 
 use crate::Launch;
-use file::SharedFile;
+pub(crate) use file::SharedFile;
 pub(crate) use followers::is_followed;
 pub(crate) use waits::{Phase, Waits};
 

@@ -1,0 +1,188 @@
+//! Trial's side of `preload/server.c`, which gives a real broker a clock that can be held and a disk that can fail.
+//!
+//! The library covers what a JVM of version 17 or newer calls. It does not see access to mapped files, such as Kafka's
+//! indexes, or the listing of a folder. Relative waits, such as `epoll_wait`, keep their real length.
+
+use std::fs::{self, File};
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rustix::time::{ClockId, clock_gettime};
+
+use crate::Launch;
+use crate::clock::SharedFile;
+
+const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/server.so"));
+
+/// True if this platform has the library.
+pub const CAN_PRELOAD: bool = !LIBRARY.is_empty();
+
+// The layout of `host` in the library.
+const SKEW_AT: u64 = 8;
+const RULES_AT: usize = 16;
+const RULE_BYTES: usize = 304;
+
+/// A clock that runs with the real one up to a horizon, and stands still there until the horizon is moved.
+pub struct HeldClock {
+    library: SharedFile,
+    page: SharedFile,
+    version: u8,
+    wall_base: Duration,
+    /// The real time for which it has stood still.
+    lag: Duration,
+    horizon: Duration,
+}
+
+impl HeldClock {
+    /// Writes the library and the clock's page into `folder`. The clock stands at the present time.
+    pub fn create(folder: &Path) -> io::Result<HeldClock> {
+        let horizon = real(ClockId::Monotonic);
+        let wall_base = real(ClockId::Realtime).saturating_sub(horizon);
+        let words = [0, nanos(wall_base), 0, nanos(horizon), 0, 0].map(u64::to_ne_bytes);
+        let page = SharedFile::create(folder, "page", words.as_flattened())?;
+        let library = SharedFile::create(folder, "so", LIBRARY)?;
+        Ok(HeldClock { library, page, version: 0, wall_base, lag: Duration::ZERO, horizon })
+    }
+
+    /// The monotonic time that its processes see.
+    pub fn now(&self) -> Duration {
+        (real(ClockId::Monotonic) - self.lag).min(self.horizon)
+    }
+
+    /// Converts a monotonic time to the time since the Unix epoch.
+    pub fn wall(&self, at: Duration) -> Duration {
+        self.wall_base + at
+    }
+
+    /// Lets it run on until `horizon`.
+    pub fn run_to(&mut self, horizon: Duration) -> io::Result<()> {
+        self.lag = self.lag.max(real(ClockId::Monotonic).saturating_sub(self.horizon));
+        self.horizon = self.horizon.max(horizon);
+
+        // Readers use the other cell until the version changes.
+        self.version = self.version.wrapping_add(1);
+        let cell = [nanos(self.lag), nanos(self.horizon)].map(u64::to_ne_bytes);
+        self.page.file().write_all_at(cell.as_flattened(), 16 + 16 * u64::from(self.version % 2))?;
+        self.page.file().write_all_at(&[self.version], 0)
+    }
+}
+
+/// The effect of a rule on the files that it covers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskEffect {
+    /// Opening and reading fail with EIO.
+    FailRead = 1,
+    /// All changes fail with EIO.
+    FailWrite = 2,
+    /// Syncs fail with EIO.
+    FailSync = 4,
+    /// Writes fail with ENOSPC.
+    NoSpace = 8,
+    /// Syncs wait for the end of the rule.
+    StallSync = 16,
+    /// Syncs succeed without being noted.
+    LoseSync = 32,
+}
+
+/// A change in how much of a file would survive a power loss.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FileEvent {
+    /// The file.
+    pub inode: u64,
+    /// Its size in bytes.
+    pub size: u64,
+    /// True for a sync. Otherwise the file was created or truncated.
+    pub is_sync: bool,
+}
+
+/// The clock error and the disk rules of one host. They outlast its processes.
+pub struct HostControls {
+    disk: PathBuf,
+    page: SharedFile,
+    journal: SharedFile,
+    unread: File,
+}
+
+impl HostControls {
+    /// The number of rules that a host can have at once.
+    pub const RULES: usize = 16;
+
+    /// Keeps its files in `folder`. Rules apply below `disk`.
+    pub fn create(folder: &Path, disk: &Path) -> io::Result<HostControls> {
+        let page = SharedFile::create(folder, "page", &[0; RULES_AT + Self::RULES * RULE_BYTES])?;
+        let journal = SharedFile::create(folder, "journal", &[])?;
+        Ok(HostControls { disk: fs::canonicalize(disk)?, page, unread: File::open(journal.path())?, journal })
+    }
+
+    /// Adds the variables that put a command on this host.
+    pub fn attach(&self, clock: &HeldClock, launch: &mut Launch) {
+        let variables = [
+            ("LD_PRELOAD", &*clock.library.loadable_path()),
+            ("TRIAL_SERVER_CLOCK", clock.page.path()),
+            ("TRIAL_SERVER_PAGE", self.page.path()),
+            ("TRIAL_SERVER_JOURNAL", self.journal.path()),
+            ("TRIAL_SERVER_DISK", &self.disk),
+        ];
+        launch.env.extend(variables.map(|(name, path)| (name.into(), path.into())));
+    }
+
+    /// Returns true once a process has loaded the library.
+    pub fn is_obeyed(&self) -> bool {
+        self.is_set(0)
+    }
+
+    /// Sets the error of the wall clock.
+    pub fn set_skew(&self, nanos: i64) -> io::Result<()> {
+        self.page.file().write_all_at(&nanos.to_ne_bytes(), SKEW_AT)
+    }
+
+    /// Makes a rule cover the folders of this name, or else the whole disk. It has no effects and no hits yet.
+    pub fn aim_rule(&self, rule: usize, folder: Option<&str>) -> io::Result<()> {
+        let mut bytes = vec![0; 16];
+        bytes.extend(folder.map_or("/".to_owned(), |name| format!("/{name}/")).bytes());
+        bytes.truncate(RULE_BYTES - 1);
+        bytes.push(0);
+        self.page.file().write_all_at(&bytes, place_of(rule))
+    }
+
+    /// Replaces the effects of a rule.
+    pub fn set_effects(&self, rule: usize, effects: &[DiskEffect]) -> io::Result<()> {
+        let bits = effects.iter().fold(0, |bits, effect| bits | *effect as u8);
+        self.page.file().write_all_at(&[bits], place_of(rule))
+    }
+
+    /// Returns true if the rule has met an operation.
+    pub fn has_hit(&self, rule: usize) -> bool {
+        self.is_set(place_of(rule) + 8)
+    }
+
+    /// Returns the events since the last call, oldest first.
+    pub fn take_events(&mut self) -> io::Result<Vec<FileEvent>> {
+        const ENTRY_BYTES: u64 = 24;
+        let waiting = self.unread.metadata()?.len() - io::Seek::stream_position(&mut self.unread)?;
+        let mut bytes = vec![0; (waiting - waiting % ENTRY_BYTES) as usize];
+        self.unread.read_exact(&mut bytes)?;
+
+        let entries = bytes.as_chunks::<8>().0.as_chunks::<3>().0.iter().map(|it| it.map(u64::from_ne_bytes));
+        Ok(entries.map(|[event, inode, size]| FileEvent { inode, size, is_sync: event == 0 }).collect())
+    }
+
+    fn is_set(&self, at: u64) -> bool {
+        let mut byte = [0];
+        self.page.file().read_exact_at(&mut byte, at).is_ok() && byte != [0]
+    }
+}
+
+fn place_of(rule: usize) -> u64 {
+    (RULES_AT + rule * RULE_BYTES) as u64
+}
+
+fn real(clock: ClockId) -> Duration {
+    clock_gettime(clock).try_into().unwrap_or_default()
+}
+
+fn nanos(time: Duration) -> u64 {
+    time.as_nanos() as u64
+}
